@@ -227,6 +227,8 @@ static json_t *advance_session(struct one_off_session *session, const json_t *re
     if (session->state == ONE_OFF_ELSEWHERE)
         return json_pack("{s:s, s:s}", "state", "elsewhere", "node", session->place.elsewhere);
     answer = json_pack("{s:s}", "state", "running");
+    if (session->reads_file)
+        json_object_set_new(answer, "readsFile", json_true());
     rc = pipes_exchange(&session->streams, request, answer, &is_drained, &err);
     if (rc == ERR_NONE && (session->state == ONE_OFF_RUNNING || !is_drained))
         return answer;

@@ -33,6 +33,7 @@ struct one_off_session {
     char message[VALUE_REASON_MAX]; /* about that status */
     struct err failure;
     bool is_stopping;
+    bool reads_file; /* the order's inputFile */
     mono_t expires;
     uv_timer_t timer;
 };

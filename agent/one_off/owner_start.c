@@ -1,4 +1,6 @@
 /* The start of a one-off command. */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -115,6 +117,18 @@ static int check_folder(const struct one_off_session *session, struct err *err)
     return ERR_NONE;
 }
 
+/* Leaves *@fd alone unless the order has the member @name. */
+static int open_named_file(const struct one_off_session *session, const char *name, int flags,
+                           int *fd, struct err *err)
+{
+    const char *path = json_string_value(json_object_get(session->order, name));
+
+    if (path == NULL)
+        return ERR_NONE;
+    *fd = open(path, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    return *fd >= 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "open %s", path);
+}
+
 static int open_streams(struct one_off_session *session, struct pipes *command, struct err *err)
 {
     int rc = ERR_NONE;
@@ -124,7 +138,12 @@ static int open_streams(struct one_off_session *session, struct pipes *command, 
         session->dump = -1;
     } else if (session->operation != NULL) {
         rc = pipes_open_guarded_input(&session->streams, command, err);
+    } else {
+        rc = open_named_file(session, "inputFile", O_RDONLY, &command->fd[STDIN_FILENO], err);
+        session->reads_file = command->fd[STDIN_FILENO] >= 0;
     }
+    if (rc == ERR_NONE)
+        rc = open_named_file(session, "outputFile", O_WRONLY, &command->fd[STDOUT_FILENO], err);
     return rc == ERR_NONE ? pipes_open(&session->streams, command, err) : rc;
 }
 

@@ -15,6 +15,10 @@
  * Nothing starts before sequence 1. A request that repeats its sequence gets the same answer again,
  * so a lost answer neither loses nor doubles a byte.
  *
+ * A client that is root may name an existing inputFile or outputFile in sequence 0. If the command
+ * runs on the client's own node, it gets that file instead of the stream, which saves most of the
+ * processor time. For an input, the answers then have readsFile.
+ *
  * An operation is a command that needs its client only for its input. Sequence 0 then has
  * operation, its name for the events. Once its input is closed, neither silence nor stop ends it,
  * but only stop with cancel. With dumpOf (an instance), dumpNode, dumpCopy and dumpFile, its input

@@ -157,17 +157,18 @@ class Points(PointsTest):
         self.shell("data", "move", "shop", "pi2")
         self.inside("shop", write("b"))
         delay = "open shop --in redis -- config set rdb-key-save-delay".split()
-        journal = self.pi2.state / "data/points/shop/journal.json"
+        journal = self.pi1.state / "data/points/shop/journal.json"
         self.db(*delay, "3000000")
         with subprocess.Popen([self.ssh, "covey@pi2", "points", "restore", "shop", self.a]) as ssh:
             eventually(lambda: journal.exists() and json.loads(journal.read_text())["begun"] == 2,
                        "PostgreSQL is not loaded", 180)
-            self.pi2.kill()
+            self.pi1.kill()
             ssh.kill()
+        self.assertIn("points cancel shop --force", self.points("list", "shop", pi="pi2"))
+        self.points("cancel", "shop", "--force", pi="pi2")
+        self.pi1.start()
+        eventually(lambda: self.pi1.has_event("is left unfinished"), self.pi1.headline, 120)
         self.db(*delay, "0")
-        self.assertIn("points cancel shop --force", self.points("list", "shop"))
-        self.points("cancel", "shop", "--force")
-        self.pi2.start()
         self.assertEqual(self.state()[:2], ["b", "a"])
 
     def test_7_a_limited_key_restores_nothing(self) -> None:

@@ -1,5 +1,6 @@
 """Daily work with only "ssh covey@PI": docs/ssh-commands.md."""
 
+import json
 import os
 import re
 import subprocess
@@ -236,6 +237,21 @@ class SshCommands(AppTest):
                                 ["--json", "{}", "http://agent/v1/offsite/claims"])]
         return [answer.split()[-1] for answer in said]
 
+    def test_only_root_on_the_same_pi_gives_a_command_a_file(self) -> None:
+        def exchange(pi: flock.Pi, user: str, request: dict) -> dict:
+            curl = ["curl", "-s", "--unix-socket", "agent.sock", "--json", json.dumps(request)]
+            return json.loads(flock.run(*curl, "http://agent/v1/one-off", cwd=pi.run, user=user,
+                                        group=(pi.run / "agent.sock").stat().st_gid).stdout)
+
+        home = self.home()
+        order = {"name": "shop", "command": ["sleep", "600"], "inputFile": str(self.ssh)}
+        for pi, user, head in ((home, "root", {"id": 1}), (home, "nobody", {"id": 2}),
+                               (self.flock.other(home), "root", {"id": 3, "node": home.name})):
+            exchange(pi, user, {**head, **order, "sequence": 0})
+            answer = exchange(pi, user, {**head, "sequence": 1})
+            exchange(pi, user, {**head, "sequence": 2, "stop": True})
+            self.assertEqual((answer["state"], "readsFile" in answer), ("running", head["id"] == 1))
+
     def test_with_signed_commits(self) -> None:
         home, key = self.home(), self.flock.folder / "signer"
         flock.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
@@ -243,7 +259,7 @@ class SshCommands(AppTest):
         self.assertEqual(self.ask_as_member(home), ["200", "400", "400", "404", "200", "403"])
         with mock.patch.dict(os.environ, FORCED="allow all push-only shop"):
             for command in (*OFFSITE, "add offsite"):
-                self.assertIn("limited to shop", self.refused(*command.split(), input=""))
+                self.assertIn("limited to shop", self.refused(*command.split()))
         self.flock.must(home, "trust", "on", key)
         self.addCleanup(self.flock.must, home, "trust", "off")
         self.assertEqual(self.ask_as_member(home), ["403"] * 6)
@@ -255,7 +271,7 @@ class SshCommands(AppTest):
             self.assertEqual(self.sh("shop", "echo yes", home.name), "yes\n")
             self.assertIn("only signed", self.refused("destroy", "shop", "--yes", pi=home.name))
             for command in OFFSITE:
-                self.assertIn("only signed", self.refused(*command.split(), pi=home.name, input=""))
+                self.assertIn("only signed", self.refused(*command.split(), pi=home.name))
             self.assertIn("no command from another Pi",
                           self.refused("run", "shop", "true", pi=self.flock.other(home).name))
 

@@ -75,11 +75,21 @@ void api_post_run(struct api *api, struct http_request *request)
 
 /* ---- one-off commands: proto/wire/one_off.h ---- */
 
+/* The agent would open them as root. */
+static void drop_files(json_t *order)
+{
+    json_object_del(order, "inputFile");
+    json_object_del(order, "outputFile");
+}
+
 json_t *api_answer_one_off(struct api *api, const json_t *arguments, struct err *err)
 {
     bool is_from_peer = !node_id_equal(api->wire->asker, NODE_NONE);
-    json_t *answer = one_offs_exchange(&api->executor->one_offs, arguments, is_from_peer);
+    json_t *request = json_copy((json_t *)arguments), *answer;
 
+    drop_files(request);
+    answer = one_offs_exchange(&api->executor->one_offs, request, is_from_peer);
+    json_decref(request);
     if (answer == NULL)
         err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return answer;
@@ -107,6 +117,8 @@ void api_post_one_off(struct api *api, struct http_request *request)
 
     if (!api_admit_to_data(api, request))
         return;
+    if (request->uid != 0)
+        drop_files(api->body);
     if (node == NULL)
         api_reply_json(request, one_offs_exchange(&api->executor->one_offs, api->body, false));
     else

@@ -10,6 +10,7 @@ struct db_script {
     char *const *arguments; /* after the app's name; NULL-terminated, or NULL */
     int input, output;      /* descriptors; the input may be -1 */
     const int *errors;      /* NULL: standard error */
+    const char *file;       /* as in struct one_off */
     const char *operation;  /* the user's verb, if it changes the database and has no arguments */
     const struct listing_entry *backup; /* of the server: the app's dump in it is the input */
 };

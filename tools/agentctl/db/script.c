@@ -44,6 +44,7 @@ int db_try_script(const struct context *context, const struct app_link *link,
                           .argv = argv,
                           .input = script->input,
                           .output = script->output,
+                          .file = script->file,
                           .errors = script->errors};
     char operation[OPERATION_TEXT];
     struct text file = {0};

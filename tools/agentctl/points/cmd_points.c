@@ -205,12 +205,21 @@ static bool stays_here(const struct context *context)
     return needs_signatures && !option_given(context, "--file");
 }
 
-/* Only the node of the files can replace one of them, and the app needs that node anyway. */
+/* Beside the first database, its three dumps need not cross the network. Only the node of the files
+ * can replace one of them. */
+static const char *choose_job_node(const struct context *context, const struct timeline *timeline)
+{
+    for (size_t i = 0; i < timeline->part_count && !option_given(context, "--file"); i++)
+        if (!part_is_folder(&timeline->parts[i]))
+            return timeline->parts[i].item.node;
+    return timeline->part_count > 0 ? timeline->parts[0].item.node : "";
+}
+
 static int prepare_order(const struct call *call, const char *target, json_t *order,
                          struct err *err)
 {
     struct survey survey = {0};
-    const struct part *first = &survey.timeline.parts[0];
+    const char *node;
     json_t *states = NULL;
     int rc = survey_read(call->context, call->app, &survey, err);
 
@@ -220,9 +229,9 @@ static int prepare_order(const struct call *call, const char *target, json_t *or
         rc = survey_read(call->context, target, &survey, err);
     if (rc == ERR_NONE)
         rc = points_ask(call->context, "state", target, json_object(), &states, err);
-    if (rc == ERR_NONE && survey.timeline.part_count > 0 && !stays_here(call->context) &&
-        json_object_get(states, first->item.node) != NULL)
-        json_object_set_new(order, "node", json_string(first->item.node));
+    node = choose_job_node(call->context, &survey.timeline);
+    if (rc == ERR_NONE && json_object_get(states, node) != NULL && !stays_here(call->context))
+        json_object_set_new(order, "node", json_string(node));
     json_decref(states);
     survey_free(&survey);
     return rc;

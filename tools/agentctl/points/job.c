@@ -15,8 +15,8 @@
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/db/db.h"
 
+#define DUMP_PATH "%s/%s.dump"
 #define LINE_MAX_BYTES 1024
 
 void job_say(const char *format, ...)
@@ -69,24 +69,39 @@ int job_write_json(const char *path, const json_t *json, struct err *err)
 
 /* ---- dumps ---- */
 
+int job_run_on_dump(const struct job *job, const struct part *part, struct db_script script,
+                    const char *folder, bool writes, int *status, struct err *err)
+{
+    char path[PATH_MAX];
+    int fd, rc = os_path_format(path, err, "%s/" POINTS_AREA "/%s/" DUMP_PATH, job->state_dir,
+                                job->app, folder, part->name);
+
+    *status = EXIT_FAILURE;
+    if (rc != ERR_NONE)
+        return rc;
+    fd = open(path, O_CLOEXEC | (writes ? O_WRONLY | O_CREAT | O_TRUNC : O_RDONLY), 0600);
+    if (fd < 0)
+        return err_errno(err, ERR_IO, errno, "open the file of the dump on %s", job->node);
+    script.file = path;
+    script.input = writes ? -1 : fd;
+    script.output = writes ? fd : -1;
+    rc = points_run_script(job->context, part, &script, status, err);
+    if (fchown(fd, geteuid(), getegid()) != 0 && rc == ERR_NONE) /* a command owns its streams */
+        rc = err_errno(err, ERR_IO, errno, "take the file of the dump back");
+    close(fd);
+    return rc;
+}
+
 int job_dump(const struct job *job, const struct part *part, int64_t at_ms, const char *folder,
              struct err *err)
 {
-    char path[PATH_MAX], option[] = "--at", time[32];
+    char option[] = "--at", time[32];
     char *const arguments[] = {option, time, NULL};
-    struct db_script script = {
-        .verb = "export", .arguments = at_ms != 0 ? arguments : NULL, .input = -1};
-    int status, rc = os_path_format(path, err, JOB_DUMP_PATH, folder, part->name);
+    const struct db_script script = {.verb = "export", .arguments = at_ms != 0 ? arguments : NULL};
+    int status;
 
-    if (rc != ERR_NONE)
-        return rc;
     snprintf(time, sizeof time, "%" PRId64 ".%03d", at_ms / 1000, (int)(at_ms % 1000));
-    script.output = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (script.output < 0)
-        return err_errno(err, ERR_IO, errno, "create a file for the dump on %s", job->node);
-    rc = points_run_script(job->context, part, &script, &status, err);
-    close(script.output);
-    return rc;
+    return job_run_on_dump(job, part, script, folder, true, &status, err);
 }
 
 int job_take_dump(const char *top, const char *path, const struct part *part, const char *folder,
@@ -99,7 +114,7 @@ int job_take_dump(const char *top, const char *path, const struct part *part, co
         return err_set(err, ERR_NOTFOUND, "that dump of %s has nothing of %s", part->link.server,
                        part->link.app);
     if (os_path_format(from, err, "%s/%s", top, path) != ERR_NONE ||
-        os_path_format(to, err, JOB_DUMP_PATH, folder, part->name) != ERR_NONE)
+        os_path_format(to, err, DUMP_PATH, folder, part->name) != ERR_NONE)
         return ERR_LIMIT;
     return rename(from, to) == 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "rename %s", from);
 }
@@ -107,26 +122,18 @@ int job_take_dump(const char *top, const char *path, const struct part *part, co
 int job_load(const struct job *job, const struct part *part, const char *folder, bool *is_unchanged,
              struct err *err)
 {
-    char path[PATH_MAX], yes[] = "--yes";
+    char yes[] = "--yes";
     char *const consent[] = {yes, NULL};
-    struct db_script script = {.verb = "replace", .output = -1};
-    int status, rc = os_path_format(path, err, JOB_DUMP_PATH, folder, part->name);
+    struct db_script script = {.verb = "replace"};
+    int status, rc = job_run_on_dump(job, part, script, folder, false, &status, err);
 
-    *is_unchanged = true;
-    if (rc != ERR_NONE)
-        return rc;
-    script.input = open(path, O_RDONLY | O_CLOEXEC);
-    if (script.input < 0)
-        return err_errno(err, ERR_IO, errno, "open %s", path);
-    rc = points_run_script(job->context, part, &script, &status, err);
-    if (status == SCRIPT_LACKS_VERB && lseek(script.input, 0, SEEK_SET) == 0) {
+    if (status == SCRIPT_LACKS_VERB) {
         job_say("%s has the scripts of Covey 0.5, so this also replaces what db undo brings back.",
                 part->link.server);
         script.verb = "import";
         script.arguments = consent;
-        rc = points_run_script(job->context, part, &script, &status, err);
+        rc = job_run_on_dump(job, part, script, folder, false, &status, err);
     }
-    close(script.input);
     *is_unchanged = status == EXIT_FAILURE || rc == ERR_DENIED;
     return rc;
 }

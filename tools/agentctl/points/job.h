@@ -4,13 +4,13 @@
 
 #include <limits.h>
 
+#include "tools/agentctl/db/db.h"
 #include "tools/agentctl/points/points.h"
 
 /* A job works in STATE/data/points/APP, which is its current directory. POINTS_NEW is there too. */
 #define JOB_LOAD "load"       /* what a restore has fetched */
 #define JOB_SCRATCH "scratch" /* an export from which one file is taken */
 #define JOB_JOURNAL "journal.json"
-#define JOB_DUMP_PATH "%s/%s.dump" /* with one of these folders, and the name of a part */
 
 struct job {
     const struct context *context;
@@ -29,6 +29,9 @@ int job_refresh(struct job *job, struct err *err); /* reads .survey again */
 int job_clear(struct err *err);                    /* leaves the folder without files */
 int job_write_json(const char *path, const json_t *json, struct err *err); /* durably */
 
+/* Runs @script with the dump of @part in @folder as its input, or with @writes as its output. */
+int job_run_on_dump(const struct job *job, const struct part *part, struct db_script script,
+                    const char *folder, bool writes, int *status, struct err *err);
 /* Writes the database @part to @folder: as it is now, or as it was at @at_ms unless that is 0. */
 int job_dump(const struct job *job, const struct part *part, int64_t at_ms, const char *folder,
              struct err *err);

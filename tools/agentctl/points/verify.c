@@ -1,12 +1,8 @@
 /* Tests whether the dumps of a new point load. Nothing but points create waits for that. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "agent/sys/os_clock.h"
-#include "agent/sys/os_file.h"
-#include "tools/agentctl/db/db.h"
 #include "tools/agentctl/points/job.h"
 
 #define DOES_NOT_LOAD 65 /* a status of the script's verb "try" */
@@ -43,18 +39,11 @@ static void tell_status(const struct job *job, const struct part *part)
 
 static int try_dump(const struct job *job, const struct part *part, struct err *err)
 {
-    struct db_script script = {.verb = "try", .output = -1};
-    char path[PATH_MAX];
-    int status, rc = os_path_format(path, err, JOB_DUMP_PATH, POINTS_NEW, part->name);
+    const struct db_script script = {.verb = "try"};
+    int status, rc;
 
-    if (rc != ERR_NONE)
-        return rc;
-    script.input = open(path, O_RDONLY | O_CLOEXEC);
-    if (script.input < 0)
-        return err_errno(err, ERR_IO, errno, "open %s", path);
     job_say("Testing whether the dump of %s loads", part->name);
-    rc = points_run_script(job->context, part, &script, &status, err);
-    close(script.input);
+    rc = job_run_on_dump(job, part, script, POINTS_NEW, false, &status, err);
     if (status == DOES_NOT_LOAD) {
         tell_status(job, part);
         err->code = ERR_DEGRADED;

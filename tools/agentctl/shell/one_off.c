@@ -167,6 +167,10 @@ static int exchange_streams(struct client *c, json_t **answer, struct err *err)
         !take_output(&s[ERRORS], member_string(*answer, "stderr")))
         return err_set(err, ERR_IO, "the agent's answer about the command is not valid");
     consume(&s[INPUT], (size_t)written);
+    if (member_true(*answer, "readsFile")) {
+        s[INPUT].fd = -1;
+        s[INPUT].size = 0;
+    }
     return ERR_NONE;
 }
 
@@ -304,6 +308,9 @@ static int make_order(const struct one_off *command, json_t **order, struct err 
         return err_set(err, ERR_INVALID, "the command must be UTF-8");
     if (command->backup != NULL && json_object_update_new(*order, describe_backup(command)) != 0)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (command->file != NULL) /* if this fails, the streams carry it */
+        json_object_set_new(*order, command->input >= 0 ? "inputFile" : "outputFile",
+                            json_string(command->file));
     if (json_dumpb(*order, NULL, 0, JSON_COMPACT) > ONE_OFF_CHUNK)
         return err_set(err, ERR_LIMIT,
                        "the command has more than %d bytes: pass long text on standard input",

@@ -10,6 +10,7 @@ struct one_off {
     int input;               /* -1: it has none */
     int output;              /* its standard error goes to this program's */
     const int *errors;       /* unless this names another descriptor */
+    const char *file;        /* NULL, or the absolute path of .input, or without one, of .output */
     /* A name makes it an operation, which the agent finishes alone once the input is complete. */
     const char *operation;
     const struct listing_entry *backup; /* an operation may read a file of it instead of .input */
