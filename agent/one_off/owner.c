@@ -240,6 +240,7 @@ static json_t *advance_session(struct one_off_session *session, const json_t *re
  * may copy anyway. */
 static bool only_reads_database(const struct one_offs *all, const json_t *request)
 {
+    static const char *const scripts[] = {"db.sh", "redis.sh", NULL}; /* of the catalogue */
     static const char *const verbs[] = {"export", "history", NULL};
     const char *name, *shell, *option, *line, *script, *verb, *app;
     const struct desired_workload *server;
@@ -250,7 +251,7 @@ static bool only_reads_database(const struct one_offs *all, const json_t *reques
         return false;
     server = desired_workload(node_desired(all->self->node), name);
     is_script = strcmp(shell, "/bin/sh") == 0 && strcmp(option, "-c") == 0 &&
-                strcmp(line, ONE_OFF_SCRIPT) == 0 && strcmp(script, "db.sh") == 0;
+                strcmp(line, ONE_OFF_SCRIPT) == 0 && text_list_has(scripts, script);
     return is_script && text_list_has(verbs, verb) && server != NULL &&
            points_include_server(node_desired(all->self->node), app, server);
 }

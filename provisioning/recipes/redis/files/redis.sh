@@ -194,6 +194,8 @@ import)
 replace)
     lock
     receive
+    # To a restore, status 1 means that the keys are unchanged.
+    trap 'rm -f import.rdb dump.rdb; [ ! -e replacing/base ] || exit 3' EXIT
     replace discarded.rdb
     ;;
 undo)
