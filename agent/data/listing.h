@@ -64,11 +64,11 @@ struct listing_entry {
     const char *problem; /* of a copy whose test restore has failed */
     struct {
         const char *time, *copy, *problem;
-        bool is_partial; /* the rest restores, so the copy is not passed over */
-    } verification;      /* the node's last test restore, on its newest copy of the folder */
+        bool is_partial;      /* the rest restores, so the copy is not passed over */
+    } verification;           /* the node's last test restore, on its newest copy of the folder */
     bool awaits_verification; /* a dump that has asked for one at once */
     json_t *unloaded;         /* of a server's folder: the apps whose dumps did not load, or NULL */
-    json_t *file;        /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
+    json_t *file; /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
 };
 
 /* All that is known of one instance, or of one name of k3s. */

@@ -21,11 +21,11 @@
 #ifndef COVEY_WIRE_POINTS_H
 #define COVEY_WIRE_POINTS_H
 
-#define POINTS_SAY "say "       /* a line for the user */
-#define POINTS_STORED "stored"  /* the release step may begin */
+#define POINTS_SAY "say "        /* a line for the user */
+#define POINTS_STORED "stored"   /* the release step may begin */
 #define POINTS_TESTING "testing" /* the rest is a test of the point, which another job may end */
-#define POINTS_RESULT "result " /* JSON */
-#define POINTS_ERROR "error "   /* an enum err_code, and its text */
+#define POINTS_RESULT "result "  /* JSON */
+#define POINTS_ERROR "error "    /* an enum err_code, and its text */
 
 #define POINTS_TROUBLE "restore/" /* before an app's name: the subject of a node's hold */
 #define POINTS_SUFFIX ".points"   /* after an app's name: the copies that hold its dumps */

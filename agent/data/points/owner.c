@@ -196,9 +196,8 @@ static json_t *verb_state(const struct call *call, struct err *err)
     node_id_format((node_id){sum}, digest);
     while (ended != NULL && (point_job_is_running(ended) || strcmp(ended->app, call->app) != 0))
         ended = ended->next;
-    return json_pack("{s:s, s:s, s:b, s:s, s:s}", "job",
-                     is_working(call->job) ? call->job->id : "", "hold",
-                     hold != NULL ? hold->id : "", "stopped",
+    return json_pack("{s:s, s:s, s:b, s:s, s:s}", "job", is_working(call->job) ? call->job->id : "",
+                     "hold", hold != NULL ? hold->id : "", "stopped",
                      hold != NULL && hold->is_stored && node_has_stopped_app(node, call->app),
                      "digest", digest, "lastError", ended != NULL ? ended->err.text : "");
 }

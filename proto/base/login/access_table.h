@@ -37,9 +37,9 @@ struct access_row {
     const char *options; /* those of its own that it may have, with spaces between; or NULL */
     enum access_right right;
     enum access_scope scope;
-    bool is_like_git; /* it can do only what a clone and a push can, so signatures need no grant */
+    bool is_like_git;  /* it can do only what a clone and a push can, so signatures need no grant */
     bool is_like_root; /* it has no .right, and needs a key that can push any program */
-    bool follows;     /* it may wait for ever without writing, and must end with the connection */
+    bool follows;      /* it may wait for ever without writing, and must end with the connection */
     const char *usage,
         *summary; /* for the list of commands; a row without a summary is not in it */
 };

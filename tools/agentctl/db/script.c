@@ -34,12 +34,8 @@ static void explain_failure(const struct context *context, const struct app_link
 int db_try_script(const struct context *context, const struct app_link *link,
                   const struct db_script *script, int *status, struct err *err)
 {
-    const char *argv[FIXED_WORDS + ARGUMENTS_MAX + 1] = {"/bin/sh",
-                                                         "-c",
-                                                         ONE_OFF_SCRIPT,
-                                                         tree_text(link->spec, "script"),
-                                                         script->verb,
-                                                         link->app};
+    const char *argv[FIXED_WORDS + ARGUMENTS_MAX + 1] = {
+        "/bin/sh", "-c", ONE_OFF_SCRIPT, tree_text(link->spec, "script"), script->verb, link->app};
     struct one_off run = {.workload = link->server,
                           .argv = argv,
                           .input = script->input,

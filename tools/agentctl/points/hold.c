@@ -20,8 +20,8 @@ static const char *find_unheld(const json_t *status, const char *app, const char
             const char *node = member_string(instance, "node");
             bool has_state = state == NULL || member_is(instance, "state", state);
 
-            if (has_state && member_is(workload, "app", app) && member_true(instance, "nodeAlive") &&
-                json_object_get(states, node) == NULL)
+            if (has_state && member_is(workload, "app", app) &&
+                member_true(instance, "nodeAlive") && json_object_get(states, node) == NULL)
                 return node;
         }
     }
