@@ -21,11 +21,10 @@ $(tail -n 1 "$NOTES/bases")
 EOF
 }
 
-# An idle pair with a sound archive connects once an hour.
+# An idle pair with a sound archive does not connect: the primary extends its log whenever it has a new file.
 exchange() {
-    state="$position $((uptime / HOUR_S))"
-    [ "$state" != "$(note exchanged)" ] || [ -e "$NOTES/again" ] || return 0
-    if sh "$scripts/exchange.sh" run 2>"$NOTES/exchange-error"; then echo "$state" >"$NOTES/exchanged"; fi
+    [ "$position" != "$(note exchanged)" ] || [ -e "$NOTES/again" ] || return 0
+    if sh "$scripts/exchange.sh" run 2>"$NOTES/exchange-error"; then echo "$position" >"$NOTES/exchanged"; fi
 }
 
 # ---- base backups ----
@@ -152,6 +151,7 @@ remove_damaged() {
         nice zstd -qt "$file" 2>/dev/null && status=0 || status=$?
         if [ "$status" != 1 ] || [ ! -e "$file" ]; then continue; fi # a check that was killed says nothing
         mv "$file" "$archive/damaged"
+        rm -f "$NOTES/exchanged"
         error="the log archive had a damaged file, ${file##*/}"
         echo "$error"
     done

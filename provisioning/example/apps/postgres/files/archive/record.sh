@@ -45,6 +45,7 @@ observe() {
     segment=$role.$timeline.$((position / SEGMENT_BYTES))
     if [ "$role" = primary ] && needs_mark && add_mark; then
         marked_segment=$segment marked_uptime=$uptime marked_boot_time=$((clock - uptime))
+        [ "$position" != "$previous" ] || extend_log # or an idle standby would not fetch this mark
     fi
 }
 
