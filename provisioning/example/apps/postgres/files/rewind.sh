@@ -6,13 +6,17 @@
 set -eu
 umask 077
 export LC_ALL=C PGOPTIONS='-c default_transaction_read_only=off -c statement_timeout=0 -c synchronous_commit=local
-    -c client_min_messages=warning'
+    -c client_min_messages=warning -c jit=off' # compiling pg_rewind's listing takes longer than running it
 bin=$1 primary=$2
 data=$HOME/data
 work=$HOME/pair/rewind
 archived=$HOME/archive/files
 LOG_KB=49152 # room for the first segments of the new timeline
 SEGMENT_BYTES=16777216
+PAGE_BYTES=8192
+FILE_BYTES=1073741824  # of a table, which continues in the next file
+COMPARED_KB=16384      # a larger map is copied without a comparison
+STREAMED_BYTES=1048576 # so much common log may cross the network again
 SEGMENT='????????????????????????'
 
 fail() {
@@ -45,7 +49,8 @@ clean_up() {
 finish_crash_recovery() {
     [ "$(control 'Database cluster state')" = "shut down" ] ||
         "$bin/postgres" --single -D "$data" -c config_file="$HOME/pair/postgresql.conf" -c fsync=on -c wal_keep_size=1TB \
-            -c archive_mode=off template1 </dev/null >/dev/null || fail "this Pi's folder does not recover"
+            -c archive_mode=off -c recovery_init_sync_method=syncfs template1 </dev/null >/dev/null ||
+        fail "this Pi's folder does not recover"
 }
 
 # Sets $fork to the number of the segment in which the primary has left this folder's $timeline.
@@ -58,24 +63,84 @@ find_fork() {
     common_bytes=$((0x${position#*/} % SEGMENT_BYTES)) # of that segment
 }
 
-# pg_rewind copies every file in pg_wal, which is 128 MB and more, and has no option against that. So it connects to
-# a temporary database whose pg_ls_dir leaves out that database, and all segments. This Pi has the log up to the fork,
-# and streams the rest. FILE_COPY logs little, and makes the checkpoint that version 15 needs.
+run_pg_rewind() { # FOLDER OPTION
+    "$bin/pg_rewind" --target-pgdata="$1" --source-server="$primary dbname=covey_rewind" "$2" \
+        --config-file="$work/postgresql.conf" --restore-target-wal --no-ensure-shutdown --no-sync 2>&1
+}
+
+# pg_rewind copies much that this Pi has, and has no option against that. So it connects to a temporary database, in
+# which its two functions are replaced. FILE_COPY logs little, and makes the checkpoint that version 15 needs.
 prepare_primary() {
+    echo "restore_command = 'zstd -qdc \"$archived/%f.zst\" >\"%p\"'" >"$work/postgresql.conf"
     is_fork="name ~ '^[0-9A-F]{8}$(digits_of $fork)\$' AND left(name, 8) > '$(printf %08X "$timeline")' COLLATE \"C\""
-    echo 'CREATE DATABASE covey_rewind TEMPLATE template0 STRATEGY FILE_COPY CONNECTION LIMIT 0' | sql postgres
-    found=$(sql covey_rewind <<SQL
+    forked=$(sql postgres <<SQL
+CREATE DATABASE covey_rewind TEMPLATE template0 STRATEGY FILE_COPY CONNECTION LIMIT 0;
+\\connect covey_rewind
 ALTER FUNCTION pg_catalog.pg_ls_dir(text, boolean, boolean) RENAME TO list_all;
+SELECT max(name COLLATE "C") FROM pg_ls_waldir() WHERE $is_fork;
+SQL
+    )
+    [ -n "$forked" ] || fail "the primary no longer has the log since the failover"
+}
+
+# pg_rewind asks for each page that has changed since the last common checkpoint. If the primary's last change of a page
+# lies between that and the fork, this Pi's own log has the whole page, and the replay overwrites whatever is there.
+# An answer may only be short, so it ends with the last other page. A file of 1 GB must keep its length.
+# The dry run names the checkpoint, and then ends because pg_ls_dir is missing. The owner's log does not get that error.
+omit_replayed_pages() {
+    checkpoint=$(PGOPTIONS="$PGOPTIONS -c log_min_messages=fatal" && run_pg_rewind "$data" --dry-run |
+        sed -n "s/.*common checkpoint at \(.*\) on timeline $timeline\$/\1/p")
+    [ -n "$checkpoint" ] && [ "$(control "Latest checkpoint's full_page_writes")" = on ] || return 0
+    sql covey_rewind <<SQL
+ALTER FUNCTION pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean) RENAME TO read_all;
+CREATE FUNCTION pg_catalog.pg_read_binary_file(path text, start bigint, size bigint, missing_ok boolean) RETURNS bytea
+LANGUAGE plpgsql AS \$\$
+DECLARE
+    chunk bytea = read_all(path, start, size, missing_ok);
+    needed int = length(chunk);
+    changed pg_lsn;
+BEGIN
+    IF path !~ '^(global|base/\d+)/[0-9.]+\$' OR start % $PAGE_BYTES <> 0 OR needed % $PAGE_BYTES <> 0
+       OR start + needed = $FILE_BYTES THEN
+        RETURN chunk;
+    END IF;
+    WHILE needed > 0 LOOP
+        -- A page begins with the position of its last change, as two little-endian words.
+        changed = regexp_replace(encode(substr(chunk, needed - $PAGE_BYTES + 1, 8), 'hex'), repeat('(..)', 8), '\4\3\2\1/\8\7\6\5');
+        EXIT WHEN changed <= '$checkpoint' OR changed > '$position';
+        needed = needed - $PAGE_BYTES;
+    END LOOP;
+    RETURN substr(chunk, 1, needed);
+END \$\$;
+SQL
+}
+
+# The listing leaves out the temporary database, all segments, and the maps and other small files that are the same on
+# both Pis. pg_rewind removes what is not listed, so $work keeps a link to each of them.
+omit_common_files() {
+    sql covey_rewind >"$work/same.list" <<SQL
+CREATE UNLOGGED TABLE same (path text PRIMARY KEY, checksum text);
+COPY same FROM STDIN;
+$(cd "$data" && find base global pg_xact -type f -size -$COMPARED_KB'k' -regextype egrep -regex '[a-z0-9/]+_(fsm|vm)|pg_xact/[0-9A-F]+' \
+        -exec md5sum {} + | awk '{ print $2 "\t" $1 }')
+\\.
+DELETE FROM same WHERE checksum IS DISTINCT FROM md5(pg_read_binary_file(path, 0, $COMPARED_KB * 1024, true));
 CREATE FUNCTION pg_catalog.pg_ls_dir(folder text, missing_ok boolean, with_dots boolean) RETURNS SETOF text
 BEGIN ATOMIC
     SELECT name FROM list_all(folder, missing_ok, with_dots) AS name
     WHERE CASE WHEN folder ~ '^pg_wal' THEN name !~ '^[0-9A-F]{24}'
-               ELSE folder <> 'base' OR name <> (SELECT oid::text FROM pg_database WHERE datname = 'covey_rewind') END;
+               WHEN folder = 'base' THEN name <> (SELECT oid::text FROM pg_database WHERE datname = 'covey_rewind')
+               ELSE folder || '/' || name NOT IN (SELECT path FROM same) END;
 END;
-SELECT count(*) FROM pg_ls_waldir() WHERE $is_fork;
+SELECT path FROM same;
 SQL
-    )
-    [ "$found" != 0 ] || fail "the primary no longer has the log since the failover"
+    mkdir "$work/same"
+    link_same_files "$data" "$work/same"
+    find "$data/pg_wal/" -maxdepth 1 -name "$SEGMENT" -exec ln -t "$work" {} +
+}
+
+link_same_files() { # FROM TO
+    (cd "$1" && xargs -r cp --link --parents -t "$2" <"$work/same.list")
 }
 
 # What the database has grown by must fit.
@@ -87,17 +152,13 @@ require_room() {
 
 # pg_rewind says how much it needs to copy before it changes anything.
 rewind() {
-    require_room
-    echo "restore_command = 'zstd -qdc \"$archived/%f.zst\" >\"%p\"'" >"$work/postgresql.conf"
-    find "$data/pg_wal/" -maxdepth 1 -name "$SEGMENT" -exec ln -t "$work" {} +
     mv "$data" "$data.copy"
     sync "$HOME"
-    if ! said=$("$bin/pg_rewind" --target-pgdata="$data.copy" --source-server="$primary dbname=covey_rewind" \
-        --config-file="$work/postgresql.conf" --restore-target-wal --no-ensure-shutdown --no-sync --progress 2>&1); then
+    if ! said=$(run_pg_rewind "$data.copy" --progress); then
         case $said in *"need to copy"*) ;; *) mv "$data.copy" "$data" ;; esac
         fail "pg_rewind has failed: $(echo "$said" | tail -n 1)"
     fi
-    echo "$said" | grep 'diverged\|need to copy\|no rewind' || :
+    echo "$said" | grep 'diverged\|no rewind' || :
 }
 
 # The replay begins at the last checkpoint before the fork, and must not find this Pi's own log after the fork.
@@ -123,6 +184,22 @@ put_common_log_back() {
     truncate -s $SEGMENT_BYTES "$log/$name"
 }
 
+# Streaming always begins with a whole segment. So the primary ends the one with the fork, and sends only its own part.
+# A binary COPY puts 25 bytes before the value and 2 after it. If the result differs, the segment is streamed after all.
+complete_forked_segment() {
+    checksum=$(sql postgres <<SQL
+SELECT count(pg_switch_wal()) WHERE pg_walfile_name(pg_current_wal_flush_lsn()) = '$forked' \\gset
+COPY (SELECT rtrim(pg_read_binary_file('pg_wal/$forked', $common_bytes, $SEGMENT_BYTES), '\x00'))
+TO STDOUT (FORMAT binary) \\g '$work/rest'
+SELECT md5(pg_read_binary_file('pg_wal/$forked', 0, $SEGMENT_BYTES));
+SQL
+    ) || return 0
+    head -c $common_bytes "$log/$(printf %08X "$timeline")$(digits_of $fork)" >"$work/forked"
+    tail -c +26 "$work/rest" | head -c -2 >>"$work/forked"
+    truncate -s $SEGMENT_BYTES "$work/forked"
+    [ "$(md5sum <"$work/forked")" != "$checksum  -" ] || mv "$work/forked" "$log/$forked"
+}
+
 # Covey asks a standby for a new copy only if it does not catch up. So a rewind that has not helped is not repeated.
 if [ -e "$data/standby.signal" ] || [ -n "$(ls "$data/pg_tblspc")" ]; then exit 1; fi
 clean_up
@@ -130,9 +207,16 @@ trap clean_up EXIT
 mkdir "$work"
 finish_crash_recovery
 find_fork
+require_room
 prepare_primary
+omit_replayed_pages
+omit_common_files
 rewind
-[ ! -e "$data.copy/backup_label" ] || put_common_log_back
+if [ -e "$data.copy/backup_label" ]; then
+    link_same_files "$work/same" "$data.copy"
+    put_common_log_back
+    [ $common_bytes -le $STREAMED_BYTES ] || complete_forked_segment
+fi
 touch "$data.copy/standby.signal"
 sync -f "$data.copy"
 mv "$data.copy" "$data"
