@@ -177,7 +177,7 @@ struct call {
 
 static bool is_working(const struct point_job *job)
 {
-    return point_job_is_running(job) && !job->is_testing;
+    return job != NULL && point_job_is_running(job) && !job->is_testing;
 }
 
 static json_t *verb_state(const struct call *call, struct err *err)
