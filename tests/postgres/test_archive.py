@@ -337,6 +337,7 @@ class Pair(WithArchive):
         moment = add(one, "a")
         (base,) = files(one, "*.tar.zst")
         whole = base.read_bytes()
+        until(two, (two.home / "archive/files" / base.name).exists)
         for server in (one, two):
             copy = server.home / "archive/files" / base.name
             copy.write_bytes(whole[:-1])
