@@ -1,6 +1,9 @@
 """The Pis' addresses change under a program that has saved nothing yet. It must not start a second
 time, and no Pi may be taken for off. cluster.yaml has no holdDownSeconds, as after bootstrap."""
 
+import os
+from concurrent.futures import ThreadPoolExecutor
+
 import flock
 from flock import ADDRESS, CLUSTER, Pi, eventually, fixture
 
@@ -86,7 +89,22 @@ class NewAddress(flock.FlockTest):
             pi.start()
         self.assert_undisturbed()
 
-    def test_7_a_pi_that_is_off_is_still_noticed(self) -> None:
+    def test_7_a_copy_under_way_ends_and_can_be_repeated(self) -> None:
+        backup = {"maxRate": "1Mi", "stop": True, "schedule": "0 0 29 2 *"}
+        self.flock.apply({"apps/y/files.yaml": fixture(
+            "files", ["sleep", "2d"], nodeSelector={"disk": "ssd"}, backup=backup)})
+        file = self.pi1.state / "instances/files.0/large"
+        file.write_bytes(os.urandom(32 << 20))
+        with ThreadPoolExecutor() as pool:
+            copy = pool.submit(self.pi1.ctl, "data", "backup", "files")
+            eventually(lambda: list(self.pi2.state.glob("data/**/.large.*")), "no copy begins")
+            self.swap()
+            self.assertIn("a node got a new address", copy.result().stderr)
+        file.write_text("small")
+        self.assert_undisturbed()
+        self.flock.must(self.pi1, "data", "backup", "files")
+
+    def test_8_a_pi_that_is_off_is_still_noticed(self) -> None:
         self.flock.power_off(self.home)
         eventually(lambda: self.other.has_event("is off or cut off"), self.other.events)
 

@@ -40,6 +40,18 @@ BUGS = {
         "->usable = flock_usable(work->flock, peer)",
         "->usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
     ),
+    "pi-with-a-new-address-is-off": Bug(
+        "sim.swapped",
+        "agent/core/flock/absence.c",
+        "if (is_replaced ||",
+        "if (true || is_replaced ||",
+    ),
+    "crossed-handshakes-keep-the-address": Bug(
+        "unit.channel",
+        "proto/wire/channel_open.c",
+        "&& p->current.has_data",
+        "",
+    ),
     "app-is-stopped-for-a-pi-that-builds": Bug(
         "sim.takeover",
         "agent/core/work/takeover.c",
