@@ -58,6 +58,15 @@ static json_t *fetch_pair(const struct context *context, const char *name, struc
     return found;
 }
 
+/* A primary that has lost its standby continues alone, and forgets a switchover to @node. */
+static bool has_given_up(const json_t *before, const json_t *pair, const char *node)
+{
+    bool is_alone = member_is(pair, "state", "alone") || member_is(pair, "state", "copying");
+
+    return member_is(before, "state", "paired") && is_alone && member_true(pair, "serving") &&
+           !member_is(pair, "primary", node);
+}
+
 /* Waits until @node serves in a later term than that of @before, and prints that. */
 static int await_primary(const struct context *context, const json_t *before, const char *node,
                          struct err *err)
@@ -72,6 +81,12 @@ static int await_primary(const struct context *context, const json_t *before, co
 
         os_clock_sleep(POLL_MS);
         pair = fetch_pair(context, name, err);
+        if (has_given_up(before, pair, node)) {
+            err_set(err, ERR_CONFLICT, "%s could not take over. %.300s. See agentctl status", node,
+                    member_string(pair, "message"));
+            json_decref(pair);
+            break;
+        }
         if (pair == NULL) /* a workload without spec.pair is no longer listed */
             done = err->code == ERR_NOTFOUND;
         else
