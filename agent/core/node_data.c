@@ -53,7 +53,8 @@ int64_t node_newest_copy(const struct node *node, node_id member, uint64_t folde
 static struct backup_holder describe_holder(const struct node *node, const struct peer *peer,
                                             uint64_t folder, mono_t now)
 {
-    bool present = peer->self || flock_present(peer);
+    bool can_store = !problem_is_disk_failure(flock_disk_problem(&node->flock, peer));
+    bool present = peer->self || (flock_present(peer) && can_store);
 
     return (struct backup_holder){.id = peer->id,
                                   .present = present,

@@ -19,6 +19,13 @@ static inline bool peer_applies_commits(const struct peer *peer) /* and is not t
     return !peer->self && peer->head.role != VALUE_ROLE_WITNESS;
 }
 
+/* Whether a commit may wait for @peer. One whose disk has failed cannot store it, and catches up
+ * later, as an absent one does. */
+static inline bool peer_can_follow(const struct flock *flock, const struct peer *peer)
+{
+    return flock_present(peer) && !problem_is_disk_failure(flock_disk_problem(flock, peer));
+}
+
 /* False: some records of a present peer are still on their way. */
 bool exchange_merge(struct commits *commits);
 /* Of the records "revision/APP" of @author, as far as they have arrived. */

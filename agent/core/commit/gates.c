@@ -241,11 +241,11 @@ bool unbuilt_is_waiting(const struct group *group)
     return group->state == CANDIDATE_BUILDING || group->state == CANDIDATE_BUILT;
 }
 
-/* A peer that is absent or applies no commits counts as having all results. */
+/* A peer that cannot follow or applies no commits counts as having all results. */
 static uint8_t find_peer_state(const struct commits *commits, const struct group *group,
                                const struct peer *peer)
 {
-    if (!peer_applies_commits(peer) || !flock_present(peer))
+    if (!peer_applies_commits(peer) || !peer_can_follow(commits->flock, peer))
         return CANDIDATE_BUILT;
     return exchange_progress(commits, peer, group).state;
 }

@@ -8,7 +8,7 @@ enum load_merge merger_decide(const struct flock *flock, int64_t retry_ms)
         return LOAD_MERGE_NOW;
     for (size_t i = 0; i < flock->peer_count; i++) {
         const struct peer *peer = &flock->peers[i];
-        bool can_merge = flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS;
+        bool can_merge = peer_can_follow(flock, peer) && peer->head.role != VALUE_ROLE_WITNESS;
 
         if (can_merge && peer->id.v < flock->core->config.self.v)
             return LOAD_MERGE_LATER;

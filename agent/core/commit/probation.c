@@ -233,7 +233,7 @@ static void view_peers(const struct commits *commits, const struct group *group,
         if (!peer_applies_commits(peer))
             continue;
         progress = exchange_progress(commits, peer, group);
-        if (!flock_present(peer)) {
+        if (!peer_can_follow(commits->flock, peer)) {
             view_absent_peer(commits, peer, progress, view);
             continue;
         }

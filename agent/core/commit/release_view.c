@@ -65,6 +65,17 @@ static struct release_cause wait_for_node(const char *name, bool is_present)
     return wait;
 }
 
+static struct release_cause wait_for_peer(const struct commits *commits, const struct peer *peer)
+{
+    bool can_follow = peer_can_follow(commits->flock, peer);
+    struct release_cause wait = wait_for_node(peer->head.name, can_follow);
+
+    if (!can_follow && flock_present(peer))
+        snprintf(wait.detail.cause, sizeof wait.detail.cause,
+                 "it waits for %s, whose SD card has failed: see agentctl status", peer->head.name);
+    return wait;
+}
+
 static void view_gate(const struct commits *commits, const struct group *group,
                       struct release_cause *wait)
 {
@@ -106,14 +117,15 @@ static void view_trial(const struct commits *commits, const struct group *group,
         if (!peer_applies_commits(peer))
             continue;
         progress = exchange_progress(commits, peer, group);
-        if (progress.state == CANDIDATE_UNHEALTHY && is_reported && flock_present(peer)) {
+        if (progress.state == CANDIDATE_UNHEALTHY && is_reported &&
+            peer_can_follow(commits->flock, peer)) {
             view->state = RELEASE_STATE_UNHEALTHY;
             view->cause = app_releases_latest_cause(commits);
         }
         /* An absent node is named only when the present ones have done their part. */
         if (is_ready_here && view->wait.code != CAUSE_NODE &&
-            (!flock_present(peer) || !peer_has_tried(progress)))
-            view->wait = wait_for_node(peer->head.name, flock_present(peer));
+            (!peer_can_follow(commits->flock, peer) || !peer_has_tried(progress)))
+            view->wait = wait_for_peer(commits, peer);
     }
 }
 
@@ -191,8 +203,8 @@ static void view_refusals(const struct commits *commits, const char *prefix,
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
 
-        if (!flock_present(peer) || text_starts_with(peer->commit.commit, prefix) ||
-            !has_refused(commits, peer, prefix))
+        if (!peer_can_follow(commits->flock, peer) ||
+            text_starts_with(peer->commit.commit, prefix) || !has_refused(commits, peer, prefix))
             continue;
         view->state = peer->commit.state == VALUE_COMMIT_DIVERGED ? RELEASE_STATE_DIVERGED
                                                                   : RELEASE_STATE_BLOCKED;

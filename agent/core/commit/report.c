@@ -39,7 +39,7 @@ const char *commits_find_behind(const struct commits *commits, const struct app 
         const struct peer *peer = &commits->flock->peers[i];
 
         if (peer->self ? commits_is_switching(commits)
-                       : peer_applies_commits(peer) && flock_present(peer) &&
+                       : peer_applies_commits(peer) && peer_can_follow(commits->flock, peer) &&
                              exchange_is_behind(commits, peer, app))
             return peer->head.name;
     }

@@ -230,13 +230,20 @@ void progress_print_pending(const char *commit, const char *why)
 static const char *find_awaited(const struct progress *p, const json_t *status)
 {
     const json_t *item;
-    bool away = member_is(json_object_get(p->record, "waitsFor"), "code", "NodeAway");
+    const json_t *wait = json_object_get(p->record, "waitsFor");
+    bool away = member_is(wait, "code", "NodeAway");
     size_t i;
 
     json_array_foreach(json_object_get(status, "apps"), i, item)
     {
         bool is_changed = member_true(item, "changed") && !is_of_other_push(p, status, item);
+        const json_t *there =
+            member_find(json_object_get(item, "instances"), "node", member_string(wait, "node"));
+        bool is_on_failed_card = member_true(there, "nodeAlive") && member_true(there, "kept") &&
+                                 member_integer(item, "desired") == 1;
 
+        if (away && is_changed && is_on_failed_card)
+            return member_string(wait, "message");
         if (away && is_changed && member_integer(item, "ready") == 0 &&
             member_string(item, "pending")[0] != '\0')
             return member_string(item, "pending");

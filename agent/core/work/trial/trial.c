@@ -238,7 +238,7 @@ static bool is_peer_trying(const struct work *work, const struct group *group)
         const struct peer *peer = &work->flock->peers[i];
         struct peer_progress progress;
 
-        if (!peer_applies_commits(peer) || !flock_present(peer))
+        if (!peer_applies_commits(peer) || !peer_can_follow(work->flock, peer))
             continue;
         progress = exchange_progress(work->commits, peer, group);
         trying = trying || progress.state == CANDIDATE_TRYING || progress.tries_other;
@@ -275,7 +275,7 @@ static void view_peer_timeouts(const struct work *work, const struct group *grou
         const struct peer *peer = &work->flock->peers[i];
         uint8_t state = CANDIDATE_NONE;
 
-        if (peer_applies_commits(peer) && flock_present(peer))
+        if (peer_applies_commits(peer) && peer_can_follow(work->flock, peer))
             state = exchange_progress(work->commits, peer, group).state;
         if (!candidate_runs(state))
             continue;

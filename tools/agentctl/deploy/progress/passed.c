@@ -156,6 +156,22 @@ static bool describe_deferral(const struct passed_push *push, const json_t *stat
     return false;
 }
 
+/* No commit waits for such a node. */
+static bool has_failed_disk(const json_t *status, const char *node)
+{
+    const json_t *trouble;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
+    {
+        if (member_is(trouble, "node", node) && member_is(trouble, "subject", "disk"))
+            return member_is(trouble, "code", "DiskReadOnly") ||
+                   member_is(trouble, "code", "DiskErrors") ||
+                   member_is(trouble, "code", "DiskHangs");
+    }
+    return false;
+}
+
 enum verdict passed_print(const struct passed_push *push, const json_t *status)
 {
     const char *commit = member_string(push->record, "commit");
@@ -170,7 +186,7 @@ enum verdict passed_print(const struct passed_push *push, const json_t *status)
     }
     json_array_foreach(json_object_get(status, "nodes"), i, node)
     {
-        if (verdict_state(node) != NULL)
+        if (verdict_state(node) != NULL && !has_failed_disk(status, member_string(node, "name")))
             text_join(nodes, sizeof nodes, ", ", "%s", member_string(node, "name"));
     }
     fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "commit %.10s runs on %s\n", commit, nodes);
