@@ -35,7 +35,7 @@ agent/desired/settings
 agent/desired/parse agent/config agent/process
 agent/builds/helper
 agent/core/machine agent/core/revision
-agent/core/core.+agent/core/event.+agent/core/effect.+agent/core/outbox.+agent/core/status.h
+agent/core/core.+agent/core/event.+agent/core/effect.+agent/core/outbox.+agent/core/status.h+agent/core/status_disk.h
 agent/core/flock agent/core/health
 agent/core/commit agent/core/data
 agent/core/address

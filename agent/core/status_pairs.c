@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/status_disk.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/pairs.h"
 #include "proto/base/text.h"
@@ -77,12 +78,22 @@ static void describe_waiting(const struct side *own, const struct peer *other, b
     problem_write(problem, out->text, sizeof out->text);
 }
 
-static void describe_alone(const struct side *other, struct status_pair *out)
+static const char *find_failed_disk(const struct status *status)
+{
+    for (size_t i = 0; i < status->node_count; i++)
+        if (problem_is_disk_failure(status->nodes[i].disk_problem))
+            return status->nodes[i].name;
+    return NULL;
+}
+
+static void describe_alone(const struct status *status, const struct side *other,
+                           struct status_pair *out)
 {
     int used = snprintf(out->text, sizeof out->text, "%s runs alone on %s, which has its only copy",
                         out->name, out->primary);
     char *rest = out->text + used;
     size_t size = sizeof out->text - (size_t)used;
+    const char *failed = find_failed_disk(status);
 
     if (other->peer != NULL && !flock_present(other->peer)) {
         /* The absent Pi is a finding of its own, so the details leave it out. */
@@ -91,7 +102,9 @@ static void describe_alone(const struct side *other, struct status_pair *out)
                  other->peer->head.name, out->details.what);
         return;
     }
-    if (other->peer == NULL)
+    if (other->peer == NULL && failed != NULL && strcmp(failed, out->primary) != 0)
+        snprintf(rest, size, ", until %s has a working SD card", failed);
+    else if (other->peer == NULL)
         snprintf(rest, size,
                  ": no other node can be its standby. Check labels, secrets and drained nodes");
     else if (other->value.detail[0] != '\0')
@@ -119,7 +132,7 @@ static void describe_pair(const struct status *status, const struct side *own,
         problem_write(&out->details, out->text, sizeof out->text);
         break;
     case PAIR_ALONE:
-        describe_alone(other, out);
+        describe_alone(status, other, out);
         break;
     case PAIR_COPYING:
         snprintf(out->text, sizeof out->text, "%s runs alone on %s while it is copied to %s%s%s",
@@ -137,6 +150,11 @@ static void describe_pair(const struct status *status, const struct side *own,
         problem_write(&out->details, out->text, sizeof out->text);
         break;
     default:
+        if (problem_is_disk_failure(status_disk_problem(status, own->peer->id))) {
+            snprintf(out->text, sizeof out->text, "%s cannot run on the failed card of %s",
+                     out->name, own->peer->head.name);
+            break;
+        }
         snprintf(out->text, sizeof out->text, "%s %s on %s%s%s", out->name,
                  own->value.serves ? "waits for its standby, and has its primary"
                                    : "is starting or changing roles",

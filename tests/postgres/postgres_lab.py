@@ -217,7 +217,7 @@ class WithCards(Cluster):
         pi.state.mkdir()
         device = run("losetup", "--find", "--show", pi.folder / "card").stdout.strip()
         try:
-            run("mount", device, pi.state)
+            run("mount", "-o", "errors=remount-ro", device, pi.state)
         finally:
             run("losetup", "--detach", device)  # as soon as it is unmounted
         pi.state.chmod(0o711)

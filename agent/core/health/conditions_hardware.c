@@ -63,18 +63,19 @@ static void advise_on_card(const struct status *status, const struct status_node
 {
     const struct status_node *heir = find_heir(status);
     const char *folder = find_data(status, node, false);
+    const char *primary = find_data(status, node, true);
     bool is_readable = status_is_present(node) && node->disk_problem == PROBLEM_DISK_READ_ONLY;
-    bool is_needed =
-        folder != NULL || find_data(status, node, true) != NULL || has_waiting_pair(status);
+    bool is_needed = folder != NULL || primary != NULL || has_waiting_pair(status);
 
     if (heir == NULL) {
         advice_set(next,
                    "No other Pi can take its data. Start one, or switch %s off and on and run: {}",
                    node->name);
         advice_add_command(next, "agentctl status");
-    } else if (folder != NULL && is_readable) {
+    } else if ((folder != NULL || primary != NULL) && is_readable) {
         advice_set(next, "Leave %s on, and move its data off the card: {}", node->name);
-        advice_add_command(next, "agentctl data move %s %s", folder, heir->name);
+        advice_add_command(next, "agentctl data move %s %s", folder != NULL ? folder : primary,
+                           heir->name);
     } else if (is_needed && status_is_present(node)) {
         advice_set(next,
                    "Its card has the newest data, so switch %s off and on. If the card still "

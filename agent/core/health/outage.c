@@ -1,5 +1,6 @@
 #include "agent/core/health/outage.h"
 
+#include "agent/core/status_disk.h"
 #include "agent/desired/exposure.h"
 #include "agent/desired/policy/policy.h"
 #include "proto/base/array.h"
@@ -15,14 +16,6 @@ bool outage_is_down(const struct status *status, const struct status_app *worklo
     return workload->ready == 0;
 }
 
-static uint8_t find_disk_problem(const struct status *status, node_id node)
-{
-    for (size_t i = 0; i < status->node_count; i++)
-        if (node_id_equal(status->nodes[i].id, node))
-            return status->nodes[i].disk_problem;
-    return PROBLEM_GENERAL;
-}
-
 /* A program can be ready although its disk has failed. Without data it does well on a read-only
  * disk, but not on one that withholds its code. */
 static bool lacks_disk(const struct status *status, const struct status_app *workload)
@@ -31,7 +24,7 @@ static bool lacks_disk(const struct status *status, const struct status_app *wor
 
     for (size_t i = workload->first; i < workload->first + workload->count; i++) {
         const struct status_instance *instance = &status->instances[i];
-        uint8_t code = find_disk_problem(status, instance->node);
+        uint8_t code = status_disk_problem(status, instance->node);
 
         if (instance->kept && problem_is_disk_failure(code))
             return true;

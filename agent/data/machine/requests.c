@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/status_disk.h"
 #include "agent/core/data/lineage.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/text.h"
@@ -190,6 +191,28 @@ static int read_move(struct data_job *job, const struct data_claim *claim, struc
     return ERR_NONE;
 }
 
+/* Only a primary that cannot store, and has had no standby to take over, moves like a folder. */
+static int check_pair_move(const struct data_job *job, const char *workload, struct err *err)
+{
+    struct status *status = data_status(job->machine);
+    bool is_stranded = false;
+
+    if (status == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    for (size_t i = 0; i < status->pair_count; i++) {
+        const struct status_pair *pair = &status->pairs[i];
+
+        if (strcmp(pair->name, workload) == 0 && strcmp(pair->primary, job->owner_name) == 0)
+            is_stranded = pair->state != PAIR_PAIRED &&
+                          status_disk_problem(status, job->owner) == PROBLEM_DISK_READ_ONLY;
+    }
+    status_free(status);
+    if (is_stranded)
+        return ERR_NONE;
+    return err_set(err, ERR_CONFLICT, "%s is a pair: use agentctl data switchover %s", workload,
+                   workload);
+}
+
 /* The new folder's identity records whose folder it was, so that a rollback can hand it back. */
 static void note_takeover(struct data_job *job)
 {
@@ -231,9 +254,9 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
                        workload->name);
     snprintf(job->staged, sizeof job->staged, "%s", job->name);
     choose_owner(job, claim);
-    if (job->operation.type == OPERATION_MOVE && workload->pair != NULL)
-        return err_set(err, ERR_CONFLICT, "%s is a pair: use agentctl data switchover %s",
-                       workload->name, workload->name);
+    if (job->operation.type == OPERATION_MOVE && workload->pair != NULL &&
+        check_pair_move(job, workload->name, err) != ERR_NONE)
+        return err->code;
     if (job->operation.type == OPERATION_MOVE)
         return read_move(job, claim, err);
     if (job->operation.type == OPERATION_NEW)
@@ -292,6 +315,27 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
     }
 }
 
+/* To start a helper program from a disk that hangs would block the event loop of that node. */
+static int check_disks(const struct data_job *job, struct err *err)
+{
+    struct status *status = data_status(job->machine);
+    const char *hung = NULL;
+
+    if (status == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (status_disk_problem(status, job->machine->id) == PROBLEM_DISK_HANGS)
+        hung = job->machine->name;
+    else if (status_disk_problem(status, job->source_node) == PROBLEM_DISK_HANGS)
+        hung = job->source_name;
+    status_free(status);
+    if (hung == NULL)
+        return ERR_NONE;
+    return err_set(err, ERR_CONFLICT,
+                   "the SD card of %s hangs, so nothing can be read from it or written to it. For "
+                   "the next step, run: agentctl status",
+                   hung);
+}
+
 /* Checks that @job can run beside the others, and forgets the oldest finished one if need be. */
 static int make_room(struct data_machine *machine, const struct data_job *job, struct err *err)
 {
@@ -328,7 +372,8 @@ static json_t *verb_start(struct data_machine *machine, const json_t *request, s
     }
     job->machine = machine;
     job->began_ms = data_now(machine).ms;
-    if (read_request(request, job, err) != ERR_NONE || make_room(machine, job, err) != ERR_NONE) {
+    if (read_request(request, job, err) != ERR_NONE || check_disks(job, err) != ERR_NONE ||
+        make_room(machine, job, err) != ERR_NONE) {
         free(job);
         return NULL;
     }

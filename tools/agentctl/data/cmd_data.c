@@ -293,6 +293,11 @@ static int run_export(const struct call *call, struct err *err)
         source = data_k3s_copy(call->item, call->argument, err);
     else if (!live && call->argument == NULL && call->item->state == LISTING_ORPHANED)
         source = choose_source(call->list, NULL, call->name, err);
+    else if (!live && call->item->copies == NULL && call->argument == NULL &&
+             call->item->state == LISTING_IN_USE && call->list->problems == NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "%s has no copy to export yet. To make one: agentctl data backup %s",
+                       call->name, call->name);
     else if (!live && call->argument == NULL && newest != NULL &&
              call->item->state == LISTING_IN_USE)
         source = newest;
