@@ -38,7 +38,9 @@ int os_locks_open(const char *home, int *locks, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     *locks = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    return *locks >= 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "open %s", path);
+    if (*locks < 0)
+        return err_errno(err, errno == EROFS ? ERR_DENIED : ERR_IO, errno, "open %s", path);
+    return ERR_NONE;
 }
 
 static int set_lock(int locks, int command, short type, size_t byte, struct err *err)

@@ -12,7 +12,8 @@
  */
 int os_locks_format_path(const char *home, const char *name, char path[PATH_MAX], struct err *err);
 
-/* Opens the lock file of @home. Closing *@locks ends all locks. Errors: ERR_IO, ERR_NOSPACE. */
+/* Opens the lock file of @home. Closing *@locks ends all locks. Errors: ERR_DENIED (the disk is
+ * read-only), ERR_IO, ERR_NOSPACE. */
 int os_locks_open(const char *home, int *locks, struct err *err);
 
 /* Only the process that has the turn may begin to use a layer. A turn and a hold belong to the open

@@ -149,12 +149,14 @@ int os_overlay_acquire(const struct overlay_spec *spec, int locks, struct overla
     if (home < 0)
         return err_errno(err, ERR_IO, errno, "open its data folder");
     start.job = (struct reconciliation){spec, home, &access->conflicts};
-    rc = try_in_turns(locks, attempt_start, &start, err);
+    rc = locks >= 0 ? try_in_turns(locks, attempt_start, &start, err)
+                    : err_set(err, ERR_DENIED, "the disk is read-only");
     if (rc == ERR_NONE)
         rc = os_locks_hold(locks, access->layer, err);
     if (rc == ERR_DENIED && (has_data(home, 0) || has_data(home, 1))) {
         err->code = ERR_IO;
-        rc = err_wrap(err, "the data beside its code needs Linux 5.19 and ext4 on this node");
+        rc = err_wrap(err, "the data beside its code needs %s on this node",
+                      locks >= 0 ? "Linux 5.19 and ext4" : "a working SD card");
     }
     close(home);
     return rc;

@@ -16,7 +16,8 @@ struct overlay_access {
 /* Finds or mounts the overlay of @spec. It may block for long and change the caller's mount
  * namespace, so a child process calls it. After success, @locks (os_locks.h) holds the layer and
  * has the turn. Errors: ERR_DENIED (this node cannot mount it, and the program has no data in it),
- * ERR_CONFLICT (another version uses the data), ERR_IO, ERR_NOSPACE, ERR_NOMEM, ERR_LIMIT. */
+ * ERR_CONFLICT (another version uses the data), ERR_IO, ERR_NOSPACE, ERR_NOMEM, ERR_LIMIT.
+ * @locks is -1 on a read-only disk, where it cannot be mounted. */
 int os_overlay_acquire(const struct overlay_spec *spec, int locks, struct overlay_access *access,
                        struct err *err);
 
@@ -28,7 +29,8 @@ struct overlay_view {
 
 /* Opens the directory that holds @path in @layer of the data folder @home: through the overlay if
  * that is mounted, and otherwise directly. No new overlay is mounted until the view is closed,
- * which it must be after an error too. Blocks. Errors: ERR_NOTFOUND, ERR_IO, ERR_LIMIT. */
+ * which it must be after an error too. Blocks. Errors: ERR_NOTFOUND, ERR_LIMIT, and those of
+ * os_locks_open. */
 int os_overlay_open_view(const char *home, size_t layer, const char *path,
                          struct overlay_view *view, struct err *err);
 void os_overlay_close_view(const struct overlay_view *view);

@@ -48,7 +48,7 @@ __attribute__((noreturn)) static void run_child(const struct shim *s, int socket
         (s->overlay_locks >= 0 && dup2(s->overlay_locks, FD_LOCKS) < 0))
         _exit(0);
     close_range(3, ~0U, 0);
-    result.err.code = prepare(s->spec, FD_LOCKS, &result);
+    result.err.code = prepare(s->spec, s->overlay_locks >= 0 ? FD_LOCKS : -1, &result);
     (void)shim_message_send(FD_RESULT, (const char *)&result, sizeof result, &result.overlay.mounts,
                             result.overlay.mounts >= 0 ? 1 : 0);
     _exit(0);
@@ -60,7 +60,9 @@ int life_start_preparing(struct shim *s, struct err *err)
     int ends[2];
     int rc = ERR_NONE;
 
-    if (overlay->build != NULL && os_locks_open(overlay->home, &s->overlay_locks, err) != ERR_NONE)
+    /* On a read-only disk, a program without data can still run from its build. */
+    if (overlay->build != NULL &&
+        os_locks_open(overlay->home, &s->overlay_locks, err) != ERR_NONE && err->code != ERR_DENIED)
         return err->code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
         return err_errno(err, ERR_IO, errno, "create a socket for %s", s->spec->instance);
