@@ -298,7 +298,7 @@ void uv_instances_abandon_stopping(struct uv_instances *instances)
         if (!os_shim_kill(&instances->where, run->name, place.cgroups))
             continue;
         close_run(run);
-        post_instance(run, NODE_EXITED, NULL, killed, "killed, because its disk hangs");
+        post_instance(run, NODE_EXITED, NULL, killed, "because its disk hangs");
     }
 }
 

@@ -87,11 +87,48 @@ class ReadOnly(DataTest):
             self.assertEqual(read_rows(self.pi1.state / f"instances/{name}.0"), rows[name])
 
 
+def built(name, version, **spec):
+    """As a pushed app: with a build that it may write to, and a release step."""
+    return {f"apps/{name}/src/version": version, f"apps/{name}/app.yaml": workload(
+        name, ["sh", "-c", "cat version && exec sleep 1d"], workingDir="${self:buildDir}",
+        build={"command": ["true"], "writable": {}}, updateStrategy={"order": "Recreate"},
+        lifecycle={"preUpdate": {"exec": {"command": ["true"]}}}, **spec)}
+
+
+class Changes(DataTest):
+    make = card_lab.Flock
+
+    def push(self, files):
+        self.flock.write(files, "a change")
+        return self.flock.git("push", self.pi1.repository, "HEAD:main", check=False).stderr
+
+    def test_pushes_and_restarts_go_on_without_the_card(self):
+        kept = {"data": "keep", "backup": {}, "nodeSelector": {"data": "true"}}
+        self.flock.apply({"cluster.yaml": cluster("pi2")} | built("notes", "1", **kept) | built(
+            "bound", "1", data="scratch", nodeSelector={"covey.dev/node": "pi2"}))
+        on_pi1 = kept | {"nodeSelector": {"covey.dev/node": "pi1"}}
+        self.flock.apply({"cluster.yaml": cluster("pi1", "pi2")} | built("shop", "1", **on_pi1))
+        card_lab.sync(self.pi2)
+        card_lab.make_read_only(self.pi2)
+        eventually(lambda: "read-only" in self.pi1.headline(), self.pi1.headline)
+        with self.subTest("an app without data starts on that card"):
+            self.must("--timeout", "30", "restart", "bound")
+        with self.subTest("commands name the card"):
+            self.assertIn("stays drained", self.flock.must(self.pi1, "undrain", "pi2").stdout)
+            self.assertIn("another Pi", self.pi2.ctl("destroy", "bound", "--yes").stderr)
+        for files in (built("shop", "2", **on_pi1), built("new", "1", data="onceWritten")):
+            self.assertRegex(self.push(files), r"ready: .* runs on pi1\s")
+        self.assertIn("pi2, whose SD card has failed", self.push(built("notes", "2", **kept)))
+        self.must("data", "move", "notes", "pi1")
+        eventually(lambda: self.pi1.commit()["health"] == "good", self.pi1.headline)
+
+
 class Hung(DataTest):
     make = card_lab.Flock
 
     def test_a_singleton_leaves_although_its_shim_hangs(self):
         self.flock.apply({"cluster.yaml": cluster(), "apps/web/vip.yaml": flock.VIP,
+                          "apps/notes/app.yaml": workload("notes", ["sleep", "1d"], data="keep"),
                           "apps/bot/app.yaml": workload(
                               "bot", ["sh", "-c", "while sleep 1; do echo log; done"],
                               singleton=True)})
@@ -102,6 +139,7 @@ class Hung(DataTest):
             eventually(lambda: dict(well.processes()).get("bot.0"), well.headline)
             self.assertFalse(os.path.exists(f"/proc/{pid}/exe"), "it runs twice")
             self.assertIs(self.flock.owner(), well)
+            self.assertIn("hangs", well.ctl("data", "new", "notes", "--node", sick.name).stderr)
         self.flock.settle()
         self.assertEqual(len(sick.has_event("because its disk hangs")), 1)
         self.flock.must(well, "drain")

@@ -211,6 +211,10 @@ static json_t *set_drain(struct api *api, const char *node, const json_t *argume
     }
     door_drain_node(api->door, drain != 0);
     persist_fact(api->persist, FACT_DRAIN, &(bool){drain != 0}, 1);
+    if (drain == 0 && api->self->node != NULL && node_yields(api->self->node))
+        return api_message("Drain",
+                           "%s stays drained until its SD card works reliably: see agentctl status",
+                           node);
     return drain != 0 ? describe_drain(api, node)
                       : api_message("Drain", "%s is no longer drained", node);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/core/status_disk.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/desired/parse/sources.h"
 #include "agent/git/branch/os_git_accept.h"
@@ -91,11 +92,17 @@ void api_post_trust(struct api *api, struct http_request *request)
 void api_get_repository(struct api *api, struct http_request *request)
 {
     const struct git_repo *repo = &api->repository->repo;
+    struct status *status = api->self->node != NULL ? self_status(api->self) : NULL;
+    bool has_failed =
+        status != NULL && problem_is_disk_failure(status_disk_problem(status, status->self));
 
-    api_reply_json(request, json_pack("{s:s, s:s, s:s, s:s, s:b, s:b}", "apiVersion", API_VERSION,
-                                      "kind", "Repository", "path", repo->path, "branch",
-                                      repo->branch, "mustBeSigned", (int)git_is_strict(repo),
-                                      "pulls", api->self->config->repository.remote_count > 0));
+    status_free(status);
+    api_reply_json(request,
+                   json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:b}", "apiVersion", API_VERSION,
+                             "kind", "Repository", "path", repo->path, "branch", repo->branch,
+                             "mustBeSigned", (int)git_is_strict(repo), "pulls",
+                             api->self->config->repository.remote_count > 0, "diskFailed",
+                             (int)has_failed));
 }
 
 /* Builds the commit that reverts the branch to a revision. agentctl signs it and posts it back. */

@@ -22,6 +22,10 @@ int apps_get_repository(const struct context *context, bool can_sign, const char
 {
     int rc = client_request(context, "GET", "/v1/repository", NULL, repository, NULL, err);
 
+    if (rc == ERR_NONE && member_true(*repository, "diskFailed"))
+        return err_set(err, ERR_IO,
+                       "the SD card of this Pi has failed, so it cannot store a change. Send the "
+                       "same push or command to another Pi. See agentctl status");
     if (rc == ERR_NONE && member_true(*repository, "pulls"))
         return err_set(err, ERR_DENIED,
                        "this Pi pulls from a Git remote, which would lack a commit that is made "
