@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/status_disk.h"
 #include "agent/core/data/lineage.h"
+#include "agent/core/status_disk.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/text.h"
 #include "proto/wire/points.h"
@@ -319,21 +319,23 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
 static int check_disks(const struct data_job *job, struct err *err)
 {
     struct status *status = data_status(job->machine);
-    const char *hung = NULL;
+    int rc = ERR_NONE;
 
     if (status == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (status_disk_problem(status, job->machine->id) == PROBLEM_DISK_HANGS)
-        hung = job->machine->name;
-    else if (status_disk_problem(status, job->source_node) == PROBLEM_DISK_HANGS)
-        hung = job->source_name;
+    for (size_t i = 0; i < status->node_count; i++) {
+        const struct status_node *node = &status->nodes[i];
+        bool takes_part = node->self || node_id_equal(node->id, job->source_node) ||
+                          node_id_equal(node->id, job->target);
+
+        if (takes_part && node->disk_problem == PROBLEM_DISK_HANGS)
+            rc = err_set(err, ERR_CONFLICT,
+                         "the SD card of %s hangs, so nothing can be read from it or written to "
+                         "it. For the next step, run: agentctl status",
+                         node->name);
+    }
     status_free(status);
-    if (hung == NULL)
-        return ERR_NONE;
-    return err_set(err, ERR_CONFLICT,
-                   "the SD card of %s hangs, so nothing can be read from it or written to it. For "
-                   "the next step, run: agentctl status",
-                   hung);
+    return rc;
 }
 
 /* Checks that @job can run beside the others, and forgets the oldest finished one if need be. */
