@@ -106,6 +106,9 @@ class Recover(LinkTest):
         self.pull()
         self.push("notes", {**PLAIN, "version": "3"})
         self.assertEqual(self.inside("notes", "cat note version"), "milk\n3")
+        said = self.shell("points", "restore", "notes", old["id"], timeout=BACKUP_S).stdout
+        self.assertEqual(self.inside("notes", "cat note version"), "milk\n1", said)
+        self.push("notes", {"version": "4"})
         self.shell("rollback", "notes", self.first_release)
         self.assertEqual(self.inside("notes", "echo $TOKEN $(cat version)"), "sesame 1")
 

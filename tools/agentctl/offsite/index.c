@@ -2,8 +2,10 @@
 
 #include "agent/data/os_offsite.h"
 #include "agent/sys/os_clock.h"
+#include "proto/wire/keys.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/offsite/offsite.h"
+#include "tools/agentctl/offsite/recovery/recovery.h"
 
 /* The time of the data @name that this process has backed up, or NULL. */
 static json_t *read_gathered_time(const char *name)
@@ -116,6 +118,25 @@ int offsite_fetch_export(const struct context *context, const char *id, const ch
         rc = download_unpack_whole(&download, folder, err);
     json_decref(download.damaged);
     json_decref(snapshots);
+    offsite_close(&offsite);
+    return rc;
+}
+
+int offsite_fetch_revision(const struct context *context, const json_t *snapshot, const char *app,
+                           char commit[COMMIT_TEXT], struct err *err)
+{
+    struct offsite offsite;
+    struct recovery recovery = {.offsite = &offsite};
+    int rc = offsite_open(&offsite, context, err);
+
+    if (rc == ERR_NONE)
+        rc = keys_start(err);
+    if (rc == ERR_NONE)
+        rc = offsite_lock(&offsite, err);
+    if (rc == ERR_NONE)
+        rc = os_path_format(recovery.card, err, "%s/staged", offsite.folder);
+    if (rc == ERR_NONE)
+        rc = recovery_read_revision(&recovery, snapshot, app, commit, err);
     offsite_close(&offsite);
     return rc;
 }

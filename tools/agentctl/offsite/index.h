@@ -17,4 +17,9 @@ json_t *offsite_fetch_index(const struct context *context);
 int offsite_fetch_export(const struct context *context, const char *id, const char *name,
                          const char *only, const char *folder, struct err *err);
 
+/* Likewise finds the commit as which @app ran when @snapshot, an item of the index, was made; "" if
+ * it did not run. The snapshot knows that also after a fire, and when the Pis have forgotten it. */
+int offsite_fetch_revision(const struct context *context, const json_t *snapshot, const char *app,
+                           char commit[COMMIT_TEXT], struct err *err);
+
 #endif

@@ -180,6 +180,15 @@ static int choose_part(struct plan *plan, size_t index, struct err *err)
 
 /* ---- the code ---- */
 
+static void suggest_migrations(const struct plan *plan)
+{
+    const struct job *job = plan->job;
+
+    if (job->survey.timeline.has_step && plan->file == NULL)
+        job_say(ROW "If it needs its migrations, run them again: ssh covey@%s.local run %s COMMAND",
+                "", job->node, job->app);
+}
+
 static int keep_newer_code(const struct plan *plan, const char *commit, struct err *err)
 {
     const struct job *job = plan->job;
@@ -192,9 +201,7 @@ static int keep_newer_code(const struct plan *plan, const char *commit, struct e
             "To go back to that code too, write --only %s,code. Or add --keep-code",
             job->app, plan->only);
     job_say(ROW "left as it is now, although the release %.10s ran then", "code", commit);
-    if (may_not_fit)
-        job_say(ROW "If it needs its migrations, run them again: ssh covey@%s.local run %s COMMAND",
-                "", job->node, job->app);
+    suggest_migrations(plan);
     return ERR_NONE;
 }
 
@@ -209,8 +216,11 @@ static int choose_code(const struct plan *plan, struct err *err)
     const struct job *job = plan->job;
     bool is_left_out = plan->file != NULL || (plan->only != NULL && !lists(plan->only, "code"));
 
-    if (then == NULL || member_is(then, "code", "") || now == NULL) {
+    if (then == NULL && plan->point.snapshot != NULL) {
+        job_say(ROW "not known until the restore has fetched the snapshot", "code");
+    } else if (then == NULL || member_is(then, "code", "") || now == NULL) {
         job_say(ROW "left as it is now: no release is known to have run then", "code");
+        suggest_migrations(plan);
     } else if (fills_other(plan)) {
         job_say(ROW "left as it is now. %s ran %.10s (%s)", "code", plan->from->app, commit,
                 subject);

@@ -3,9 +3,12 @@
 
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/offsite/index.h"
 #include "tools/agentctl/points/job.h"
+
+#define QUERY_MAX 192
 
 struct download {
     const struct job *job;
@@ -65,6 +68,31 @@ static int fetch_dump(const struct download *d, struct err *err)
     return is_fetched && rc == ERR_NOTFOUND ? ERR_NONE : rc; /* the app was linked later */
 }
 
+/* A failure must not keep the owner from the data. Only a pushed app goes back to such a release,
+ * because another would get secrets that may be sealed to lost Pis. */
+static void note_release(const struct job *job, const json_t *snapshot, json_t *label)
+{
+    char commit[COMMIT_TEXT], path[QUERY_MAX];
+    struct timeline then = {0};
+    const json_t *release;
+    struct err err;
+    json_t *list;
+
+    if (offsite_fetch_revision(job->context, snapshot, job->app, commit, &err) != ERR_NONE) {
+        job_say("The snapshot's release cannot be read: %s", err.text);
+        return;
+    }
+    if (commit[0] == '\0')
+        return;
+    snprintf(path, sizeof path, "/v1/releases?app=%.63s&running=%s", job->app, commit);
+    list = client_get(job->context, path, NULL);
+    then.releases = json_object_get(list, "items");
+    release = timeline_flagged_release(&then, "running");
+    if (release != NULL && releases_find_push(then.releases, release) != NULL)
+        json_object_set(label, "release", json_object_get(release, "commit"));
+    json_decref(list);
+}
+
 int make_from_snapshot(struct job *job, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;
@@ -80,6 +108,8 @@ int make_from_snapshot(struct job *job, struct err *err)
     job_say("Fetching %s from the off-site snapshot %s", job->app, point->id);
     label = json_pack("{s:s, s:I, s:s, s:{}, s:{}}", "id", point->id, "time",
                       (json_int_t)point->time, "reason", POINT_OFFSITE, "files", "dumps");
+    if (timeline_release(timeline, point) == NULL)
+        note_release(job, point->snapshot, label);
     /* The folders come last, because a later failure would leave their copies behind. */
     for (size_t i = timeline->part_count; i-- > 0 && rc == ERR_NONE;) {
         const struct part *part = &timeline->parts[i];

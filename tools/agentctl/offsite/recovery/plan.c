@@ -25,8 +25,10 @@ struct planning {
 static int unpack_card(const struct recovery *recovery, const json_t *snapshot, struct err *err)
 {
     FILE *archive = NULL;
-    int rc = offsite_open_archive(recovery->offsite, recovery->snapshots, snapshot, &archive, err);
+    int rc = os_folder_remove(recovery->card, err);
 
+    if (rc == ERR_NONE)
+        rc = offsite_open_archive(recovery->offsite, recovery->snapshots, snapshot, &archive, err);
     if (archive == NULL)
         return rc;
     rc = restore_node_into(recovery->card, archive, err);
@@ -76,6 +78,28 @@ static int read_card(struct planning *p, struct err *err)
     if (rc == ERR_NONE && p->lacks_memory)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return rc == ERR_NONE ? rc : err_wrap(err, "the snapshot cannot be used");
+}
+
+static void end_planning(const struct planning *p)
+{
+    (void)os_folder_remove(p->recovery->card, NULL); /* else the next backup does it */
+    json_decref(p->revisions);
+    json_decref(p->claims);
+}
+
+int recovery_read_revision(struct recovery *recovery, const json_t *snapshot, const char *app,
+                           char commit[COMMIT_TEXT], struct err *err)
+{
+    struct planning p = {.recovery = recovery, .revisions = json_object(), .claims = json_array()};
+    int rc = unpack_card(recovery, snapshot, err);
+    const char *own;
+
+    if (rc == ERR_NONE)
+        rc = read_card(&p, err);
+    own = json_string_value(json_object_get(p.revisions, app));
+    snprintf(commit, COMMIT_TEXT, "%s", own != NULL ? own : p.tree);
+    end_planning(&p);
+    return rc;
 }
 
 /* ---- the files that ran ---- */
@@ -298,10 +322,8 @@ int recovery_plan(struct recovery *recovery, const json_t *snapshot, const struc
                   struct err *err)
 {
     struct planning p = {.recovery = recovery, .revisions = json_object(), .claims = json_array()};
-    int rc = os_folder_remove(recovery->card, err);
+    int rc = unpack_card(recovery, snapshot, err);
 
-    if (rc == ERR_NONE)
-        rc = unpack_card(recovery, snapshot, err);
     if (rc == ERR_NONE)
         rc = read_card(&p, err);
     if (rc == ERR_NONE)
@@ -313,8 +335,6 @@ int recovery_plan(struct recovery *recovery, const json_t *snapshot, const struc
             rc = transfer(&p, "", err);
         }
     }
-    (void)os_folder_remove(recovery->card, NULL); /* else the next backup does it */
-    json_decref(p.revisions);
-    json_decref(p.claims);
+    end_planning(&p);
     return rc;
 }

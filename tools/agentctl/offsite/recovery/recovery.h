@@ -70,4 +70,9 @@ void recovery_release_folders(const struct recovery *recovery);
  */
 int recovery_fill_folders(const struct recovery *recovery, struct err *err);
 
+/* plan.c: finds the commit as which @app ran when @snapshot was made; "" if it did not run. It
+ * needs only .offsite and .card. */
+int recovery_read_revision(struct recovery *recovery, const json_t *snapshot, const char *app,
+                           char commit[COMMIT_TEXT], struct err *err);
+
 #endif
