@@ -51,6 +51,7 @@ class Recover(LinkTest):
         self.assertEqual(self.in_cluster("rev-parse", "main~1"), head)
         self.sql("shop", "INSERT INTO notes VALUES ('another')")
         self.shell("offsite", "backup")
+        self.refuses("this on pi1", "offsite backup", pi="pi2")
         index = self.pi2.get("/v1/offsite/index")
         self.assertEqual([(item["id"], list(item["data"])) for item in index["items"]],
                          [(item["id"], item["data"]) for item in self.snapshots()])

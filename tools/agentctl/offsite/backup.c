@@ -357,11 +357,13 @@ static void lower_priority(void)
 
 static int begin_writing(struct offsite *offsite, struct err *err)
 {
+    const char *maker = member_string(offsite->settings, "madeBy");
+
+    if (maker[0] == '\0')
+        maker = "the node that holds the cluster key (agentctl node list), or on spec.offsite.node";
     if (!member_true(offsite->settings, "makesBackups"))
-        return err_set(err, ERR_CONFLICT,
-                       "%s does not make the off-site backups. Run this on the node that holds the "
-                       "cluster key (agentctl node list), or on spec.offsite.node",
-                       member_string(offsite->settings, "node"));
+        return err_set(err, ERR_CONFLICT, "%s does not make the off-site backups. Run this on %s",
+                       member_string(offsite->settings, "node"), maker);
     return offsite_lock(offsite, err);
 }
 

@@ -188,12 +188,25 @@ static int fetch_settings(struct offsite *offsite, const struct context *context
     return rc == ERR_NONE ? os_folder_make(offsite->folder, 0700, 0700, err) : rc;
 }
 
+/* Only the Pi that makes the backups is sure to have restic and the disk. */
+static int begin_member_session(struct offsite *offsite, struct err *err)
+{
+    const char *maker = member_string(offsite->settings, "madeBy");
+    int rc = machine_install_restic(offsite, err);
+
+    if (rc == ERR_NONE)
+        rc = begin_session(offsite, err);
+    if (rc != ERR_NONE && maker[0] != '\0' && !member_true(offsite->settings, "makesBackups"))
+        return err_wrap(err, "run this on %s, which makes the off-site backups. On this Pi", maker);
+    return rc;
+}
+
 int offsite_open(struct offsite *offsite, const struct context *context, struct err *err)
 {
     int rc = fetch_settings(offsite, context, "/v1/offsite", err);
 
     if (rc == ERR_NONE)
-        rc = begin_session(offsite, err);
+        rc = begin_member_session(offsite, err);
     return rc == ERR_NONE ? use_secret(offsite, offsite->settings, false, err) : rc;
 }
 
@@ -298,7 +311,7 @@ int offsite_open_to_read(struct offsite *offsite, const struct context *context,
         return err_set(err, ERR_NOTFOUND,
                        "the applied cluster.yaml has no spec.offsite, so name the repository: see "
                        "agentctl help offsite");
-    rc = begin_session(offsite, err);
+    rc = begin_member_session(offsite, err);
     if (rc == ERR_NONE)
         rc = use_secret(offsite, offsite->settings, true, err);
     if (rc == ERR_NONE)
