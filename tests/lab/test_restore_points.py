@@ -86,6 +86,8 @@ class Points(PointsTest):
         self.points("restore", "shop", self.a, "--dry-run")
         self.refused("has no part", "points", "restore", "shop", self.a, "--only", "db,flies")
         self.refused("no file other", "points", "restore", "shop", self.a, "--file", "other")
+        self.refused("no file x", "points", "restore", "shop", self.a, "--file=x", "--dry-run")
+        self.refused("needs --at", "points", "restore", "shop", "16:55")
         self.refused("needs a path", "points", "restore", "shop", self.a, "--file", "../x")
         self.shell("add", "postgres", "--for", "look")
         self.points("restore", "shop", self.a, "--into", "look")
@@ -133,7 +135,7 @@ class Points(PointsTest):
         self.sql("shop", "DELETE FROM notes; CREATE TABLE later ()")
         self.points("restore", "shop", "--at", *at.split(), "--only", "db")
         self.assertEqual(self.state(), ["b"] * 3)
-        self.refused("from then", "points", "restore", "shop", "--at", "9 days ago")
+        self.refused("oldest point is from", "points", "restore", "shop", "--at", "9 days ago")
         self.refused("log archive", "points", "restore", "shop", "--at=9 days ago", "--only=db")
 
         self.sql("shop", "CREATE TABLE orders (id serial)")
@@ -195,6 +197,9 @@ class Points(PointsTest):
 
     def test_9_with_one_pi_off(self) -> None:
         self.shell("data", "move", "shop", "pi1")
+        self.inside("blog", 'touch "$HOME/note"')
+        of_blog = self.create("blog")
+        self.shell("data", "move", "blog", "pi2", check=False)  # it may be there already
         self.flock.hand_to(self.pi1)
         self.flock.await_votes()
         self.flock.power_off(self.pi2)
@@ -203,6 +208,8 @@ class Points(PointsTest):
         self.inside("shop", write("b"))
         self.assertIn("pi2 does not answer", self.points("restore", "shop", point))
         self.assertEqual(self.state(), ["a"] * 3)
+        self.assertIn("blog waits for pi2",
+                      self.points("restore", "blog", of_blog, "--only=db", check=False))
 
 
 if __name__ == "__main__":

@@ -130,13 +130,41 @@ static bool is_ready(const struct context *context, const char *app)
     return ready;
 }
 
+/* Errors: ERR_DEGRADED (the app cannot start, because a silent node has its files). */
+static int check_files_are_present(const struct context *context, const char *app, struct err *err)
+{
+    struct survey survey = {0};
+    int rc = ERR_NONE;
+
+    (void)survey_read(context, app, &survey, err); /* else the wait for the app shows it */
+    for (size_t i = 0; i < survey.timeline.part_count && rc == ERR_NONE; i++) {
+        const struct part *part = &survey.timeline.parts[i];
+
+        if (part_is_folder(part) && part->item.claim.exists &&
+            listing_lacks(&survey.list, part->item.node))
+            rc = err_set(err, ERR_DEGRADED,
+                         "the data is restored, but %s waits for %s, which has its files. See: "
+                         "agentctl status",
+                         app, part->item.node);
+    }
+    survey_free(&survey);
+    return rc;
+}
+
 static int await_app(const struct context *context, const char *app, const json_t *result)
 {
     int64_t wait_s = context->timeout_given ? context->timeout_s : READY_S;
     mono_t end = mono_add(os_clock_now(), wait_s * 1000);
+    struct err err;
 
     if (!member_is(result, "commit", ""))
         return apps_await_commit(context, member_string(result, "commit"), app);
+    if (is_ready(context, app))
+        return 0;
+    if (check_files_are_present(context, app, &err) != ERR_NONE)
+        return fail(&err);
+    if (!context->quiet)
+        fprintf(stderr, "Waiting until %s is ready. Ctrl-C ends only the waiting\n", app);
     while (!is_ready(context, app)) {
         if (mono_reached(os_clock_now(), end))
             return fail_with(ERR_TIMEOUT,

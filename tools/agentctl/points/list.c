@@ -195,6 +195,9 @@ static void print_list(const struct context *context, const struct survey *surve
     for (size_t i = 0; i < timeline->count; i++)
         json_array_append_new(points, describe_point(timeline, &timeline->points[i]));
     data_warn_incomplete(&survey->list);
+    if (survey->desired->offsite != NULL && survey->offsite == NULL && !context->quiet)
+        fputs("No responding Pi has the list of off-site snapshots. See: agentctl offsite list\n",
+              stderr);
     if (context->json) {
         print_document(context, "RestorePointList", json_pack("{s:o}", "items", points));
         return;

@@ -85,12 +85,21 @@ static const struct part *find_target(const struct plan *plan, size_t index)
 static int refuse_missing(const struct plan *plan, const struct part *part, struct err *err)
 {
     const struct listing_entry *absent = plan->from->list.problems;
+    const struct timeline *timeline = &plan->from->timeline;
+    int64_t oldest = timeline->count > 0 ? timeline->points[timeline->count - 1].time : 0;
+    char time[POINT_TIME_TEXT];
 
     if (absent != NULL)
         return err_set(err, ERR_NOTFOUND,
                        "no responding Pi has the %s of %s from then, and %s does not answer. Wait "
                        "for it, or name the other parts with --only",
                        name_for_only(part), plan->from->app, absent->node);
+    if (plan->point.time < oldest)
+        return err_set(err, ERR_NOTFOUND,
+                       "no backup has the %s of %s from then. Its oldest point is from %s. See: "
+                       "agentctl points list %s",
+                       name_for_only(part), plan->from->app, point_time_format(oldest, time),
+                       plan->from->app);
     return err_set(err, ERR_NOTFOUND,
                    "no backup has the %s of %s from then. Name the other parts with --only, or "
                    "choose another point: agentctl points list %s",
@@ -307,6 +316,10 @@ static int fetch_part(const struct plan *plan, size_t index, struct err *err)
     const struct part *target = plan->targets[index];
     const struct source *source = &plan->sources[index];
 
+    /* A dry run makes the checks of the files too. It fetches no dump and no snapshot. */
+    if (member_true(plan->job->order, "dryRun") &&
+        (!part_is_folder(target) || source->kind == SOURCE_OFFSITE))
+        return ERR_NONE;
     if (source->kind == SOURCE_OFFSITE)
         return err_set(err, ERR_CONFLICT, "the snapshot is not on the Pis yet. Run this again");
     if (plan->file != NULL)
@@ -332,7 +345,9 @@ static int choose_point(struct plan *plan, struct err *err)
     if (plan->from->timeline.part_count == 0)
         return err_set(err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
     if (id[0] != '\0' && point == NULL)
-        return err_set(err, ERR_NOTFOUND, "%s has no point %.40s. See: agentctl points list %s",
+        return err_set(err, ERR_NOTFOUND,
+                       "%s has no point %.40s. A time needs --at. For the ids, see: agentctl "
+                       "points list %s",
                        app, id, app);
     plan->point =
         point != NULL ? *point : (struct point){.time = member_integer(plan->job->order, "at")};
@@ -343,6 +358,8 @@ static int choose_point(struct plan *plan, struct err *err)
     plan->file = own_file != NULL ? own_file : plan->file;
     point_time_format(plan->point.time, time);
     json_object_set_new(plan->journal, "of", json_string(time));
+    if (point != NULL && member_integer(plan->job->order, "at") != 0)
+        job_say("The Pis have nothing from that time, so this takes the last snapshot before it.");
     if (fills_other(plan))
         job_say("Filling %s with the data that %s had at %s:", plan->job->app, app, time);
     else
@@ -367,7 +384,7 @@ static int make_plan(struct plan *plan, struct err *err)
     if (rc == ERR_NONE)
         rc = choose_code(plan, err);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++)
-        if (plan->targets[i] != NULL && !member_true(plan->job->order, "dryRun"))
+        if (plan->targets[i] != NULL)
             rc = fetch_part(plan, i, err);
     return rc;
 }
