@@ -8,6 +8,7 @@
 #define ALLOW "allow "
 #define PUSH_ONLY "push-only "
 #define RIGHTS_TEXT_MAX 128
+#define VERBS_TEXT_MAX 128
 
 /* In the order of the bits of enum access_right. */
 static const char *const right_names[] = {"view", "logs", "restart", "config",
@@ -184,6 +185,22 @@ static int check_scope(const struct access_request *request, const struct access
     return ERR_NONE;
 }
 
+static int refuse_verb(const char *name, struct err *err)
+{
+    char verbs[VERBS_TEXT_MAX] = "";
+    const struct access_row *row;
+
+    for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
+        if (strcmp(row->name, name) == 0 && row->verb != NULL && row->verb[0] != '\0')
+            text_join(verbs, sizeof verbs, ", ", "%s", row->verb);
+    if (verbs[0] == '\0')
+        return err_set(err, ERR_DENIED,
+                       "the user covey has no such command. For a list: ssh covey@PI help");
+    return err_set(err, ERR_DENIED,
+                   "after %s, the user covey can write: %s. See: ssh covey@PI help %s", name, verbs,
+                   name);
+}
+
 int access_check(const struct access_request *request, const char **workload, struct err *err)
 {
     const char *first = request->line->argv[0];
@@ -191,10 +208,7 @@ int access_check(const struct access_request *request, const char **workload, st
 
     *workload = NULL;
     if (row == NULL)
-        return err_set(
-            err, ERR_DENIED,
-            "the user covey has no command \"%.40s%s%.40s\". For a list: ssh covey@PI help",
-            request->name, first != NULL ? " " : "", first != NULL ? first : "");
+        return refuse_verb(request->name, err);
     if (!access_allows(request->key, request->needs_signatures, row))
         return refuse_command(request->key, row, err);
     if (check_options(request->line, row, err) != ERR_NONE)

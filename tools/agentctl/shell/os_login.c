@@ -70,7 +70,7 @@ static int refuse_unknown(const char *name)
     const char *names[ROWS_MAX + 1] = {NULL}, *closest;
 
     if (strcmp(name, "backup") == 0 || strcmp(name, "restore") == 0)
-        return fail_with(ERR_USAGE, "for the data of an app, write: data %s APP", name);
+        return fail_with(ERR_USAGE, "for an app's files and databases, see: ssh covey@PI help points");
     if (command_named(name) != NULL)
         return fail_with(ERR_DENIED,
                          "the user covey cannot run %s. Log in to a Pi as yourself, and run "
@@ -189,7 +189,7 @@ int login_serve(const struct context *context, const struct access_key *key, int
     row = access_first_row(request.name);
     if (row == NULL)
         return refuse_unknown(request.name);
-    if (wants_help)
+    if (wants_help || (count == 2 && strcmp(words[1], "--help") == 0))
         return help(name_command(row));
     request.name = row->name;
     argc = translate(row, count, words, argv);
