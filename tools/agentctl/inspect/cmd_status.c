@@ -282,6 +282,7 @@ static void print_summary(const struct context *context, const json_t *document)
 static void print_status(const struct context *context, const json_t *document)
 {
     print_summary(context, document);
+    failed_data_print_down(context, document);
     app_table_print(context, json_object_get(document, "apps"));
     printf("\n");
     print_nodes(context, json_object_get(document, "nodes"));
@@ -293,7 +294,6 @@ static void print_status(const struct context *context, const json_t *document)
     print_tunnels(json_object_get(document, "apps"));
     print_troubles(json_object_get(document, "troubles"));
     print_data(json_object_get(document, "data"));
-    failed_data_print_down(context, document);
     print_drift(json_object_get(document, "drift"));
     if (json_array_size(json_object_get(document, "waitingForK3s")) > 0)
         printf("\n%zu documents wait for k3s.\n",
