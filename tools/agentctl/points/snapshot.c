@@ -3,6 +3,7 @@
 
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/offsite/index.h"
@@ -18,11 +19,26 @@ struct download {
     json_t *label;
 };
 
+/* After a fire, the index has only the snapshot's time, and a dump in it may be much older. */
+static void read_time(struct download *d, const char *folder)
+{
+    json_t *description = NULL;
+    char path[PATH_MAX];
+
+    if (os_path_format(path, NULL, "%s/" DATA_DESCRIPTION, folder) == ERR_NONE)
+        description = json_load_file(path, 0, NULL);
+    if (member_time(description, "time") > 0)
+        d->time = member_time(description, "time") / RFC3339_SECOND;
+    json_decref(description);
+}
+
 static int unpack_folder(void *context, const char *folder, struct err *err)
 {
-    const struct download *d = context;
+    struct download *d = context;
+    int rc = offsite_fetch_export(d->job->context, d->snapshot, d->part->name, NULL, folder, err);
 
-    return offsite_fetch_export(d->job->context, d->snapshot, d->part->name, NULL, folder, err);
+    read_time(d, folder);
+    return rc;
 }
 
 static int fetch_folder(struct download *d, struct err *err)
@@ -39,7 +55,7 @@ static int fetch_folder(struct download *d, struct err *err)
 }
 
 /* It fetches the whole backup of the server, because a path that is missing counts as damage. */
-static int fetch_dump(const struct download *d, struct err *err)
+static int fetch_dump(struct download *d, struct err *err)
 {
     const struct app_link *link = &d->part->link;
     struct text path = {0};
@@ -59,6 +75,8 @@ static int fetch_dump(const struct download *d, struct err *err)
         rc = offsite_fetch_export(d->job->context, d->snapshot, d->part->item.name, NULL, folder,
                                   err);
     is_fetched = rc == ERR_NONE;
+    if (is_fetched)
+        read_time(d, folder);
     if (rc == ERR_NONE)
         rc = job_take_dump(JOB_SCRATCH "/files", path.data, d->part, POINTS_NEW, err);
     if (rc == ERR_NONE)
