@@ -70,8 +70,7 @@ static int refuse_unknown(const char *name)
     const char *names[ROWS_MAX + 1] = {NULL}, *closest;
 
     if (strcmp(name, "backup") == 0 || strcmp(name, "restore") == 0)
-        return fail_with(ERR_USAGE,
-                         "for an app's files and databases, see: ssh covey@PI help points");
+        return fail_with(ERR_USAGE, "for the backups of an app, write: points list APP");
     if (command_named(name) != NULL)
         return fail_with(ERR_DENIED,
                          "the user covey cannot run %s. Log in to a Pi as yourself, and run "
