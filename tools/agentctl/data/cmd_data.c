@@ -69,6 +69,9 @@ static int install(const struct call *call, json_t *request, const char *outcome
 
 static int run_move(const struct call *call, struct err *err)
 {
+    bool needs_check = data_move_needs_check(call->context, call->item);
+    int rc;
+
     if (require_kept(call, err) != ERR_NONE)
         return err->code;
     if (!call->item->claim.exists)
@@ -87,7 +90,8 @@ static int run_move(const struct call *call, struct err *err)
     }
     if (choose_node(call->item, call->argument, NULL, err) == NULL)
         return err->code;
-    return install(call, make_request(call->item, "move", call->argument), "was moved", err);
+    rc = install(call, make_request(call->item, "move", call->argument), "was moved", err);
+    return rc == ERR_NONE && needs_check ? data_check_moved(call->context, call->item, err) : rc;
 }
 
 static json_t *make_restore_request(const struct listing_item *item,

@@ -51,6 +51,12 @@ int data_install(const struct context *context, const struct listing_item *item,
 
 /* Waits for the verification of its newest dump, if that has asked for one. */
 int data_check_new_dump(const struct context *context, const char *name, struct err *err);
+/* Only a server can tell whether a failed card has damaged its files, and a dump makes it read
+ * them.
+ * @item is from before the move. Errors: ERR_DEGRADED. */
+bool data_move_needs_check(const struct context *context, const struct listing_item *item);
+int data_check_moved(const struct context *context, const struct listing_item *item,
+                     struct err *err);
 
 /* For an instance that has become ready after a restore; with NULL, for all. */
 int data_check_restored(const struct context *context, const char *name, struct err *err);

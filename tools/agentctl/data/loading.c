@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/advice.h"
 #include "agent/desired/desired.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
@@ -65,4 +66,53 @@ int data_check_restored(const struct context *context, const char *name, struct 
                    "the database of %s did not load, and is closed. The others are restored. For "
                    "the next step, see: agentctl status",
                    apps);
+}
+
+static bool has_disk_problem(const struct context *context, const char *node)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const json_t *trouble;
+    bool found = false;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
+    {
+        bool is_only_full = member_is(trouble, "code", problem_code_name(PROBLEM_DISK_FULL));
+
+        if (member_is(trouble, "node", node) && member_is(trouble, "subject", "disk"))
+            found = !is_only_full;
+    }
+    json_decref(status);
+    return found;
+}
+
+bool data_move_needs_check(const struct context *context, const struct listing_item *item)
+{
+    bool can_dump = item->backup == LISTING_BACKUP_DUMP && !item->off;
+
+    return can_dump && has_disk_problem(context, item->node);
+}
+
+int data_check_moved(const struct context *context, const struct listing_item *item,
+                     struct err *err)
+{
+    struct listing list = {0};
+    int rc = client_get_data(context, "/v1/data?all=1", &list, err);
+    const struct listing_item *moved = rc == ERR_NONE ? choose_item(&list, item->name, err) : NULL;
+    json_t *operation = NULL;
+
+    fflush(stdout);
+    if (!context->quiet)
+        fprintf(stderr, "Checking the data from the card of %s with a backup\n", item->node);
+    rc = moved != NULL ? data_back_up(context, moved, &operation, err) : err->code;
+    json_decref(operation);
+    listing_free(&list);
+    if (rc == ERR_NONE)
+        rc = data_check_new_dump(context, item->name, err);
+    if (rc == ERR_NONE)
+        return rc;
+    fprintf(stderr, "The card may have damaged it. For the earlier copies: agentctl data list %s\n",
+            item->name);
+    err->code = ERR_DEGRADED;
+    return err_wrap(err, "%s was moved, but its check has failed", item->name);
 }
