@@ -178,6 +178,8 @@ run() {
         -c hba_file="$settings/pg_hba.conf" -c ssl=on -c ssl_cert_file="$settings/server.crt" \
         -c ssl_key_file="$settings/server.key" -c fsync=on -c full_page_writes=on -c synchronous_commit=on \
         -c restart_after_crash=off -c hot_standby=on -c recovery_min_apply_delay=0 -c primary_slot_name=
+    # After a rewind, one sync for each file would take a card longer than a standby has for catching up.
+    set -- "$@" -c recovery_init_sync_method=syncfs
     set -- env LD_PRELOAD="$(/bin/sh "$CONFIG_DIR/postgres.sh" preload)" "$@"
     if [ -e "$data/standby.signal" ]; then
         raise_limits
