@@ -76,6 +76,7 @@ struct agent {
     char interface_problem[VALUE_REASON_MAX]; /* "" if the interface exists */
     bool problem_reported[3];                 /* interface, port, page */
     uv_timer_t periodic;                      /* checks and retries */
+    uint64_t trimmed_number;                  /* node_number when free memory was last returned */
     uv_timer_t leave;
     uv_signal_t signals[3];
     bool released; /* the leases were released, so the next run resumes none */

@@ -1,5 +1,6 @@
 /* Starts the agent from its configuration. */
 #include <errno.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,6 +70,15 @@ static void watch_status(struct agent *agent)
     status_free(status);
 }
 
+/* A commit leaves free pages in the middle of each thread's heap, which glibc would keep. */
+static void return_free_memory(struct agent *agent)
+{
+    if (agent->self.node == NULL || node_number(agent->self.node) == agent->trimmed_number)
+        return;
+    agent->trimmed_number = node_number(agent->self.node);
+    (void)malloc_trim(0);
+}
+
 static void on_periodic(uv_timer_t *timer)
 {
     struct agent *agent = timer->data;
@@ -91,6 +101,7 @@ static void on_periodic(uv_timer_t *timer)
         data_machine_check(&agent->data.machine);
     offsite_runner_check(&agent->offsite);
     point_runner_wake(&agent->executor.points);
+    return_free_memory(agent);
     os_notify("WATCHDOG=1");
 }
 
