@@ -209,16 +209,27 @@ static int64_t patience(const struct job *job, const struct instance *instance)
     return job->own.runs[0].tick + (limit > CLAIM_WAIT_MIN_S ? limit : CLAIM_WAIT_MIN_S);
 }
 
-/* Whether so many voters are gone that the others cannot acknowledge a claim. */
-static bool lacks_majority(const struct tick_view *view)
+/* A promise must be stored, so a node with a failed disk gives none. */
+static bool cannot_promise(const struct work *work, const struct tick_peer *peer)
 {
-    unsigned present = view->voter, gone = 0;
+    return peer->gone || problem_is_disk_failure(
+                             flock_disk_problem(work->flock, flock_find(work->flock, peer->id)));
+}
+
+/* Whether so many voters cannot promise that the others cannot acknowledge a claim. */
+static bool lacks_majority(const struct work *work, const struct tick_view *view)
+{
+    unsigned able = view->voter, unable = 0;
 
     for (size_t i = 0; i < view->count; i++) {
-        present += view->peers[i].voter && !view->peers[i].gone;
-        gone += view->peers[i].voter && view->peers[i].gone;
+        if (!view->peers[i].voter)
+            continue;
+        if (cannot_promise(work, &view->peers[i]))
+            unable++;
+        else
+            able++;
     }
-    return gone > 0 && present < view->majority;
+    return unable > 0 && able < view->majority;
 }
 
 /* Whether @w is a dump that starts without promises. They only keep a tick from running twice, and
@@ -230,7 +241,7 @@ static bool may_dump_alone(const struct work *work, const struct desired_workloa
     const struct desired_workload *dumped =
         w->apart_from != NULL ? desired_workload(work->core->desired, w->apart_from) : NULL;
 
-    return dumped != NULL && dumped->backup.restore.command != NULL && lacks_majority(view);
+    return dumped != NULL && dumped->backup.restore.command != NULL && lacks_majority(work, view);
 }
 
 static void go_on(struct work *work, struct job *job, struct instance *instance,
@@ -371,10 +382,11 @@ static void show_missing_voter(struct work *work, struct instance *instance,
     if (has_waited)
         process->reason[0] = '\0';
     for (size_t i = 0; waits && i < view->count; i++)
-        if (view->peers[i].voter && view->peers[i].gone)
+        if (view->peers[i].voter && cannot_promise(work, &view->peers[i]))
             process_set_reason(process, REASON_NO_MAJORITY,
-                               "waits for a majority of the nodes, because %s is not responding",
-                               flock_name(work->flock, view->peers[i].id));
+                               "waits for a majority of the nodes, because %s %s",
+                               flock_name(work->flock, view->peers[i].id),
+                               view->peers[i].gone ? "is not responding" : "has a failed disk");
     if (waits ? strcmp(instance->published.reason, process->reason) == 0 : !has_waited)
         return;
     instance_publish(work, instance);
@@ -392,7 +404,7 @@ static void update_ticks(struct work *work, struct instance *instance, struct jo
 {
     const struct desired_workload *w = instance->workload;
     bool busy = w->schedule.concurrency != DESIRED_ALLOW && any_alive(work, w->name);
-    bool blocked = lacks_majority(view) && !may_dump_alone(work, w, view);
+    bool blocked = lacks_majority(work, view) && !may_dump_alone(work, w, view);
     struct cron_out due;
     int64_t tick = 0;
     uint8_t attempt = 0;
@@ -477,7 +489,7 @@ static const char *refuse_request(const struct work *work, const struct job *job
     if (!first->cron_valid || first->unprovided ||
         (w->apart_from != NULL && !work_ready(work, w->apart_from)))
         return "something that the workload needs is not ready. See agentctl apps";
-    if (w->apart_from != NULL && lacks_majority(view) && !may_dump_alone(work, w, view))
+    if (w->apart_from != NULL && lacks_majority(work, view) && !may_dump_alone(work, w, view))
         return "without backup.restore, a dump needs a majority of the nodes. See agentctl members";
     if (job->own.count > 0 && job->own.runs[0].state == VALUE_RUN_CLAIMED)
         return "another run is about to start. See agentctl cron";
