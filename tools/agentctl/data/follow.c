@@ -170,6 +170,20 @@ static void check_ready(const json_t *instance, struct err *err)
                 member_string(instance, "name"));
 }
 
+/* The primary of a pair is ready a moment before it takes clients. */
+static void check_serving(const struct context *context, const char *name, struct err *err)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    char workload[INSTANCE_MAX];
+    const json_t *pair;
+
+    snprintf(workload, sizeof workload, "%.*s", (int)strcspn(name, "."), name);
+    pair = member_find(json_object_get(status, "pairs"), "name", workload);
+    if (pair != NULL && !member_true(pair, "serving"))
+        err_set(err, ERR_TIMEOUT, "%s", member_string(pair, "message"));
+    json_decref(status);
+}
+
 /* Returns whether @instance has crashed. The wait goes on, because a later start may succeed. */
 static bool report_crash(const json_t *instance, long wait_s)
 {
@@ -200,6 +214,8 @@ int data_wait_ready(const struct context *context, const char *name, const char 
             const json_t *instance = find_instance(apps, name, node);
 
             check_ready(instance, err);
+            if (err->code == ERR_NONE)
+                check_serving(context, name, err);
             if (!is_silent && report_crash(instance, wait_s))
                 is_silent = true;
         }
