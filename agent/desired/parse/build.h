@@ -70,7 +70,9 @@ struct build {
     struct report report;
     const struct desired_file *const *sources; /* files that workloads may take in, by path */
     size_t source_count;
-    int cluster_line; /* of the Cluster document; 0: none yet */
+    const char **source_texts; /* by position in @sources; see build_source_text */
+    size_t shared_bytes;       /* that sharing them has saved; each use still costs time */
+    int cluster_line;          /* of the Cluster document; 0: none yet */
     size_t objects;
     size_t values;                        /* of all documents so far */
     struct workload_item *workload_items; /* newest first */
@@ -181,6 +183,10 @@ void workload_port_names(const struct desired_workload *workload, const char *no
 /* The file below the app's files/ folder, or NULL. */
 const struct desired_file *build_source(const struct build *build, const char *app,
                                         const char *path);
+
+/* The bytes of @file, one of the sources, and a zero after them, in the result's arena. All
+ * workloads that take the file in, such as a server and its dump, share them. NULL: no memory. */
+const char *build_source_text(struct build *build, const struct desired_file *file);
 
 struct source_folder {
     const struct desired_file *const *files; /* at any depth, sorted by path */

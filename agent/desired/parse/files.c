@@ -1,6 +1,7 @@
 /* The files of a commit: which of them concern Covey, their order, folders of kustomize. */
 #include "agent/desired/parse/files.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -192,6 +193,22 @@ const struct desired_file *build_source(const struct build *build, const char *a
     int n = snprintf(whole, sizeof whole, APPS "%s/" SOURCES "%s", app, path);
 
     return n >= 0 && (size_t)n < sizeof whole ? files_find(build, whole) : NULL;
+}
+
+const char *build_source_text(struct build *build, const struct desired_file *file)
+{
+    size_t at = find_source(build, file->path);
+
+    assert(at < build->source_count);
+    if (build->source_texts == NULL)
+        build->source_texts = arena_array(&build->scratch, build->source_count, sizeof(char *));
+    if (build->source_texts == NULL)
+        return NULL;
+    if (build->source_texts[at] == NULL)
+        build->source_texts[at] = arena_text(build->arena, file->data, file->size);
+    else
+        build->shared_bytes += file->size;
+    return build->source_texts[at];
 }
 
 struct source_folder build_source_folder(const struct build *build, const char *app,

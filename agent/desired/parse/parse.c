@@ -333,7 +333,7 @@ static void read_with_settings(struct build *build, const char *file,
 
 static bool is_too_large(const struct build *build)
 {
-    return build->arena->total + build->scratch.total > DESIRED_MEMORY_MAX;
+    return build->arena->total + build->scratch.total + build->shared_bytes > DESIRED_MEMORY_MAX;
 }
 
 /* Too many values are a note, so that a commit that an older release accepted still loads. */

@@ -117,7 +117,7 @@ static int read_content(const struct entry *entry, const char *path,
     if (written->mode != NULL)
         content->mode = (uint32_t)schema_value(&format_mode, written->mode);
     if (file != NULL)
-        content->text = arena_text(arena, file->data, file->size);
+        content->text = build_source_text(entry->object->build, file);
     if (content->text != NULL && file != NULL && strlen(content->text) != file->size) {
         content->bytes = content->text;
         content->size = file->size;

@@ -133,6 +133,21 @@ static void a_folder_brings_all_its_files(void **state)
         "has no file \"a/c\"");
 }
 
+static void a_file_is_kept_once_in_memory(void **state)
+{
+    struct desired *desired = accepted(
+        FILES(DOCUMENT(PLAIN "  files: [{path: x, source: a}, {path: y, source: b}, "
+                             "{path: z, source: a}]\n"),
+              FILE_OF("apps/a/files/a", "one"), FILE_OF("apps/a/files/b", "two")));
+    const struct desired_content *files = desired->workloads[0].files;
+
+    (void)state;
+    assert_string_equal(files[0].text, "one");
+    assert_string_equal(files[1].text, "two");
+    assert_ptr_equal(files[2].text, files[0].text);
+    desired_free(desired);
+}
+
 static void a_folder_has_a_limit(void **state)
 {
     static struct desired_file files[DESIRED_WRITTEN_MAX + 3];
@@ -210,6 +225,7 @@ int main(void)
         cmocka_unit_test(only_a_placeholder_needs_the_new_release),
         cmocka_unit_test(hooks_get_files_and_variables),
         cmocka_unit_test(a_folder_brings_all_its_files),
+        cmocka_unit_test(a_file_is_kept_once_in_memory),
         cmocka_unit_test(a_folder_has_a_limit),
         cmocka_unit_test(only_once_written_fails_over_with_a_backup_or_a_worker),
         cmocka_unit_test(a_shared_folder_has_one_owner),
