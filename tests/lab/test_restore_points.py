@@ -135,8 +135,10 @@ class Points(PointsTest):
         self.inside("shop", write("b"))
         at = time.strftime("%F %T UTC", time.gmtime(self.mark_time()))
         self.sql("shop", "DELETE FROM notes; CREATE TABLE later ()")
-        self.points("restore", "shop", "--at", *at.split(), "--only", "db")
+        with self.asking("blog", f"{SQL} -c 'SELECT 1'") as answers:
+            self.points("restore", "shop", "--at", *at.split(), "--only", "db")
         self.assertEqual(self.state(), ["b"] * 3)
+        self.assertEqual(set(answers), {"1"})
         self.refused("oldest point is from", "points", "restore", "shop", "--at", "9 days ago")
         self.refused("log archive", "points", "restore", "shop", "--at=9 days ago", "--only=db")
 
