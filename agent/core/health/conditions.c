@@ -338,7 +338,7 @@ static const struct condition conditions[] = {
     {"DatabaseNotRestored", "node", {"Run {}, and restore or import each database that it marks.", {"agentctl db list"}},
      CONDITION_TROUBLE, .trouble = "unloaded", .delay_s = 0, .is_cause = true},
     {"RestoreUnfinished", "node", {"Run {} to see why.", {"agentctl points list {name}"}},
-     CONDITION_TROUBLE, leave_healthy, .trouble = "restore/", .delay_s = 1800, .is_note = true,
+     CONDITION_TROUBLE, check_restore, .trouble = "restore/", .delay_s = 1800, .is_note = true,
      .explains = true},
     {"BackupNotVerified", "node", {"Fix the cause, then run {}.", {"agentctl data verify {name}"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "verify/", .delay_s = 0, .is_note = true},

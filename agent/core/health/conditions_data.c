@@ -1,8 +1,10 @@
 /* The checks of data folders and their backups. */
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/core/health/conditions_inside.h"
 #include "proto/base/shorten.h"
+#include "proto/wire/points.h"
 
 static void explain_unused_folder(const struct status_data *d, struct finding *out)
 {
@@ -43,6 +45,18 @@ bool check_no_backup(const struct status *status, size_t i, struct finding *out)
         return describe_finding(out, "", "the data of %s has no backup", first);
     return describe_finding(out, "", "the data of %s and of %zu more has no backup", first,
                             count - 1);
+}
+
+/* A restore makes nothing worse by itself, but it is why its app is down. */
+bool check_restore(const struct status *status, size_t i, struct finding *out)
+{
+    const char *app = status->troubles[i].subject + strlen(POINTS_TROUBLE);
+
+    for (const struct status_app *a = status->apps; a < status->apps + status->app_count; a++)
+        if (a->ready < a->desired && strcmp(a->app, app) == 0)
+            return true;
+    out->health = STATUS_OK;
+    return true;
 }
 
 /* One finding, likewise. An app that does not run has a more urgent one. */

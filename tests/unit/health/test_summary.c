@@ -147,6 +147,16 @@ static void a_full_disk_comes_before_a_crash(void **state)
     assert_string_equal(w.summary.also, "notes keeps crashing");
 }
 
+static void a_restore_comes_before_the_app_that_it_has_stopped(void **state)
+{
+    (void)state;
+    add_trouble("restore/notes", "notes is stopped for a restore");
+    headline_evaluate(&w.status);
+    assert_int_equal(w.status.health, STATUS_OK);
+    w.app.ready = 0;
+    expect(SUMMARY_FAILED, "stopped for a restore", "notes is down.", "points list notes");
+}
+
 static void a_full_disk_names_the_apps_with_data_on_it(void **state)
 {
     (void)state;
@@ -464,6 +474,7 @@ int main(void)
         cmocka_unit_test_setup(a_dead_pi_comes_before_its_data, set_up),
         cmocka_unit_test_setup(a_pi_without_its_agent_is_not_called_off, set_up),
         cmocka_unit_test_setup(a_full_disk_comes_before_a_crash, set_up),
+        cmocka_unit_test_setup(a_restore_comes_before_the_app_that_it_has_stopped, set_up),
         cmocka_unit_test_setup(a_full_disk_names_the_apps_with_data_on_it, set_up),
         cmocka_unit_test_setup(a_failing_disk_is_not_called_full, set_up),
         cmocka_unit_test_setup(a_failed_card_is_given_up_only_after_its_data, set_up),
