@@ -48,6 +48,9 @@ static struct line find_error(struct line line)
         if (at != NULL)
             return (struct line){at, line.len - (size_t)(at - line.text)};
     }
+    /* An exception, such as "KeyError: 'x'". Buffered standard output may come after it. */
+    if (memmem(line.text, line.len, "Error: ", strlen("Error: ")) != NULL)
+        return line;
     return (struct line){line.text, 0};
 }
 

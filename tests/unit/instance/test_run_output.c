@@ -28,6 +28,8 @@ static void test_an_error_counts_more_than_its_details(void **state)
            100, "ERROR:  permission denied");
     expect(OUT "12:00 [7] FATAL:  recovery aborted\n" OUT "12:00 [6] LOG:  shut down\n" END, 100,
            "FATAL:  recovery aborted");
+    expect(ERR "db.DataError: division by zero\n" OUT "  Applying notes.0002...\n" END, 100,
+           "db.DataError: division by zero");
 }
 
 static void test_an_old_error_is_not_the_cause(void **state)
