@@ -11,6 +11,7 @@
 #include "tools/agentctl/deploy/progress/earlier_agent.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/failed_data.h"
 
 #define PATH_SIZE 256
 #define INSTEAD "Revert the app's change in a clone of the cluster's repository, and push that."
@@ -30,7 +31,7 @@ static json_t *fetch_releases(const struct context *context, const char *app, st
     return earlier_agent_fetch_releases(context, app, err);
 }
 
-static void print_releases(const struct context *context, const json_t *releases)
+static void print_releases(const struct context *context, const char *app, const json_t *releases)
 {
     static const char *const columns[] = {"",       "RELEASE", "SOURCE", "AGE",
                                           "RESULT", "SUBJECT", NULL};
@@ -54,6 +55,8 @@ static void print_releases(const struct context *context, const json_t *releases
     if (!member_is(newest, "reason", ""))
         print_paragraph("%.10s: %s", member_string(newest, "commit"),
                         member_string(newest, "reason"));
+    if (member_is(newest, "result", "failed"))
+        (void)failed_data_print_point(context, app, member_string(newest, "commit"));
 }
 
 static int cmd_releases(const struct context *context, int argc, char **argv)
@@ -69,7 +72,7 @@ static int cmd_releases(const struct context *context, int argc, char **argv)
     if (context->json)
         print_json(context, document);
     else
-        print_releases(context, json_object_get(document, "items"));
+        print_releases(context, argv[0], json_object_get(document, "items"));
     json_decref(document);
     return 0;
 }

@@ -282,7 +282,7 @@ static void print_summary(const struct context *context, const json_t *document)
 static void print_status(const struct context *context, const json_t *document)
 {
     print_summary(context, document);
-    failed_data_print_down(context, document);
+    failed_data_print_status(context, document);
     app_table_print(context, json_object_get(document, "apps"));
     printf("\n");
     print_nodes(context, json_object_get(document, "nodes"));

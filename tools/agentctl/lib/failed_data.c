@@ -156,25 +156,29 @@ static bool is_down_after_failure(const json_t *status, const json_t *workload)
            has_failed(app);
 }
 
-void failed_data_print_down(const struct context *context, const json_t *status)
+bool failed_data_print_point(const struct context *context, const char *app, const char *commit)
 {
+    return print_point(stdout, context, app, commit, "\nAfter the failed push: ");
+}
+
+void failed_data_print_status(const struct context *context, const json_t *status)
+{
+    const json_t *revisions = json_object_get(status, "revisions");
     const json_t *workloads = json_object_get(status, "apps");
     struct listing list = {0};
     bool is_any_down = false;
     json_t *named = json_array();
 
-    for (size_t i = 0; i < json_array_size(workloads); i++) {
-        const json_t *workload = json_array_get(workloads, i);
-        const char *app = member_string(workload, "app");
-        const json_t *failed = json_object_get(app_revisions_find(status, app), "candidate");
+    /* An old version is often ready although a migration has dropped what some pages need. */
+    for (size_t i = 0; i < json_array_size(revisions); i++) {
+        const json_t *app = json_array_get(revisions, i);
+        const char *commit = member_string(json_object_get(app, "candidate"), "commit");
 
-        if (!is_down_after_failure(status, workload) || listing_has_name(named, app))
-            continue;
-        is_any_down = true;
-        if (print_point(stdout, context, app, member_string(failed, "commit"),
-                        "\nAfter a rollback: "))
-            json_array_append_new(named, json_string(app));
+        if (has_failed(app) && failed_data_print_point(context, member_string(app, "app"), commit))
+            json_array_append(named, json_object_get(app, "app"));
     }
+    for (size_t i = 0; i < json_array_size(workloads) && !is_any_down; i++)
+        is_any_down = is_down_after_failure(status, json_array_get(workloads, i));
     if (is_any_down)
         (void)client_get_data(context, "/v1/data", &list, NULL);
     for (size_t i = 0; i < list.count; i++) {

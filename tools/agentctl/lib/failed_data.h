@@ -7,8 +7,12 @@
  * has run, with its newest copy from before. @record is an answer to GET /v1/verdict. */
 void failed_data_print(const struct context *context, const json_t *record, const char *prefix);
 
-/* Prints the same to standard output for each workload of @status that is down after a failed
- * update. It asks the agent only if there may be one. */
-void failed_data_print_down(const struct context *context, const json_t *status);
+/* Prints to standard output the restore point from before the release step of @app in the failed
+ * @commit. False: there is none, or a restore has followed it. */
+bool failed_data_print_point(const struct context *context, const char *app, const char *commit);
+
+/* Prints that for each app of @status whose last push has failed. Without such a point, it prints
+ * the copy from before for a workload that is down. It asks the agent only after a failure. */
+void failed_data_print_status(const struct context *context, const json_t *status);
 
 #endif
