@@ -61,7 +61,11 @@ class Points(PointsTest):
         with self.asking("blog", f"{SQL} -c 'SELECT 1'") as answers:
             said = self.push("shop", {"migrate": f"{write('bad')}\n{DROPS}exit 1"}, succeeds=False)
             self.assertNotIn("data restore", said)
+            for command in ("status", "releases shop"):
+                shown = self.shell(*command.split(), check=False).stdout
+                self.assertIn(" ".join(advice(said)), shown)
             said = self.shell(*advice(said)).stdout
+        self.assertNotIn("points restore", self.shell("status", check=False).stdout)
         self.assertEqual(self.state(), ["b"] * 3)
         self.assertEqual(set(answers), {"1"})
         for part in ("files", "postgres", "redis"):
@@ -103,7 +107,9 @@ class Points(PointsTest):
         said = self.points("restore", "shop", self.a, "--file", "note", pi="pi2")
         self.assertEqual(self.inside("shop", 'cd; touch note; cat note other'), "a\nkept")
         self.shell(*advice(said))
-        self.points("restore", "shop", self.a, "--only", "db")
+        repeated = "back to that time before"
+        self.assertNotIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))
+        self.assertIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))
         self.assertEqual(self.state(), ["b", "a", "b"])
         self.assertIn("points create shop", self.shell("data", "backup", "shop").stderr)
 
@@ -212,6 +218,7 @@ class Points(PointsTest):
         self.inside("shop", write("b"))
         self.assertIn("pi2 does not answer", self.points("restore", "shop", point))
         self.assertEqual(self.state(), ["a"] * 3)
+        self.refused("it may be on pi2", "points", "restore", "shop", "20200101T000000Z")
         self.assertIn("blog waits for pi2",
                       self.points("restore", "blog", of_blog, "--only=db", check=False))
 

@@ -344,6 +344,11 @@ static int choose_point(struct plan *plan, struct err *err)
         job_say("%s does not answer, so its copies cannot be used.", absent->node);
     if (plan->from->timeline.part_count == 0)
         return err_set(err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
+    if (id[0] != '\0' && point == NULL && absent != NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "the point %.40s is on no Pi that answers; it may be on %s. For those that "
+                       "can be used now, see: agentctl points list %s",
+                       id, absent->node, app);
     if (id[0] != '\0' && point == NULL)
         return err_set(err, ERR_NOTFOUND,
                        "%s has no point %.40s. A time needs --at. For the ids, see: agentctl "

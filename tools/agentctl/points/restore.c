@@ -171,6 +171,28 @@ static int complete_label(struct job *job, const json_t *journal, struct err *er
     return make_relabel(job, label, err);
 }
 
+static bool has_same_keys(json_t *a, const json_t *b)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(a, key, value)
+    {
+        if (json_object_get(b, key) == NULL)
+            return false;
+    }
+    return json_object_size(a) == json_object_size(b);
+}
+
+/* Whether two restores have taken the same parts back to the same time. */
+static bool is_same_restore(const json_t *label, const json_t *other)
+{
+    return member_is(other, "of", member_string(label, "of")) &&
+           member_is(other, "file", member_string(label, "file")) &&
+           has_same_keys(json_object_get(label, "files"), json_object_get(other, "files")) &&
+           has_same_keys(json_object_get(label, "dumps"), json_object_get(other, "dumps"));
+}
+
 /* A user who has not seen the first result types the command again. */
 static void say_how_to_undo(const struct job *job, const json_t *label)
 {
@@ -178,8 +200,7 @@ static void say_how_to_undo(const struct job *job, const json_t *label)
     const char *id = member_string(label, "id"), *first = id;
 
     for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++)
-        if (member_is(p->label, "of", member_string(label, "of")) &&
-            member_integer(label, "time") - p->time < REPEAT_S)
+        if (is_same_restore(label, p->label) && member_integer(label, "time") - p->time < REPEAT_S)
             first = p->id;
     json_object_set_new(job->result, "undo", json_string(id));
     json_object_set_new(job->result, "message",
