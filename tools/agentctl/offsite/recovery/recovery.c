@@ -186,7 +186,7 @@ static int find_plan(struct recovery *recovery, struct err *err)
     if (!is_done)
         return store_new_plan(recovery, snapshot, err);
     print_result(recovery, member_string(snapshot, "id"),
-                 "This cluster was recovered from that backup already, so nothing was changed. See "
+                 "This cluster has been recovered from that backup, so nothing is left to do. See "
                  "agentctl status.");
     return ERR_NONE;
 }
@@ -204,6 +204,8 @@ static void print_urls(const struct recovery *recovery)
                 "For HTTPS, install the new cluster's CA on each device: "
                 "http://%s.local:8800/ca.crt",
                 member_string(recovery->offsite->settings, "node"));
+    offsite_say(recovery->offsite, "If your router or your DNS names a virtual IP, compare it with "
+                                   "the new one: agentctl vip");
 }
 
 static int carry_out(const struct recovery *recovery, struct err *err)
