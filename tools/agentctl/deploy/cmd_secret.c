@@ -137,8 +137,7 @@ static int read_input(struct sealing *s, struct err *err)
                        "standard input was empty: pipe the value to seal into it");
     }
     if (len == 0) /* as when the command before a pipe has failed */
-        fprintf(stderr, "warning: standard input was empty, so the value of %s is empty\n",
-                s->part);
+        fprintf(stderr, "warning: standard input was empty, so an empty value is sealed\n");
     rc = add_value(s, s->part, text, len, err);
     secret_free(text, len);
     return rc;
