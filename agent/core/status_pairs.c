@@ -86,6 +86,15 @@ static const char *find_failed_disk(const struct status *status)
     return NULL;
 }
 
+static bool is_only_pi(const struct status *status)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < status->node_count; i++)
+        count += status->nodes[i].role != VALUE_ROLE_WITNESS;
+    return count == 1;
+}
+
 static void describe_alone(const struct status *status, const struct side *other,
                            struct status_pair *out)
 {
@@ -100,6 +109,15 @@ static void describe_alone(const struct status *status, const struct side *other
         problem_describe(&out->details, "%s", out->text);
         snprintf(out->text, sizeof out->text, "%s is not responding, and %s",
                  other->peer->head.name, out->details.what);
+        return;
+    }
+    if (is_only_pi(status)) { /* as in the middle of a card's replacement */
+        problem_describe(&out->details, "%s: the cluster has no other Pi", out->text);
+        advice_set(&out->details.next,
+                   "Let a second Pi or a new card join. To get its token, run on %s: {}",
+                   out->primary);
+        advice_add_command(&out->details.next, "sudo agentctl token create");
+        problem_write(&out->details, out->text, sizeof out->text);
         return;
     }
     if (other->peer == NULL && failed != NULL && strcmp(failed, out->primary) != 0)

@@ -77,6 +77,9 @@ class OrdinaryDays(ShopTest):
         self.flock.lose("pi2")
         self.assertEqual(self.pi1.ctl("status").status, 3, "alone is not green")
         self.shop.takes_orders()
+        self.flock.must(self.pi1, "node", "replace", "pi2")  # and its token is lost
+        eventually(lambda: "token create" in self.pi1.status()["summary"]["next"],
+                   self.flock.describe)
         self.flock.replace_card()
         self.flock.make_primary(self.pi2)
 

@@ -19,7 +19,7 @@ bool check_pair_alone(const struct status *status, size_t i, struct finding *out
         return false;
     if (pair->state == PAIR_COPYING)
         advice_set(&out->next, "Wait for the copy. If it makes no progress, run: {}");
-    else if (pair->state == PAIR_ALONE)
+    else if (pair->state == PAIR_ALONE && !advice_is_given(&pair->details.next))
         advice_set(&out->next, "If it gets no standby soon, run: {}");
     if (advice_is_given(&out->next))
         advice_add_command(&out->next, "agentctl logs %s", pair->name);
