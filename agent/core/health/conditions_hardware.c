@@ -48,12 +48,12 @@ static const char *find_data(const struct status *status, const struct status_no
     return NULL;
 }
 
-static bool has_waiting_pair(const struct status *status)
+static const char *find_waiting_pair(const struct status *status)
 {
     for (size_t i = 0; i < status->pair_count; i++)
         if (status->pairs[i].state == PAIR_WAITING)
-            return true;
-    return false;
+            return status->pairs[i].name;
+    return NULL;
 }
 
 /* One step at a time: the card is replaced only when nothing needs it any more. While its Pi is
@@ -63,30 +63,29 @@ static void advise_on_card(const struct status *status, const struct status_node
 {
     const struct status_node *heir = find_heir(status);
     const char *folder = find_data(status, node, false);
-    const char *primary = find_data(status, node, true);
+    const char *movable = folder != NULL ? folder : find_data(status, node, true);
+    const char *needed = movable != NULL ? movable : find_waiting_pair(status);
     bool is_readable = status_is_present(node) && node->disk_problem == PROBLEM_DISK_READ_ONLY;
-    bool is_needed = folder != NULL || primary != NULL || has_waiting_pair(status);
 
     if (heir == NULL) {
         advice_set(next,
                    "No other Pi can take its data. Start one, or switch %s off and on and run: {}",
                    node->name);
         advice_add_command(next, "agentctl status");
-    } else if ((folder != NULL || primary != NULL) && is_readable) {
+    } else if (movable != NULL && is_readable) {
         advice_set(next, "Leave %s on, and move its data off the card: {}", node->name);
-        advice_add_command(next, "agentctl data move %s %s", folder != NULL ? folder : primary,
-                           heir->name);
-    } else if (is_needed && status_is_present(node)) {
+        advice_add_command(next, "agentctl data move %s %s", movable, heir->name);
+    } else if (needed != NULL && status_is_present(node)) {
         advice_set(next,
-                   "Its card has the newest data, so switch %s off and on. If the card still "
-                   "fails, leave it off and run: {}",
-                   node->name);
+                   "Its card has the newest data of %s, so switch %s off and on. If the card "
+                   "still fails, leave it off and run: {}",
+                   needed, node->name);
         advice_add_command(next, "agentctl status");
-    } else if (is_needed) {
+    } else if (needed != NULL) {
         advice_set(next,
-                   "Its card has the newest data, so switch %s off and on. If the card still "
-                   "fails, leave it off.",
-                   node->name);
+                   "Its card has the newest data of %s, so switch %s off and on. If the card "
+                   "still fails, leave it off.",
+                   needed, node->name);
     } else {
         advice_set(next, "No app needs that card. Start %s with a new one, and run on %s: {}",
                    node->name, heir->name);
@@ -150,6 +149,10 @@ bool check_tie_breaker(const struct status *status, size_t i, struct finding *ou
  * LOST_MS (agent/instance), when doctor no longer finds anything. */
 bool check_other_trouble(const struct status *status, size_t i, struct finding *out)
 {
+    if (strcmp(status->troubles[i].subject, "builds") == 0) { /* as on a new card */
+        advice_set(&out->next, "Wait for its builds. To see whether one has failed, run: {}");
+        advice_add_command(&out->next, "agentctl builds");
+    }
     if (strcmp(status->troubles[i].subject, "logs") != 0)
         return true;
     snprintf(out->effect, sizeof out->effect,

@@ -199,7 +199,8 @@ static void a_failed_card_is_given_up_only_after_its_data(void **state)
     w.instance.kept = true;
     expect(SUMMARY_DEGRADED, "its card fails", "notes is on the failed", "data move notes.0 pi2");
     fail_disk(PROBLEM_DISK_HANGS);
-    expect(SUMMARY_DEGRADED, "its card fails", "notes is on the failed", "switch pi1 off and on");
+    expect(SUMMARY_DEGRADED, "its card fails", "notes is on the failed",
+           "data of notes.0, so switch pi1 off and on");
     w.nodes[0].state = STATUS_DEAD;
     w.nodes[0].machine_answers = true;
     w.app.ready = 0;
@@ -402,6 +403,13 @@ static void a_pair_that_is_copied_has_a_next_step(void **state)
     expect(SUMMARY_DEGRADED, "runs alone", "No app is down.", "agentctl logs postgres");
 }
 
+static void a_new_card_that_builds_needs_no_doctor(void **state)
+{
+    (void)state;
+    add_trouble("builds", "cannot run notes yet");
+    expect(SUMMARY_DEGRADED, "cannot run notes yet", "No app is down.", "agentctl builds");
+}
+
 static void a_suspect_pi_is_not_all_good(void **state)
 {
     (void)state;
@@ -490,6 +498,7 @@ int main(void)
         cmocka_unit_test_setup(a_deployment_that_waits_for_long_is_a_problem, set_up),
         cmocka_unit_test_setup(a_failed_build_lasts_until_its_fix_is_pushed, set_up),
         cmocka_unit_test_setup(a_pair_that_is_copied_has_a_next_step, set_up),
+        cmocka_unit_test_setup(a_new_card_that_builds_needs_no_doctor, set_up),
         cmocka_unit_test_setup(a_suspect_pi_is_not_all_good, set_up),
         cmocka_unit_test_setup(a_dead_pi_is_named_once_and_its_data_follows_its_app, set_up),
         cmocka_unit_test_setup(a_pair_without_failover_repeats_a_silent_router, set_up),
