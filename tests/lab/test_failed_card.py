@@ -123,6 +123,18 @@ class Changes(DataTest):
         eventually(lambda: self.pi1.commit()["health"] == "good", self.pi1.headline)
 
 
+class Errors(DataTest):
+    make = card_lab.Flock
+
+    def test_a_failed_move_names_the_card(self):
+        self.flock.apply({"cluster.yaml": cluster("pi2"), "apps/notes/app.yaml": workload(
+            "notes", SAVES, data="keep", nodeSelector={"data": "true"})})
+        self.flock.apply({"cluster.yaml": cluster("pi1", "pi2")})
+        card_lab.give_errors(self.pi2)
+        eventually(lambda: "I/O errors" in self.pi1.headline(), self.pi1.headline)
+        self.refused("The SD card of pi2 gives errors", "data", "move", "notes", "pi1")
+
+
 class Hung(DataTest):
     make = card_lab.Flock
 

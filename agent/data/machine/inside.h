@@ -59,6 +59,9 @@ void data_job_tick(struct data_job *job); /* at least every DATA_TICK_MS */
 int data_job_cancel(struct data_job *job, struct err *err);
 /* The instance whose folder is the source, or NULL if that is a copy or was set aside. */
 const char *data_job_source(const struct data_job *job);
+/* Names a node that takes part in @job, and whose disk has the enum problem_code @problem. Errors:
+ * ERR_NOTFOUND, ERR_NOMEM. */
+int data_job_find_disk(const struct data_job *job, uint8_t problem, char name[NODE_NAME_MAX + 1]);
 
 /* holds.c */
 typedef json_t *data_verb(struct data_machine *machine, const json_t *request, struct err *err);

@@ -318,24 +318,17 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
 /* To start a helper program from a disk that hangs would block the event loop of that node. */
 static int check_disks(const struct data_job *job, struct err *err)
 {
-    struct status *status = data_status(job->machine);
-    int rc = ERR_NONE;
+    char hung[NODE_NAME_MAX + 1];
+    int rc = data_job_find_disk(job, PROBLEM_DISK_HANGS, hung);
 
-    if (status == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    for (size_t i = 0; i < status->node_count; i++) {
-        const struct status_node *node = &status->nodes[i];
-        bool takes_part = node->self || node_id_equal(node->id, job->source_node) ||
-                          node_id_equal(node->id, job->target);
-
-        if (takes_part && node->disk_problem == PROBLEM_DISK_HANGS)
-            rc = err_set(err, ERR_CONFLICT,
-                         "the SD card of %s hangs, so nothing can be read from it or written to "
-                         "it. For the next step, run: agentctl status",
-                         node->name);
-    }
-    status_free(status);
-    return rc;
+    if (rc == ERR_NOTFOUND)
+        return ERR_NONE;
+    if (rc != ERR_NONE)
+        return err_set(err, rc, "%s", err_text(rc));
+    return err_set(err, ERR_CONFLICT,
+                   "the SD card of %s hangs, so nothing can be read from it or written to it. For "
+                   "the next step, run: agentctl status",
+                   hung);
 }
 
 /* Checks that @job can run beside the others, and forgets the oldest finished one if need be. */

@@ -21,12 +21,34 @@ const char *data_job_source(const struct data_job *job)
     return strncmp(job->source, prefix, strlen(prefix)) == 0 ? job->source + strlen(prefix) : NULL;
 }
 
+int data_job_find_disk(const struct data_job *job, uint8_t problem, char name[NODE_NAME_MAX + 1])
+{
+    struct status *status = data_status(job->machine);
+    int rc = ERR_NOTFOUND;
+
+    if (status == NULL)
+        return ERR_NOMEM;
+    for (size_t i = 0; i < status->node_count; i++) {
+        const struct status_node *node = &status->nodes[i];
+        bool takes_part = node->self || node_id_equal(node->id, job->source_node) ||
+                          node_id_equal(node->id, job->target);
+
+        if (takes_part && node->disk_problem == problem) {
+            snprintf(name, NODE_NAME_MAX + 1, "%s", node->name);
+            rc = ERR_NONE;
+        }
+    }
+    status_free(status);
+    return rc;
+}
+
 /* ---- the end of a step ---- */
 
 /* Says what has failed and what that means for the data. @cause is NULL after a cancellation. */
 static void explain_failure(struct data_job *job, enum operation_step step, const struct err *cause)
 {
     const char *outcome = "Nothing has changed";
+    char node[NODE_NAME_MAX + 1], card[NODE_NAME_MAX + 64] = "";
 
     if (step == OPERATION_INSTALL || step == OPERATION_SWITCH)
         outcome = "No data is lost. agentctl data shows every folder; then run this again";
@@ -39,10 +61,13 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
     else if (cause != NULL && node_yields(job->machine->node) &&
              job->operation.type == OPERATION_EXPORT)
         outcome = "Nothing has changed. This Pi's card has failed, so export it on another Pi";
-    err_set(&job->err, ERR_IO, "%.*s of %s: %s. %s",
+    /* Such a card fails a step in many ways, such as by a helper that ends its connection. */
+    if (cause != NULL && data_job_find_disk(job, PROBLEM_DISK_ERRORS, node) == ERR_NONE)
+        snprintf(card, sizeof card, ". The SD card of %s gives errors: see agentctl status", node);
+    err_set(&job->err, ERR_IO, "%.*s of %s: %s. %s%s",
             (int)strcspn(operation_type_name(job->operation.type), "-"),
             operation_type_name(job->operation.type), job->name,
-            cause != NULL ? cause->text : "it was cancelled", outcome);
+            cause != NULL ? cause->text : "it was cancelled", outcome, card);
     utf8_repair(job->err.text); /* it goes into JSON, and may quote any file name */
 }
 
