@@ -55,6 +55,10 @@ int main(int argc, char **argv)
     os_trial_begin(argv, &trial);
     /* Else glibc raises it with the first long answer, and keeps the memory of those after it. */
     mallopt(M_MMAP_THRESHOLD, 128 * 1024);
+    /* Each thread has a heap, at whose end glibc would keep 128 KiB that malloc_trim cannot free.
+     */
+    mallopt(M_TOP_PAD, 0);
+    mallopt(M_TRIM_THRESHOLD, 64 * 1024);
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--config") == 0 && i + 1 < argc) {
             path = argv[++i];
