@@ -28,7 +28,10 @@ add_test(NAME bench.data_points
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --points --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.data_delay
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --delay --smoke --build ${CMAKE_BINARY_DIR})
-set_tests_properties(bench.data_delay bench.data_points bench.data_archive PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME bench.pair_return
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pair --return --smoke --build ${CMAKE_BINARY_DIR})
+set_tests_properties(bench.data_delay bench.data_points bench.data_archive bench.pair_return
+                     PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME bench.json_readers COMMAND json-readers)
 set_tests_properties(bench.json_readers PROPERTIES LABELS bench TIMEOUT 120)
 covey_schedule(SLOTS 1 TESTS bench.agent=20 bench.data=20 bench.data_delay=30 bench.gitops=20 bench.gossip=40 bench.house=30 bench.vip=30 bench.lag=90 bench.logs=15)
@@ -36,3 +39,5 @@ covey_schedule(SLOTS 2 TESTS bench.data_archive=120 bench.data_points=90 bench.d
 covey_schedule(SLOTS 3 TESTS bench.kube=60 bench.monitoring=60)
 # Their load generators take all the processor time that there is.
 set_tests_properties(bench.edge bench.workloads PROPERTIES RUN_SERIAL TRUE)
+# Its standby must take over.
+set_tests_properties(bench.pair_return PROPERTIES RUN_SERIAL TRUE)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import itertools
-import json
 import os
 import re
 import subprocess
@@ -22,7 +21,7 @@ from report import SMOKE, Report, median, parse_options, run_main
 
 # Before this folder, which has a flock.py too.
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
-from postgres_lab import PSQL, ROOT, SETTLE_S, Client, eventually, flock, run
+from postgres_lab import PSQL, ROOT, SETTLE_S, Client, eventually, flock
 from pair_systems import Covey, Patroni, System
 from capture import Capture
 
@@ -70,16 +69,10 @@ end
 
 def idle_bytes(systems: list[System], seconds: float) -> list[float]:
     """Per second, sent and received by pi1 of each system, with all headers."""
-
-    def total(system: System) -> int:
-        shown = run("ip", "-n", f"{system.prefix}-pi1", "-j", "-s", "link", "show", "wlan0").stdout
-        counts = json.loads(shown)[0]["stats64"]
-        return counts["rx"]["bytes"] + counts["tx"]["bytes"]
-
-    began, before = time.monotonic(), [total(system) for system in systems]
+    began, before = time.monotonic(), [system.count_bytes("pi1") for system in systems]
     time.sleep(seconds)
     return [
-        (total(system) - count) / (time.monotonic() - began)
+        (system.count_bytes("pi1") - count) / (time.monotonic() - began)
         for system, count in zip(systems, before, strict=True)
     ]
 

@@ -83,6 +83,12 @@ class System:
         times = (datetime.fromisoformat(stamp).timestamp() for stamp in stamps)
         return min((at for at in times if at >= after), default=None)
 
+    def count_bytes(self, host: str) -> int:
+        """Sent and received, with all headers."""
+        shown = run("ip", "-n", f"{self.prefix}-{host}", "-j", "-s", "link", "show", "wlan0").stdout
+        counts = json.loads(shown)[0]["stats64"]
+        return counts["rx"]["bytes"] + counts["tx"]["bytes"]
+
     def processor_seconds(self) -> dict[tuple[str, str], float]:
         """By pid and program, of all processes in this system's network."""
         used = {}
