@@ -59,6 +59,17 @@ bool check_restore(const struct status *status, size_t i, struct finding *out)
     return true;
 }
 
+/* Likewise, a recovery from the off-site backup is why workloads wait for their data. */
+bool check_recovery(const struct status *status, size_t i, struct finding *out)
+{
+    (void)i;
+    for (size_t k = 0; k < status->data_count; k++)
+        if (status->data[k].problem == STATUS_DATA_WAITS)
+            return true;
+    out->health = STATUS_OK;
+    return true;
+}
+
 /* One finding, likewise. An app that does not run has a more urgent one. */
 bool check_no_point(const struct status *status, size_t i, struct finding *out)
 {

@@ -39,6 +39,7 @@ bool check_secret_on_one_card(const struct status *status, size_t i, struct find
 /* ---- conditions_data.c ---- */
 bool check_data(const struct status *status, size_t i, struct finding *out);
 bool check_restore(const struct status *status, size_t i, struct finding *out);
+bool check_recovery(const struct status *status, size_t i, struct finding *out);
 bool check_no_point(const struct status *status, size_t i, struct finding *out);
 bool check_no_backup(const struct status *status, size_t i, struct finding *out);
 bool check_backup_age(const struct status *status, size_t i, struct finding *out);

@@ -94,6 +94,8 @@ static const struct example examples[] = {
      .trouble = {"backup/k3s-overdue", "pi2", .value.what = "is overdue"}},
     {"BackupHistoryShort", STATUS_OK,
      .trouble = {"backup/history/db.0", "pi2", .value.what = "reach back only 3 days"}},
+    {"RecoveryUnfinished", STATUS_OK,
+     .trouble = {"offsite/restore", "pi2", .value.what = "the restore is not finished"}},
     {"OffsiteSnapshotsDamaged", STATUS_OK,
      .trouble = {"offsite/damage", "pi2", .value.what = "lack files"}},
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},

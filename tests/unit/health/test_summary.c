@@ -157,6 +157,20 @@ static void a_restore_comes_before_the_app_that_it_has_stopped(void **state)
     expect(SUMMARY_FAILED, "stopped for a restore", "notes is down.", "points list notes");
 }
 
+static void a_recovery_comes_before_the_data_that_it_fetches(void **state)
+{
+    static const struct data_claim claim = {.instance = "notes.0", .state = DATA_KEPT};
+
+    (void)state;
+    add_trouble("offsite/restore", "the restore is not finished");
+    headline_evaluate(&w.status);
+    assert_int_equal(w.status.health, STATUS_OK);
+    w.app.ready = 0;
+    w.status.data_count = 1;
+    w.data = make_waiting(&claim);
+    expect(SUMMARY_FAILED, "the restore is not finished", "notes is down.", "agentctl events");
+}
+
 static void a_full_disk_names_the_apps_with_data_on_it(void **state)
 {
     (void)state;
@@ -483,6 +497,7 @@ int main(void)
         cmocka_unit_test_setup(a_pi_without_its_agent_is_not_called_off, set_up),
         cmocka_unit_test_setup(a_full_disk_comes_before_a_crash, set_up),
         cmocka_unit_test_setup(a_restore_comes_before_the_app_that_it_has_stopped, set_up),
+        cmocka_unit_test_setup(a_recovery_comes_before_the_data_that_it_fetches, set_up),
         cmocka_unit_test_setup(a_full_disk_names_the_apps_with_data_on_it, set_up),
         cmocka_unit_test_setup(a_failing_disk_is_not_called_full, set_up),
         cmocka_unit_test_setup(a_failed_card_is_given_up_only_after_its_data, set_up),
