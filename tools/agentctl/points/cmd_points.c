@@ -172,6 +172,8 @@ static int await_app(const struct context *context, const char *app, const json_
                              app, app);
         os_clock_sleep(POINTS_POLL_MS);
     }
+    if (!context->quiet)
+        fprintf(stderr, "%s is ready\n", app);
     return 0;
 }
 
