@@ -275,7 +275,7 @@ def add_remote(lab: Lab) -> None:
 
 def commit_to_remote(lab: Lab) -> None:
     lab.need(add_remote)
-    lab.must("sync")  # so that no fetch is under way
+    lab.must("sync --wait")  # so that no fetch is under way
     lab.noted["commit"] = lab.flock.write({"README.md": lab.id()})
 
 
