@@ -135,10 +135,10 @@ static void a_folder_brings_all_its_files(void **state)
 
 static void a_file_is_kept_once_in_memory(void **state)
 {
-    struct desired *desired = accepted(
-        FILES(DOCUMENT(PLAIN "  files: [{path: x, source: a}, {path: y, source: b}, "
-                             "{path: z, source: a}]\n"),
-              FILE_OF("apps/a/files/a", "one"), FILE_OF("apps/a/files/b", "two")));
+    struct desired *desired =
+        accepted(FILES(DOCUMENT(PLAIN "  files: [{path: x, source: a}, {path: y, source: b}, "
+                                      "{path: z, source: a}]\n"),
+                       FILE_OF("apps/a/files/a", "one"), FILE_OF("apps/a/files/b", "two")));
     const struct desired_content *files = desired->workloads[0].files;
 
     (void)state;
