@@ -28,7 +28,7 @@ packages_of() {
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
             python3-aiosmtpd python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server e2fsprogs systemd restic \
-            lego pebble busybox-static nginx redis-server
+            lego pebble busybox-static nginx redis-server util-linux-extra
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
     recipes) # what provisioning/recipes names, and the clients that its test uses
@@ -42,7 +42,7 @@ packages_of() {
     bench) packages_of build && packages_of demo && echo libcmocka-dev python3 mosquitto redis-server serf s6 runit supervisor keepalived ucarp \
         rabbitmq-server python3-pika python3-prometheus-client dnsmasq-base dnsperf postgresql wrk nginx gunicorn python3-flask \
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
-        "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic ;;
+        "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic sqlite3 ;;
     fresh) echo git mmdebstrap arch-test rsync ;;
     fuzz) echo clang libclang-rt-dev ;;
     picture) echo chromium-headless-shell ;;

@@ -86,7 +86,7 @@ enum effect_type {
     EFFECT_LOAD,          /* load: read a commit; then NODE_DESIRED or NODE_COMMIT */
     EFFECT_MARKS,         /* marks: make them durable */
     EFFECT_CRON,          /* cron: make it durable, then NODE_CRON */
-    EFFECT_BACKUP,        /* an update has begun to wait for a backup: see node_wanted_copy */
+    EFFECT_BACKUP,        /* a copy or a move may be due: node_wanted_copy, node_find_heir */
     EFFECT_RELEASE,       /* release: make its versions durable; delete it if it has none */
     EFFECT_COPY_BEFORE,   /* copy_before: make it durable; delete it if it has no good version */
     EFFECT_STORE,         /* store: record a commit as applied; then NODE_COMMIT */

@@ -178,6 +178,8 @@ enum node_event_type {
     NODE_ASSIGN,   /* assign: the operator chose .node and .folder for .instance; NODE_NONE: none */
     NODE_HOLD,     /* hold: keep an instance stopped on this node, or end that */
     NODE_COPIES,   /* copies: the copies of data folders that this node has */
+    NODE_CURRENT,  /* current.copy: this node's current copy of a folder */
+    NODE_WATCHED,  /* current.folder: what this node has seen of its own such folder */
     NODE_POINT,    /* point: about an app's restore points */
     NODE_PAIR,     /* pair */
     NODE_DRAIN,    /* drain: true: hand over leases and accept no work; false: undo that */
@@ -427,6 +429,12 @@ struct node_event_hold {
     bool on;
 };
 
+struct node_event_current {
+    char instance[DATA_INSTANCE_MAX];
+    struct value_current copy;
+    struct value_folder folder;
+};
+
 enum node_pair_type {
     NODE_PAIR_LOADED,  /* mark: as read from the disk, at the start or after the folder changed */
     NODE_PAIR_TESTED,  /* code: 0 if the disk has passed the test of EFFECT_PAIR_MARK */
@@ -495,6 +503,7 @@ struct node_event {
         struct node_event_hold hold;
         struct node_event_point point;
         struct value_copies copies;
+        struct node_event_current current;
         struct node_event_pair pair;
         bool replaced;
         struct {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/commit/failure.h"
+#include "agent/core/data/current.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/points/points.h"
@@ -334,6 +335,12 @@ void node_dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_COPIES:
         data_publish_copies(&node->data, &event->copies);
+        break;
+    case NODE_CURRENT:
+        current_publish_copy(&node->data, event->current.instance, &event->current.copy);
+        break;
+    case NODE_WATCHED:
+        current_publish_folder(&node->data, event->current.instance, &event->current.folder);
         break;
     case NODE_PAIR:
         pairs_event(work, &event->pair);

@@ -207,6 +207,25 @@ bool node_is_stopped(const struct node *node, const char *instance);
 bool node_is_assigning(const struct node *node);
 /* Whether every member has stored the claims that this node knows. */
 bool node_claims_are_stored(const struct node *node);
+/* ---- current copies, as data/current.h and work/current/current.h describe them ---- */
+
+/* Whether the folder of @instance, wherever it is, is to have one. */
+bool node_wants_current(const struct node *node, const char *instance);
+struct value_current node_current_on(const struct node *node, node_id member, const char *instance);
+/* Sets @instance to the next one after it of which this node has a current copy. Begin with "". */
+bool node_next_current(const struct node *node, char instance[DATA_INSTANCE_MAX]);
+enum data_fate node_judge_current(const struct node *node, const char *instance);
+/* These two return NODE_NONE for no node. */
+node_id node_choose_holder(const struct node *node, const char *instance);
+node_id node_find_heir(const struct node *node, const char *instance);
+bool node_has_addresses(const struct node *node); /* virtual IPs, other than those of pairs */
+/* Whether the folder of @instance is held, or has a release step that a move would interrupt. */
+bool node_is_folder_busy(const struct node *node, const char *instance);
+/* Whether this node is not drained, and has all that @workload and those on its folder need. */
+bool node_can_inherit(const struct node *node, const struct desired_workload *workload);
+bool node_failover_is_due(const struct node *node, const char *instance);
+int64_t node_extend_backup(const struct node *node, const char *instance, int64_t newest);
+
 /* What this node reports about its copy of the pair @workload; all zero if it has none. */
 struct value_pair node_pair_copy(const struct node *node, const char *workload);
 

@@ -5,6 +5,8 @@
 
 #include "agent/core/node_parts.h"
 #include "agent/core/status_parts.h"
+#include "agent/core/work/current/current.h"
+#include "agent/core/work/release/release.h"
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/update/update_copy.h"
@@ -146,4 +148,85 @@ struct value_pair node_pair_copy(const struct node *node, const char *workload)
 bool node_yields(const struct node *node)
 {
     return node->flock.yields;
+}
+
+/* ---- current copies ---- */
+
+bool node_wants_current(const struct node *node, const char *instance)
+{
+    const struct data_claim *claim = data_find(&node->data, instance);
+
+    return claim != NULL && current_workload(&node->work, claim) != NULL;
+}
+
+struct value_current node_current_on(const struct node *node, node_id member, const char *instance)
+{
+    return current_read_copy(&node->data, member, instance);
+}
+
+bool node_next_current(const struct node *node, char instance[DATA_INSTANCE_MAX])
+{
+    struct records_walk walk =
+        records_walk(node->flock.records, node->core.config.self, VALUE_CURRENT_KEY);
+
+    while (records_next(&walk)) {
+        const char *name = walk.record.key + strlen(VALUE_CURRENT_KEY);
+
+        if (strcmp(name, instance) > 0) {
+            snprintf(instance, DATA_INSTANCE_MAX, "%.*s", DATA_INSTANCE_MAX - 1, name);
+            return true;
+        }
+    }
+    return false;
+}
+
+enum data_fate node_judge_current(const struct node *node, const char *instance)
+{
+    return current_judge_own(&node->data, instance);
+}
+
+node_id node_choose_holder(const struct node *node, const char *instance)
+{
+    const struct data_claim *claim = data_find(&node->data, instance);
+    const struct peer *holder = claim != NULL ? current_choose_holder(&node->work, claim) : NULL;
+
+    return holder != NULL ? holder->id : NODE_NONE;
+}
+
+node_id node_find_heir(const struct node *node, const char *instance)
+{
+    const struct data_claim *claim = data_find(&node->data, instance);
+    const struct peer *heir = claim != NULL ? current_find_heir(&node->work, claim) : NULL;
+
+    return heir != NULL ? heir->id : NODE_NONE;
+}
+
+bool node_has_addresses(const struct node *node)
+{
+    return shutdown_has_addresses(&node->work);
+}
+
+bool node_is_folder_busy(const struct node *node, const char *instance)
+{
+    return data_is_held(&node->data, instance) || releases_use_folder(&node->work, instance);
+}
+
+bool node_can_inherit(const struct node *node, const struct desired_workload *workload)
+{
+    return !flock_self(&node->flock)->facts.draining && node->data.caught_up &&
+           takeover_can_run_here(&node->work, workload);
+}
+
+bool node_failover_is_due(const struct node *node, const char *instance)
+{
+    const struct data_claim *claim = data_find(&node->data, instance);
+
+    return claim != NULL && failover_is_due(&node->work, claim);
+}
+
+int64_t node_extend_backup(const struct node *node, const char *instance, int64_t newest)
+{
+    const struct data_claim *claim = data_find(&node->data, instance);
+
+    return claim != NULL ? current_extend_backup(&node->data, claim, newest) : newest;
 }

@@ -139,6 +139,7 @@ struct status_instance {
     const char *node_name;
     bool node_alive;
     bool kept;     /* it stays on this node with its data, also during a drain */
+    bool moves;    /* but for this drain, it moves with that data */
     bool outdated; /* its next version is on its way */
     struct value_instance value;
     enum value_wait wait;
@@ -233,10 +234,24 @@ enum status_data_problem {
     STATUS_DATA_ORPHAN,      /* its workload was removed */
 };
 
+/* What is to become of a current copy. It is set aside if it may have data that nothing else has.
+ */
+enum data_fate { DATA_STAYS, DATA_IS_REMOVED, DATA_IS_SET_ASIDE };
+
+struct status_current { /* the current copy of a data folder */
+    bool is_wanted;
+    const char *node_name; /* NULL: no present node has one */
+    int64_t time;          /* Unix seconds: it lacks nothing that was written before */
+    int64_t behind_s;      /* the most that it lacks; 0: nothing */
+    bool is_newest_data;   /* the folder itself is out of reach */
+};
+
 /* The data folder of an instance. */
 struct status_data {
     const struct data_claim *claim;
-    bool kept; /* the claim decides where the instance runs */
+    bool kept;  /* the claim decides where the instance runs */
+    bool moves; /* it is to leave its drained node, or is on its way */
+    struct status_current current;
     enum status_data_problem problem;
     char text[STATUS_DATA_TEXT_MAX]; /* the problem and what to do; "": none */
     struct problem details;

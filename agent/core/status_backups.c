@@ -2,6 +2,7 @@
  * not depend on the node that fails to make them. */
 #include <string.h>
 
+#include "agent/core/data/current.h"
 #include "agent/core/points/points.h"
 #include "agent/core/status_parts.h"
 #include "agent/desired/policy/policy.h"
@@ -37,6 +38,17 @@ static void judge(struct status_app *app, const struct backup_plan *plan, int64_
     }
 }
 
+/* An idle folder with a current copy gets no further backups. An agent that has just started does
+ * not know yet whether its folder is idle, and makes one more. */
+static bool may_be_idle(const struct data *data, const struct data_claim *claim, int64_t now)
+{
+    const struct value_folder folder = current_read_folder(data, claim->node, claim->instance);
+    uint32_t replica;
+
+    return data_workload(data, claim->instance, &replica)->backup.current &&
+           (folder.watched_since == 0 || now - folder.watched_since < BACKUP_GRACE_MIN_S);
+}
+
 /* A node that is off still has its copies. One whose record is full may have any copy. */
 static void judge_copies(const struct data *data, const struct data_claim *claim,
                          struct backup_plan plan, struct status_app *app, int64_t now)
@@ -55,7 +67,10 @@ static void judge_copies(const struct data *data, const struct data_claim *claim
             newest = time;
         may_have_copy = may_have_copy || status_lacks_records(&data->flock->peers[i]);
     }
+    newest = current_extend_backup(data, claim, newest);
     note_backup(app, newest);
+    if (newest != 0 && may_be_idle(data, claim, now))
+        return;
     if (newest == 0 && may_have_copy)
         app->is_backup_unknown = true;
     /* A new claim can have the time at which its program started, long before the first file. */

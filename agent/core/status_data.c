@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
+#include "agent/core/work/current/current.h"
 
 /* The record of @instance on the first present node other than @except where its process lives. */
 static const struct status_instance *find_running(const struct status *status, const char *instance,
@@ -88,9 +89,12 @@ static void describe_kept(const struct data *data, const struct status *status,
         advice_set(&out->details.next, "See {}");
         advice_add_command(&out->details.next, "agentctl data");
     } else if (unused != NULL) {
+        bool is_from_copy = current_read_copy(data, claim->node, claim->instance).is_used;
+
         out->problem = STATUS_DATA_UNUSED;
-        problem_describe(&out->details, "%s uses its folder on %s, and %s has another one",
-                         claim->instance, claim->node_name, unused->head.name);
+        problem_describe(&out->details, "%s uses its folder on %s, and %s has another one%s",
+                         claim->instance, claim->node_name, unused->head.name,
+                         is_from_copy ? ", which may have writes that the copy lacked" : "");
         advice_set(&out->details.next, "Both are kept: {} lists them for you to choose");
         advice_add_command(&out->details.next, "agentctl data");
     } else if (holder != NULL && !is_selected(holder, w)) {
@@ -155,12 +159,33 @@ static void update_app(struct status *status, const struct desired_workload *w,
 {
     bool is_down = item->problem == STATUS_DATA_WAITS || item->problem == STATUS_DATA_HELD;
 
-    for (size_t i = 0; i < status->instance_count; i++)
-        if (strcmp(status->instances[i].name, item->claim->instance) == 0)
-            status->instances[i].kept = node_id_equal(status->instances[i].node, item->claim->node);
+    for (size_t i = 0; i < status->instance_count; i++) {
+        struct status_instance *instance = &status->instances[i];
+
+        if (strcmp(instance->name, item->claim->instance) != 0)
+            continue;
+        instance->kept = node_id_equal(instance->node, item->claim->node);
+        instance->moves = item->moves;
+    }
     for (size_t i = 0; is_down && i < status->app_count; i++)
         if (strcmp(status->apps[i].name, w->name) == 0)
             status->apps[i].pending = item->text;
+}
+
+static void describe_current(const struct work *work, struct status_data *out)
+{
+    struct current_copy copy;
+
+    if (current_workload(work, out->claim) == NULL)
+        return;
+    copy = current_find(work->data, out->claim);
+    out->moves = current_is_moving(work, out->claim);
+    out->current =
+        (struct status_current){.is_wanted = true,
+                                .node_name = copy.holder != NULL ? copy.holder->head.name : NULL,
+                                .time = copy.complete_at,
+                                .behind_s = copy.behind_s,
+                                .is_newest_data = copy.is_newest_data};
 }
 
 int status_fill_data(const struct work *work, struct status *status)
@@ -181,6 +206,7 @@ int status_fill_data(const struct work *work, struct status *status)
         status->data_count++;
         out->claim = claim;
         out->kept = data_binds(data, claim, w);
+        describe_current(work, out);
         if (w == NULL) {
             out->problem = STATUS_DATA_ORPHAN;
             problem_describe(&out->details,

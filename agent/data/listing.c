@@ -27,6 +27,34 @@ const struct listing_entry *listing_next(const struct listing_item *item,
                                                                                 : entry->next;
 }
 
+const char *listing_format_behind(int64_t seconds, char text[LISTING_BEHIND_TEXT])
+{
+    static const struct {
+        int64_t seconds;
+        const char *name;
+    } units[] = {{86400, "days"}, {3600, "h"}, {60, "min"}, {1, "s"}};
+    size_t i = 0;
+
+    while (units[i].seconds > 1 && seconds < 2 * units[i].seconds)
+        i++;
+    snprintf(text, LISTING_BEHIND_TEXT, "%d %s",
+             (int)(seconds / units[i].seconds + (seconds % units[i].seconds > 0)), units[i].name);
+    return text;
+}
+
+const char *listing_describe_current(const struct listing_current *current,
+                                     char text[LISTING_BEHIND_TEXT])
+{
+    char behind[LISTING_BEHIND_TEXT];
+
+    if (current->node != NULL && current->behind_s > 0)
+        snprintf(text, LISTING_BEHIND_TEXT, "%.20s behind",
+                 listing_format_behind(current->behind_s, behind));
+    else
+        snprintf(text, LISTING_BEHIND_TEXT, "%s", current->node != NULL ? "up to date" : "none");
+    return text;
+}
+
 bool listing_lacks(const struct listing *list, const char *node)
 {
     const struct listing_entry *problem = list->problems;
@@ -260,6 +288,9 @@ static json_t *note_waiting(const struct listing_item *item)
 
     if (item->standby_size.known && item->standby != NULL)
         return json_sprintf("%s. Its standby's folder is on %s", reason, item->standby);
+    if (item->current.is_newest_data)
+        return json_sprintf("%s. To start it from its current copy: agentctl data restore %s",
+                            reason, name);
     if (newer != NULL)
         return json_sprintf("%s. A folder is newer than its copies: agentctl data restore %s %s",
                             reason, name, newer->id);

@@ -71,6 +71,16 @@ struct listing_entry {
     json_t *file; /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
 };
 
+#define LISTING_CURRENT "current" /* names a current copy in a command */
+#define LISTING_BEHIND_TEXT 32
+
+struct listing_current { /* the current copy of a folder, as struct status_current describes it */
+    bool is_wanted;
+    const char *node; /* NULL: no node that answers has one */
+    int64_t time, behind_s;
+    bool is_newest_data;
+};
+
 /* All that is known of one instance, or of one name of k3s. */
 struct listing_item {
     json_t *json;
@@ -91,6 +101,7 @@ struct listing_item {
         const char *node_id;
         int64_t epoch;
     } claim;
+    struct listing_current current;
     json_t *nodes; /* the names of those where it may run now, or NULL */
     bool off, empty, before_update, backup_overdue, backup_suspended;
     /* Unix seconds, or 0: the newest copy when the last version that has not passed first ran on
@@ -157,6 +168,10 @@ struct listing_copy {
     bool damaged;
 };
 
+/* The member "currentCopy" of an item, and of a folder in the status. @json may be NULL. */
+struct listing_current listing_read_current(const json_t *json);
+json_t *listing_current_json(const struct listing_current *current);
+
 /* The entry of a copy, and a time. NULL: out of memory. */
 json_t *listing_copy_entry(const struct listing_copy *copy);
 json_t *listing_time(int64_t seconds);
@@ -174,6 +189,12 @@ struct listing_item listing_find(const struct listing *list, const char *name);
 /* The entry after @entry, or with NULL the first: the copies of @item, then the others. */
 const struct listing_entry *listing_next(const struct listing_item *item,
                                          const struct listing_entry *entry);
+
+/* Writes "35 s" or "12 min", rounded up, and returns @text. */
+const char *listing_format_behind(int64_t seconds, char text[LISTING_BEHIND_TEXT]);
+/* Writes "35 s behind", "up to date" or "none", and returns @text. */
+const char *listing_describe_current(const struct listing_current *current,
+                                     char text[LISTING_BEHIND_TEXT]);
 
 /* Whether the data on @node is missing from @list. */
 bool listing_lacks(const struct listing *list, const char *node);

@@ -86,6 +86,17 @@ struct listing_entry listing_read_entry(json_t *json)
     };
 }
 
+struct listing_current listing_read_current(const json_t *json)
+{
+    return (struct listing_current){
+        .is_wanted = json != NULL,
+        .node = get_optional(json, "node"),
+        .time = rfc3339_read(listing_text(json, "time")) / RFC3339_SECOND,
+        .behind_s = json_integer_value(json_object_get(json, "behindSeconds")),
+        .is_newest_data = get_flag(json, "newestData"),
+    };
+}
+
 struct listing_item listing_read_item(json_t *json)
 {
     const json_t *claim = json_object_get(json, "claim");
@@ -109,6 +120,7 @@ struct listing_item listing_read_item(json_t *json)
         .claim = {claim != NULL, get_flag(claim, "renamed"), get_flag(claim, "unpinned"),
                   listing_text(claim, "nodeId"),
                   json_integer_value(json_object_get(claim, "epoch"))},
+        .current = listing_read_current(json_object_get(json, "currentCopy")),
         .nodes = json_object_get(json, "nodes"),
         .unloaded = json_object_get(json, "unloaded"),
         .off = get_flag(json, "off"),
@@ -257,6 +269,8 @@ json_t *listing_write_item(const struct listing_item *item)
                                       (json_int_t)item->claim.epoch, "renamed",
                                       item->claim.renamed));
     put_flag(json_object_get(json, "claim"), "unpinned", item->claim.unpinned);
+    if (item->current.is_wanted && json_object_get(json, "currentCopy") == NULL)
+        json_object_set_new(json, "currentCopy", listing_current_json(&item->current));
     put_text(json, "awaitedBy", item->awaited_by);
     put_flag(json, "needed", item->needed);
     put_flag(json, "offsite", item->offsite);
@@ -314,6 +328,15 @@ json_t *listing_time(int64_t seconds)
     if (seconds >= 0 && seconds <= RFC3339_MAX / RFC3339_SECOND)
         rfc3339_format(seconds * RFC3339_SECOND, 0, text);
     return json_string(text);
+}
+
+json_t *listing_current_json(const struct listing_current *current)
+{
+    if (current->node == NULL)
+        return json_pack("{s:n}", "node");
+    return json_pack("{s:s, s:o, s:I, s:b}", "node", current->node, "time",
+                     listing_time(current->time), "behindSeconds", (json_int_t)current->behind_s,
+                     "newestData", current->is_newest_data);
 }
 
 json_t *listing_copy_entry(const struct listing_copy *copy)

@@ -1,9 +1,13 @@
 /* Implements machine/io.h with the daemon's clock, link, folders and copier. */
 #include "agent/data/owner.h"
 
+#include "agent/core/health/alerts.h"
 #include "agent/data/os_inventory.h"
+#include "agent/data/owner_current.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
+
+_Static_assert(ALERTS_INTERVAL_MS == DATA_CHECK_MS, "the daemon checks both at one tick");
 
 static mono_t read_now(void *io)
 {
@@ -183,6 +187,10 @@ void data_runner_enter(struct data_runner *runner)
                                       .install = install,
                                       .set_aside = set_aside,
                                       .discard = discard,
+                                      .scan = data_scan_folder,
+                                      .use_current = data_use_current,
+                                      .keep_current = data_keep_current,
+                                      .drop_current = data_drop_current,
                                       .copy = copy,
                                       .cancel = copier_cancel,
                                       .load_dump = load_dump,

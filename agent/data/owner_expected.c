@@ -147,6 +147,14 @@ static void add_workload(struct listing_item *item, const struct self *self,
         if (status_is_present(&status->nodes[i]) && status->nodes[i].role != VALUE_ROLE_WITNESS)
             item->unreadable_secret =
                 node_find_unreadable_secret(self->node, workload, &status->nodes[i]);
+    for (size_t i = 0; i < status->data_count; i++) {
+        const struct status_current *current = &status->data[i].current;
+
+        if (strcmp(status->data[i].claim->instance, item->name) == 0)
+            item->current =
+                (struct listing_current){current->is_wanted, current->node_name, current->time,
+                                         current->behind_s, current->is_newest_data};
+    }
     if (workload->backup.schedule != NULL)
         add_backup(item, self, status, workload);
 }

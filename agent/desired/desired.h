@@ -246,6 +246,7 @@ struct desired_workload {
     const struct desired_result *results; /* its build, then its downloads: results.h */
     size_t result_count;
     const char *data_from; /* the workload whose data folder, node and user it shares; or NULL */
+    bool shares_lease;     /* it runs only while that workload has its lease on this node */
     const struct desired_content *files;
     size_t file_count;
     int reload_signal; /* for files whose change is a signal */

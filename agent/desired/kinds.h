@@ -160,6 +160,7 @@ struct kind_backup {
     const struct kind_verify *verify;
     struct desired_backup backup; /* without the defaults that depend on other fields */
     const char *max_size, *max_rate;
+    enum desired_current_copy current_copy;
 };
 
 struct kind_pair {

@@ -5,6 +5,9 @@
 #define KEEP_MAX 1000
 #define RESTORE_TIMEOUT_S 3600
 #define RESTORE_TIMEOUT_MAX_S 86400
+#define FAILOVER_MAX_S 604800
+
+static const char *const current_copy_choices[] = {"never", "auto", "always", NULL};
 
 static const struct schema_field restore_fields[] = {
     {.name = "exec",
@@ -148,6 +151,22 @@ static const struct schema_field backup_fields[] = {
      .offset = offsetof(struct kind_backup, backup.suspend),
      .since = SCHEMA_0_5,
      .help = "make no backups, and do not report that the data has none"},
+    {.name = "currentCopy",
+     .type = SCHEMA_CHOICE,
+     .choices = current_copy_choices,
+     .offset = offsetof(struct kind_backup, current_copy),
+     .since = SCHEMA_0_6,
+     .help = "also keep a copy of the folder on another node that is at most a minute behind, and "
+             "move the workload there for a reboot or a drain. auto: unless stop or exec says that "
+             "the files of the running program cannot be copied"},
+    {.name = "failoverAfterSeconds",
+     .type = SCHEMA_INTEGER,
+     .high = FAILOVER_MAX_S,
+     .offset = offsetof(struct kind_backup, backup.failover_s),
+     .since = SCHEMA_0_6,
+     .help =
+         "start the workload from its current copy when its node has been off for this long, "
+         "and accept the loss of its last writes. It then is a singleton. 0: wait for the node"},
     {.name = NULL},
 };
 

@@ -241,6 +241,15 @@ static int move_aside(const char *state_dir, const struct data_folder *folder, c
     return rc == ERR_NONE ? move_folder(from, to, err) : rc;
 }
 
+int os_folders_put_aside(const char *state_dir, const char *instance, const char *path, uint64_t id,
+                         struct err *err)
+{
+    struct data_folder folder = {.id = id, .was_used = true};
+
+    snprintf(folder.instance, sizeof folder.instance, "%s", instance);
+    return move_aside(state_dir, &folder, path, err);
+}
+
 /* Best effort: what stays is set aside. */
 static void remove_layers(const char *folder)
 {

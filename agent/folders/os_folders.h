@@ -35,6 +35,10 @@ int os_folders_identify(const char *state_dir, const char *instance, uint64_t id
  * missing one is no error. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
 int os_folders_set_aside(const char *state_dir, const char *instance, struct err *err);
 
+/* Likewise moves the directory @path there, as a folder of @instance with the identity @id. */
+int os_folders_put_aside(const char *state_dir, const char *instance, const char *path, uint64_t id,
+                         struct err *err);
+
 /* The id of data/aside/@instance/@name; 0: it had none. */
 uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const char *name);
 

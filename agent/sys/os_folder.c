@@ -170,6 +170,9 @@ static int give_entry(void *context, const struct tree_entry *entry, struct err 
 
     if (owner->except != NULL && strcmp(entry->path, owner->except) == 0)
         return WALK_SKIP;
+    /* Even the same owner would be a write to the card, and make the file look changed. */
+    if (entry->stat.st_uid == owner->uid && entry->stat.st_gid == owner->gid)
+        return ERR_NONE;
     if (fchownat(entry->dir, entry->name, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) != 0)
         return err_errno(err, ERR_IO, errno, "change the owner of %.200s", entry->path);
     return ERR_NONE;

@@ -39,6 +39,7 @@ static void put_item(struct html *html, const struct status *status,
     const char *tone = item->state == LISTING_IN_USE    ? "ok"
                        : item->state == LISTING_WAITING ? "bad"
                                                         : "idle";
+    char behind[LISTING_BEHIND_TEXT];
 
     begin_row(html, item->name, item->node, "", item->size);
     begin_cell(html, "Data");
@@ -51,6 +52,9 @@ static void put_item(struct html *html, const struct status *status,
     put_time(html, status, newest != NULL ? newest->time : NULL);
     if (newest != NULL)
         html_put(html, " on %s", newest->node);
+    if (item->current.node != NULL)
+        html_put(html, "<br>current copy on %s: %s", item->current.node,
+                 listing_describe_current(&item->current, behind));
     html_raw(html, "</span>");
     begin_cell(html, "Last verified");
     if (item->verification_problem != NULL)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/machine/pair.h"
+#include "agent/data/listing.h"
 #include "proto/base/rfc3339.h"
 
 #define UTF8_MAX 4 /* bytes of a character */
@@ -387,6 +388,12 @@ static json_t *drifts(const struct status *status)
     return items;
 }
 
+static json_t *current_copy(const struct status_current *copy)
+{
+    return listing_current_json(&(struct listing_current){
+        copy->is_wanted, copy->node_name, copy->time, copy->behind_s, copy->is_newest_data});
+}
+
 static json_t *data_folders(const struct status *status)
 {
     static const char *const problems[] = {
@@ -400,15 +407,19 @@ static json_t *data_folders(const struct status *status)
     for (size_t i = 0; items != NULL && i < status->data_count; i++) {
         const struct status_data *d = &status->data[i];
         char folder[DATA_FOLDER_TEXT];
+        json_t *item;
 
         if (status->is_brief && d->problem == STATUS_DATA_OK)
             continue;
         data_folder_format(d->claim->folder, folder);
-        json_array_append_new(items,
-                              json_pack("{s:o, s:o, s:s, s:b, s:s?, s:o}", "instance",
-                                        text(d->claim->instance), "node", text(d->claim->node_name),
-                                        "folder", folder, "kept", (int)d->kept, "problem",
-                                        problems[d->problem], "message", text(d->text)));
+        item = json_pack("{s:o, s:o, s:s, s:b, s:s?, s:o}", "instance", text(d->claim->instance),
+                         "node", text(d->claim->node_name), "folder", folder, "kept", (int)d->kept,
+                         "problem", problems[d->problem], "message", text(d->text));
+        if (d->current.is_wanted)
+            json_object_set_new(item, "currentCopy", current_copy(&d->current));
+        if (d->moves)
+            json_object_set_new(item, "moves", json_true());
+        json_array_append_new(items, item);
     }
     return items;
 }

@@ -38,7 +38,8 @@
  *   "unsealed/SECRET" the secret's document names the node, which cannot open it (no value)
  *   "certificates"    which certificates it has and needs: value_certificates.h
  *   "installing"      the node is installing packages, or will as soon as it can (no value)
- *   "data", "claims/N", "copies"  where the data folders are: value_data.h
+ *   "data", "claims/N", "copies", "current/INSTANCE", "folder/INSTANCE"  where the data folders
+ *                     and their copies are: value_data.h
  *
  * The other files value_NAME.h describe further keys.
  * An agent keeps and passes on keys that it does not know. Codec: value_codec.h. */

@@ -1,5 +1,6 @@
 /* The values of the records about data folders: "claims/…", "data" and "copies"
- * (docs/design/data.md). Errors are as in value_codec.h. */
+ * (docs/design/data.md), "current/…" and "folder/…" (docs/design/current-copies.md). Errors are as
+ * in value_codec.h. */
 #ifndef COVEY_RECORD_VALUE_DATA_H
 #define COVEY_RECORD_VALUE_DATA_H
 
@@ -96,6 +97,54 @@ static const struct field value_copies_fields[] = {
     {FIELD(value_copies, copies[0].folder)},
     {FIELD(value_copies, copies[0].time), .max = UINT32_MAX},
 };
+
+#define VALUE_CURRENT_KEY "current/" /* before the name of an instance, as is the next */
+#define VALUE_FOLDER_KEY "folder/"
+#define VALUE_STILL UINT32_MAX /* in place of a time at which something has ended */
+
+/* The current copy of an instance's folder that the author has. */
+struct value_current {
+    uint64_t folder; /* 0: it has none */
+    uint32_t epoch;  /* of the claim under which it was made */
+    node_id origin;  /* the node of that claim */
+    int64_t time;    /* Unix seconds: it has all that was written before */
+    /* Of the names, sizes and times in the folder that was copied; 0: unknown. */
+    uint64_t fingerprint;
+    bool is_used; /* it has become the author's data folder, and is no copy any more */
+};
+
+static const struct field value_current_fields[] = {
+    {FIELD(value_current, folder), .min = 1, .extensible = true},
+    {FIELD(value_current, epoch)},
+    {FIELD(value_current, origin.v)},
+    {FIELD(value_current, time), .max = UINT32_MAX},
+    {FIELD(value_current, fingerprint)},
+    {FIELD(value_current, is_used)},
+};
+static const struct value_codec value_current_codec = CODEC_OF(value_current, NULL);
+
+/* What the author has seen of its own folder of an instance with a current copy. An idle folder is
+ * not copied again, so only this shows that an old copy lacks nothing. Times are Unix seconds. */
+struct value_folder {
+    int64_t watched_since;   /* 0: the author does not watch such a folder */
+    uint32_t interval_s;     /* the longest time between two looks at it */
+    uint64_t copied;         /* the fingerprint of the current copy, */
+    int64_t copied_until;    /* and until when the folder had it too: a time, 0 or VALUE_STILL */
+    int64_t backed_up;       /* when the last backup began, */
+    int64_t backed_up_until; /* and likewise until when the folder had not changed since */
+    bool stays;              /* it has failed to move for the author's drain */
+};
+
+static const struct field value_folder_fields[] = {
+    {FIELD(value_folder, watched_since), .min = 1, .max = UINT32_MAX, .extensible = true},
+    {FIELD(value_folder, interval_s)},
+    {FIELD(value_folder, copied)},
+    {FIELD(value_folder, copied_until), .max = UINT32_MAX},
+    {FIELD(value_folder, backed_up), .max = UINT32_MAX},
+    {FIELD(value_folder, backed_up_until), .max = UINT32_MAX},
+    {FIELD(value_folder, stays)},
+};
+static const struct value_codec value_folder_codec = CODEC_OF(value_folder, NULL);
 
 /* Splits "WORKLOAD.N". False: @instance has another form, and must not be used in a path. */
 bool data_instance_parse(const char *instance, char workload[NODE_NAME_MAX + 1], uint32_t *replica);

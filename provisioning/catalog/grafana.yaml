@@ -32,3 +32,7 @@ variants:
   - when: with-loki
     spec:
       env: [{name: LOKI, value: "${service:loki/http}"}]
+  - when: release-0.6
+    spec:
+      workloads:
+        grafana: {backup: {currentCopy: auto}}

@@ -15,3 +15,8 @@ spec:
       files: [{path: users, content: "covey:${secret:mqtt/password}\n", mode: "0400"}]
 notes: |
   mqtt is on port 1883 of the virtual IP
+variants:
+  - when: release-0.6
+    spec:
+      workloads:
+        mqtt: {backup: {currentCopy: always}} # it replaces its one file by a rename

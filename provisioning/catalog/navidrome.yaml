@@ -7,3 +7,8 @@ spec:
     navidrome: {tls: {issuer: cluster}}
 notes: |
   open navidrome now: its first visitor creates the administrator
+variants:
+  - when: release-0.6
+    spec:
+      workloads:
+        navidrome: {backup: {currentCopy: auto}}

@@ -12,6 +12,11 @@ spec:
         - {name: ADMIN_PASSWORD, value: "${secret:admin-of-@NAME@/password}"}
       backup:
         exec: {command: [/bin/sh, "${file:redis.sh}", dump, "${service:@NAME@/redis}"]}
+variants:
+  - when: release-0.6
+    spec:
+      workloads:
+        redis: {backup: {currentCopy: always}} # any beginning of its log is consistent
 link:
   # All users of one Redis share its channels, whatever their numbered database is.
   ownServer: true

@@ -265,6 +265,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     case 72:
         try_codec(&value_installing_codec, data, size);
         break;
+    case 73:
+        try_codec(&value_current_codec, data, size);
+        break;
+    case 74:
+        try_codec(&value_folder_codec, data, size);
+        break;
     default:
         break;
     }

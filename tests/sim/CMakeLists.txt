@@ -55,9 +55,9 @@ target_link_libraries(sim_offsite PRIVATE covey_agentctl)
 covey_simulation(offsite 4 20 sim_offsite)
 
 # Whole nodes.
-add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agent.c
+add_executable(covey-sim covey_sim.c scenario_table.c scenarios.c faults.c cluster.c cluster_agent.c
   cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c scenarios_pushes.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c cluster_store.c cluster_data.c scenarios_data.c
-  cluster_data_io.c cluster_copies.c cluster_operator.c
+  cluster_data_io.c cluster_copies.c cluster_operator.c cluster_current.c scenarios_current.c
   cluster_pair.c scenarios_pair.c scenarios_applier.c scenarios_growth.c scenarios_restore.c scenarios_everything.c cluster_headline.c
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
   scenarios_revisions.c cluster_revisions.c cluster_manifests.c scenarios_house.c cluster_house.c
@@ -90,6 +90,12 @@ covey_scenario(applier 2 30)
 covey_scenario(data 10 150)
 covey_simulation(data-trio 4 100 covey-sim --scenario data --nodes 3)
 covey_scenario(data-rules 4 40)
+covey_scenario(current-rules 2 10 --loss 0)
+covey_scenario(current 4 100)
+covey_simulation(current-trio 2 50 covey-sim --scenario current --nodes 3)
+covey_scenario(copy-failover-rules 2 20 --loss 0)
+covey_scenario(copy-failover 4 100)
+covey_simulation(copy-failover-trio 2 50 covey-sim --scenario copy-failover --nodes 3)
 covey_scenario(data-return 10 100)
 covey_scenario(data-unsaved 40 400)
 covey_scenario(data-router 20 400)

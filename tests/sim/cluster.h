@@ -258,6 +258,15 @@ int cluster_runs_on(struct cluster *c, const char *instance); /* -1: on no node,
 uint64_t cluster_claim_writes(const struct cluster *c);       /* to all cards */
 size_t cluster_claim_records(const struct cluster *c);        /* that the first node holds */
 
+/* cluster_current.c, for db.0. */
+void cluster_set_idle(struct cluster *c, bool is_idle); /* its program writes only as it starts */
+void cluster_block_rounds(struct cluster *c, bool on);
+int cluster_current_holder(const struct cluster *c); /* with a copy of any age; -1: no card */
+bool cluster_is_copied(const struct cluster *c);     /* a current copy has its last write */
+void cluster_restore_current(struct cluster *c, size_t node); /* agentctl data restore */
+/* How far the status of @node says that its copy is behind; -1: it names none. */
+int64_t cluster_behind_s(const struct cluster *c, size_t node);
+
 /* cluster_operator.c: the commands of agentctl data. The first three pick a random instance and
  * only begin the operation, which then meets whatever faults follow. */
 void cluster_move_data(struct cluster *c, size_t node);
@@ -339,6 +348,7 @@ struct cluster_stats {
     uint64_t agent_starts;
     uint64_t pool_writes;
     uint64_t backups, installs; /* copies stored; folders put in place by a move or a restore */
+    uint64_t rounds, failovers; /* of current copies */
     uint64_t events[3]; /* by severity */
 };
 const struct cluster_stats *cluster_stats(const struct cluster *c);

@@ -14,7 +14,8 @@ struct copy_job {
     struct copy_result result;
     bool is_sent;
     uint64_t content;
-    int64_t due; /* true time */
+    struct sim_current read; /* for a current copy */
+    int64_t due;             /* true time */
 };
 
 static int64_t plan_phase(struct machine *m)
@@ -79,18 +80,27 @@ static void read_source(struct copy_job *job)
         job->content = strtoull(strrchr(request->source, '/') + 1, NULL, 10);
     else if (!from->card.folders[i].exists)
         err_set(&job->result.err, ERR_NOTFOUND, "there is no such folder");
-    else if (request->kind == COPY_FILES && !request->live && card_is_open(from, i))
+    else if (!copy_kind_is_staged(request->kind) && !request->live && card_is_open(from, i))
         cluster_break(from->cluster, "pi%zu copies %s without stopping it", from->index + 1,
                       request->name);
     else
         job->content = card_read(from, i);
+    if (request->kind == COPY_CURRENT)
+        job->read = (struct sim_current){{.time = world_wall(from->cluster)},
+                                         job->content,
+                                         ++from->cluster->serials,
+                                         world_now(from->cluster)};
 }
 
-static void store_result(const struct copy_job *job)
+static void store_result(struct copy_job *job)
 {
     struct cluster *c = job->to->cluster;
     size_t i = card_find(job->request.name);
 
+    if (job->request.kind == COPY_CURRENT) {
+        (void)currents_store(job->to, &job->request, &job->read, &job->result.err);
+        return;
+    }
     if (job->request.kind == COPY_STAGED) {
         job->to->data.staged[i] = job->content;
         return;

@@ -174,6 +174,11 @@ static void check_start(struct machine *m, size_t i, const struct effect_start *
     uint64_t *own = &c->contents[i % SIM_KEPT]; /* a renamed instance has the same data */
     uint64_t *restored = &c->restored[i % SIM_KEPT];
 
+    /* docs/design/data.md allows that to a node that has not heard of the newer claim. */
+    if (currents_is_outdated(m, i)) {
+        folder->content = ++c->serials;
+        return;
+    }
     if (*restored != 0 && folder->content == *restored)
         *restored = 0;
     else if (*own != 0 && folder->content != *own)
@@ -233,7 +238,7 @@ uint64_t card_read(struct machine *m, size_t i)
     struct cluster *c = m->cluster;
     uint64_t content = m->card.folders[i].content;
 
-    if (content != 0 && content == c->contents[i % SIM_KEPT] && card_is_open(m, i))
+    if (content != 0 && content == c->contents[i % SIM_KEPT] && card_is_open(m, i) && !c->is_idle)
         c->contents[i % SIM_KEPT] = m->card.folders[i].content = ++c->serials;
     return content;
 }

@@ -11,7 +11,7 @@
 #define RETRY_MS 50
 #define QUERY_PREFIX "data "
 
-enum call_kind { CALL_REQUEST, CALL_ANSWER, CALL_ASSIGN, CALL_CHANGE };
+enum call_kind { CALL_REQUEST, CALL_ANSWER, CALL_ASSIGN, CALL_CHANGE, CALL_SCAN };
 
 struct data_call {
     struct data_call *next;
@@ -19,6 +19,7 @@ struct data_call {
     int64_t due; /* true time */
     data_done *done;
     data_answered *answered;
+    data_scanned *scanned;
     void *context;
     struct err err;
     json_t *message;
@@ -189,8 +190,8 @@ static void write_folder(struct machine *m, size_t i, struct sim_folder folder)
     m->card.folders[i] = folder;
 }
 
-static int change_folder(struct machine *m, const char *instance, struct sim_folder folder,
-                         data_done *done, void *context, struct err *err)
+int data_change_folder(struct machine *m, const char *instance, struct sim_folder folder,
+                       data_done *done, void *context, struct err *err)
 {
     struct cluster *c = m->cluster;
     struct data_call call = {.kind = CALL_CHANGE,
@@ -218,14 +219,14 @@ static int install(void *io, const char *instance, const char *staged, uint64_t 
     uint64_t content = staged != NULL ? m->data.staged[card_find(staged)] : 0;
 
     m->cluster->stats.installs++;
-    return change_folder(m, instance, (struct sim_folder){folder, content, .exists = true}, done,
-                         context, err);
+    return data_change_folder(m, instance, (struct sim_folder){folder, content, .exists = true},
+                              done, context, err);
 }
 
 static int set_aside(void *io, const char *instance, data_done *done, void *context,
                      struct err *err)
 {
-    return change_folder(io, instance, (struct sim_folder){0}, done, context, err);
+    return data_change_folder(io, instance, (struct sim_folder){0}, done, context, err);
 }
 
 static int discard(void *io, const char *path, const char *staged, data_done *done, void *context,
@@ -238,6 +239,17 @@ static int discard(void *io, const char *path, const char *staged, data_done *do
     return set_aside(m, path != NULL ? strchr(path, '/') + 1 : "", done, context, err);
 }
 
+static int scan(void *io, const char *instance, data_scanned *done, void *context, struct err *err)
+{
+    struct machine *m = io;
+    const struct data_call call = {
+        .kind = CALL_SCAN, .scanned = done, .context = context, .index = card_find(instance)};
+
+    (void)err;
+    add_call(m, call, world_range(m->cluster, 1, 60));
+    return ERR_NONE;
+}
+
 /* ---- the agent's loop ---- */
 
 static void finish_call(struct machine *m, const struct data_call *call)
@@ -246,6 +258,8 @@ static void finish_call(struct machine *m, const struct data_call *call)
         serve(m, call);
     } else if (call->kind == CALL_ANSWER) {
         deliver_answer(call);
+    } else if (call->kind == CALL_SCAN) { /* the content serves as the fingerprint */
+        call->scanned(call->context, card_read(m, call->index));
     } else if (call->kind == CALL_ASSIGN && node_is_assigning(m->node)) {
         add_call(m, *call, RETRY_MS);
     } else {
@@ -282,6 +296,9 @@ void data_task(struct machine *m)
         (void)data_plan(m, m->paused_until > now ? m->paused_until - now : RETRY_MS);
         return;
     }
+    for (size_t i = 0; i < SIM_FOLDERS; i++)
+        if (card_is_open(m, i))
+            m->card.ran_at[i] = now;
     data->is_running = true;
     while (take_call(m, now, &call)) {
         finish_call(m, &call);
@@ -315,6 +332,10 @@ void data_begin(struct machine *m)
                                       .install = install,
                                       .set_aside = set_aside,
                                       .discard = discard,
+                                      .scan = scan,
+                                      .use_current = currents_use,
+                                      .keep_current = currents_keep,
+                                      .drop_current = currents_drop,
                                       .copy = copies_start,
                                       .cancel = copies_cancel};
     static const bool stopping = false;
@@ -324,6 +345,9 @@ void data_begin(struct machine *m)
                                 .tick_at = FOREVER,
                                 .check_at = data_plan(m, ALERTS_INTERVAL_MS)};
     copies_publish(m);
+    for (size_t i = 0; i < SIM_FOLDERS; i++)
+        if (m->card.currents[i].copy.folder != 0)
+            currents_publish(m, i);
 }
 
 void data_end(struct machine *m)

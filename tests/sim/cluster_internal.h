@@ -149,6 +149,13 @@ struct sim_backup { /* the newest copy of an instance's folder on one card */
     int64_t time; /* Unix seconds; 0: there is none */
 };
 
+struct sim_current { /* the current copy of an instance's folder on one card */
+    struct value_current copy;
+    uint64_t content;
+    uint64_t serial; /* of its transfer's reading; the lock keeps transfers in this order */
+    int64_t read_at; /* true time */
+};
+
 struct sim_data { /* what agent/data/owner.c has */
     struct data_machine machine;
     struct job_queue queue; /* of its backups; no build waits for one, or the reverse */
@@ -170,6 +177,8 @@ struct shop_copy {
 struct card { /* what agent/folders stores */
     struct sim_folder folders[SIM_FOLDERS];
     struct sim_backup backups[SIM_FOLDERS + 1]; /* the last is a dump of the shop */
+    struct sim_current currents[SIM_FOLDERS];
+    int64_t ran_at[SIM_FOLDERS]; /* true time: a process was last seen on that folder */
     struct shop_copy shop;
     struct text claims, unwritten;
     uint64_t digest; /* of .claims */
@@ -356,6 +365,8 @@ struct cluster {
     uint64_t starts, jobs;
     uint64_t contents[SIM_KEPT]; /* of each instance's own folder; 0: it has none yet */
     uint64_t restored[SIM_KEPT]; /* the content that the operator wants instead; or 0 */
+    bool is_idle;                /* programs write only as they start */
+    bool blocks_rounds;          /* no current copy gets through */
     uint64_t claim_writes;
     struct {
         uint64_t history, commits; /* what was acknowledged */
@@ -445,6 +456,23 @@ int64_t data_plan(struct machine *m, int64_t delay_ms); /* a TASK_DATA; returns 
 bool data_is_idle(const struct machine *m);             /* the agent runs and waits for events */
 /* A request of agentctl, which is taken over. False: it was refused. */
 bool data_request(struct machine *m, json_t *request);
+
+/* Calls @done after the folder of @instance has become @folder; "" changes none. */
+int data_change_folder(struct machine *m, const char *instance, struct sim_folder folder,
+                       data_done *done, void *context, struct err *err);
+
+/* cluster_current.c: the functions of struct data_io, and the end of a transfer */
+int currents_use(void *io, const char *instance, const struct value_current *copy, data_done *done,
+                 void *context, struct err *err);
+int currents_keep(void *io, const char *instance, const struct value_current *copy, data_done *done,
+                  void *context, struct err *err);
+int currents_drop(void *io, const char *instance, const struct value_current *copy,
+                  enum data_fate fate, data_done *done, void *context, struct err *err);
+int currents_store(struct machine *m, const struct copy_request *request,
+                   const struct sim_current *read, struct err *err);
+void currents_publish(struct machine *m, size_t i);
+/* Whether another card has a later claim for folder @i than @m knows, after a failover. */
+bool currents_is_outdated(const struct machine *m, size_t i);
 
 /* cluster_copies.c */
 int copies_start(void *io, node_id from, node_id to, const struct copy_request *request,

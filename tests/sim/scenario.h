@@ -83,6 +83,19 @@ void play_reloads(struct scenario_run *run);
 void play_mixed_pushes(struct scenario_run *run);
 void play_built_pushes(struct scenario_run *run);
 
+/* scenarios.c */
+void play_chaos(struct scenario_run *run);
+void play_services(struct scenario_run *run);
+void play_failover(struct scenario_run *run);
+void play_idle(struct scenario_run *run);
+void play_restart_storm(struct scenario_run *run);
+void play_updates(struct scenario_run *run);
+void play_cron(struct scenario_run *run);
+void play_drain(struct scenario_run *run);
+void play_join(struct scenario_run *run);
+void play_thief(struct scenario_run *run);
+void play_divergence(struct scenario_run *run);
+
 /* scenarios_merges.c */
 void play_merges(struct scenario_run *scenario);
 
@@ -105,6 +118,12 @@ void play_data_rules(struct scenario_run *run);
 void play_data_return(struct scenario_run *run);
 void play_data_router(struct scenario_run *run);
 void play_data_unsaved(struct scenario_run *run);
+
+/* scenarios_current.c */
+void play_current_rules(struct scenario_run *run);
+void play_current_faults(struct scenario_run *run);
+void play_failover_rules(struct scenario_run *run);
+void play_failover_faults(struct scenario_run *run);
 
 /* scenarios_pauses.c */
 void play_pauses(struct scenario_run *run);

@@ -83,7 +83,7 @@ static bool faults(struct scenario_run *run, unsigned kinds)
     return cluster_settle(c, SETTLE_MS) && stays(c, 20000);
 }
 
-static void play_chaos(struct scenario_run *run)
+void play_chaos(struct scenario_run *run)
 {
     if (scenario_begin(run->cluster))
         faults(run, FAULT_ALL);
@@ -92,7 +92,7 @@ static void play_chaos(struct scenario_run *run)
 /* Agents start anew, the one on the server of k3s too: no Service is forgotten meanwhile. Then that
  * server dies: their addresses stay in force, and its pods get no requests. It comes back without
  * one of them. Then everything goes wrong that can. */
-static void play_services(struct scenario_run *run)
+void play_services(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     int64_t died;
@@ -190,7 +190,7 @@ static bool measure_death(struct scenario_run *run, bool power)
 }
 
 /* Every other seed the machine dies, else the agent alone. */
-static void play_failover(struct scenario_run *run)
+void play_failover(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
 
@@ -201,7 +201,7 @@ static void play_failover(struct scenario_run *run)
 }
 
 /* With nothing to do; then with one address and one workload; then with 21 addresses. */
-static void play_idle(struct scenario_run *run)
+void play_idle(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct cluster_spec spec = {.revision = 1, .replicas = 1, .hold_down_s = 5};
@@ -246,7 +246,7 @@ static bool watch_storm(struct cluster *c, struct storm *storm, int64_t ms)
     return cluster_now(c) >= end;
 }
 
-static void play_restart_storm(struct scenario_run *run)
+void play_restart_storm(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct rng *rng = cluster_rng(c);
@@ -277,7 +277,7 @@ static void play_restart_storm(struct scenario_run *run)
 
 /* New revisions again and again: whatever happens to agents and network, nobody takes away what the
  * others need. Above five nodes wishes are numbered by clocks, unless a node runs release 0.3. */
-static void play_updates(struct scenario_run *run)
+void play_updates(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct rng *rng = cluster_rng(c);
@@ -340,7 +340,7 @@ static void play_beside(struct scenario_run *run, struct cluster_spec spec)
     cluster_settle(c, BEGIN_MS);
 }
 
-static void play_cron(struct scenario_run *run)
+void play_cron(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct cluster_spec spec = {.revision = 1, .replicas = 1, .hold_down_s = 5};
@@ -377,7 +377,7 @@ static void play_cron(struct scenario_run *run)
 
 /* ---- drain, leave, join ---- */
 
-static void play_drain(struct scenario_run *run)
+void play_drain(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct rng *rng = cluster_rng(c);
@@ -407,7 +407,7 @@ static void play_drain(struct scenario_run *run)
     }
 }
 
-static void play_join(struct scenario_run *run)
+void play_join(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct rng *rng = cluster_rng(c);
@@ -436,7 +436,7 @@ static void play_join(struct scenario_run *run)
 
 /* The last node forges. While it speaks for others alone nobody even suspects one of them; what it
  * says in its own name may cost a question, and no more. */
-static void play_thief(struct scenario_run *run)
+void play_thief(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     int64_t end = cluster_now(c) + (int64_t)(run->hours * HOUR_MS);
@@ -460,7 +460,7 @@ static void play_thief(struct scenario_run *run)
 
 /* ---- two heads ---- */
 
-static void play_divergence(struct scenario_run *run)
+void play_divergence(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     size_t last = cluster_count(c) - 1;
@@ -487,111 +487,3 @@ static void play_divergence(struct scenario_run *run)
     if (cluster_settle(c, BEGIN_MS))
         stays(c, 20000);
 }
-
-const struct scenario scenarios[] = {
-    {"vip-outage", "what a client sees of an address when its holder fails", 2, 0, false,
-     play_outage},
-    {"vip-power-save", "a power cut of the holder, on radios that sleep", 2, 0, false,
-     play_power_save},
-    {"vip-loss", "an address stays where it is on a link with --loss", 2, 24, false, play_loss},
-    {"vip-gaps", "nothing gets through for a second of each minute, for an hour", 2, 0, false,
-     play_gaps},
-    {"vip-isolated", "two nodes reach the gateway and not each other: one holds the address", 2, 0,
-     false, play_isolated},
-    {"vip-last", "the last Pi of two stalls; the other comes back", 2, 0, false, play_last},
-    {"vip-standby", "nodes that are no voters are quiet, and take over", 8, 0, false, play_standby},
-    {"pair", "two nodes and every fault there is", 2, 0.05, false, play_chaos},
-    {"trio", "three nodes, likewise", 3, 0.05, false, play_chaos},
-    {"five", "five nodes, likewise", 5, 0.05, false, play_chaos},
-    {"many", "twenty nodes or more, likewise", 20, 0.02, false, play_chaos},
-    {"services", "addresses of k3s' Services, whose server dies; then every fault there is", 3,
-     0.05, false, play_services},
-    {"applier", "one server of k3s applies at a time, whatever is cut off, stopped or killed", 3,
-     0.1, false, play_applier},
-    {"data", "no kept instance starts on a folder that is not its own, whatever happens", 2, 0.2,
-     false, play_data},
-    {"data-rules", "adoption, a drain, a rollback and a dead node, one after the other", 3, 0,
-     false, play_data_rules},
-    {"everything", "a pair, kept folders, pushes, moves and all faults; \"All good\" is true", 3,
-     0.05, true, play_everything},
-    {"house", "new addresses, routers and subnets amid all other faults", 2, 0.01, false,
-     play_house},
-    {"new-address", "only what was given a node's address follows it", 2, 0, false,
-     play_new_address},
-    {"swapped", "a node with a new address is not taken for off", 2, 0, false,
-     play_swapped_addresses},
-    {"two-pools", "nodes whose commits name different addresses leave each other's alone", 2, 0,
-     false, play_two_pools},
-    {"standby-address", "a pair is cut in two while only one copy has its new address", 2, 0, false,
-     play_pair_address},
-    {"data-return", "new workloads start once, although a node has only just returned", 2, 0, false,
-     play_data_return},
-    {"data-unsaved", "a program that saves only when it stops is updated, moved or renamed", 2, 0,
-     false, play_data_unsaved},
-    {"data-router", "the router restarts while such a program has not saved yet", 2, 0, false,
-     play_data_router},
-    {"standby", "a workload with spec.pair loses no acknowledged commit, whatever happens", 2, 0.04,
-     false, play_pair_faults},
-    {"disk-rules", "disks stall, hang and refuse writes, one case after the other", 2, 0, false,
-     play_disk_rules},
-    {"disks", "failing disks and all other faults lose no commit of a pair", 2, 0.1, false,
-     play_disk_faults},
-    {"pauses", "a link that pauses every half hour causes one failover", 2, 3, false, play_pauses},
-    {"standby-promise", "a pair that is called paired fails over, also to a busy Pi", 2, 0, false,
-     play_pair_promise},
-    {"standby-rules", "a pair's drains, power cuts, pushes and new card, one after the other", 2, 0,
-     false, play_pair_rules},
-    {"failover", "two nodes: deaths of the owner of an address, measured", 2, 0, false,
-     play_failover},
-    {"hold-down",
-     "a replica leaves a node that is off at once, waits in doubt, and does not bounce", 2, 0,
-     false, play_hold_down},
-    {"hold-down-lossy", "nothing moves under 20 % loss and dropouts of a second", 2, 0, false,
-     play_hold_down_lossy},
-    {"hold-down-data", "what has files does not leave a node early", 2, 0, false,
-     play_hold_down_data},
-    {"takeover", "a node takes no app until it can run it", 2, 0, false, play_takeover},
-    {"hold-down-faults", "no holdDownSeconds, and every fault there is", 3, 0.05, false,
-     play_hold_down_faults},
-    {"singleton", "at most one singleton with the router as tie-breaker, whatever happens", 2, 0.1,
-     false, play_singleton_faults},
-    {"singleton-rules", "a singleton survives the loss of either node, or says why it waits", 2, 0,
-     false, play_singleton_rules},
-    {"idle", "two nodes that have nothing to do, measured", 2, 0, false, play_idle},
-    {"restart-storm", "agents are killed and started, workloads notice nothing", 2, 0.05, false,
-     play_restart_storm},
-    {"updates", "replicas are replaced in turns, never too many at a time", 3, 0.1, false,
-     play_updates},
-    {"cron", "a job every ten minutes, half of the time with deaths", 2, 24, false, play_cron},
-    {"drain", "nodes are drained, leave and come back", 3, 0.1, false, play_drain},
-    {"paused-move", "a paused agent keeps a replica whose new node has died meanwhile", 2, 0, false,
-     play_paused_move},
-    {"unheard", "a node that hears its peer but is not heard says so", 2, 0, false, play_unheard},
-    {"join", "a flock grows one by one", 5, 0, true, play_join},
-    {"join-cut", "a third node joins while the holder is cut off", 3, 0, true, play_join_cut},
-    {"restore", "the first node is restored from a backup while the voters change", 2, 0, false,
-     play_restore},
-    {"growth", "what joins, a push and a rolling update send, measured", 30, 0, true, play_growth},
-    {"rollout", "commits that fail are given up, whatever dies meanwhile", 3, 0.1, false,
-     play_rollout},
-    {"pushes", "good, crashing and hanging versions amid power cuts, joins and reverts", 3, 0.1,
-     true, play_mixed_pushes},
-    {"builds", "the same with builds and release steps, which may fail", 3, 0.1, true,
-     play_built_pushes},
-    {"apps", "a broken or untried app goes back alone, and blocks no other", 2, 0.2, false,
-     play_apps},
-    {"links", "an app waits for the rest of its commit", 2, 0.03, false, play_links},
-    {"revisions", "overlapping pushes are judged app by app", 2, 0.03, false, play_revisions},
-    {"reloads", "a bad file reaches one replica, and its rollback clears the backoff", 3, 0.1,
-     false, play_reloads},
-    {"revision-rules", "pushes beside a failure, a suspension, a build and an absent node", 2, 0,
-     false, play_revision_rules},
-    {"canary", "some nodes try each commit first, whatever dies meanwhile", 3, 0.1, false,
-     play_canary},
-    {"thief", "one member speaks in the others' names, and is not believed", 4, 0.05, false,
-     play_thief},
-    {"divergence", "pushes to both sides of a partition, then a merge", 2, 0, false,
-     play_divergence},
-    {"merges", "apps that are pushed to different Pis are merged", 2, 0, false, play_merges},
-};
-const size_t scenario_count = sizeof scenarios / sizeof *scenarios;

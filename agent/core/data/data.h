@@ -30,11 +30,12 @@ struct data {
     uint64_t known, stored; /* digests of the claims in memory and on the disk */
     bool synced;            /* it has had the cluster's claims once, on this card */
     bool stored_synced;
-    bool caught_up; /* since its start it has heard all members, or waited long enough */
-    bool writing;   /* an EFFECT_CLAIMS is under way */
-    bool assigning; /* a claim of the operator is not stored yet: nothing is published */
-    bool changed;   /* placement and claims must be evaluated again; work/ clears it */
-    bool holds_all; /* NODE_REPLACED */
+    bool caught_up;    /* since its start it has heard all members, or waited long enough */
+    bool writing;      /* an EFFECT_CLAIMS is under way */
+    bool assigning;    /* a claim of the operator is not stored yet: nothing is published */
+    bool changed;      /* placement and claims must be evaluated again; work/ clears it */
+    bool holds_all;    /* NODE_REPLACED */
+    bool was_draining; /* at the last update of work/current/ */
     bool unpublished;
     bool limit_reported;
     int64_t stored_at; /* Unix seconds: when the claims last changed; 0: not since the start */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/data/data.h"
+#include "agent/core/data/current.h"
 #include "proto/base/text.h"
 
 #define MINUTE_S INT64_C(60)
@@ -63,13 +63,20 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
     int64_t time;
     const struct peer *peer = data_find_copy(data, claim->folder, &time);
     const struct peer *absent = find_absent_member(data, claim);
+    const struct current_copy current = current_find(data, claim);
     bool has_condition = condition[0] != '\0';
     char age[32];
 
-    if (peer != NULL) {
+    if (current.is_newest_data) {
+        format_age(current.behind_s, age, sizeof age);
+        text_join(why->what, sizeof why->what, "; ", "its copy on %s lacks at most the last %s",
+                  current.holder->head.name, age);
+    } else if (peer != NULL) {
         format_age(data->core->wall - time, age, sizeof age);
         text_join(why->what, sizeof why->what, "; ", "the newest copy is %s old, on %s", age,
                   peer->head.name);
+    }
+    if (current.is_newest_data || peer != NULL) {
         advice_set(&why->next, "%s%s: {}", condition, has_condition ? " run" : "Run");
         advice_add_command(&why->next, "agentctl data restore %s", find_name(data, claim));
     } else if (absent != NULL) {

@@ -81,8 +81,7 @@ void instance_remove(struct work *work, size_t index)
     assert(!supervise_alive(&instance->process->machine));
     snprintf(key, sizeof key, "instance/%.100s", instance->name);
     flock_unpublish(work->flock, key);
-    if (instance->lease != 0)
-        lease_unwant(work->addresses, instance->lease);
+    singletons_release(work, instance);
     drift_forget(work, instance);
     update_copy_cancel(work, instance);
     copy_before_forget(work, instance);
@@ -142,7 +141,7 @@ static struct supervise_policy build_policy(const struct desired_workload *w)
     policy.restart = restart[w->restart];
     policy.probed =
         w->startup.kind != DESIRED_PROBE_NONE || w->readiness.kind != DESIRED_PROBE_NONE;
-    policy.needs_lease = w->singleton;
+    policy.needs_lease = w->singleton || w->shares_lease;
     policy.stop_timeout_ms = (int64_t)w->stop_grace_s * 1000;
     if (w->stop_signal != 0)
         policy.stop_signal = w->stop_signal;

@@ -24,7 +24,7 @@ static void bind_workload(struct work *work, struct instance *instance,
                           const struct desired_workload *w)
 {
     instance->workload = w;
-    instance->lease = w->singleton ? singleton_lease(w->name) : 0;
+    singletons_bind(work, instance);
     bind_process(work, instance->process);
     if (instance->next != NULL)
         bind_process(work, instance->next);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/current/current.h"
 #include "agent/core/work/pairs.h"
 
 /* ---- handing over ---- */
@@ -39,12 +40,35 @@ static bool is_answering(const struct work *work, const struct held_vip *vip)
            (view.state == LEASE_HELD || view.state == LEASE_CLOSING);
 }
 
-/* A primary without a standby keeps its pair's address, so that address is not waited for. */
-static bool is_handing_over(const struct work *work)
+bool shutdown_has_addresses(const struct work *work)
 {
     for (size_t i = 0; i < work->addresses->vip_count; i++)
         if (is_answering(work, &work->addresses->vips[i]) && !work->addresses->vips[i].pair.is_pair)
             return true;
+    return false;
+}
+
+/* A folder that has left stays held until it has become the current copy. */
+static bool is_moving_data(const struct work *work)
+{
+    const struct data *data = work->data;
+
+    for (size_t i = 0; i < data->claims.count; i++) {
+        const struct data_claim *claim = &data->claims.items[i];
+
+        if (data_is_own(data, claim) ? current_is_moving(work, claim)
+                                     : current_workload(work, claim) != NULL && !data->holds_all &&
+                                           data_is_held(data, claim->instance))
+            return true;
+    }
+    return false;
+}
+
+/* A primary without a standby keeps its pair's address, so that address is not waited for. */
+static bool is_handing_over(const struct work *work)
+{
+    if (shutdown_has_addresses(work))
+        return true;
     for (size_t i = 0; i < work->pair_count; i++)
         if (work->pairs[i].machine.mark.role == PAIR_ROLE_PRIMARY &&
             work->pairs[i].machine.wants.placed)
@@ -105,8 +129,8 @@ static bool stop_unneeded(struct work *work)
             if (instance->next != NULL)
                 process_dismiss(work, instance->next);
         }
-        if (instance->lease != 0 && instance->process->dismissed && !instance_is_alive(instance))
-            lease_unwant(work->addresses, instance->lease); /* another node starts it now */
+        if (instance->process->dismissed && !instance_is_alive(instance))
+            singletons_release(work, instance); /* another node starts it now */
         alive = alive || instance_is_alive(instance);
     }
     free(needed);
@@ -128,11 +152,25 @@ void shutdown_begin(struct work *work)
     } else if (can_peer_take_over(work->flock)) {
         *shutdown = (struct shutdown){SHUTDOWN_HANDING_OVER,
                                       mono_add(work->core->now, SHUTDOWN_HANDOVER_MS),
-                                      mono_add(work->core->now, SHUTDOWN_DRAINING_MS)};
+                                      mono_add(work->core->now, SHUTDOWN_DRAINING_MS),
+                                      mono_add(work->core->now, SHUTDOWN_MOVES_MS)};
         flock_drain(work->flock, true);
     } else {
         shutdown->phase = SHUTDOWN_STOPPING; /* a drain would stop all singletons at once */
     }
+}
+
+static bool has_handed_over(struct work *work)
+{
+    struct shutdown *shutdown = &work->shutdown;
+    mono_t now = work->core->now;
+
+    if (mono_reached(now, shutdown->handover_end))
+        shutdown->handover_end = MONO_NEVER;
+    if (!can_peer_take_over(work->flock) || mono_reached(now, shutdown->moves_end))
+        return true;
+    return !is_moving_data(work) &&
+           (mono_is_never(shutdown->handover_end) || !is_handing_over(work));
 }
 
 void shutdown_update(struct work *work)
@@ -144,9 +182,7 @@ void shutdown_update(struct work *work)
         shutdown->release_at = MONO_NEVER;
         addresses_drain(work->addresses, true);
     }
-    if (shutdown->phase == SHUTDOWN_HANDING_OVER &&
-        (!is_handing_over(work) || !can_peer_take_over(work->flock) ||
-         mono_reached(work->core->now, shutdown->handover_end)))
+    if (shutdown->phase == SHUTDOWN_HANDING_OVER && has_handed_over(work))
         shutdown->phase = SHUTDOWN_STOPPING;
     if (shutdown->phase == SHUTDOWN_STOPPING && !stop_unneeded(work))
         shutdown->phase = SHUTDOWN_DONE;
@@ -154,14 +190,31 @@ void shutdown_update(struct work *work)
 
 mono_t shutdown_deadline(const struct work *work)
 {
-    return work->shutdown.phase == SHUTDOWN_HANDING_OVER && !work->core->left
-               ? mono_min(work->shutdown.handover_end, work->shutdown.release_at)
-               : MONO_NEVER;
+    const struct shutdown *shutdown = &work->shutdown;
+
+    if (shutdown->phase != SHUTDOWN_HANDING_OVER || work->core->left)
+        return MONO_NEVER;
+    return mono_min(mono_min(shutdown->handover_end, shutdown->release_at), shutdown->moves_end);
+}
+
+static bool is_stopped_for_move(const struct work *work, const struct instance *instance)
+{
+    const struct desired_workload *w = instance->process->judge;
+
+    if (w == NULL || instance->workload != NULL)
+        return false;
+    return instance->placement == PLACEMENT_ENDING || kept_is_held(work, w, instance->name);
 }
 
 bool shutdown_controls(const struct work *work, const struct instance *instance)
 {
+    bool could_restart = !supervise_alive(&instance->process->machine) ||
+                         (instance->next != NULL && !supervise_alive(&instance->next->machine));
+
+    /* What is no longer placed here has no workload to start from. */
+    if (instance->workload == NULL && could_restart)
+        return false;
     if (work->shutdown.phase == SHUTDOWN_HANDING_OVER) /* a pair stops its own process */
-        return pairs_find(work, instance->workload) == NULL;
+        return pairs_find(work, instance->workload) == NULL && !is_stopped_for_move(work, instance);
     return work->shutdown.phase != SHUTDOWN_NONE;
 }

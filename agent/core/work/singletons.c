@@ -1,4 +1,5 @@
-/* Singletons: workloads with one process in the whole cluster, on the node that holds the lease. */
+#include "agent/core/work/singletons.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -103,22 +104,57 @@ void singletons_settle(struct work *work)
     singletons_apply_changes(work);
 }
 
-/* Keeps an adopted singleton running on its restored lease until the desired state is loaded. */
-void singletons_found(struct work *work, struct process *process)
+static void join_if_held(struct work *work, struct process *process, uint64_t lease)
 {
     struct supervise_event gained = {.type = SUPERVISE_LEASE_GAINED};
-    char name[INSTANCE_MAX];
     struct lease_view view;
 
-    snprintf(name, sizeof name, "%s", process->instance->name);
-    if (strrchr(name, '.') != NULL)
-        *strrchr(name, '.') = '\0';
-    if (!leases_get(work->addresses->leases, work->core->now, singleton_lease(name), &view) ||
+    if (!leases_get(work->addresses->leases, work->core->now, lease, &view) ||
         view.kind != LEASE_SINGLETON || view.state != LEASE_HELD)
         return;
     process->instance->lease = view.lease;
     process_step(work, process, &gained);
     process_extend(work, process, view.end);
+}
+
+/* Keeps an adopted singleton running on its restored lease until the desired state is loaded. */
+void singletons_found(struct work *work, struct process *process)
+{
+    char name[INSTANCE_MAX];
+
+    snprintf(name, sizeof name, "%s", process->instance->name);
+    if (strrchr(name, '.') != NULL)
+        *strrchr(name, '.') = '\0';
+    join_if_held(work, process, singleton_lease(name));
+}
+
+void singletons_bind(struct work *work, struct instance *instance)
+{
+    const struct desired_workload *w = instance->workload;
+    struct process *process = instance->process;
+
+    instance->lease = w->singleton ? singleton_lease(w->name) : 0;
+    if (!w->shares_lease)
+        return;
+    instance->lease = singleton_lease(w->data_from);
+    /* The name of an adopted process does not tell whose lease it shares. */
+    if (supervise_alive(&process->machine) && !process->machine.leased)
+        join_if_held(work, process, instance->lease);
+}
+
+void singletons_release(struct work *work, const struct instance *instance)
+{
+    if (instance->lease == 0)
+        return;
+    for (size_t i = 0; i < work->instance_count; i++) {
+        const struct instance *other = work->instances[i];
+        bool is_to_run = placement_is_here(other->placement) && !other->process->dismissed;
+
+        if (other != instance && other->lease == instance->lease &&
+            (is_to_run || instance_is_alive(other)))
+            return;
+    }
+    lease_unwant(work->addresses, instance->lease);
 }
 
 const char *singleton_find_risk(const struct work *work, const struct desired_workload *w)

@@ -15,7 +15,7 @@ static bool has_all_for(const struct work *work, const struct desired_workload *
 }
 
 /* Secrets need no check: nothing is placed on a node that cannot open them. */
-static bool can_run_here(const struct work *work, const struct desired_workload *w)
+bool takeover_can_run_here(const struct work *work, const struct desired_workload *w)
 {
     const struct desired *desired = work->core->desired;
     bool knows_claims = work->data->caught_up && work->data->synced;
@@ -40,7 +40,7 @@ bool takeover_is_prepared(const struct work *work, const struct instance *instan
         instance->published.state != VALUE_WAITING)
         return false;
     return (w->singleton || unsaved_blocks_start(work, w, instance->name, NULL, 0)) &&
-           can_run_here(work, w);
+           takeover_can_run_here(work, w);
 }
 
 bool takeover_can_run(const struct work *work, const struct instance *instance,

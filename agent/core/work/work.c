@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/current/current.h"
 #include "agent/core/work/fillers.h"
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
@@ -139,6 +140,8 @@ void work_update(struct work *work)
         data->changed = false;
         update_instances(work);
     }
+    current_update_moves(work);
+    failover_update(work);
     shutdown_update(work);
     copy_before_update(work);
     if (changed)

@@ -15,6 +15,7 @@
 #include "agent/core/status.h"
 #include "agent/core/work/update/concern.h"
 #include "agent/core/work/shutdown.h"
+#include "agent/core/work/singletons.h"
 #include "agent/desired/cron/cron.h"
 
 #define WORK_HANDOVER_MS 60000      /* longest time that a replica runs on after it was moved */
@@ -154,7 +155,7 @@ struct instance {
     struct update_copy copy;
     struct recreate_step step;
     uint64_t services; /* the workloads whose endpoints it has named, as in struct concern */
-    uint64_t lease;    /* singleton: id of its lease, else 0 */
+    uint64_t lease;    /* of a singleton, or of the one whose lease it shares; else 0 */
     struct cron cron;
     bool cron_valid;
     uint64_t cron_generation;
@@ -410,6 +411,7 @@ mono_t prerequisites_delayed_at(const struct work *work, const struct desired_wo
 bool prerequisites_delay(const struct work *work, const struct instance *instance);
 
 /* ---- a node takes only what it can run: takeover.c ---- */
+bool takeover_can_run_here(const struct work *work, const struct desired_workload *w);
 /* Whether this node has all for @instance, and waits for its lease or for its process elsewhere. */
 bool takeover_is_prepared(const struct work *work, const struct instance *instance);
 /* Whether the peer @node has shown that it can run @instance, which belongs to @w. */
@@ -423,18 +425,6 @@ void takeover_seek_lease(struct work *work, struct instance *instance, uint32_t 
 /* Whether the node to which @instance moves is still building or installing for it. */
 bool takeover_is_being_prepared(const struct work *work, const struct instance *instance);
 void takeover_update(struct work *work); /* asks for a new placement if those answers call for it */
-
-/* ---- singletons: singletons.c ---- */
-#define SINGLETON_TEXT_MAX 448
-/* Why @w, a singleton that should survive the loss of a Pi, would not; else NULL. */
-const char *singleton_find_risk(const struct work *work, const struct desired_workload *w);
-/* Says whose votes @w lacks, and what helps. False: it is no singleton, or a majority responds. */
-bool singleton_describe_wait(const struct work *work, const struct desired_workload *w,
-                             char text[SINGLETON_TEXT_MAX]);
-void singletons_apply_changes(struct work *work); /* applies the queued lease changes */
-void singletons_drop(struct work *work);   /* releases the leases that are no longer desired */
-void singletons_settle(struct work *work); /* closes the leases whose processes have exited */
-void singletons_found(struct work *work, struct process *process);
 
 /* ---- the environment of a process: environment.c ---- */
 /* Renders the environment of @process and returns its generation. A running process keeps the

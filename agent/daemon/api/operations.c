@@ -177,7 +177,7 @@ static json_t *describe_drain(struct api *api, const char *node)
 
     for (size_t i = 0; status != NULL && i < status->instance_count; i++) {
         const struct status_instance *instance = &status->instances[i];
-        if (instance->kept && node_id_equal(instance->node, status->self))
+        if (instance->kept && !instance->moves && node_id_equal(instance->node, status->self))
             text_put(&kept, "%s%s",
                      kept.size > 0 ? ", "
                                    : ". These keep running on it with their data (agentctl data "

@@ -64,10 +64,10 @@ static bool parse_info(const char *at, struct copy_info *info)
     size_t size;
 
     return copy_read_number(&at, &version) && version == 1 && copy_read_kind(&at, &info->kind) &&
-           !copy_kind_is_staged(info->kind) && copy_read_word(&at, info->from, sizeof info->from) &&
-           name_valid(info->from) && copy_read_number(&at, &info->files) &&
-           copy_read_number(&at, &info->bytes) && copy_read_number(&at, &info->added) &&
-           copy_read_word(&at, digest, sizeof digest) &&
+           (info->kind == COPY_FILES || info->kind == COPY_DUMP) &&
+           copy_read_word(&at, info->from, sizeof info->from) && name_valid(info->from) &&
+           copy_read_number(&at, &info->files) && copy_read_number(&at, &info->bytes) &&
+           copy_read_number(&at, &info->added) && copy_read_word(&at, digest, sizeof digest) &&
            base64_decode(BASE64_URL, digest, strlen(digest), info->digest.bytes, TREE_DIGEST,
                          &size) &&
            size == TREE_DIGEST;
@@ -286,7 +286,8 @@ int os_copies_set_verdict(const char *state_dir, const char *name, const char *f
 /* ---- removing ---- */
 
 /* The copy loses its name first, so that a power cut cannot leave half of it listed. */
-static int remove_copy(const char *dir, const char *id, bool wait, struct err *err)
+static int remove_copy(const char *dir, const char *id, bool wait, struct copy_salvage salvage,
+                       struct err *err)
 {
     char path[PATH_MAX], removed[PATH_MAX];
     int rc = os_path_format(path, err, "%s/%s", dir, id);
@@ -301,6 +302,9 @@ static int remove_copy(const char *dir, const char *id, bool wait, struct err *e
         rc = err_errno(err, ERR_IO, errno, "remove %s", path);
     if (rc == ERR_NONE)
         rc = os_file_sync_parent(AT_FDCWD, removed, err);
+    if (rc == ERR_NONE && salvage.take != NULL &&
+        os_path_format(path, NULL, "%s/files", removed) == ERR_NONE)
+        salvage.take(salvage.context, path);
     if (rc == ERR_NONE)
         rc = os_folder_remove(removed, err);
     close(lock);
@@ -310,7 +314,7 @@ static int remove_copy(const char *dir, const char *id, bool wait, struct err *e
 int os_copies_remove(const char *state_dir, const char *name, const char *folder, const char *id,
                      struct err *err)
 {
-    char dir[PATH_MAX];
+    char dir[PATH_MAX], recycled[PATH_MAX];
     int lock, rc;
 
     if (!copy_name_valid(name) || !copy_name_valid(folder) || !copy_name_valid(id))
@@ -321,7 +325,10 @@ int os_copies_remove(const char *state_dir, const char *name, const char *folder
     lock = try_lock(dir); /* a backup may be linking to its files */
     if (lock < 0)
         return lock_failed(dir, err);
-    rc = remove_copy(dir, id, true, err); /* a verification may be reading it */
+    /* A verification may be reading it. */
+    rc = remove_copy(dir, id, true, (struct copy_salvage){0}, err);
+    if (rc == ERR_NONE && os_path_format(recycled, NULL, "%s/" COPY_RECYCLED, dir) == ERR_NONE)
+        rc = os_folder_remove(recycled, err);
     close(lock);
     return rc;
 }
@@ -330,7 +337,7 @@ int os_copies_remove(const char *state_dir, const char *name, const char *folder
  * adds is measured again. That is stored first: after a power cut it is too large, not too small.
  */
 static int drop_copy(const char *dir, struct copy_info *list, size_t *count, size_t at,
-                     struct err *err)
+                     struct copy_salvage salvage, struct err *err)
 {
     char newer[PATH_MAX], older[PATH_MAX];
     int rc = ERR_NONE;
@@ -342,7 +349,7 @@ static int drop_copy(const char *dir, struct copy_info *list, size_t *count, siz
         rc = write_info(dir, list[at - 1].id, &list[at - 1], true, err);
     }
     if (rc == ERR_NONE)
-        rc = remove_copy(dir, list[at].id, false, err);
+        rc = remove_copy(dir, list[at].id, false, salvage, err);
     memmove(&list[at], &list[at + 1], (--*count - at) * sizeof *list);
     return rc == ERR_BUSY ? ERR_NONE : rc; /* it is being restored; the next backup removes it */
 }
@@ -386,7 +393,8 @@ static bool is_of_point(const char *dir, const struct copy_info *copy)
            access(path, F_OK) == 0;
 }
 
-int os_copies_prune(const char *dir, const struct retention *retention, struct err *err)
+int os_copies_prune(const char *dir, const struct retention *retention, struct copy_salvage salvage,
+                    struct err *err)
 {
     struct retained *copies;
     struct copy_info *list;
@@ -406,7 +414,7 @@ int os_copies_prune(const char *dir, const struct retention *retention, struct e
         rc = note_short(dir, retention, copies, count, err);
         if (at == 0 || rc != ERR_NONE)
             break;
-        rc = drop_copy(dir, list, &count, at, err);
+        rc = drop_copy(dir, list, &count, at, salvage, err);
     }
     free(copies);
     free(list);
@@ -444,6 +452,16 @@ int os_staged_path(const char *state_dir, const char *name, char path[PATH_MAX],
     if (!copy_name_valid(name))
         return err_set(err, ERR_INVALID, "\"%.100s\" is not a valid name for a copy", name);
     return os_path_format(path, err, "%s/data/staging/%s/files", state_dir, name);
+}
+
+int os_staged_close(const char *path, struct err *err)
+{
+    struct stat st;
+
+    if (geteuid() == 0 &&
+        (os_stat(path, &st) != 0 || chown(path, 0, 0) != 0 || chmod(path, st.st_mode & 0770) != 0))
+        return err_errno(err, ERR_IO, errno, "change the owner of %s", path);
+    return ERR_NONE;
 }
 
 int os_staged_remove(const char *state_dir, const char *name, struct err *err)

@@ -76,6 +76,10 @@ int os_copies_remove(const char *state_dir, const char *name, const char *folder
  * Errors: ERR_INVALID, ERR_LIMIT. */
 int os_staged_path(const char *state_dir, const char *name, char path[PATH_MAX], struct err *err);
 
+/* Lets only root enter the directory @path, which is to become a data folder. Until its first start
+ * its files have the sender's user ids, which may be another workload's here. Errors: ERR_IO. */
+int os_staged_close(const char *path, struct err *err);
+
 /* Removes what is staged as @name, complete or not. Errors: ERR_BUSY (a transfer is writing it),
  * ERR_INVALID, ERR_IO. */
 int os_staged_remove(const char *state_dir, const char *name, struct err *err);
@@ -83,6 +87,7 @@ int os_staged_remove(const char *state_dir, const char *name, struct err *err);
 /* ---- for agent-data ---- */
 
 #define COPY_PART "part"
+#define COPY_RECYCLED COPY_PART "-recycled" /* beside the copies: transfer/os_recycle.h */
 #define RESTORE_SUFFIX ".restore" /* after an instance's name: the process of backup.restore */
 #define VERIFY_SUFFIX ".verify"   /* likewise: the scratch folder of a test restore */
 #define VERIFY_STAGED "verify"    /* the name under which a test restore stages its copy */
@@ -104,8 +109,15 @@ int os_copies_commit(const char *dir, struct copy_info *info, struct err *err);
 /* Reads the whole copy at @path. Errors: ERR_CORRUPT, and it is then marked as damaged. */
 int os_copies_verify(const char *path, struct err *err);
 
+struct copy_salvage {
+    /* May take files out of the directory @files of a copy that has lost its name. May be NULL. */
+    void (*take)(void *context, const char *files);
+    void *context;
+};
+
 /* Removes the copies in @dir that retention.h does not keep. */
-int os_copies_prune(const char *dir, const struct retention *retention, struct err *err);
+int os_copies_prune(const char *dir, const struct retention *retention, struct copy_salvage salvage,
+                    struct err *err);
 
 /* Stores the @verdict of the folder id @folder of @name. Errors: ERR_IO, ERR_NOSPACE. */
 int os_copies_set_verdict(const char *state_dir, const char *name, const char *folder,

@@ -192,6 +192,16 @@ bool os_tree_stat(const char *top, const char *path, struct stat *info)
     return exists;
 }
 
+int os_tree_open_parent(const char *top, const char *path, const char **name)
+{
+    const char *slash = strrchr(path, '/');
+    char parent[PATH_MAX];
+
+    *name = slash != NULL ? slash + 1 : path;
+    snprintf(parent, sizeof parent, "%.*s", slash != NULL ? (int)(slash - path) : 0, path);
+    return resolve(top, parent);
+}
+
 int os_tree_open(const char *top, const char *path)
 {
     int at = resolve(top, path), fd = -1;

@@ -36,6 +36,10 @@ uint64_t os_tree_added(const char *path, const char *previous);
  * there is no such file. */
 bool os_tree_stat(const char *top, const char *path, struct stat *info);
 
+/* Likewise opens the directory that holds @path, and sets *@name to the last part of @path. Returns
+ * a descriptor for the calls that end in "at", or -1. */
+int os_tree_open_parent(const char *top, const char *path, const char **name);
+
 /* Likewise opens a regular file for reading. Returns its descriptor, or -1. */
 int os_tree_open(const char *top, const char *path);
 

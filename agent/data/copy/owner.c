@@ -30,6 +30,7 @@ struct copy_job {
     char input[COPY_LINE_MAX]; /* agent-data's first line */
     /* The name of which a peer sends this node a copy; "": the job does something else. */
     char receives[INSTANCE_MAX];
+    bool is_current; /* it changes a current copy, and no other */
 };
 
 /* ---- the end of a job ---- */
@@ -51,7 +52,10 @@ static void on_closed(uv_handle_t *handle)
         while (*at != job)
             at = &(*at)->next;
         *at = job->next;
-        copier_publish(job->copier);
+        if (job->is_current)
+            copier_publish_current(job->copier);
+        else
+            copier_publish(job->copier);
         if (job->watcher.done != NULL)
             job->watcher.done(job->watcher.context, &job->result);
     }
@@ -100,6 +104,8 @@ static void on_line(void *context, const char *at)
         job->has_result = copy_read_word(&at, result->id, sizeof result->id) &&
                           copy_read_number(&at, &result->files) &&
                           copy_read_number(&at, &result->bytes);
+        if (copy_read_number(&at, &result->rewritten))
+            (void)copy_read_number(&at, &result->resent);
         if (strcmp(result->id, "-") == 0)
             result->id[0] = '\0';
     } else if (strcmp(word, "failed") == 0 && copy_read_word(&at, word, sizeof word)) {
@@ -267,6 +273,7 @@ int copier_start(struct copier *copier, node_id from, node_id to,
         return err->code;
     if (out != NULL)
         *out = job;
+    job->is_current = request->kind == COPY_CURRENT;
     job->connecting = !local;
     if (local)
         start_process(job, strcmp(request->name, VERIFY_STAGED) == 0 ? "verify-copy" : "local");
@@ -294,7 +301,8 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
         uv_link_answer(ticket, err.code, NULL, 0, err.text);
         return;
     }
-    if (!order.send)
+    job->is_current = order.request.kind == COPY_CURRENT;
+    if (!order.send && !job->is_current)
         memcpy(job->receives, order.request.name, sizeof job->receives);
     job->connection = uv_link_detach(ticket);
     if (job->connection < 0)

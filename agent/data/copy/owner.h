@@ -57,6 +57,7 @@ int copier_verify_now(struct copier *copier, const char *name, const struct copy
 
 /* Publishes which copies this node has. Call it after os_copies_remove. */
 void copier_publish(struct copier *copier);
+void copier_publish_current(struct copier *copier); /* only its current copies, which costs less */
 
 /* ---- for the daemon ---- */
 

@@ -1,7 +1,8 @@
-/* Publishes the time of this node's newest copy of each folder. */
+/* Publishes the time of this node's newest copy of each folder, and its current copies. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/data/copy/os_current.h"
 #include "agent/data/copy/owner_inside.h"
 #include "agent/runtime/task.h"
 
@@ -82,4 +83,70 @@ void copier_publish(struct copier *copier)
     if (task_start(copier->wire->git, list_copies, on_listed, &listing, sizeof listing, &err) ==
         ERR_NONE)
         copier->listings++;
+    copier_publish_current(copier);
+}
+
+/* ---- current copies ---- */
+
+struct current_listing {
+    struct copier *copier;
+    struct current_entry *list;
+    size_t count;
+    int rc;
+};
+
+static void list_current(void *value, struct store *store)
+{
+    struct current_listing *listing = value;
+
+    (void)store;
+    listing->rc = os_current_list(listing->copier->self->config->state_dir, &listing->list,
+                                  &listing->count, NULL);
+}
+
+static void publish_current(struct copier *copier, const char *instance,
+                            const struct value_current *copy)
+{
+    const struct value_current known =
+        node_current_on(copier->self->node, copier->self->identity.id, instance);
+    struct node_event event = {.type = NODE_CURRENT, .current.copy = *copy};
+
+    if (known.folder == copy->folder && known.epoch == copy->epoch && known.time == copy->time &&
+        known.fingerprint == copy->fingerprint && known.is_used == copy->is_used)
+        return;
+    memcpy(event.current.instance, instance, strlen(instance));
+    queue_submit(copier->queue, &event);
+}
+
+static bool is_listed(const struct current_listing *listing, const char *instance)
+{
+    for (size_t i = 0; i < listing->count; i++)
+        if (strcmp(listing->list[i].instance, instance) == 0)
+            return true;
+    return false;
+}
+
+static void on_current_listed(void *value)
+{
+    const struct current_listing *listing = value;
+    struct copier *copier = listing->copier;
+    bool is_valid = listing->rc == ERR_NONE && copier->instances != NULL;
+    char instance[DATA_INSTANCE_MAX] = "";
+
+    while (is_valid && node_next_current(copier->self->node, instance))
+        if (!is_listed(listing, instance))
+            publish_current(copier, instance, &(struct value_current){0});
+    for (size_t i = 0; is_valid && i < listing->count; i++)
+        publish_current(copier, listing->list[i].instance, &listing->list[i].copy);
+    if (copier->jobs == NULL && copier->listings == 0)
+        job_queue_end(&copier->background->queue, &copier->transfers);
+    free(listing->list);
+}
+
+void copier_publish_current(struct copier *copier)
+{
+    const struct current_listing listing = {.copier = copier};
+
+    (void)task_start(copier->wire->git, list_current, on_current_listed, &listing, sizeof listing,
+                     NULL);
 }

@@ -2,6 +2,7 @@
  * copy 2 DAILY WEEKLY ROLE KEY ...      since release 0.3, and only if DAILY or WEEKLY is not 0
  * copy 3 ONLY ROLE KEY ...              ONLY is in base64; never sent to another node
  * copy 4 PINNED PINNED DAILY WEEKLY ROLE KEY ...   since release 0.5, and only if a copy is pinned
+ * copy 5 EPOCH ORIGIN ROLE KEY ...      since release 0.6, and only for a current copy
  *
  * The source is last, because it may contain spaces. A staged directory has the folder "-". */
 #include "agent/data/copy/request.h"
@@ -18,12 +19,14 @@
 #define HISTORY_PREFIX "copy 2 "
 #define ONLY_PREFIX "copy 3 "
 #define PINNED_PREFIX "copy 4 "
+#define CURRENT_PREFIX "copy 5 "
 #define NUMBER_DIGITS_MAX 19
 
 static const char *const kinds[COPY_KINDS] = {[COPY_FILES] = "files",
                                               [COPY_DUMP] = "dump",
                                               [COPY_STAGED] = "staged",
-                                              [COPY_STAGED_EXACT] = "staged-exact"};
+                                              [COPY_STAGED_EXACT] = "staged-exact",
+                                              [COPY_CURRENT] = "current"};
 
 /* The length of the valid name that @text starts with, or 0. */
 static size_t name_length(const char *text)
@@ -57,19 +60,25 @@ bool copy_source_is_copy(const char *source)
     return has_form(source, "data/copies", 3);
 }
 
+bool copy_source_is_current(const char *source)
+{
+    return has_form(source, COPY_CURRENT_AREA, 1);
+}
+
 bool copy_source_shared(const char *source)
 {
     return has_form(source, "instances", 1) || has_form(source, "data/aside", 2) ||
            has_form(source, "data/k3s", 1) || has_form(source, "data/k3s", 2) ||
-           copy_source_is_copy(source);
+           copy_source_is_copy(source) || copy_source_is_current(source);
 }
 
 int copy_check_sender(const struct copy_request *request, node_id sender,
                       const struct data_claim *claim, struct err *err)
 {
+    bool is_of_folder = request->kind == COPY_FILES || request->kind == COPY_CURRENT;
     char folder[DATA_FOLDER_TEXT];
 
-    if (request->kind != COPY_FILES || claim == NULL || claim->state != DATA_KEPT)
+    if (!is_of_folder || claim == NULL || claim->state != DATA_KEPT)
         return ERR_NONE;
     data_folder_format(claim->folder, folder);
     if (node_id_equal(claim->node, sender) && strcmp(folder, request->folder) == 0)
@@ -90,8 +99,11 @@ const char *copy_kind_name(enum copy_kind kind)
 
 bool copy_path_valid(const char *path)
 {
-    if (strlen(path) >= COPY_ONLY_MAX)
-        return false;
+    return strlen(path) < COPY_ONLY_MAX && copy_path_is_below(path);
+}
+
+bool copy_path_is_below(const char *path)
+{
     for (size_t len;; path += len + 1) {
         len = strcspn(path, "/");
         if (len <= 2 && strspn(path, ".") >= len)
@@ -104,13 +116,18 @@ bool copy_path_valid(const char *path)
 static int check_order(const struct copy_order *order, struct err *err)
 {
     const struct copy_request *r = &order->request;
+    node_id folder; /* a folder id is written as a node id is */
 
     if (!copy_source_shared(r->source) && (r->source[0] != '/' || strchr(r->source, '\n') != NULL))
         return err_set(err, ERR_INVALID, "\"%.100s\" is not a folder that can be copied",
                        r->source);
     if (r->kind >= COPY_KINDS || !copy_name_valid(r->name) || !name_valid(order->from))
         return err_set(err, ERR_INVALID, "\"%.100s\" is not a valid name for a copy", r->name);
-    if (!copy_kind_is_staged(r->kind) &&
+    if (r->kind == COPY_CURRENT &&
+        (!data_instance_valid(r->name) || node_id_none(r->origin) ||
+         node_id_parse(r->folder, &folder) != ERR_NONE || node_id_none(folder)))
+        return err_set(err, ERR_INVALID, "a current copy needs an instance, a folder and a node");
+    if ((r->kind == COPY_FILES || r->kind == COPY_DUMP) &&
         (!copy_name_valid(r->folder) || r->keep < 1 || r->keep > COPY_KEEP_MAX ||
          r->keep_daily > COPY_KEEP_MAX || r->keep_weekly > COPY_KEEP_MAX))
         return err_set(err, ERR_INVALID, "a copy needs a folder id, and 1 to %d copies to keep",
@@ -126,7 +143,7 @@ int copy_order_write(const struct copy_order *order, char line[COPY_LINE_MAX], s
 {
     const struct copy_request *r = &order->request;
     char key[BASE64_TEXT(COPY_KEY)], only[BASE64_TEXT(COPY_ONLY_MAX)];
-    char prefix[sizeof only + 16] = LINE_PREFIX;
+    char prefix[sizeof only + 16] = LINE_PREFIX, origin[NODE_ID_TEXT];
     int len, rc = check_order(order, err);
 
     if (rc != ERR_NONE)
@@ -139,6 +156,9 @@ int copy_order_write(const struct copy_order *order, char line[COPY_LINE_MAX], s
         snprintf(prefix, sizeof prefix,
                  PINNED_PREFIX "%" PRIu32 " %" PRIu32 " %" PRIu32 " %" PRIu32 " ", r->pinned[0],
                  r->pinned[1], r->keep_daily, r->keep_weekly);
+    node_id_format(r->origin, origin);
+    if (r->kind == COPY_CURRENT)
+        snprintf(prefix, sizeof prefix, CURRENT_PREFIX "%" PRIu32 " %s ", r->epoch, origin);
     if (base64_encode(BASE64_URL, r->only, strlen(r->only), only) > 0)
         snprintf(prefix, sizeof prefix, ONLY_PREFIX "%s ", only);
     len = snprintf(line, COPY_LINE_MAX,
@@ -229,6 +249,18 @@ static bool read_pinned(const char **at, uint32_t pinned[2])
     return true;
 }
 
+static bool read_claim(const char **at, struct copy_request *request)
+{
+    char origin[NODE_ID_TEXT];
+    uint64_t epoch;
+
+    if (!copy_read_number(at, &epoch) || epoch > UINT32_MAX)
+        return false;
+    request->epoch = (uint32_t)epoch;
+    return copy_read_word(at, origin, sizeof origin) &&
+           node_id_parse(origin, &request->origin) == ERR_NONE;
+}
+
 int copy_order_read(const char *line, struct copy_order *order, struct err *err)
 {
     struct copy_request *r = &order->request;
@@ -236,14 +268,16 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
     bool has_pinned = strncmp(line, PINNED_PREFIX, strlen(PINNED_PREFIX)) == 0;
     bool has_history = has_pinned || strncmp(line, HISTORY_PREFIX, strlen(HISTORY_PREFIX)) == 0;
     bool has_only = strncmp(line, ONLY_PREFIX, strlen(ONLY_PREFIX)) == 0;
+    bool has_claim = strncmp(line, CURRENT_PREFIX, strlen(CURRENT_PREFIX)) == 0;
     uint64_t live, keep, daily = 0, weekly = 0;
     size_t key_size;
 
     memset(order, 0, sizeof *order);
-    if (!has_history && !has_only && strncmp(line, LINE_PREFIX, strlen(LINE_PREFIX)) != 0)
+    if (!has_history && !has_only && !has_claim &&
+        strncmp(line, LINE_PREFIX, strlen(LINE_PREFIX)) != 0)
         return err_set(err, ERR_INVALID, "the nodes run different releases: upgrade the older one");
     line += strlen(LINE_PREFIX);
-    if ((has_only && !read_only(&line, r->only)) ||
+    if ((has_only && !read_only(&line, r->only)) || (has_claim && !read_claim(&line, r)) ||
         (has_pinned && !read_pinned(&line, r->pinned)) ||
         (has_history && (!copy_read_number(&line, &daily) || !copy_read_number(&line, &weekly) ||
                          daily > COPY_KEEP_MAX || weekly > COPY_KEEP_MAX)) ||
@@ -253,7 +287,8 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
         !copy_read_word(&line, r->folder, sizeof r->folder) || !copy_read_number(&line, &live) ||
         !copy_read_number(&line, &keep) || !copy_read_number(&line, &r->max_bytes) ||
         !copy_read_number(&line, &r->max_rate) || strlen(line) >= sizeof r->source || live > 1 ||
-        keep > UINT32_MAX || (strcmp(role, "send") != 0 && strcmp(role, "receive") != 0) ||
+        has_claim != (r->kind == COPY_CURRENT) || keep > UINT32_MAX ||
+        (strcmp(role, "send") != 0 && strcmp(role, "receive") != 0) ||
         !base64_decode(BASE64_URL, key, strlen(key), order->key, COPY_KEY, &key_size) ||
         key_size != COPY_KEY)
         return err_set(err, ERR_INVALID, "the request for a copy is malformed");

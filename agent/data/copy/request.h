@@ -17,6 +17,7 @@
 #define COPY_KEY 32
 #define COPY_LINE_MAX 2048
 #define COPY_KEEP_MAX 1000
+#define COPY_CURRENT_AREA "data/current"
 
 /* Where the files go on the receiving node. */
 enum copy_kind {
@@ -29,13 +30,16 @@ enum copy_kind {
      * this node. A second transfer to the same name sends only what differs in content. */
     COPY_STAGED,
     COPY_STAGED_EXACT, /* the same, but the top keeps its numeric owner too: for a pod's volume */
+    /* The current copy of NAME (os_current.h). One of its two sides is patched in place. */
+    COPY_CURRENT,
     COPY_KINDS,
 };
 
 struct copy_request {
-    /* Relative to STATE: "instances/INSTANCE", "data/aside/INSTANCE/TIME", "data/k3s/A[/B]" or
-     * "data/copies/NAME/FOLDER/TIME". A copy is verified before it is sent. Only a caller on the
-     * sending node may give an absolute path, whose parents must belong to root. */
+    /* Relative to STATE: "instances/INSTANCE", "data/aside/INSTANCE/TIME", "data/k3s/A[/B]",
+     * "data/current/INSTANCE" or "data/copies/NAME/FOLDER/TIME". The last is verified before it is
+     * sent. Only a caller on the sending node may give an absolute path, whose parents must belong
+     * to root. */
     char source[COPY_PATH_MAX];
     /* A program is using the source. SQLite files then go through SQLite's backup API, and files
      * may vanish. False: every file is copied byte for byte. */
@@ -46,6 +50,8 @@ struct copy_request {
     uint32_t keep;                    /* copies only: how many stay, 1 to COPY_KEEP_MAX */
     uint32_t keep_daily, keep_weekly; /* copies only: see retention.h; up to COPY_KEEP_MAX */
     uint32_t pinned[2];               /* copies only: see retention.h */
+    uint32_t epoch;                   /* a current copy only: that of the folder's claim, */
+    node_id origin;                   /* and its node */
     uint64_t max_bytes; /* copies only: the disk space of all of them; 0: a quarter of the disk */
     uint64_t max_rate;  /* bytes a second; 0: what the network carries without being delayed */
     /* Staged only: the one path of the source that is needed; "": all. Only the receiver knows it.
@@ -68,9 +74,11 @@ bool copy_name_valid(const char *name);
 /* Whether @source has one of the relative forms, which are all that a peer may ask for. */
 bool copy_source_shared(const char *source);
 bool copy_source_is_copy(const char *source);
+bool copy_source_is_current(const char *source);
 
-/* Whether @path is relative, has no empty, "." or ".." part, and is shorter than COPY_ONLY_MAX. */
-bool copy_path_valid(const char *path);
+/* Whether @path is relative, and has no empty, "." or ".." part. */
+bool copy_path_is_below(const char *path);
+bool copy_path_valid(const char *path); /* and is shorter than COPY_ONLY_MAX */
 
 /* Whether @sender may store the copy @request, given the @claim of its name (NULL: none). A node
  * that was away may not know yet that its folder was replaced, and a copy of that folder would

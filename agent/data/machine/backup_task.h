@@ -1,4 +1,4 @@
-/* The state of the backups of one folder or dump, for backups.c. */
+/* The state of the backups of one folder or dump, for backups.c and dumps.c. */
 #ifndef COVEY_DATA_MACHINE_BACKUP_TASK_H
 #define COVEY_DATA_MACHINE_BACKUP_TASK_H
 
@@ -29,5 +29,23 @@ struct backup_task {
     struct backup_plan plan;     /* of the present or the last attempt */
     struct backup schedule;
 };
+
+/* ---- backups.c ---- */
+struct backup_task *backups_find(const struct data_machine *machine, const char *source);
+/* Finds it or adds it. Returns NULL without memory. */
+struct backup_task *backups_add(struct data_machine *machine, const char *source);
+/* The id of the kept folder of @instance, wherever it is; 0: it has none. */
+uint64_t backups_find_folder(const struct data_machine *machine, const char *instance);
+/* Answers backups_start. */
+void backups_tell_watcher(struct backup_task *b, const struct copy_result *result);
+void backups_end_attempt(struct backup_task *b, bool succeeded);
+
+/* ---- dumps.c ---- */
+int dumps_request(struct data_machine *machine, const struct desired_workload *w,
+                  const struct copy_watcher *watcher, struct err *err);
+void dumps_expire_request(struct backup_task *b, bool is_wanted);
+/* Starts the dump that an update of @instance waits for, if this node makes its dumps. */
+void dumps_start_for_update(struct data_machine *machine, const struct desired_workload *w,
+                            const char *instance, int64_t older);
 
 #endif

@@ -13,12 +13,10 @@
 
 #define STOP_POLL_MS 100
 #define RECORD_WAIT_MS 5000
-#define DUMP_START_S 600 /* the longest wait for a dump that a user has asked for to start */
-#define DUMP_SUFFIX "-backup.0"
 
 /* ---- the list ---- */
 
-static struct backup_task *find_backup(const struct data_machine *machine, const char *source)
+struct backup_task *backups_find(const struct data_machine *machine, const char *source)
 {
     struct backup_task *b = machine->backups;
 
@@ -27,10 +25,9 @@ static struct backup_task *find_backup(const struct data_machine *machine, const
     return b;
 }
 
-/* Returns NULL without memory. */
-static struct backup_task *add_backup(struct data_machine *machine, const char *source)
+struct backup_task *backups_add(struct data_machine *machine, const char *source)
 {
-    struct backup_task *b = find_backup(machine, source);
+    struct backup_task *b = backups_find(machine, source);
 
     if (b != NULL)
         return b;
@@ -58,8 +55,7 @@ static void report_trouble(const struct backup_task *b, const char *reason)
                                                             .what = reason != NULL ? what : NULL}});
 }
 
-/* The id of the kept folder of @instance, wherever it is; 0: it has none. */
-static uint64_t find_folder(const struct data_machine *machine, const char *instance)
+uint64_t backups_find_folder(const struct data_machine *machine, const char *instance)
 {
     const struct data_claim *claim = node_claim(machine->node, instance);
 
@@ -70,7 +66,7 @@ static uint64_t find_folder(const struct data_machine *machine, const char *inst
 static uint64_t find_own_folder(const struct data_machine *machine, const char *instance)
 {
     const struct node *node = machine->node;
-    uint64_t folder = find_folder(machine, instance);
+    uint64_t folder = backups_find_folder(machine, instance);
 
     return folder != 0 && node_id_equal(node_claim(node, instance)->node, machine->id) &&
                    node_folder(node, instance).id == folder
@@ -89,7 +85,7 @@ static const struct desired_backup *find_settings(const struct backup_task *b)
         return NULL;
     if (b->is_dump)
         return job != NULL && job->apart_from != NULL &&
-                       find_folder(b->machine, b->instance) == b->folder
+                       backups_find_folder(b->machine, b->instance) == b->folder
                    ? &w->backup
                    : NULL;
     return w->backup.folder && find_own_folder(b->machine, b->instance) == b->folder ? &w->backup
@@ -127,8 +123,7 @@ static void report_success(const struct backup_task *b, const struct copy_result
                 head != NULL ? head->name : b->machine->name, result->bytes / 1024);
 }
 
-/* Answers backups_start. */
-static void tell_watcher(struct backup_task *b, const struct copy_result *result)
+void backups_tell_watcher(struct backup_task *b, const struct copy_result *result)
 {
     const struct copy_watcher watcher = b->watcher;
 
@@ -137,7 +132,7 @@ static void tell_watcher(struct backup_task *b, const struct copy_result *result
         watcher.done(watcher.context, result);
 }
 
-static void end_attempt(struct backup_task *b, bool succeeded)
+void backups_end_attempt(struct backup_task *b, bool succeeded)
 {
     backup_end(&b->schedule, &b->plan, succeeded, data_now(b->machine));
     job_queue_end(b->machine->queue, &b->queued);
@@ -155,13 +150,13 @@ static void on_done(void *context, const struct copy_result *result)
     b->job = NULL;
     if (b->state == BACKUP_COPYING) /* else the next dump has begun */
         b->state = failed && b->is_dump ? BACKUP_DUMPED : BACKUP_IDLE;
-    end_attempt(b, !failed);
+    backups_end_attempt(b, !failed);
     if (result->err.code == ERR_NONE)
         report_success(b, result);
     release_instance(b);
     report_trouble(b, failed && settings != NULL ? result->err.text : NULL);
     if (b->state != BACKUP_DUMPING)
-        tell_watcher(b, result);
+        backups_tell_watcher(b, result);
     data_wake(b->machine, 0); /* to look for its record */
 }
 
@@ -244,6 +239,9 @@ static node_id choose_target(struct backup_task *b, const struct desired_backup 
     for (size_t i = 0; !settings->stop && i < count; i++)
         if (holders[i].newest < node_newest_copy(node, b->machine->id, b->folder))
             holders[i].newest = 0;
+    /* Another copy of a folder that has not changed would only be written to the card. */
+    for (size_t i = 0; if_due && i < count; i++)
+        holders[i].newest = node_extend_backup(node, b->instance, holders[i].newest);
     chosen = if_due
                  ? backup_step(&b->schedule, &b->plan, holders, count, now, data_wall(b->machine))
                  : backup_choose(&b->schedule, &b->plan, holders, count);
@@ -280,7 +278,7 @@ void data_machine_start_copy(void *machine, struct queued_job *job)
 static struct backup_task *track_folder(struct data_machine *machine, const char *instance)
 {
     uint64_t folder = find_own_folder(machine, instance);
-    struct backup_task *b = folder != 0 ? add_backup(machine, instance) : NULL;
+    struct backup_task *b = folder != 0 ? backups_add(machine, instance) : NULL;
 
     /* After a restore or data new, the history of the previous folder does not count. */
     if (b != NULL && b->folder != folder && b->state == BACKUP_IDLE) {
@@ -320,124 +318,6 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
     return ERR_NONE;
 }
 
-/* ---- dumps ---- */
-
-/* Returns NULL unless @process may be a backup job. */
-static struct backup_task *track_dump(struct data_machine *machine, const char *process)
-{
-    size_t len = strlen(process), suffix = strlen(DUMP_SUFFIX);
-    const struct desired_workload *job = node_workload_of(machine->node, process);
-    struct backup_task *b;
-
-    if (len <= suffix || len >= DATA_INSTANCE_MAX ||
-        strcmp(process + len - suffix, DUMP_SUFFIX) != 0 ||
-        (job != NULL && job->apart_from == NULL))
-        return NULL;
-    b = add_backup(machine, process);
-    if (b != NULL) {
-        b->is_dump = true;
-        snprintf(b->instance, sizeof b->instance, "%.*s.0", (int)(len - suffix), process);
-    }
-    return b;
-}
-
-static void set_dump_state(struct backup_task *b, enum backup_state state)
-{
-    if (b->state == BACKUP_STOPPING) /* the last dump was about to be stored */
-        end_attempt(b, true);
-    b->state = state;
-}
-
-void data_machine_note_start(struct data_machine *machine, const char *process)
-{
-    struct backup_task *b = track_dump(machine, process);
-
-    if (b == NULL)
-        return;
-    if (b->job != NULL)
-        b->machine->io->cancel(b->job);
-    set_dump_state(b, BACKUP_DUMPING);
-    b->folder = find_folder(machine, b->instance);
-}
-
-static void report_failed_dump(struct backup_task *b, const struct node_event_instance *event)
-{
-    struct copy_result result = {0};
-
-    copy_explain_exit("backup.exec", event, &result.err);
-    tell_watcher(b, &result);
-}
-
-void data_machine_note_exit(struct data_machine *machine, const struct node_event_instance *event)
-{
-    struct backup_task *b = track_dump(machine, event->instance);
-
-    if (b == NULL)
-        return;
-    set_dump_state(b, event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0
-                          ? BACKUP_DUMPED
-                          : BACKUP_IDLE);
-    b->schedule.retry_at = MONO_ZERO;
-    if (b->state == BACKUP_IDLE && b->watcher.done != NULL)
-        report_failed_dump(b, event);
-    data_wake(machine, 0);
-}
-
-/* A run that has failed is tried again by itself, and its next attempt then answers the request. */
-static int request_dump(struct data_machine *machine, const struct desired_workload *w,
-                        const struct copy_watcher *watcher, struct err *err)
-{
-    char job[INSTANCE_MAX], process[INSTANCE_MAX];
-    struct value_run run = {0};
-    const char *refusal;
-    struct backup_task *b;
-    int64_t tick = 0;
-
-    snprintf(job, sizeof job, "%.100s-backup", w->name);
-    snprintf(process, sizeof process, "%.100s" DUMP_SUFFIX, w->name);
-    b = track_dump(machine, process);
-    if (b == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    b->folder = b->state == BACKUP_IDLE ? find_folder(machine, b->instance) : b->folder;
-    if (b->folder == 0)
-        return err_set(err, ERR_CONFLICT,
-                       "only the dumps of a kept folder become copies. Add data: keep to its spec");
-    if ((b->state != BACKUP_IDLE && b->state != BACKUP_DUMPED) || b->schedule.running)
-        return err_set(err, ERR_BUSY, "a backup of %s is running already", w->name);
-    machine->io->submit(machine->context,
-                        &(struct node_event){.type = NODE_RUN, .cron.workload = job});
-    refusal = node_requested_run(machine->node, job, &tick);
-    node_find_run(machine->node, job, tick, &run);
-    if (refusal != NULL && run.state != VALUE_RUN_RUNNING && run.state != VALUE_RUN_CLAIMED)
-        return err_set(err, ERR_CONFLICT, "%s was not started: %s", job, refusal);
-    if (b->state == BACKUP_DUMPED) /* the new dump replaces the one that could not be stored */
-        b->state = BACKUP_IDLE;
-    b->watcher = *watcher;
-    b->requested = data_wall(b->machine);
-    backup_note_request(&b->schedule);
-    return ERR_NONE;
-}
-
-static void expire_request(struct backup_task *b, bool is_wanted)
-{
-    const struct data_machine *machine = b->machine;
-    const struct desired_workload *job = node_workload_of(b->machine->node, b->source);
-    struct copy_result result = {0};
-    const char *node;
-
-    if (b->watcher.done == NULL || b->state == BACKUP_DUMPING || b->schedule.running ||
-        (is_wanted && b->state != BACKUP_IDLE))
-        return;
-    if (!is_wanted || data_wall(b->machine) - b->requested >= DUMP_START_S)
-        err_set(&result.err, ERR_TIMEOUT, "no dump was stored. See agentctl cron");
-    else if (job != NULL && node_cron_owner(machine->node, job->name, &node, NULL) == ERR_NONE &&
-             strcmp(node, machine->name) != 0)
-        err_set(&result.err, ERR_CONFLICT, "%s has moved to %s. Run this again", job->name, node);
-    else
-        return;
-    tell_watcher(b, &result);
-}
-
 /* ---- the schedule ---- */
 
 int backups_start(struct data_machine *machine, const char *instance, bool may_stay_here,
@@ -450,16 +330,7 @@ int backups_start(struct data_machine *machine, const char *instance, bool may_s
                        "%.100s has no backup. See agentctl protect, or docs/data-and-backups.md",
                        instance);
     return w->backup.folder ? request_copy(machine, w, instance, may_stay_here, watcher, err)
-                            : request_dump(machine, w, watcher, err);
-}
-
-/* Whether a dump that is made now is newer than @older. It gets this node's time, or the second
- * after its last dump. While that clock is behind, each dump would be followed by another. */
-static bool would_dump_count(const struct data_machine *machine, const char *instance,
-                             int64_t older)
-{
-    return data_wall(machine) > older ||
-           node_newest_copy(machine->node, machine->id, find_folder(machine, instance)) >= older;
+                            : dumps_request(machine, w, watcher, err);
 }
 
 /* Starts the copy that an update of @instance waits for, if its folder is here. If no other node is
@@ -468,7 +339,7 @@ static bool would_dump_count(const struct data_machine *machine, const char *ins
 static void copy_for_update(struct data_machine *machine, const struct desired_workload *w,
                             const char *instance, int64_t older)
 {
-    struct backup_task *b = find_backup(machine, instance);
+    struct backup_task *b = backups_find(machine, instance);
     bool is_repeated, has_failed_elsewhere;
     node_id target;
 
@@ -492,28 +363,6 @@ static void copy_for_update(struct data_machine *machine, const struct desired_w
                   w->backup.stop || !node_folder(machine->node, instance).has_files);
 }
 
-/* Starts the dump that an update of @instance waits for, if this node makes its dumps. */
-static void dump_for_update(struct data_machine *machine, const struct desired_workload *w,
-                            const char *instance, int64_t older)
-{
-    const struct copy_watcher nobody = {0};
-    char source[INSTANCE_MAX], job[INSTANCE_MAX];
-    const struct backup_task *b;
-    const char *node;
-
-    if (!would_dump_count(machine, instance, older))
-        return;
-    snprintf(source, sizeof source, "%.100s" DUMP_SUFFIX, w->name);
-    snprintf(job, sizeof job, "%.100s-backup", w->name);
-    b = find_backup(machine, source);
-    if (b != NULL && (b->state != BACKUP_IDLE || b->schedule.copied > older ||
-                      !mono_reached(data_now(machine), b->schedule.retry_at)))
-        return;
-    if (node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
-        strcmp(node, machine->name) == 0)
-        (void)request_dump(machine, w, &nobody, NULL);
-}
-
 static void back_up_for_update(struct data_machine *machine, const struct desired_workload *w,
                                const char *instance)
 {
@@ -522,7 +371,7 @@ static void back_up_for_update(struct data_machine *machine, const struct desire
     if (older != 0 && w->backup.folder)
         copy_for_update(machine, w, instance, older);
     else if (older != 0)
-        dump_for_update(machine, w, instance, older);
+        dumps_start_for_update(machine, w, instance, older);
 }
 
 /* False: @b is no longer needed. */
@@ -531,9 +380,9 @@ static bool advance_backup(struct backup_task *b)
     const struct desired_backup *settings;
 
     if (b->is_dump && b->folder == 0) /* an earlier agent has started the job */
-        b->folder = find_folder(b->machine, b->instance);
+        b->folder = backups_find_folder(b->machine, b->instance);
     settings = find_settings(b);
-    expire_request(b, settings != NULL);
+    dumps_expire_request(b, settings != NULL);
     if (b->state == BACKUP_STOPPING) {
         if (!b->stops || node_is_stopped(b->machine->node, b->instance))
             start_copy(b);
@@ -585,6 +434,13 @@ void backups_check(struct data_machine *machine)
         report_trouble(b, NULL);
         free(b);
     }
+}
+
+int64_t backups_last_begun(const struct data_machine *machine, const char *instance)
+{
+    const struct backup_task *b = backups_find(machine, instance);
+
+    return b != NULL ? b->schedule.copied : 0;
 }
 
 void backups_free(struct data_machine *machine)

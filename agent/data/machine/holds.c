@@ -17,7 +17,8 @@ struct data_hold {
     uint32_t epoch;
     int64_t renewed_ms;
     enum hold_state state;
-    bool leaves; /* the claim goes to another node */
+    bool leaves;       /* the claim goes to another node */
+    int64_t copy_time; /* and the folder becomes the current copy as of this time; 0: it does not */
 };
 
 static json_t *answer_done(bool done)
@@ -160,6 +161,8 @@ static void on_assigned(void *context, int rc, const struct err *err)
     if (rc != ERR_NONE)
         hold->state = HOLD_STOPPING;
     else if (!hold->leaves ||
+             (hold->copy_time > 0 && current_keep_folder(hold->machine, hold->name, hold->copy_time,
+                                                         &ignored) == ERR_NONE) ||
              hold->machine->io->set_aside(hold->machine->context, hold->name, on_set_aside, hold,
                                           &ignored) != ERR_NONE)
         hold->state = HOLD_SWITCHED;
@@ -189,6 +192,7 @@ json_t *data_verb_switch(struct data_machine *machine, const json_t *request, st
         return NULL;
     }
     hold->leaves = !node_id_equal(node, machine->id);
+    hold->copy_time = json_integer_value(json_object_get(request, "copyTime"));
     if (machine->io->assign(machine->context, hold->name, node, folder.v, on_assigned, hold, err) !=
         0)
         return NULL;

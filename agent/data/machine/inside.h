@@ -7,6 +7,7 @@
 #include "agent/data/machine/operation.h"
 
 #define DATA_TICK_MS 250
+#define DATA_QUICK_TICK_MS 40 /* while clients wait for a move that has little to copy */
 
 struct data_job { /* an operation that runs on this node */
     struct data_job *next;
@@ -25,9 +26,12 @@ struct data_job { /* an operation that runs on this node */
     char source[COPY_PATH_MAX];
     char only[COPY_ONLY_MAX]; /* the path that an export is limited to; "": none */
     bool dump;                /* an import is the output of backup.exec */
-    bool for_point;  /* an import stores a restore point, and a backup may stay on this node */
-    node_id target;  /* stores that point */
-    bool takes_over; /* the source is the folder of a workload that was renamed or removed */
+    bool for_point;    /* an import stores a restore point, and a backup may stay on this node */
+    node_id target;    /* stores that point */
+    bool takes_over;   /* the source is the folder of a workload that was renamed or removed */
+    bool uses_current; /* this node's current copy becomes the folder, and nothing is staged */
+    bool is_automatic; /* a drain or a failover has started it, and no user */
+    int64_t missing_s; /* what the copy of a failover may lack */
 
     struct copy_job *transfer; /* while one runs */
     uint64_t bytes, total;
@@ -76,12 +80,23 @@ data_verb data_verb_switchover, data_verb_promote;
 /* hand_back.c */
 void data_hand_back(struct data_machine *machine);
 
+/* current.c */
+void currents_check(struct data_machine *machine);
+void currents_free(struct data_machine *machine);
+
+/* current_moves.c */
+/* Makes this node's folder of @instance the current copy, after its claim has left. */
+int current_keep_folder(struct data_machine *machine, const char *instance, int64_t time,
+                        struct err *err);
+
 /* backups.c */
 void backups_check(struct data_machine *machine); /* queues, starts and stops what is due */
 /* Backs up @instance without waiting for its schedule. Its folder, or its backup job if it has one,
  * must be on this node. Errors: ERR_NOTFOUND, ERR_CONFLICT, ERR_BUSY, ERR_UNREACHABLE. */
 int backups_start(struct data_machine *machine, const char *instance, bool may_stay_here,
                   const struct copy_watcher *watcher, struct err *err);
+/* When the last backup of the folder of @instance began, if it has succeeded; else 0. */
+int64_t backups_last_begun(const struct data_machine *machine, const char *instance);
 void backups_free(struct data_machine *machine);
 
 #endif

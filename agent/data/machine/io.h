@@ -11,6 +11,7 @@
 
 /* @err is valid during the call, and only if @rc is an error. */
 typedef void data_done(void *context, int rc, const struct err *err);
+typedef void data_scanned(void *context, uint64_t fingerprint); /* 0: the folder cannot be read */
 /* It takes ownership of @data (malloc). */
 typedef void data_answered(void *context, int code, uint8_t *data, size_t size, const char *reason);
 
@@ -36,6 +37,18 @@ struct data_io {
      * directory. Both strings stay valid until @done is called. */
     int (*discard)(void *io, const char *path, const char *staged, data_done *done, void *context,
                    struct err *err);
+
+    /* As os_fingerprint_read, for the folder of @instance. */
+    int (*scan)(void *io, const char *instance, data_scanned *done, void *context, struct err *err);
+    /* These three change the current copy of @instance, and publish that. The first makes it the
+     * data folder, if it is of the folder and the epoch of @copy. The second makes the data folder
+     * the copy. The third removes the copy or sets it aside, if it is still @copy. */
+    int (*use_current)(void *io, const char *instance, const struct value_current *copy,
+                       data_done *done, void *context, struct err *err);
+    int (*keep_current)(void *io, const char *instance, const struct value_current *copy,
+                        data_done *done, void *context, struct err *err);
+    int (*drop_current)(void *io, const char *instance, const struct value_current *copy,
+                        enum data_fate fate, data_done *done, void *context, struct err *err);
 
     /* As copier_start, copier_cancel, copier_restore and copier_verify_now (copy/owner.h). */
     int (*copy)(void *io, node_id from, node_id to, const struct copy_request *request,

@@ -126,9 +126,12 @@ void data_machine_tick(struct data_machine *machine)
     for (struct data_job *job = machine->jobs; job != NULL; job = job->next) {
         data_job_tick(job);
         has_work = has_work || job->operation.step != OPERATION_DONE;
+        if (job->uses_current && job->operation.stopped && job->operation.step < OPERATION_RELEASE)
+            data_wake(machine, DATA_QUICK_TICK_MS);
     }
     data_holds_expire(machine);
     backups_check(machine);
+    currents_check(machine);
     if (has_work || machine->holds != NULL)
         data_wake(machine, DATA_TICK_MS);
 }
@@ -138,6 +141,7 @@ void data_machine_check(struct data_machine *machine)
     if (*machine->stopping)
         return;
     backups_check(machine);
+    currents_check(machine);
     data_hand_back(machine);
 }
 
@@ -150,4 +154,5 @@ void data_machine_free(struct data_machine *machine)
     }
     data_holds_free(machine);
     backups_free(machine);
+    currents_free(machine);
 }

@@ -4,11 +4,13 @@
  *
  * A request is a JSON object, from agentctl or from a peer. Its "verb" is one of:
  *
- *   start     {type, name, epoch, sourceNode, source, folder, dump, forPoint, to}: an operation
+ *   start     {type, name, epoch, sourceNode, source, folder, dump, forPoint, to, automatic}: an
+ *             operation
  *   progress  {id}: the state of that operation
  *   cancel    {id}
  *   hold      {name, id, epoch, renew}: stops the instance for the operation id; answers {done}
- *   switch    {name, id, nodeId, folder}: changes the claim, if that hold has never ended
+ *   switch    {name, id, nodeId, folder, copyTime}: changes the claim, if that hold has never
+ *             ended. With copyTime, the folder that is left becomes the current copy
  *   release   {name, id}
  *   confirm   {name, epoch}: fails if the claim is newer than that, or is about to change
  *   retire    {name, folder}: sets aside a folder that is not in use, after it was restored
@@ -23,7 +25,8 @@
 #include "agent/jobs/job_queue.h"
 
 #define DATA_OPERATIONS_MAX 16 /* running or finished; the oldest finished one makes room */
-#define DATA_HOLD_MS 20000     /* an instance runs again if its hold is not renewed in this time */
+#define DATA_CHECK_MS 5000
+#define DATA_HOLD_MS 20000 /* an instance runs again if its hold is not renewed in this time */
 
 struct data_machine {
     /* The caller sets these, and leaves the rest zero. The pointers are borrowed. */
@@ -41,13 +44,14 @@ struct data_machine {
     struct data_job *jobs; /* newest first */
     struct data_hold *holds;
     struct backup_task *backups;
+    struct current_task *currents;
 };
 
 /* No callback of io.h may follow. */
 void data_machine_free(struct data_machine *machine);
 
-/* Queues the backups that are due, and hands folders back after a rename was undone. Call it
- * periodically. */
+/* Queues the backups that are due, renews the current copies, and hands folders back after a rename
+ * was undone. Call it every DATA_CHECK_MS. */
 void data_machine_check(struct data_machine *machine);
 void data_machine_wake(struct data_machine *machine); /* EFFECT_BACKUP */
 void data_machine_tick(struct data_machine *machine); /* see data_io.wake */
@@ -57,6 +61,9 @@ void data_machine_start_copy(void *machine, struct queued_job *job); /* the next
 /* Returns the answer to @request, or NULL and @err. */
 json_t *data_machine_answer(struct data_machine *machine, const json_t *request, struct err *err);
 json_t *data_machine_operations(const struct data_machine *machine); /* those that are running */
+
+/* Whether a current copy is being changed, or a folder is about to move for a drain. */
+bool data_machine_is_copying(const struct data_machine *machine);
 
 /* Whether the operation @id, which may be NULL, offers one file from a backup of a workload that
  * has dumps. Sets the name of its staged folder and the file's path; both are borrowed. */

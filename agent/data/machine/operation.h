@@ -3,7 +3,7 @@
  * An operation runs on the node that receives the folder and is held only in memory. It may end at
  * any point, by a crash or a power cut on either node, because:
  *
- * - Nothing but a staged directory is written before OPERATION_INSTALL.
+ * - Nothing but a staged directory or the current copy is written before OPERATION_INSTALL.
  * - OPERATION_INSTALL sets the present folder aside and never deletes it.
  * - OPERATION_SWITCH is the only step that changes where the instance runs. The node that has the
  *   instance performs it, and only if the instance has not run since OPERATION_STOP.

@@ -68,12 +68,15 @@ static json_t *describe_copy(const struct data_job *job)
 
 static json_t *describe_job(const struct data_job *job)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:o*, s:o}", "apiVersion",
-                     "covey.dev/v1", "kind", "DataOperation", "id", job->id, "type",
+    bool keeps_copy = job->uses_current && job->operation.type == OPERATION_MOVE;
+
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:o*, s:o*, s:o}",
+                     "apiVersion", "covey.dev/v1", "kind", "DataOperation", "id", job->id, "type",
                      operation_type_name(job->operation.type), "name", job->name, "node",
                      job->machine->name, "step", operation_step_name(job->operation.step), "doing",
                      describe_step(job), "bytes", (json_int_t)job->bytes, "totalBytes",
-                     (json_int_t)job->total, "copy", describe_copy(job), "error",
+                     (json_int_t)job->total, "copy", describe_copy(job), "keepsCopy",
+                     keeps_copy ? json_true() : NULL, "error",
                      json_string(job->operation.failed ? job->err.text : ""));
 }
 
@@ -185,6 +188,10 @@ static int read_move(struct data_job *job, const struct data_claim *claim, struc
         return err_set(err, ERR_CONFLICT, "%s has no folder on another node that is alive",
                        job->name);
     job->folder = claim->folder;
+    job->uses_current = node_wants_current(job->machine->node, job->name);
+    if (job->is_automatic && !job->uses_current)
+        return err_set(err, ERR_CONFLICT, "%s has no current copy on %s", job->name,
+                       job->machine->name);
     job->source_node = job->owner;
     memcpy(job->source_name, job->owner_name, sizeof job->source_name);
     snprintf(job->source, sizeof job->source, "instances/%s", job->name);
@@ -224,6 +231,22 @@ static void note_takeover(struct data_job *job)
         job->folder = lineage_mark(job->folder, from);
 }
 
+/* A restore from this node's current copy renames it. */
+static void note_current(struct data_job *job)
+{
+    const struct data_machine *machine = job->machine;
+    struct status *status;
+
+    job->uses_current = copy_source_is_current(job->source) &&
+                        node_id_equal(job->source_node, machine->id) &&
+                        strcmp(strrchr(job->source, '/') + 1, job->name) == 0;
+    status = job->uses_current ? data_status(machine) : NULL;
+    for (size_t i = 0; status != NULL && i < status->data_count; i++)
+        if (strcmp(status->data[i].claim->instance, job->name) == 0)
+            job->missing_s = status->data[i].current.behind_s;
+    status_free(status);
+}
+
 /* Reads the request of an operation that gives the instance a folder on this node. */
 static int read_install(const json_t *request, struct data_job *job, struct err *err)
 {
@@ -252,6 +275,10 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
                        "that copy is a dump, and %s has no command to load one. Add backup.restore "
                        "to its spec: agentctl explain Workload.spec.backup.restore",
                        workload->name);
+    if (job->is_automatic && !node_can_inherit(machine->node, workload))
+        return err_set(err, ERR_CONFLICT,
+                       "%s is drained, or does not have its commit, build and packages yet",
+                       machine->name);
     snprintf(job->staged, sizeof job->staged, "%s", job->name);
     choose_owner(job, claim);
     if (job->operation.type == OPERATION_MOVE && workload->pair != NULL &&
@@ -266,6 +293,7 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
     if (read_source(request, job, err) != ERR_NONE)
         return err->code;
     note_takeover(job);
+    note_current(job);
     return ERR_NONE;
 }
 
@@ -297,6 +325,7 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
         job->folder = machine->io->draw(machine->context);
     job->dump = json_is_true(json_object_get(request, "dump"));
     job->for_point = json_is_true(json_object_get(request, "forPoint"));
+    job->is_automatic = json_is_true(json_object_get(request, "automatic"));
     switch (job->operation.type) {
     case OPERATION_IMPORT:
         return job->for_point ? read_point(request, job, err) : ERR_NONE;

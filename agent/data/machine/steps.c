@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/node.h"
+#include "agent/core/status_disk.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/unicode.h"
 #include "proto/wire/points.h"
@@ -81,6 +82,11 @@ static void report_outcome(const struct data_job *job)
     else if (type == OPERATION_MOVE)
         data_report(machine, EFFECT_INFO, job->name, "its data was moved from %s to %s",
                     job->source_name, job->machine->name);
+    else if (type == OPERATION_RESTORE && job->is_automatic)
+        data_report(machine, EFFECT_WARNING, job->name,
+                    "%s starts from its current copy on %s, because its own node stays off. The "
+                    "writes of its last %lld s there may be missing",
+                    job->name, machine->name, (long long)job->missing_s);
     else if (type == OPERATION_RESTORE || type == OPERATION_RESTORE_DUMP)
         data_report(machine, EFFECT_INFO, job->name, "its data was restored from %s on %s",
                     job->source, job->source_name);
@@ -105,6 +111,8 @@ static void finish_step(void *context, int rc, const struct err *err)
     /* This node's own hold keeps the instance from starting while its folder is replaced. */
     if (job->operation.stopped && !before.stopped)
         data_set_held(job->machine, job->name, true);
+    if (job->operation.stopped && job->uses_current)
+        data_wake(job->machine, DATA_QUICK_TICK_MS);
     if (before.step == OPERATION_RELEASE)
         data_set_held(job->machine, job->name, false);
     job->bytes = job->total = job->attempts = 0;
@@ -147,6 +155,14 @@ static int start_install(struct data_job *job, struct err *err)
         return err_set(err, ERR_CONFLICT, "another operation has changed its folder meanwhile");
     if (job->takes_over && data_owning_workload(machine->node, data_job_source(job)) != NULL)
         return err_set(err, ERR_CONFLICT, "%s is in the repository again", data_job_source(job));
+    if (job->is_automatic && job->operation.type == OPERATION_RESTORE &&
+        !node_failover_is_due(machine->node, job->name))
+        return err_set(err, ERR_CONFLICT, "its own node may run it again");
+    if (job->uses_current)
+        return machine->io->use_current(
+            machine->context, job->name,
+            &(struct value_current){.folder = job->folder, .epoch = job->epoch}, finish_step, job,
+            err);
     return machine->io->install(machine->context, job->name,
                                 job->operation.type == OPERATION_NEW ? NULL : job->staged,
                                 job->folder, finish_step, job, err);
@@ -162,6 +178,24 @@ static void on_progress(void *context, uint64_t bytes, uint64_t total)
     job->total = total;
 }
 
+/* Returns whether the first pass of a move to the current copy is dealt with, although it has
+ * failed with @code. */
+static bool go_on_without_round(struct data_job *job, int code)
+{
+    bool lacks_copy = code == ERR_LIMIT || code == ERR_NOSPACE || code == ERR_CONFLICT;
+
+    /* A database that is never at rest is copied once its program has stopped. */
+    if (code == ERR_TIMEOUT) {
+        finish_step(job, ERR_NONE, NULL);
+        return true;
+    }
+    if (!lacks_copy || job->is_automatic)
+        return false;
+    job->uses_current = false;
+    data_job_run(job);
+    return true;
+}
+
 static void on_copied(void *context, const struct copy_result *result)
 {
     struct data_job *job = context;
@@ -170,8 +204,10 @@ static void on_copied(void *context, const struct copy_result *result)
     bool goes_on = !job->operation.cancelled && !*job->machine->stopping;
 
     job->transfer = NULL;
+    if (job->uses_current && is_first_pass && goes_on && go_on_without_round(job, result->err.code))
+        return;
     /* The source may lack the room for snapshots of SQLite files, which a move can do without. */
-    if (result->err.code == ERR_NOSPACE && is_first_pass && goes_on) {
+    if (result->err.code == ERR_NOSPACE && is_first_pass && goes_on && !job->uses_current) {
         job->attempts++;
         data_job_run(job);
         return;
@@ -198,11 +234,33 @@ static int start_copy(struct data_job *job, struct err *err)
                 (job->operation.type == OPERATION_MOVE || job->operation.type == OPERATION_EXPORT),
         .max_rate = workload != NULL ? workload->backup.max_rate : 0};
 
+    if (job->uses_current) {
+        request.kind = COPY_CURRENT;
+        request.epoch = job->epoch;
+        request.origin = job->source_node;
+        data_folder_format(job->folder, request.folder);
+    }
     memcpy(request.source, job->source, sizeof request.source);
     memcpy(request.only, job->only, sizeof request.only);
     memcpy(request.name, job->staged, sizeof request.name);
     return job->machine->io->copy(job->machine->context, job->source_node, machine->id, &request,
                                   &watcher, &job->transfer, err);
+}
+
+/* The current copy is here already. And the first pass of a move only shortens the stop, which
+ * gains nothing for a program that cannot write. */
+static bool needs_first_pass(const struct data_job *job)
+{
+    struct status *status;
+    bool can_write;
+
+    if (!job->uses_current || job->operation.type != OPERATION_MOVE)
+        return !job->uses_current;
+    status = data_status(job->machine);
+    can_write =
+        status == NULL || !problem_is_disk_failure(status_disk_problem(status, job->source_node));
+    status_free(status);
+    return can_write;
 }
 
 /* While a scheduled copy or verification is running, each tick tries again. */
@@ -274,6 +332,15 @@ static int start_load_dump(struct data_job *job, struct err *err)
 
 /* ---- steps that another node, or this one, performs on request ---- */
 
+/* The folder that a move leaves becomes the current copy. By this node's clock, it has each file
+ * that has not changed since the time that this returns. 0: the operation leaves no such folder. */
+static int64_t choose_copy_time(const struct data_job *job)
+{
+    bool keeps_copy = job->uses_current && job->operation.type == OPERATION_MOVE;
+
+    return keeps_copy ? data_wall(job->machine) - 1 : 0; /* the clock of files may lag */
+}
+
 static void send_request(struct data_job *job, node_id node, const char *verb, const char *name,
                          data_answered *done)
 {
@@ -284,8 +351,9 @@ static void send_request(struct data_job *job, node_id node, const char *verb, c
     /* copy_name_valid has left nothing in the name that JSON would escape. */
     snprintf(line, sizeof line,
              "data {\"verb\":\"%s\",\"name\":\"%s\",\"id\":\"%s\",\"epoch\":%u,\"renew\":%s,"
-             "\"nodeId\":\"%s\",\"folder\":\"%s\"}",
-             verb, name, job->id, (unsigned)job->epoch, job->held ? "true" : "false", self, folder);
+             "\"nodeId\":\"%s\",\"folder\":\"%s\",\"copyTime\":%lld}",
+             verb, name, job->id, (unsigned)job->epoch, job->held ? "true" : "false", self, folder,
+             (long long)choose_copy_time(job));
     job->machine->io->ask(job->machine->context, node, line, done, job);
 }
 
@@ -403,6 +471,10 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_DELETE:
         return start_delete(job, err);
     case OPERATION_COPY:
+        if (needs_first_pass(job))
+            return start_copy(job, err);
+        finish_step(job, ERR_NONE, NULL);
+        return ERR_NONE;
     case OPERATION_COPY_AGAIN:
         return start_copy(job, err);
     case OPERATION_STORE:

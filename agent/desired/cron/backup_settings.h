@@ -9,6 +9,12 @@
 
 #define DESIRED_VERIFY_SCHEDULE "30 4 * * 0" /* the default of backup.verify.schedule */
 
+enum desired_current_copy {
+    DESIRED_CURRENT_NEVER,
+    DESIRED_CURRENT_AUTO,
+    DESIRED_CURRENT_ALWAYS,
+};
+
 struct desired_backup {
     const char *schedule;  /* NULL: the workload has no spec.backup */
     const char *time_zone; /* NULL: UTC */
@@ -23,7 +29,9 @@ struct desired_backup {
     struct desired_hook verify;       /* its command may hold references, or be NULL */
     bool verify_restores;             /* the verification of a dump runs .restore */
     bool before_update;               /* a new version waits for a fresh copy */
-    bool suspend;                     /* the manifest declines backups; all else is then zero */
+    bool current;                     /* another node keeps a current copy of the data folder */
+    uint32_t failover_s; /* that node starts it after this time without its own; 0: it never does */
+    bool suspend;        /* the manifest declines backups; all else is then zero */
 };
 
 #endif

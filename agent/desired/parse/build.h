@@ -142,6 +142,7 @@ int access_read_networks(struct build *build, const char *const *texts,
 /* Reads spec.backup, if there is one. */
 int workload_read_backup(const struct object *object, const struct kind_workload *spec,
                          struct workload_item *item);
+int workload_check_failover(struct build *build, const struct desired_workload *w); /* at the end */
 /* Adds the CronWorkload of backup.exec. */
 int workload_backup(const struct object *object, const struct desired_backup *backup);
 /* Reads spec.pair, if there is one, after the ports. Adds the pair's VirtualIP. */

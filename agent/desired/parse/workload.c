@@ -409,6 +409,7 @@ int workloads_finish(struct build *build)
         if (workload_secrets(build, item) == 0 && item->workload.release.hook.command != NULL)
             read_earlier_steps(build, &item->workload);
         apply_default_data(build->desired, &item->workload);
+        workload_check_failover(build, &item->workload);
         workloads[count++] = item->workload;
     }
     array_sort(workloads, count, sizeof *workloads, offsetof(struct desired_workload, name));

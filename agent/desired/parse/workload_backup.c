@@ -64,12 +64,51 @@ static int read_verify(const struct object *object, const struct kind_workload *
                : 0;
 }
 
+/* Only a lease shows that a silent node has stopped the workload, so failover makes a singleton. */
+static int read_current_copy(const struct object *object, const struct kind_workload *spec,
+                             struct desired_workload *w)
+{
+    static const char field[] = "spec.backup.failoverAfterSeconds";
+    enum desired_current_copy choice = spec->backup->current_copy;
+    bool copies_live_files = w->backup.folder && !w->backup.stop;
+
+    w->backup.current =
+        choice == DESIRED_CURRENT_ALWAYS || (choice == DESIRED_CURRENT_AUTO && copies_live_files);
+    if (w->backup.current && spec->pair != NULL)
+        return object_error(object, "spec.backup.currentCopy",
+                            "a pair has its standby instead: remove this line");
+    if (w->backup.failover_s == 0)
+        return 0;
+    if (!w->backup.current)
+        return object_error(object, field, "it needs a current copy to start from: %s",
+                            copies_live_files ? "add currentCopy: auto"
+                                              : "remove this line, or stop and exec");
+    if (w->replicas > 1)
+        return object_error(object, field, "only a workload with one replica can have this");
+    if (w->hand_over || w->order == DESIRED_ORDER_START_FIRST)
+        return object_error(object, field,
+                            "it allows only one process at a time: set updateStrategy to {order: "
+                            "Recreate}");
+    w->singleton = true;
+    return 0;
+}
+
+int workload_check_failover(struct build *build, const struct desired_workload *w)
+{
+    if (w->backup.failover_s == 0 || build->desired->singleton_failover)
+        return 0;
+    return report_add(&build->report, ERR_INVALID, w->file, w->line,
+                      "spec.backup.failoverAfterSeconds: %s would stop whenever the other Pi is "
+                      "off. Add singletonFailover: true to spec.defaults in cluster.yaml",
+                      w->name);
+}
+
 int workload_read_backup(const struct object *object, const struct kind_workload *spec,
                          struct workload_item *item)
 {
     const struct kind_backup *written = spec->backup;
     struct desired_backup *backup = &item->workload.backup;
-    bool nightly;
+    bool nightly, has_copies;
     int rc;
 
     if (written == NULL)
@@ -104,13 +143,15 @@ int workload_read_backup(const struct object *object, const struct kind_workload
     if (backup->before_update && !backup->folder && written->restore == NULL)
         return object_error(object, "spec.backup.beforeUpdate",
                             "a dump cannot be restored without backup.restore: add that");
-    if ((backup->folder || written->restore != NULL) && spec->data == DESIRED_DATA_SCRATCH)
+    if (read_current_copy(object, spec, &item->workload) != 0)
+        return ERR_INVALID;
+    has_copies = backup->folder || written->restore != NULL || backup->current;
+    if (has_copies && spec->data == DESIRED_DATA_SCRATCH)
         return object_error(object, "spec.data",
                             "a scratch folder has no backups: remove this line or spec.backup");
     /* Copies belong to a kept folder. With data: onceWritten they begin with its first file, unless
      * it takes a stop or a dump to get any. */
-    if ((backup->folder || written->restore != NULL) &&
-        (nightly || spec->data != DESIRED_DATA_ONCE_WRITTEN))
+    if (has_copies && (nightly || spec->data != DESIRED_DATA_ONCE_WRITTEN))
         item->workload.data = DESIRED_DATA_KEEP;
     rc = read_verify(object, spec, item);
     return rc == 0 && written->restore != NULL

@@ -83,6 +83,11 @@ static int link_owner(struct build *build, struct workload_item *item)
     w->user = owner->workload.user;
     if (w->user != NULL)
         w->generation = hash64_mix(w->generation, hash64_string(w->user));
+    /* Its shim must stop it too before another node starts from the current copy. */
+    w->shares_lease =
+        owner->workload.backup.failover_s > 0 && owner->workload.replicas > 0 && !w->cron;
+    if (w->shares_lease)
+        w->generation = hash64_mix(w->generation, hash64_string("lease"));
     return 0;
 }
 

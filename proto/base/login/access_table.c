@@ -60,7 +60,7 @@ static const struct access_row rows[] = {
     {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD,
      .usage = "APP", .summary = "copy only its files now"},
     /* Its COPY may be that of another app. */
-    {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force",
+    {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force --all",
      .usage = "APP [COPY]", .summary = "restore only its files"},
     {"data", .verb = "verify", .right = RIGHT_DATA},
     {"data", .verb = "move", .right = RIGHT_DATA},

@@ -105,7 +105,8 @@ static void check_sample(const struct sample *sample, const json_t *known)
 {
     json_t *files = list_files(sample, known),
            *architectures = json_pack("[s*]", sample->architecture);
-    const struct recipe_platform platform = {sample->debian, architectures, EDITION_CURRENT};
+    const struct recipe_platform platform = {sample->debian, architectures,
+                                             .edition = EDITION_CURRENT};
     struct recipe_plan plan;
     struct text out = {0};
     struct err err = {0};
@@ -142,7 +143,7 @@ static void test_the_checksum_and_the_manifests_of_0_4_never_change(void **state
 
     (void)state;
     for (size_t i = 0; i < SAMPLES_0_4; i++) {
-        const struct recipe_platform platform = {samples[i].debian, NULL, EDITION_0_4};
+        const struct recipe_platform platform = {samples[i].debian, NULL, .edition = EDITION_0_4};
         json_t *files = list_files(&samples[i], known);
         struct recipe_plan plan;
 

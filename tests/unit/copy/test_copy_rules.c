@@ -208,6 +208,25 @@ static void only_the_claimed_folder_is_stored_as_a_copy(void **state)
     assert_int_equal(copy_check_sender(&request, (node_id){2}, &claim, NULL), ERR_NONE);
 }
 
+static void a_current_copy_names_its_claim(void **state)
+{
+    struct copy_order order = {.request = {"instances/a.0", .kind = COPY_CURRENT, .name = "a.0",
+                                           .folder = "00000000000000f1", .epoch = UINT32_MAX,
+                                           .origin = {0xa1}},
+                               .from = "pi1"};
+    char line[COPY_LINE_MAX];
+
+    (void)state;
+    assert_int_equal(copy_order_write(&order, line, NULL), ERR_NONE);
+    assert_int_equal(copy_order_read(line, &order, NULL), ERR_NONE);
+    assert_int_equal(order.request.epoch, UINT32_MAX);
+    assert_int_equal(order.request.origin.v, 0xa1);
+    order.request.origin = NODE_NONE;
+    assert_int_equal(copy_order_write(&order, line, NULL), ERR_INVALID);
+    assert_true(copy_source_shared("data/current/a.0"));
+    assert_false(copy_source_shared("data/current/a.0/a"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +234,7 @@ int main(void)
         cmocka_unit_test(a_peer_may_ask_only_for_data),
         cmocka_unit_test(a_target_cannot_leave_its_directory),
         cmocka_unit_test(only_a_request_for_history_needs_the_new_line),
+        cmocka_unit_test(a_current_copy_names_its_claim),
         cmocka_unit_test(history_is_kept_within_the_size),
         cmocka_unit_test(a_short_history_is_reported_until_it_has_grown),
         cmocka_unit_test(a_path_stays_inside_its_folder),

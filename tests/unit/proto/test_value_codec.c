@@ -10,6 +10,7 @@
 
 #include "proto/record/value_codec.h"
 #include "proto/record/value_copy_before.h"
+#include "proto/record/value_data.h"
 #include "proto/record/value_revision.h"
 #include "tests/unit/golden.h"
 
@@ -407,6 +408,19 @@ static void test_copy_before(void **state)
     assert_memory_equal(&back, &before, sizeof back);
 }
 
+static void test_current_copies(void **state)
+{
+    static const struct value_current copy = {UINT64_MAX, 2, {3}, UINT32_MAX, 5, true};
+    static const struct value_folder folder = {1, 2, UINT64_MAX, VALUE_STILL, 5, 6, true};
+    struct value_current copy_back;
+    struct value_folder folder_back;
+
+    ROUND_TRIP(current, copy, copy_back);
+    assert_true(copy_back.folder == UINT64_MAX && copy_back.is_used);
+    ROUND_TRIP(folder, folder, folder_back);
+    assert_true(folder_back.copied_until == VALUE_STILL && folder_back.stays);
+}
+
 static void test_revision(void **state)
 {
     static const struct value_revision revision = {
@@ -521,16 +535,17 @@ static void test_released_bytes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_head),        cmocka_unit_test(test_node),
-        cmocka_unit_test(test_commit),      cmocka_unit_test(test_instance),
-        cmocka_unit_test(test_small_ones),  cmocka_unit_test(test_clients),
-        cmocka_unit_test(test_admission),   cmocka_unit_test(test_turn),
-        cmocka_unit_test(test_service),     cmocka_unit_test(test_services),
-        cmocka_unit_test(test_suspend),     cmocka_unit_test(test_cron),
-        cmocka_unit_test(test_copy_before), cmocka_unit_test(test_cron_process),
-        cmocka_unit_test(test_pool),        cmocka_unit_test(test_drift),
-        cmocka_unit_test(test_trouble),     cmocka_unit_test(test_revision),
-        cmocka_unit_test(test_revisions),   cmocka_unit_test(test_released_bytes),
+        cmocka_unit_test(test_head),           cmocka_unit_test(test_node),
+        cmocka_unit_test(test_commit),         cmocka_unit_test(test_instance),
+        cmocka_unit_test(test_small_ones),     cmocka_unit_test(test_clients),
+        cmocka_unit_test(test_admission),      cmocka_unit_test(test_turn),
+        cmocka_unit_test(test_service),        cmocka_unit_test(test_services),
+        cmocka_unit_test(test_suspend),        cmocka_unit_test(test_cron),
+        cmocka_unit_test(test_copy_before),    cmocka_unit_test(test_cron_process),
+        cmocka_unit_test(test_pool),           cmocka_unit_test(test_drift),
+        cmocka_unit_test(test_trouble),        cmocka_unit_test(test_revision),
+        cmocka_unit_test(test_revisions),      cmocka_unit_test(test_current_copies),
+        cmocka_unit_test(test_released_bytes),
     };
 
     if (keys_start(NULL) != ERR_NONE)

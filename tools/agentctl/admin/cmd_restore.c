@@ -295,7 +295,8 @@ static int restore_from_file(const struct context *context, struct restore_job *
 
 static int check_is_new(const struct restore_job *r, struct err *err)
 {
-    static const char *const patterns[] = {"instances/*", "data/copies/*", "data/aside/*"};
+    static const char *const patterns[] = {"instances/*", "data/copies/*", "data/aside/*",
+                                           "data/current/*/[ab]"};
     int rc = ERR_NONE;
 
     if (r->member)

@@ -215,9 +215,10 @@ static int cmd_import(const struct context *context, int argc, char **argv)
         import.platform.debian = 13;
     else if (debian != NULL && strcmp(debian, "12") != 0)
         return usage("import", "takes --debian 12 or 13");
-    if (release != NULL && strcmp(release, "0.4") != 0)
-        return usage("import", "takes only --release 0.4; leave it out for later releases");
-    import.platform.edition = release != NULL ? EDITION_0_4 : EDITION_CURRENT;
+    if (release != NULL && strcmp(release, "0.4") != 0 && strcmp(release, "0.5") != 0)
+        return usage("import", "takes only --release 0.4 or 0.5; leave it out for later releases");
+    import.platform.edition = text_equals(release, "0.4") ? EDITION_0_4 : EDITION_CURRENT;
+    import.platform.has_0_5 = release != NULL;
     import.converts = option_given(context, "--convert");
     if (realpath(argv[0], folder) == NULL) {
         err_errno(&err, ERR_NOTFOUND, errno, "open %.300s", argv[0]);
@@ -239,7 +240,7 @@ static const struct command_option import_options[] = {
     {"--name", "NAME", .help = "the app's name; default: that of DIR"},
     {"--debian", "RELEASE", .help = "the Pis' Debian, for its toolchains: 12 (default) or 13"},
     {"--bits", "BITS", .help = "of the Pis' OS, 32 or 64; by default the manifest suits both"},
-    {"--release", "0.4", .help = "write the manifest of Covey 0.4, while a Pi still runs that"},
+    {"--release", "0.4|0.5", .help = "write the manifest of that Covey, while a Pi still runs it"},
     {"--convert", .help = "split an edited manifest into a generated one and settings.yaml"},
     {0},
 };

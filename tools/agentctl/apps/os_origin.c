@@ -55,7 +55,8 @@ static int find_closest(const struct git_repo *repo, const char *commit, const c
     rc = import_read_files(repo, commit, source, files, err);
     for (size_t i = 0; i < sizeof platforms / sizeof platforms[0] && rc == ERR_NONE; i++) {
         json_t *architectures = json_pack("[s]", platforms[i].architecture);
-        const struct recipe_platform platform = {platforms[i].debian, architectures, EDITION_0_4};
+        const struct recipe_platform platform = {platforms[i].debian, architectures,
+                                                 .edition = EDITION_0_4};
         struct text candidate = {0};
         struct recipe_plan plan;
         size_t distance;

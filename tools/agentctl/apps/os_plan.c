@@ -63,6 +63,9 @@ static int read_cluster(struct planner *p, struct err *err)
     first = settings_find_target(manifest, "workloads", p->import->name);
     p->has_data =
         first != NULL && strcmp(tree_text(tree_get(first, "spec"), "data"), "scratch") != 0;
+    /* A Pi that has not reported its version does not take the current copy away. */
+    if (tree_get(tree_get(tree_get(first, "spec"), "backup"), "currentCopy") != NULL)
+        p->platform.has_0_5 = false;
     /* A rollback converts nothing, because that would take a new build. */
     if (p->import->is_rollback)
         p->platform.edition = EDITION_0_4;

@@ -34,15 +34,45 @@ static void describe_failover(const struct listing_item *item, const char *name,
                  name);
 }
 
-static void describe_unwritten(const struct listing *list, const struct listing_item *item,
-                               const char *name, struct text *out)
+/* Says what an app with data and a current copy does without its Pi, and names the choice. */
+static void describe_choice(const struct desired_workload *w, const char *name, struct text *out)
+{
+    if (w->backup.failover_s > 0)
+        text_put(out, "after a power cut it starts from its copy after %u s\n",
+                 (unsigned)w->backup.failover_s);
+    else
+        text_put(out,
+                 "after a power cut it waits for its Pi or for \"data restore %s\", unless you set "
+                 "backup.failoverAfterSeconds\n",
+                 name);
+}
+
+static void describe_unwritten(const struct desired_workload *w, const struct listing *list,
+                               const struct listing_item *item, const char *name, struct text *out)
 {
     bool is_copied = item->backup != LISTING_BACKUP_NONE && json_array_size(list->nodes) > 1;
 
     text_put(out, "%s has written no files yet; what it writes is kept on %s, %s\n", name,
              item->node, is_copied ? "with a copy on another Pi" : "without a copy on another Pi");
     describe_failover(item, name, out);
-    text_put(out, "; once it has data, it waits for its Pi\n");
+    if (!w->backup.current || !can_move(item)) {
+        text_put(out, "; once it has data, it waits for its Pi\n");
+        return;
+    }
+    text_put(out, "; once it has data, it moves for a reboot, and ");
+    describe_choice(w, name, out);
+}
+
+static void describe_wait(const struct desired_workload *w, const struct listing_item *item,
+                          const char *name, struct text *out)
+{
+    if (w->backup.current && can_move(item)) {
+        text_put(out, "%s moves to another Pi for a reboot of %s; ", name, item->node);
+        describe_choice(w, name, out);
+    } else {
+        text_put(out, "if %s is off, %s waits for it; agentctl status then says what you can do\n",
+                 item->node, name);
+    }
 }
 
 static void describe_instance(const struct desired_workload *w, const struct listing *list,
@@ -58,12 +88,11 @@ static void describe_instance(const struct desired_workload *w, const struct lis
         describe_failover(item, "it", out);
         text_put(out, "\n");
     } else if (!has_data) {
-        describe_unwritten(list, item, name, out);
+        describe_unwritten(w, list, item, name, out);
     } else {
         text_put(out, "the data of %s is on %s; ", name, item->node);
         describe_copy(w, list, item, out);
-        text_put(out, "if %s is off, %s waits for it; agentctl status then says what you can do\n",
-                 item->node, name);
+        describe_wait(w, item, name, out);
     }
 }
 

@@ -69,6 +69,8 @@ static bool is_chosen(const struct addition *a, const struct tree_node *entry, c
 
         return is_named(a, other) || find_added(a, other) != NULL;
     }
+    if (strcmp(when, CATALOG_0_6) == 0)
+        return !a->has_0_5 || (added != NULL && catalog_has_variant(added, when));
     assert(strcmp(when, CATALOG_SEVERAL_PIS) == 0);
     if (is_named(a, entry->key) && option_given(a->context, "--pair"))
         return true;

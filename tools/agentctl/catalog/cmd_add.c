@@ -194,6 +194,7 @@ static int read_pis(struct addition *a, struct err *err)
         return err_set(err, ERR_VERSION,
                        "add needs Covey 0.5 on every Pi, and one is older or has not reported its "
                        "version. Upgrade first: agentctl upgrade --all");
+    a->has_0_5 = rc == ERR_NONE && keys == NULL && !cluster_knows(a->context, SCHEMA_0_6);
     return rc;
 }
 

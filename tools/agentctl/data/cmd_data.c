@@ -59,7 +59,9 @@ static int install(const struct call *call, json_t *request, const char *outcome
     } else if (rc == ERR_NONE && !context->quiet) {
         printf("%s %s and %s %s.\n", call->name, outcome,
                off ? "is switched off. It will run on" : "is ready on", node);
-        if (call->item->state == LISTING_IN_USE && !call->item->empty)
+        if (member_true(operation, "keepsCopy"))
+            printf("Its previous folder on %s is its current copy now.\n", call->item->node);
+        else if (call->item->state == LISTING_IN_USE && !call->item->empty)
             printf("Its previous folder is kept on %s: agentctl data list %s\n", call->item->node,
                    call->name);
     }
@@ -94,8 +96,8 @@ static int run_move(const struct call *call, struct err *err)
     return rc == ERR_NONE && needs_check ? data_check_moved(call->context, call->item, err) : rc;
 }
 
-static json_t *make_restore_request(const struct listing_item *item,
-                                    const struct listing_entry *source, const char *node)
+json_t *data_make_restore_request(const struct listing_item *item,
+                                  const struct listing_entry *source, const char *node)
 {
     json_t *request =
         make_request(item, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
@@ -113,7 +115,7 @@ int data_install(const struct context *context, const struct listing_item *item,
 {
     json_t *operation;
     int rc = data_perform(context,
-                          source != NULL ? make_restore_request(item, source, node)
+                          source != NULL ? data_make_restore_request(item, source, node)
                                          : make_request(item, "new", node),
                           &operation, err);
 
@@ -135,7 +137,8 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
     else
         snprintf(outcome, sizeof outcome, "was restored from %s (%s old)", source->id,
                  age_of(source->time, text, sizeof text));
-    if (install(call, make_restore_request(call->item, source, node), outcome, err) != ERR_NONE)
+    if (install(call, data_make_restore_request(call->item, source, node), outcome, err) !=
+        ERR_NONE)
         return err->code;
     return source->kind == LISTING_DUMP ? data_check_restored(call->context, call->name, err)
                                         : ERR_NONE;
@@ -150,6 +153,8 @@ static int run_restore(const struct call *call, struct err *err)
 
     if (require_kept(call, err) != ERR_NONE)
         return err->code;
+    if (from == NULL && data_takes_current(call->item, call->argument))
+        return data_restore_current(call->context, call->item, err);
     data_note_database(call->context, call->item->workload, "list");
     if (from == NULL) {
         source = choose_source(call->list, call->item, call->argument, err);
@@ -518,6 +523,8 @@ static int cmd_data(const struct context *context, int argc, char **argv)
     if (strcmp(argv[0], "switchover") == 0 || strcmp(argv[0], "promote") == 0)
         return argc == 2 ? data_change_roles(context, strcmp(argv[0], "promote") == 0, argv[1])
                          : usage("data", "%s needs the name of one pair", argv[0]);
+    if (strcmp(argv[0], "restore") == 0 && option_given(context, "--all"))
+        return data_restore_all(context, argc);
     for (const struct verb *verb = verbs; verb < verbs + sizeof verbs / sizeof verbs[0]; verb++) {
         int status;
         if (strcmp(argv[0], verb->name) != 0)
@@ -535,6 +542,7 @@ static int cmd_data(const struct context *context, int argc, char **argv)
 
 static const struct command_option data_options[] = {
     {"--node", "NODE", .help = "restore it on this node", .verb = "restore"},
+    {"--all", .help = "start all workloads that wait from their current copies", .verb = "restore"},
     {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder",
      .verb = "restore"},
     {"--node", "NODE", .help = "start it on this node", .verb = "new"},
@@ -563,7 +571,8 @@ const struct command data_command = {
             "  list     every folder, its node, size and copies; with NAME, each copy\n"
             "  move     move the folder and the workload to another node\n"
             "  restore  replace the folder by its newest copy, or by COPY. That may also be\n"
-            "           the old name of a renamed workload\n"
+            "           the old name of a renamed workload. A workload whose node is off\n"
+            "           gets its current copy, if it has one\n"
             "  new      start with an empty folder\n"
             "  backup   make a copy or a dump now\n"
             "  verify   restore the newest copy into a scratch folder and check it there\n"
@@ -580,6 +589,7 @@ const struct command data_command = {
     .examples = "  agentctl data\n"
                 "  agentctl data move postgres pi2\n"
                 "  agentctl data restore postgres\n"
+                "  agentctl data restore --all\n"
                 "  sudo agentctl data export postgres --to /media/usb\n"
                 "  agentctl --host pi1 data export postgres > postgres.tar.gz\n",
     .options = data_options,

@@ -47,6 +47,18 @@ int data_back_up(const struct context *context, const struct listing_item *item,
 int data_install(const struct context *context, const struct listing_item *item,
                  const struct listing_entry *source, const char *node, struct err *err);
 
+/* The request by which @item gets a folder on @node from @source. */
+json_t *data_make_restore_request(const struct listing_item *item,
+                                  const struct listing_entry *source, const char *node);
+
+/* ---- current.c ---- */
+
+/* Whether a restore of @item that names the copy @argument, or NULL, takes its current copy. */
+bool data_takes_current(const struct listing_item *item, const char *argument);
+int data_restore_current(const struct context *context, const struct listing_item *item,
+                         struct err *err);
+int data_restore_all(const struct context *context, int argc); /* returns the exit status */
+
 /* ---- loading.c: ERR_DEGRADED says what is wrong with the instance @name ---- */
 
 /* Waits for the verification of its newest dump, if that has asked for one. */

@@ -112,6 +112,29 @@ static void print_entries(const struct context *context, const struct listing *l
              "NAME COPY");
 }
 
+static void print_current_copies(const struct context *context, const struct listing *list)
+{
+    static const char *const columns[] = {"NAME", "CURRENT COPY ON", "STATE", NULL};
+    char text[LISTING_BEHIND_TEXT];
+    struct table *table = NULL;
+
+    for (const struct listing_item *item = list->items; item < list->items + list->count; item++) {
+        const struct listing_current *copy = &item->current;
+
+        if (!copy->is_wanted)
+            continue;
+        if (table == NULL)
+            table = table_new(context, columns);
+        table_cell(table, TABLE_PLAIN, "%s", item->name);
+        table_cell(table, TABLE_PLAIN, "%s", copy->node != NULL ? copy->node : "-");
+        table_cell(table, copy->node != NULL ? TABLE_PLAIN : TABLE_WARNING, "%s",
+                   listing_describe_current(copy, text));
+    }
+    if (table != NULL)
+        putchar('\n');
+    table_print(table);
+}
+
 static void print_notes(const struct listing *list)
 {
     const char *separator = "\n";
@@ -171,6 +194,7 @@ static void print_list(const struct context *context, const struct listing *list
     table_print(table);
     if (list->count == 0)
         puts("No workload has stored any data.");
+    print_current_copies(context, list);
     data_print_pairs(context, json_object_get(list->json, "pairs"));
     print_notes(list);
     print_entries(context, list, copies);
@@ -210,11 +234,16 @@ int data_list(const struct context *context, const char *name)
 
 /* ---- for other commands ---- */
 
+static bool has_current_elsewhere(const struct listing_item *item, const char *node)
+{
+    return item->current.node != NULL && strcmp(item->current.node, node) != 0;
+}
+
 /* Whether all that is known of @item is on @node. */
 static bool is_only_on(const struct listing_item *item, const char *node)
 {
     if (item->data == LISTING_SCRATCH || listing_newest_copy(item, node) != NULL ||
-        item->standby_size.known)
+        has_current_elsewhere(item, node) || item->standby_size.known)
         return false;
     if ((item->files_on != NULL && strcmp(item->files_on, node) == 0) ||
         (strcmp(item->node, node) == 0 && item->state != LISTING_UNUSED))
@@ -229,7 +258,7 @@ static bool is_only_on(const struct listing_item *item, const char *node)
 size_t data_warn_only_on(const struct context *context, const char *node)
 {
     struct listing list = {0};
-    char text[AGE_TEXT];
+    char text[AGE_TEXT], behind[LISTING_BEHIND_TEXT];
     size_t count = 0;
 
     client_get_data(context, "/v1/data", &list, NULL); /* older agents lack it */
@@ -237,7 +266,7 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         const struct listing_item *item = &list.items[i];
         const struct listing_entry *copy = listing_newest_copy(item, node);
         const char *name = item->name;
-        bool has_source = copy != NULL || item->others != NULL;
+        bool has_source = copy != NULL || has_current_elsewhere(item, node) || item->others != NULL;
         if (is_only_on(item, node)) {
             fprintf(stderr, "%s: its data on %s has no copy on another node.", name, node);
             count++;
@@ -246,6 +275,10 @@ size_t data_warn_only_on(const struct context *context, const char *node)
             fprintf(stderr, "%s: it has a standby on %s. agentctl status shows its state.\n", name,
                     item->standby);
             continue;
+        } else if (has_current_elsewhere(item, node) && strcmp(item->node, node) == 0) {
+            fprintf(stderr, "%s: its data is on %s. Its current copy, on %s, is %s.", name, node,
+                    item->current.node, listing_describe_current(&item->current, behind));
+            count += item->state == LISTING_IN_USE;
         } else if (copy != NULL && strcmp(item->node, node) == 0) {
             fprintf(stderr, "%s: its data is on %s. The newest copy, on %s, is %s old.", name, node,
                     copy->node, age_of(copy->time, text, sizeof text));
@@ -279,6 +312,8 @@ void data_warn_downtime(const struct context *context)
         const char *node = item->node;
         if (item->workload[0] == '\0' || item->kind != LISTING_WORKLOAD || item->off ||
             node[0] == '\0' || (item->standby != NULL && item->standby[0] != '\0'))
+            continue;
+        if (item->current.node != NULL && listing_has_name(item->nodes, item->current.node))
             continue;
         if (item->claim.exists)
             printf("%s stays with its data on %s. If %s must restart, it will be down meanwhile, "

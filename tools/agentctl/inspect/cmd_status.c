@@ -212,6 +212,35 @@ static void print_data(const json_t *folders)
     }
 }
 
+/* One line for all, with the copy that lacks most. */
+static void print_current_copies(const json_t *folders)
+{
+    struct listing_current oldest = {.behind_s = -1};
+    char text[LISTING_BEHIND_TEXT];
+    const char *name = NULL;
+    const json_t *folder;
+    size_t i, count = 0;
+
+    json_array_foreach(folders, i, folder)
+    {
+        struct listing_current copy = listing_read_current(json_object_get(folder, "currentCopy"));
+
+        count += copy.node != NULL;
+        if (copy.node != NULL && copy.behind_s > oldest.behind_s) {
+            oldest = copy;
+            name = member_string(folder, "instance");
+        }
+    }
+    if (count == 1)
+        printf("\nThe current copy of %s on %s is %s.\n", name, oldest.node,
+               listing_describe_current(&oldest, text));
+    else if (count > 1 && oldest.behind_s == 0)
+        printf("\nAll %zu current copies are up to date.\n", count);
+    else if (count > 1)
+        printf("\nOf %zu current copies, that of %s on %s is the oldest: %s.\n", count, name,
+               oldest.node, listing_describe_current(&oldest, text));
+}
+
 static void print_drift(const json_t *drifts)
 {
     const json_t *drift;
@@ -290,6 +319,7 @@ static void print_status(const struct context *context, const json_t *document)
     print_apps(context, json_object_get(document, "apps"));
     app_revisions_print(context, document);
     data_print_pairs(context, json_object_get(document, "pairs"));
+    print_current_copies(json_object_get(document, "data"));
     print_k3s(context, json_object_get(document, "k3s"));
     print_tunnels(json_object_get(document, "apps"));
     print_troubles(json_object_get(document, "troubles"));

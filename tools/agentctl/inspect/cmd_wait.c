@@ -48,6 +48,11 @@ static bool is_drained(const struct context *context, const json_t *status)
         if (member_true(item, "here") && !member_true(item, "pair")) /* its instance counts */
             return false;
     }
+    json_array_foreach(json_object_get(status, "data"), i, item)
+    {
+        if (member_true(item, "moves") && member_is(item, "node", self))
+            return false;
+    }
     apps = client_get(context, "/v1/apps", NULL);
     empty = apps != NULL;
     json_array_foreach(json_object_get(apps, "items"), i, item)

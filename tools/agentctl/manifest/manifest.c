@@ -112,9 +112,11 @@ static void put_first(struct text *out, const struct recipe_plan *plan)
     if (plan->scratch)
         text_put(out, "  data: scratch\n  replicas: 2\n");
     else if (plan->edition == EDITION_CURRENT)
-        text_put(out, "  data: onceWritten # what it writes is kept\n"
-                      "  backup: {beforeUpdate: true} # and copied to another Pi\n"
-                      "  updateStrategy: {order: Recreate} # two versions never share $HOME\n");
+        text_put(out,
+                 "  data: onceWritten # what it writes is kept\n"
+                 "  backup: {beforeUpdate: true%s} # and copied to another Pi\n"
+                 "  updateStrategy: {order: Recreate} # two versions never share $HOME\n",
+                 plan->has_0_5 ? "" : ", currentCopy: auto");
     else
         text_put(out, "  data: %s # what it writes to $HOME is kept. For backups, add backup: {}\n",
                  json_object_size(plan->workers) > (plan->web.size == 0) ? "keep" : "auto");

@@ -407,7 +407,8 @@ int recipe_plan(const json_t *files, const struct recipe_platform *platform,
     struct text sought = {0};
     int rc;
 
-    *plan = (struct recipe_plan){.edition = platform->edition, .workers = json_object()};
+    *plan = (struct recipe_plan){
+        .edition = platform->edition, .has_0_5 = platform->has_0_5, .workers = json_object()};
     rc = prepare_app(&app, err);
     if (rc == ERR_NONE)
         rc = read_procfile(&app, err);

@@ -18,10 +18,12 @@ struct recipe_platform {
     int debian;                  /* the release whose toolchains are assumed: 12 or 13 */
     const json_t *architectures; /* Debian's name for that of each Pi, or NULL */
     enum recipe_edition edition;
+    bool has_0_5; /* a Pi runs that release, which knows no current copies */
 };
 
 struct recipe_plan {
     enum recipe_edition edition;
+    bool has_0_5;
     const char *language;
     const char *toolchain; /* entries for spec.downloads; NULL: Debian's is used */
     const char *spec;      /* more lines for the spec of the web process, or NULL */

@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
+#include "agent/data/copy/os_current.h"
 #include "agent/data/copy/transfer/os_restore.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_sqlite.h"
@@ -186,7 +187,8 @@ static int end_verification(const char *state_dir, const char *line, struct err 
 static void sweep(const char *state_dir, const char *run_dir)
 {
     os_copies_sweep(state_dir);
-    os_copies_sweep(run_dir); /* it has the snapshots of a full card */
+    os_current_sweep(state_dir);
+    os_copies_sweep(run_dir); /* it has snapshots */
 }
 
 static int run_job(const char *verb, const char *state_dir, const char *run_dir, const char *line)
@@ -221,13 +223,13 @@ static int run_snapshot(const char *from, const char *name, const char *to)
 {
     struct tree_entry entry = {
         .dir = open(from, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .name = name, .path = name};
-    uint64_t budget = UINT64_MAX;
+    struct snapshot_limits limits = {.budget = UINT64_MAX, .may_lock = true};
     bool made = false;
     struct err err;
 
     if (entry.dir < 0 || os_fstatat(entry.dir, name, &entry.stat, AT_SYMLINK_NOFOLLOW) != 0)
         err_errno(&err, ERR_IO, errno, "open %s/%s", from, name);
-    else if (os_sqlite_snapshot(&entry, to, &budget, &made, &err) == ERR_NONE && !made)
+    else if (os_sqlite_snapshot(&entry, to, &limits, &made, &err) == ERR_NONE && !made)
         err_set(&err, ERR_INVALID, "%s/%s is not an SQLite database", from, name);
     if (entry.dir >= 0)
         close(entry.dir);

@@ -7,34 +7,14 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
+#include "agent/data/copy/transfer/os_receiver.h"
+#include "agent/data/copy/transfer/os_recycle.h"
 #include "agent/data/copy/transfer/os_rescue.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-
-#define DISK_PART 4 /* without max_bytes, one folder's copies may use this part of the disk */
-#define MIB(bytes) (((bytes) + (1U << 20) - 1) >> 20)
-
-struct receiver {
-    const struct transfer *transfer;
-    const struct copy_request *request;
-    bool staged;
-    char dir[PATH_MAX]; /* locked; it holds the part and, in the end, the result */
-    char part[PATH_MAX];
-    char target[PATH_MAX];   /* where rsync writes */
-    char previous[PATH_MAX]; /* the files of the newest copy; "" if there is no undamaged one */
-    bool reused;             /* the part starts with the files of an earlier transfer */
-    struct copy_info *copies;
-    size_t copy_count;
-    struct text excludes;
-    bool has_databases;
-    bool is_rescue;                    /* the disk of the source has failed */
-    uint64_t files, bytes, disk_bytes; /* of the source */
-    uint64_t max_bytes;
-    struct copy_info result;
-};
 
 /* ---- before the files ---- */
 
@@ -65,28 +45,50 @@ static int prepare_copy(struct receiver *r, struct err *err)
     return rc == ERR_NONE ? os_path_format(r->target, err, "%s/files", r->part) : rc;
 }
 
-static int receive_plan(struct receiver *r, struct err *err)
+static int take_path(struct receiver *r, const struct relay_message *message, struct err *err)
 {
     static const char *const suffixes[] = {"", "-wal", "-shm", "-journal"};
+    bool is_database = message->type == RELAY_DATABASE;
+
+    if (!copy_path_is_below(message->text) ||
+        (is_database && ++r->database_count > TRANSFER_DATABASES_MAX))
+        return relay_unexpected(message, err);
+    for (size_t i = 0; is_database && i < sizeof suffixes / sizeof suffixes[0]; i++)
+        rsync_exclude(&r->excludes, message->text, suffixes[i]);
+    if (is_database)
+        text_append(&r->databases, message->text, strlen(message->text) + 1);
+    if (r->request->kind != COPY_CURRENT)
+        return ERR_NONE;
+    return receiver_outdate(r, message->text, is_database, err);
+}
+
+int receiver_take_plan(struct receiver *r, struct err *err)
+{
     struct relay_message message;
     const char *at = message.text;
-    uint64_t has_failed;
+    uint64_t has_failed, twin_misleads = 0;
     int rc;
 
-    for (unsigned n = 0; (rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
-                         message.type == RELAY_DATABASE && n < TRANSFER_DATABASES_MAX;
-         n++)
-        for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++)
-            rsync_exclude(&r->excludes, message.text, suffixes[i]);
+    while ((rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
+           (message.type == RELAY_DATABASE || message.type == RELAY_CHANGED))
+        if ((rc = take_path(r, &message, err)) != ERR_NONE)
+            break;
     if (rc != ERR_NONE)
         return rc;
     if (message.type != RELAY_PLAN || !copy_read_number(&at, &r->files) ||
         !copy_read_number(&at, &r->bytes) || !copy_read_number(&at, &r->disk_bytes))
         return relay_unexpected(&message, err);
     r->is_rescue = copy_read_number(&at, &has_failed) && has_failed != 0;
-    r->has_databases = r->excludes.size > 0;
+    if (r->request->kind == COPY_CURRENT &&
+        (!copy_read_number(&at, &r->fingerprint) || !copy_read_number(&at, &r->stamp) ||
+         !copy_read_number(&at, &r->snapshot_bytes) || !copy_read_number(&at, &twin_misleads)))
+        return relay_unexpected(&message, err);
+    if (twin_misleads != 0)
+        r->previous[0] = '\0';
     rsync_exclude_others(&r->excludes, r->request->only);
-    return r->excludes.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : ERR_NONE;
+    return r->excludes.failed || r->databases.failed
+               ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+               : ERR_NONE;
 }
 
 /* Empty copies must not push out those that have the data. */
@@ -136,56 +138,62 @@ static int on_tick(void *context, uint64_t bytes, struct err *err)
     return rc == ERR_NONE && usable == 0 ? err_set(err, ERR_NOSPACE, "the disk is full") : rc;
 }
 
-/* The snapshots come first: the second session then gives their directories the right owners. */
-static int fetch_files(struct receiver *r, struct err *err)
+static int fetch_pass(struct receiver *r, const struct rsync_fetch *fetch, uint64_t *bytes,
+                      struct relay_message *answer, struct err *err)
 {
     struct relay *relay = r->transfer->relay;
+    int rc = relay_send(relay, RELAY_SERVE, "files", err);
+
+    if (rc == ERR_NONE)
+        rc = rsync_fetch(relay, fetch, bytes, err);
+    if (rc == ERR_NONE)
+        rc = on_tick(r, *bytes, err);
+    if (rc == ERR_NONE)
+        rc = relay_send(relay, RELAY_SENT, "", err);
+    return rc == ERR_NONE ? relay_receive(relay, answer, err) : rc;
+}
+
+/* The snapshots come first, so that each row has its files. The second session then gives their
+ * directories the right owners. */
+int receiver_fetch(struct receiver *r, struct err *err)
+{
+    struct relay *relay = r->transfer->relay;
+    bool is_current = r->request->kind == COPY_CURRENT;
+    const char *previous = r->previous[0] != '\0' ? r->previous : NULL;
     struct rsync_fetch fetch = {.target = r->target,
-                                .previous = r->previous[0] != '\0' ? r->previous : NULL,
-                                .is_copy = !r->staged,
+                                .previous = is_current ? NULL : previous,
+                                .twin = is_current ? previous : NULL,
+                                .is_copy = !r->staged && !is_current,
                                 .by_checksum = r->reused,
+                                .in_place = r->patches_databases,
+                                .keeps_others = true,
                                 .max_rate = r->request->max_rate,
                                 .tick = on_tick,
                                 .context = r};
-    struct relay_message message;
+    struct relay_message answer = {.type = RELAY_AGAIN};
     uint64_t bytes = 0;
     int rc = ERR_NONE;
 
-    if (r->has_databases) {
+    if (r->database_count > 0) {
         rc = relay_send(relay, RELAY_SERVE, "snapshots", err);
         if (rc == ERR_NONE)
             rc = rsync_fetch(relay, &fetch, &bytes, err);
     }
     fetch.excludes = &r->excludes;
     fetch.may_vanish = r->request->live;
-    if (rc == ERR_NONE)
-        rc = relay_send(relay, RELAY_SERVE, "files", err);
-    if (rc == ERR_NONE)
-        rc = rsync_fetch(relay, &fetch, &bytes, err);
-    if (rc == ERR_NONE)
-        rc = on_tick(r, bytes, err);
-    if (rc == ERR_NONE)
-        rc = relay_send(relay, RELAY_SENT, "", err);
-    if (rc == ERR_NONE)
-        rc = relay_expect(relay, RELAY_SENT, &message, err);
+    fetch.in_place = r->patches_files;
+    fetch.has_holes = r->bytes > r->disk_bytes;
+    fetch.keeps_others = false;
+    while (rc == ERR_NONE && answer.type == RELAY_AGAIN)
+        rc = fetch_pass(r, &fetch, &bytes, &answer, err);
+    if (rc == ERR_NONE && answer.type != RELAY_SENT)
+        rc = relay_unexpected(&answer, err);
     if (rc == ERR_NONE)
         r->transfer->report("sent", "");
     return rc;
 }
 
 /* ---- after the files ---- */
-
-/* Until the first start its files have the sender's user ids, which may be another workload's
- * here. Nobody but root may enter it until then. */
-static int close_to_others(const char *path, struct err *err)
-{
-    struct stat st;
-
-    if (geteuid() == 0 &&
-        (os_stat(path, &st) != 0 || chown(path, 0, 0) != 0 || chmod(path, st.st_mode & 0770) != 0))
-        return err_errno(err, ERR_IO, errno, "change the owner of %s", path);
-    return ERR_NONE;
-}
 
 static int finish_staged(struct receiver *r, struct err *err)
 {
@@ -194,7 +202,7 @@ static int finish_staged(struct receiver *r, struct err *err)
 
     r->result = (struct copy_info){.id = "-", .files = r->files, .bytes = r->disk_bytes};
     if (rc == ERR_NONE && r->request->kind == COPY_STAGED)
-        rc = close_to_others(r->part, err);
+        rc = os_staged_close(r->part, err);
     if (rc == ERR_NONE)
         rc = os_folder_sync(r->dir, err);
     if (rc == ERR_NONE && rename(r->part, files) != 0)
@@ -250,6 +258,8 @@ static int finish_copy(struct receiver *r, struct err *err)
                                         r->request->keep_weekly,
                                         r->max_bytes,
                                         {r->request->pinned[0], r->request->pinned[1]}};
+    struct recycling recycling = {r->dir, &r->databases};
+    const struct copy_salvage salvage = {os_recycle_keep, &recycling};
     struct copy_info *info = &r->result;
     struct tree_digest digest;
     struct tree_sum sum;
@@ -273,7 +283,7 @@ static int finish_copy(struct receiver *r, struct err *err)
     if (rc == ERR_NONE)
         rc = os_copies_commit(r->dir, info, err);
     /* Not all damage can be found, so a copy from a failed disk pushes out no other. */
-    return rc == ERR_NONE && !r->is_rescue ? os_copies_prune(r->dir, &retention, err) : rc;
+    return rc == ERR_NONE && !r->is_rescue ? os_copies_prune(r->dir, &retention, salvage, err) : rc;
 }
 
 static int receive_locked(struct receiver *r, struct err *err)
@@ -288,19 +298,38 @@ static int receive_locked(struct receiver *r, struct err *err)
     if (rc == ERR_NONE)
         rc = relay_send(r->transfer->relay, RELAY_READY, "", err);
     if (rc == ERR_NONE)
-        rc = receive_plan(r, err);
+        rc = receiver_take_plan(r, err);
     if (rc == ERR_NONE)
         rc = check_not_empty(r, err);
     if (rc == ERR_NONE)
         rc = check_space(r, err);
+    if (rc == ERR_NONE && !r->staged)
+        r->patches_databases =
+            os_recycle_use(&(struct recycling){r->dir, &r->databases}, r->target);
     if (rc == ERR_NONE)
-        rc = fetch_files(r, err);
+        rc = receiver_fetch(r, err);
     if (rc == ERR_NONE && r->is_rescue)
-        rc = os_rescue_check(r->transfer->state_dir, r->request->source, r->target, r->dir, err);
+        rc = os_rescue_check(r->transfer->state_dir, r->request->source, r->target, r->dir, 0, err);
     if (rc == ERR_NONE)
         rc = r->staged ? finish_staged(r, err) : finish_copy(r, err);
     if (rc != ERR_NONE)
         (void)os_folder_remove(r->part, NULL);
+    return rc;
+}
+
+static int receive_directory(struct receiver *r, char result[RECEIVER_RESULT_MAX], struct err *err)
+{
+    const struct copy_request *request = r->request;
+    int lock;
+    int rc = os_copies_lock(r->transfer->state_dir, r->staged ? "staging" : "copies", request->name,
+                            r->staged ? NULL : request->folder, r->dir, &lock, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    rc = receive_locked(r, err);
+    close(lock);
+    snprintf(result, RECEIVER_RESULT_MAX, "%s %" PRIu64 " %" PRIu64, r->result.id, r->result.files,
+             r->result.bytes);
     return rc;
 }
 
@@ -309,21 +338,15 @@ int transfer_receive(const struct transfer *transfer, struct err *err)
     const struct copy_request *request = &transfer->order->request;
     struct receiver r = {
         .transfer = transfer, .request = request, .staged = copy_kind_is_staged(request->kind)};
-    char text[COPY_TIME_TEXT + 48];
-    int lock;
-    int rc = os_copies_lock(transfer->state_dir, r.staged ? "staging" : "copies", request->name,
-                            r.staged ? NULL : request->folder, r.dir, &lock, err);
+    char text[RECEIVER_RESULT_MAX];
+    int rc = request->kind == COPY_CURRENT ? receiver_patch_current(&r, text, err)
+                                           : receive_directory(&r, text, err);
 
-    if (rc != ERR_NONE)
-        return rc;
-    rc = receive_locked(&r, err);
-    close(lock);
     free(r.copies);
     text_free(&r.excludes);
+    text_free(&r.databases);
     if (rc != ERR_NONE)
         return rc;
-    snprintf(text, sizeof text, "%s %" PRIu64 " %" PRIu64, r.result.id, r.result.files,
-             r.result.bytes);
     (void)relay_send(transfer->relay, RELAY_DONE, text, NULL); /* the files are safe either way */
     transfer->report("done", text);
     return ERR_NONE;

@@ -11,16 +11,20 @@
 
 /* The first byte of each frame, in the order of a transfer. R is the receiver, S the sender. */
 enum relay_type {
-    RELAY_READY = 'A',    /* R: the target is locked */
+    RELAY_READY = 'A',    /* R: the target is locked. For a current copy, with "STAMP TWIN" */
+    RELAY_CHANGED = 'C',  /* S: the path of a file that has changed since that stamp */
     RELAY_DATABASE = 'X', /* S: the path of a SQLite file of which it has made a snapshot */
-    RELAY_PLAN = 'P',     /* S: "FILES BYTES DISK-BYTES", and " 1" if its disk has failed */
+    RELAY_PLAN = 'P',     /* S: "FILES BYTES DISK-BYTES", and " 1" if its disk has failed. For a
+                           * current copy: "… FAILED FINGERPRINT STAMP SNAPSHOT-BYTES TWIN-MISLEADS" */
     RELAY_SERVE = 'N',    /* R: "snapshots" or "files"; an rsync session follows */
     RELAY_DATA = 'D',     /* both: bytes of rsync */
     RELAY_PROGRESS = 'G', /* R: "BYTES" */
     RELAY_END = 'E',      /* both: its rsync has closed the connection, with these errors */
     RELAY_SENT = 'S',     /* R: it has everything. S: the source is still the same directory */
-    RELAY_DONE = 'R',     /* R: "ID FILES BYTES"; the files are complete and synced */
-    RELAY_FAILED = 'F',   /* both, at any time: "CODE MESSAGE" */
+    RELAY_AGAIN = 'M',    /* S, instead of that: files have changed, so R is to fetch them again */
+    RELAY_DONE =
+        'R', /* R: "ID FILES BYTES [REWRITTEN RESENT]"; the files are complete and synced */
+    RELAY_FAILED = 'F', /* both, at any time: "CODE MESSAGE" */
 };
 
 struct relay;
@@ -48,6 +52,8 @@ int relay_unexpected(const struct relay_message *message, struct err *err); /* E
 
 /* Whether the error that a function has returned was reported by the peer. */
 bool relay_peer_failed(const struct relay *relay);
+
+uint64_t relay_count_bytes(const struct relay *relay); /* sent and received so far */
 
 struct relay_session {
     int from, to; /* sockets of the local rsync, which may be the same; borrowed */

@@ -16,6 +16,7 @@
 struct rescue {
     char scratch[PATH_MAX];
     int previous; /* the files of the newest copy, whose links lead nowhere; or -1 */
+    int64_t since;
 };
 
 /* ---- databases ---- */
@@ -107,7 +108,8 @@ static int check_entry(void *context, const struct tree_entry *entry, struct err
     const struct rescue *rescue = context;
     struct tree_entry before = {.dir = rescue->previous, .name = entry->path, .path = entry->path};
 
-    if (!S_ISREG(entry->stat.st_mode))
+    if (!S_ISREG(entry->stat.st_mode) ||
+        (entry->stat.st_ctime < rescue->since && !os_sqlite_has_log(entry)))
         return ERR_NONE;
     if (os_sqlite_starts_with_header(entry))
         return check_database(rescue->scratch, entry, err);
@@ -148,10 +150,10 @@ static int open_newest_copy(const char *state_dir, const char *name, int *fd, st
 }
 
 int os_rescue_check(const char *state_dir, const char *source, const char *files,
-                    const char *work_dir, struct err *err)
+                    const char *work_dir, int64_t since, struct err *err)
 {
     static const char prefix[] = "instances/";
-    struct rescue rescue = {.previous = -1};
+    struct rescue rescue = {.previous = -1, .since = since};
     int rc = os_path_format(rescue.scratch, err, "%s/" COPY_PART "-check", work_dir);
 
     if (rc == ERR_NONE && text_starts_with(source, prefix))

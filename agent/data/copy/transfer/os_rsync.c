@@ -257,25 +257,12 @@ struct client {
  */
 static void build_arguments(struct client *c)
 {
-    static const char *const fixed[] = {"rsync",
-                                        "--archive",
-                                        "--no-devices",
-                                        "--hard-links",
-                                        "--sparse",
-                                        "--xattrs",
-                                        "--filter=+x user.*",
-                                        "--filter=-x *",
-                                        "--numeric-ids",
-                                        "--chmod=ug-s",
-                                        "--delete",
-                                        "--modify-window=-1",
-                                        "--compress",
-                                        "--compress-level=1",
-                                        "--timeout=900",
-                                        "--info=progress2",
-                                        "--no-human-readable",
-                                        "--from0",
-                                        "--exclude-from=-"};
+    static const char *const fixed[] = {
+        "rsync",           "--archive",          "--no-devices",        "--hard-links",
+        "--xattrs",        "--filter=+x user.*", "--filter=-x *",       "--numeric-ids",
+        "--chmod=ug-s",    "--modify-window=-1", "--compress",          "--compress-level=1",
+        "--timeout=900",   "--info=progress2",   "--no-human-readable", "--from0",
+        "--exclude-from=-"};
     const struct rsync_fetch *fetch = c->fetch;
     size_t n = sizeof fixed / sizeof fixed[0];
 
@@ -286,6 +273,17 @@ static void build_arguments(struct client *c)
         snprintf(c->link, sizeof c->link, "--link-dest=%s", fetch->previous);
         c->argv[n++] = c->link;
     }
+    if (fetch->previous == NULL && fetch->twin != NULL) {
+        snprintf(c->link, sizeof c->link, "--copy-dest=%s", fetch->twin);
+        c->argv[n++] = c->link;
+    }
+    if (!fetch->keeps_others)
+        c->argv[n++] = "--delete";
+    if (fetch->in_place)
+        c->argv[n++] = "--inplace";
+    /* In place, rsync punches a hole for each run of zeros, which rewrites most pages of SQLite. */
+    if (!fetch->in_place || fetch->has_holes)
+        c->argv[n++] = "--sparse";
     if (fetch->max_rate > 0) {
         snprintf(c->rate, sizeof c->rate, "--bwlimit=%" PRIu64, (fetch->max_rate + 1023) / 1024);
         c->argv[n++] = c->rate;

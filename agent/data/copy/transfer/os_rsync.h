@@ -25,9 +25,13 @@ int rsync_serve(struct relay *relay, const struct rsync_serve *serve, struct err
 struct rsync_fetch {
     const char *target;
     const char *previous;        /* unchanged files are hard links to it; may be NULL */
+    const char *twin;            /* new files are copied from it if it has them; may be NULL */
     const struct text *excludes; /* from rsync_exclude; may be NULL */
     bool is_copy;                /* munge the symbolic links */
     bool by_checksum;            /* compare with the target's files by content, not by time */
+    bool in_place;               /* write only the changed blocks, into the target's own files */
+    bool has_holes;              /* the source has sparse files */
+    bool keeps_others;           /* delete nothing that the source lacks */
     bool may_vanish;             /* files that vanish from the source are no error */
     uint64_t max_rate;           /* bytes a second; 0: no limit */
     /* Called ten times a second. An error ends the session. */

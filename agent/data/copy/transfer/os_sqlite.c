@@ -12,6 +12,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/data/copy/transfer/os_at_rest.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -38,9 +39,28 @@ bool os_sqlite_starts_with_header(const struct tree_entry *entry)
     return found;
 }
 
+bool os_sqlite_has_pages(const struct tree_entry *entry)
+{
+    return S_ISREG(entry->stat.st_mode) && entry->stat.st_size % PAGE_MIN == 0;
+}
+
 bool os_sqlite_has_header(const struct tree_entry *entry)
 {
-    return entry->stat.st_size % PAGE_MIN == 0 && os_sqlite_starts_with_header(entry);
+    return os_sqlite_has_pages(entry) && os_sqlite_starts_with_header(entry);
+}
+
+bool os_sqlite_has_log(const struct tree_entry *entry)
+{
+    static const char *const suffixes[] = {"-wal", "-journal"};
+    char name[NAME_MAX + sizeof "-journal"];
+    struct stat log;
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
+        snprintf(name, sizeof name, "%s%s", entry->name, suffixes[i]);
+        if (os_fstatat(entry->dir, name, &log, AT_SYMLINK_NOFOLLOW) == 0 && log.st_size > 0)
+            return true;
+    }
+    return false;
 }
 
 /* ---- the child ---- */
@@ -61,6 +81,9 @@ static int copy_pages(const char *name, sqlite3 *to, bool exclusive)
 
     if (rc == SQLITE_OK)
         rc = sqlite3_busy_timeout(from, SNAPSHOT_BUSY_S * 1000);
+    /* The last connection would lock a database in WAL mode as it closes. */
+    if (rc == SQLITE_OK && !exclusive)
+        rc = sqlite3_db_config(from, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
     if (rc == SQLITE_OK && exclusive)
         rc = sqlite3_exec(from, "PRAGMA locking_mode = EXCLUSIVE", NULL, NULL, NULL);
     if (rc == SQLITE_OK) {
@@ -247,8 +270,31 @@ static int explain_result(int result, const char *path, struct err *err)
     }
 }
 
-int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t *budget,
-                       bool *made, struct err *err)
+/* Sets *@result to SQLite's, or to its equivalent. */
+static int write_without_locks(const struct tree_entry *entry, const char *target, bool may_lock,
+                               struct stat *status, int *result, struct err *err)
+{
+    switch (os_at_rest_copy(entry, target, status)) {
+    case AT_REST_COPIED:
+        *result = SQLITE_DONE;
+        return ERR_NONE;
+    case AT_REST_FAILED:
+        *result = errno == ENOSPC || errno == EDQUOT ? SQLITE_FULL : SQLITE_IOERR;
+        return ERR_NONE;
+    case AT_REST_NEVER:
+        if (!may_lock)
+            return err_set(err, ERR_TIMEOUT,
+                           "%.60s is written without a pause. Switch it to SQLite's WAL mode",
+                           entry->path);
+        break;
+    case AT_REST_NEEDS_SQLITE:
+        break;
+    }
+    return run_child(entry, target, result, err);
+}
+
+int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir,
+                       struct snapshot_limits *limits, bool *made, struct err *err)
 {
     char temporary[PATH_MAX];
     int result = SQLITE_FULL;
@@ -263,13 +309,14 @@ int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t
         return rc;
     (void)unlink(temporary);
     rc = os_folder_space(dir, &size, &usable, err);
-    if (rc == ERR_NONE && (uint64_t)st.st_size <= usable && (uint64_t)st.st_size <= *budget)
-        rc = run_child(entry, temporary, &result, err);
+    if (rc == ERR_NONE && (uint64_t)st.st_size <= usable && (uint64_t)st.st_size <= limits->budget)
+        rc = write_without_locks(entry, temporary, limits->may_lock, &st, &result, err);
     if (rc == ERR_NONE)
         rc = explain_result(result, entry->path, err);
     *made = rc == ERR_NONE && result == SQLITE_DONE;
     if (*made) {
-        *budget -= (uint64_t)st.st_size;
+        limits->budget -=
+            (uint64_t)st.st_size < limits->budget ? (uint64_t)st.st_size : limits->budget;
         copy_attributes(entry, temporary);
         rc = place_snapshot(temporary, dir, entry->path, &st, err);
     }

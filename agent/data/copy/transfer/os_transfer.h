@@ -10,7 +10,7 @@ struct transfer {
     const char *state_dir, *run_dir; /* absolute */
     const struct copy_order *order;
     struct relay *relay;
-    /* Reports "progress" with "BYTES TOTAL", "sent" with "", and "done" with "ID FILES BYTES". */
+    /* Reports "progress" with "BYTES TOTAL", "sent" with "", and "done" with RELAY_DONE's text. */
     void (*report)(const char *event, const char *text);
 };
 

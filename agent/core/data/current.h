@@ -1,0 +1,43 @@
+/* What the records say about current copies: which node has one, and how far it is behind its
+ * folder. docs/design/current-copies.md has the rules. */
+#ifndef COVEY_CORE_DATA_CURRENT_H
+#define COVEY_CORE_DATA_CURRENT_H
+
+#include "agent/core/data/data.h"
+#include "agent/core/status.h"
+
+/* No workload starts by itself from a copy that may lack more. A small app's copy is at most 60 s
+ * behind, and the rest is for the lease, which shows when the silent node has stopped it. */
+#define CURRENT_LOSS_MAX_S 75
+
+struct current_copy {
+    const struct peer *holder; /* NULL: no present node has one of the claim's epoch */
+    struct value_current value;
+    int64_t complete_at; /* Unix seconds: it lacks nothing that was written before */
+    int64_t behind_s;    /* the most that it lacks; 0: the folder has not changed since */
+    bool is_newest_data; /* the folder itself is out of reach */
+};
+
+/* A .folder or .watched_since of 0 withdraws the record. */
+void current_publish_copy(struct data *data, const char *instance,
+                          const struct value_current *copy);
+void current_publish_folder(struct data *data, const char *instance,
+                            const struct value_folder *folder);
+
+/* These two are all zero if @member has no such record. */
+struct value_current current_read_copy(const struct data *data, node_id member,
+                                       const char *instance);
+struct value_folder current_read_folder(const struct data *data, node_id member,
+                                        const char *instance);
+
+/* The newest current copy of the folder of @claim. */
+struct current_copy current_find(const struct data *data, const struct data_claim *claim);
+
+/* The time as of which the backup that was made at @newest has all data of @claim's folder. */
+int64_t current_extend_backup(const struct data *data, const struct data_claim *claim,
+                              int64_t newest);
+
+/* What is to become of this node's current copy of @instance. */
+enum data_fate current_judge_own(const struct data *data, const char *instance);
+
+#endif

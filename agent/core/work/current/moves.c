@@ -1,0 +1,126 @@
+#include "agent/core/work/current/current.h"
+#include "agent/desired/versions.h"
+
+#define HOLDER_WAIT_MS                                                                             \
+    120000 /* for a holder that is away, before another one gets a whole copy                      \
+            */
+
+const struct desired_workload *current_workload(const struct work *work,
+                                                const struct data_claim *claim)
+{
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(work->data, claim->instance, &replica);
+    bool is_kept = w != NULL && claim->state == DATA_KEPT && data_binds(work->data, claim, w);
+
+    return is_kept && w->backup.current && (replica < w->replicas || w->replicas == 0) ? w : NULL;
+}
+
+/* ---- the other node ---- */
+
+static bool can_store(const struct work *work, const struct peer *peer,
+                      const struct data_claim *claim)
+{
+    return !node_id_equal(peer->id, claim->node) && peer->head.role != VALUE_ROLE_WITNESS &&
+           !peer->quarantined && versions_schema(peer->head.version) >= SCHEMA_0_6 &&
+           !problem_is_disk_failure(flock_disk_problem(work->flock, peer));
+}
+
+static bool can_inherit(const struct work *work, const struct peer *peer,
+                        const struct desired_workload *w)
+{
+    return !peer->facts.draining && work_may_run(work, w, peer->id);
+}
+
+struct standing_as_holder { /* the members are compared in this order */
+    bool may_run;
+    int64_t copied; /* when it got its copy; 0: it has none */
+    uint64_t draw;
+};
+
+static bool is_better(const struct standing_as_holder *a, const struct standing_as_holder *b)
+{
+    if (a->may_run != b->may_run)
+        return a->may_run;
+    return a->copied != b->copied ? a->copied > b->copied : a->draw > b->draw;
+}
+
+/* A holder that reboots keeps its copy, unless a node is needed @at_once to run the workload. */
+static const struct peer *choose(const struct work *work, const struct data_claim *claim,
+                                 const struct desired_workload *w, bool at_once)
+{
+    struct standing_as_holder best = {0};
+    const struct peer *chosen = NULL;
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        const struct value_current copy = current_read_copy(work->data, peer->id, claim->instance);
+        bool has_copy = copy.folder == claim->folder && !copy.is_used;
+        bool is_awaited =
+            !at_once && has_copy && mono_diff(work->core->now, peer->since) < HOLDER_WAIT_MS;
+        struct standing_as_holder standing;
+
+        if (!can_store(work, peer, claim) || (!flock_present(peer) && !is_awaited) ||
+            (at_once && !can_inherit(work, peer, w)))
+            continue;
+        standing = (struct standing_as_holder){.may_run = work_may_run(work, w, peer->id),
+                                               .copied = has_copy ? copy.time : 0,
+                                               .draw = hash64_mix(claim->folder, peer->id.v)};
+        if (chosen == NULL || is_better(&standing, &best)) {
+            chosen = peer;
+            best = standing;
+        }
+    }
+    return chosen != NULL && flock_present(chosen) ? chosen : NULL;
+}
+
+const struct peer *current_choose_holder(const struct work *work, const struct data_claim *claim)
+{
+    const struct desired_workload *w = current_workload(work, claim);
+    const struct peer *self = flock_self(work->flock);
+
+    /* What a failed disk returns may be damaged. Only a move checks it. */
+    if (w == NULL || !work->data->caught_up || !data_is_own(work->data, claim) ||
+        problem_is_disk_failure(work->flock->disk_problem) ||
+        data_flag_of(work->data, self, claim) != DATA_FLAG_NONE)
+        return NULL;
+    return choose(work, claim, w, false);
+}
+
+/* ---- drains ---- */
+
+const struct peer *current_find_heir(const struct work *work, const struct data_claim *claim)
+{
+    const struct peer *owner = flock_find(work->flock, claim->node);
+    const struct desired_workload *w;
+    enum data_flag flag;
+
+    if (owner == NULL || !owner->facts.draining || !flock_present(owner))
+        return NULL;
+    w = current_workload(work, claim);
+    if (w == NULL || w->replicas == 0 || !work->data->caught_up || work->data->holds_all ||
+        flock_disk_problem(work->flock, owner) == PROBLEM_DISK_HANGS)
+        return NULL;
+    flag = data_flag_of(work->data, owner, claim);
+    return flag == DATA_FLAG_NONE || flag == DATA_FLAG_HELD ? choose(work, claim, w, true) : NULL;
+}
+
+bool current_is_moving(const struct work *work, const struct data_claim *claim)
+{
+    return current_find_heir(work, claim) != NULL &&
+           !current_read_folder(work->data, claim->node, claim->instance).stays;
+}
+
+void current_update_moves(struct work *work)
+{
+    struct data *data = work->data;
+    bool is_draining = flock_self(work->flock)->facts.draining;
+    bool has_begun = is_draining && !data->was_draining;
+
+    data->was_draining = is_draining;
+    for (size_t i = 0; has_begun && i < data->claims.count; i++)
+        if (data_is_own(data, &data->claims.items[i]) &&
+            current_workload(work, &data->claims.items[i]) != NULL) {
+            (void)outbox_add(work->outbox, EFFECT_BACKUP);
+            return;
+        }
+}

@@ -1,0 +1,208 @@
+/* The receiving side of a current copy: it patches the side that is not the whole one. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "agent/data/copy/os_current.h"
+#include "agent/data/copy/transfer/os_receiver.h"
+#include "agent/data/copy/transfer/os_rescue.h"
+#include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+
+#define BLOCK 512 /* of ru_oublock */
+
+/* ---- files that have changed ---- */
+
+static bool remove_logs(int parent, const char *name)
+{
+    static const char *const suffixes[] = {"-wal", "-shm", "-journal"};
+    char log[PATH_MAX];
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
+        snprintf(log, sizeof log, "%.*s%s", NAME_MAX, name, suffixes[i]);
+        if (unlinkat(parent, log, 0) != 0 && errno != ENOENT && errno != ENOTDIR &&
+            errno != EISDIR && errno != ENAMETOOLONG)
+            return false;
+    }
+    return true;
+}
+
+/* A file with several names is replaced, because the source may have only one of them left. */
+static bool outdate_file(int parent, const char *name)
+{
+    const struct timespec long_ago[2] = {{.tv_nsec = UTIME_OMIT}, {0}};
+    struct stat st;
+
+    if (os_fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode))
+        return true;
+    if (st.st_nlink > 1)
+        return unlinkat(parent, name, 0) == 0;
+    return utimensat(parent, name, long_ago, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* Its size and time may be right all the same: after a power cut in the last patch, or because the
+ * program has kept them. */
+int receiver_outdate(const struct receiver *r, const char *path, bool is_database, struct err *err)
+{
+    const char *name;
+    int parent = os_tree_open_parent(r->target, path, &name);
+    int rc = ERR_NONE;
+
+    if (parent < 0)
+        return ERR_NONE;
+    if (!outdate_file(parent, name) || (is_database && !remove_logs(parent, name)))
+        rc = err_errno(err, ERR_IO, errno, "prepare %.200s in the current copy", path);
+    close(parent);
+    return rc;
+}
+
+/* ---- one round ---- */
+
+/* Returns the info as it is to be after this round, but for what the plan adds. */
+static struct current_info describe_round(const struct receiver *r, const struct current_info *old)
+{
+    struct current_info info = *old;
+    node_id folder = NODE_NONE;
+
+    (void)node_id_parse(r->request->folder, &folder); /* the order was checked */
+    info.copy = (struct value_current){.folder = folder.v,
+                                       .epoch = r->request->epoch,
+                                       .origin = r->request->origin,
+                                       .time = os_clock_wall_ms() / 1000};
+    info.whole = old->copy.folder != 0 ? CURRENT_SIDES - 1 - old->whole : 0;
+    /* The stamps are of other files, and perhaps of another clock. */
+    if (old->copy.epoch != info.copy.epoch || !node_id_equal(old->copy.origin, info.copy.origin))
+        info.sides[0].stamp = info.sides[1].stamp = 0;
+    return info;
+}
+
+/* Such a copy may be all that is left of a dead card. agentd sets it aside or removes it. */
+static int check_same_folder(const struct current_dir *dir, const struct value_current *next,
+                             struct err *err)
+{
+    const struct value_current *old = &dir->info.copy;
+
+    if (os_current_has_whole(dir) && (old->folder != next->folder || old->epoch > next->epoch ||
+                                      !node_id_equal(old->origin, next->origin)))
+        return err_set(err, ERR_CONFLICT, "it still has the current copy of another folder");
+    return ERR_NONE;
+}
+
+static int check_plan(const struct receiver *r, const struct current_dir *dir, uint64_t growth,
+                      struct err *err)
+{
+    uint64_t size, usable;
+    int rc = os_folder_space(dir->path, &size, &usable, err);
+    uint64_t folder_max = size / DISK_PART / CURRENT_SIDES;
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (r->files == 0 && os_current_has_whole(dir) && dir->info.files > 0)
+        return err_set(err, ERR_TRUNCATED, "the folder is empty; its current copy is kept");
+    if (r->disk_bytes > folder_max)
+        return err_set(err, ERR_LIMIT,
+                       "its folder has over %" PRIu64 " MiB, an eighth of the card. To do without: "
+                       "backup.currentCopy: never",
+                       folder_max >> 20);
+    if (growth > usable)
+        return err_set(err, ERR_NOSPACE, "the disk is too full: %" PRIu64 " MiB are needed",
+                       MIB(growth));
+    return ERR_NONE;
+}
+
+static uint64_t count_written(void)
+{
+    struct rusage own = {0}, children = {0};
+
+    (void)getrusage(RUSAGE_SELF, &own);
+    (void)getrusage(RUSAGE_CHILDREN, &children);
+    return ((uint64_t)own.ru_oublock + (uint64_t)children.ru_oublock) * BLOCK;
+}
+
+static uint64_t subtract(uint64_t whole, uint64_t part)
+{
+    return whole > part ? whole - part : 0;
+}
+
+static void write_result(const struct receiver *r, uint64_t growth,
+                         char result[RECEIVER_RESULT_MAX])
+{
+    uint64_t rewritten = subtract(count_written(), growth);
+
+    snprintf(result, RECEIVER_RESULT_MAX, "- %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64,
+             r->files, r->disk_bytes, rewritten > r->snapshot_bytes ? rewritten : r->snapshot_bytes,
+             subtract(relay_count_bytes(r->transfer->relay), growth));
+}
+
+/* Only with a stamp does the next round know which files this one may have left half written. */
+static int announce_side(struct receiver *r, const struct current_dir *dir,
+                         struct current_info *info, struct err *err)
+{
+    struct current_side *side = &info->sides[info->whole];
+    char stamps[48];
+    int rc = os_current_side(dir, info->whole, r->target, err);
+
+    if (rc == ERR_NONE && os_current_has_whole(dir))
+        rc = os_current_whole(dir, r->previous, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (access(r->target, F_OK) != 0)
+        *side = (struct current_side){0};
+    r->patches_databases = true;
+    r->patches_files = side->stamp != 0;
+    snprintf(stamps, sizeof stamps, "%" PRIu64 " %" PRIu64, side->stamp,
+             info->sides[CURRENT_SIDES - 1 - info->whole].stamp);
+    return relay_send(r->transfer->relay, RELAY_READY, stamps, err);
+}
+
+static int patch_side(struct receiver *r, const struct current_dir *dir,
+                      char result[RECEIVER_RESULT_MAX], struct err *err)
+{
+    struct current_info info = describe_round(r, &dir->info);
+    struct current_side *side = &info.sides[info.whole];
+    uint64_t growth;
+    int rc = check_same_folder(dir, &info.copy, err);
+
+    if (rc == ERR_NONE)
+        rc = announce_side(r, dir, &info, err);
+    if (rc == ERR_NONE)
+        rc = receiver_take_plan(r, err);
+    if (rc != ERR_NONE)
+        return rc;
+    growth = subtract(r->disk_bytes, side->bytes);
+    rc = check_plan(r, dir, growth, err);
+    if (rc == ERR_NONE)
+        rc = receiver_fetch(r, err);
+    /* The clock of files may be a tick behind. */
+    if (rc == ERR_NONE && r->is_rescue)
+        rc = os_rescue_check(r->transfer->state_dir, r->request->source, r->target, dir->path,
+                             info.copy.time - 1, err);
+    /* These files either take room that workloads need, or must not be built upon. */
+    if (rc == ERR_NOSPACE || rc == ERR_LIMIT || (rc != ERR_NONE && r->is_rescue))
+        (void)os_folder_remove(r->target, NULL);
+    if (rc != ERR_NONE)
+        return rc;
+    *side = (struct current_side){.stamp = r->stamp, .bytes = r->disk_bytes};
+    info.copy.fingerprint = r->fingerprint;
+    info.files = r->files;
+    rc = os_current_commit(dir, &info, err);
+    write_result(r, growth, result);
+    return rc;
+}
+
+int receiver_patch_current(struct receiver *r, char result[RECEIVER_RESULT_MAX], struct err *err)
+{
+    struct current_dir dir;
+    int rc = os_current_open(r->transfer->state_dir, r->request->name, &dir, err);
+
+    if (rc == ERR_NONE) {
+        memcpy(r->dir, dir.path, sizeof r->dir);
+        rc = patch_side(r, &dir, result, err);
+    }
+    os_current_close(&dir);
+    return rc;
+}

@@ -1,0 +1,47 @@
+/* Shared by os_receive.c, which fills a new directory, and os_patch.c, which patches a current
+ * copy. These functions block. */
+#ifndef COVEY_DATA_COPY_TRANSFER_OS_RECEIVER_H
+#define COVEY_DATA_COPY_TRANSFER_OS_RECEIVER_H
+
+#include "agent/data/copy/os_copies.h"
+#include "agent/data/copy/transfer/os_transfer.h"
+#include "proto/base/text.h"
+
+#define RECEIVER_RESULT_MAX 128 /* bytes of the text of RELAY_DONE */
+#define DISK_PART 4 /* without max_bytes, one folder's copies may use this part of the disk */
+#define MIB(bytes) (((bytes) + (1U << 20) - 1) >> 20)
+
+struct receiver {
+    const struct transfer *transfer;
+    const struct copy_request *request;
+    bool staged;
+    char dir[PATH_MAX]; /* locked; it holds the part and, in the end, the result */
+    char part[PATH_MAX];
+    char target[PATH_MAX];   /* where rsync writes */
+    char previous[PATH_MAX]; /* the files of the newest copy; "" if there is no undamaged one */
+    bool reused;             /* the part starts with the files of an earlier transfer */
+    bool patches_databases, patches_files; /* in place */
+    struct copy_info *copies;
+    size_t copy_count;
+    uint64_t max_bytes;
+    struct copy_info result;
+
+    /* From the sender's plan. */
+    struct text excludes;
+    struct text databases; /* their paths, each with its terminating zero */
+    unsigned database_count;
+    bool is_rescue;                              /* the disk of the source has failed */
+    uint64_t files, bytes, disk_bytes;           /* of the source */
+    uint64_t fingerprint, stamp, snapshot_bytes; /* for a current copy */
+};
+
+/* ---- os_receive.c ---- */
+int receiver_take_plan(struct receiver *r, struct err *err); /* after RELAY_READY */
+int receiver_fetch(struct receiver *r, struct err *err);     /* makes .target equal to the source */
+
+/* ---- os_patch.c ---- */
+int receiver_patch_current(struct receiver *r, char result[RECEIVER_RESULT_MAX], struct err *err);
+/* Makes rsync compare the file @path of the target by content. A database also loses its logs. */
+int receiver_outdate(const struct receiver *r, const char *path, bool is_database, struct err *err);
+
+#endif

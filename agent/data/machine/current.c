@@ -1,0 +1,320 @@
+/* Keeps the current copies of this node's folders current: it looks at each folder, and starts a
+ * round if that differs from its copy. docs/design/current-copies.md has the rules. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/data/machine/current_task.h"
+#include "proto/base/shorten.h"
+
+#define ROUNDS_MAX 3         /* at a time, so that a large folder delays no small one */
+#define FAILURES_TOLERATED 3 /* in a row, before the status names the cause */
+
+/* ---- the list ---- */
+
+struct current_task *current_track(struct data_machine *machine, const char *instance)
+{
+    struct current_task *task = machine->currents;
+
+    while (task != NULL && strcmp(task->instance, instance) != 0)
+        task = task->next;
+    if (task != NULL)
+        return task;
+    task = calloc(1, sizeof *task);
+    if (task == NULL)
+        return NULL;
+    *task = (struct current_task){.next = machine->currents, .machine = machine};
+    snprintf(task->instance, sizeof task->instance, "%s", instance);
+    machine->currents = task;
+    return task;
+}
+
+static size_t count_tasks(const struct data_machine *machine, enum current_work work)
+{
+    size_t count = 0;
+
+    for (const struct current_task *task = machine->currents; task != NULL; task = task->next)
+        count += task->work == work;
+    return count;
+}
+
+bool data_machine_is_copying(const struct data_machine *machine)
+{
+    for (const struct current_task *task = machine->currents; task != NULL; task = task->next)
+        if (task->work == CURRENT_COPYING || task->work == CURRENT_CHANGING || task->is_keeping ||
+            (!mono_is_zero(task->move.due_since) && !task->watch.stays))
+            return true;
+    return false;
+}
+
+/* ---- what this node says about its folder ---- */
+
+static bool is_same_watch(const struct value_folder *a, const struct value_folder *b)
+{
+    return a->watched_since == b->watched_since && a->interval_s == b->interval_s &&
+           a->copied == b->copied && a->copied_until == b->copied_until &&
+           a->backed_up == b->backed_up && a->backed_up_until == b->backed_up_until &&
+           a->stays == b->stays;
+}
+
+void current_publish_watch(struct current_task *task)
+{
+    struct node_event event = {.type = NODE_WATCHED, .current.folder = task->watch};
+
+    if (is_same_watch(&task->watch, &task->published))
+        return;
+    task->published = task->watch;
+    memcpy(event.current.instance, task->instance, sizeof task->instance);
+    task->machine->io->submit(task->machine->context, &event);
+}
+
+/* @reason NULL: the rounds work, or are no longer wanted. */
+static void report_trouble(const struct current_task *task, const char *reason)
+{
+    char subject[DATA_INSTANCE_MAX + sizeof "backup/current/"], what[ERR_TEXT_MAX];
+    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = subject};
+
+    snprintf(subject, sizeof subject, "backup/current/%s", task->instance);
+    if (reason != NULL) {
+        shorten_format(what, sizeof what, "%s has no current copy: %s", task->instance, reason);
+        event.trouble.what = what;
+    }
+    task->machine->io->submit(task->machine->context, &event);
+}
+
+static void end_failures(struct current_task *task)
+{
+    if (task->pace.failures >= FAILURES_TOLERATED)
+        report_trouble(task, NULL);
+    task->pace.failures = 0;
+}
+
+/* Nothing is known to be unchanged after the last look that found it so. */
+static void end_equality(int64_t *until, const struct current_task *task)
+{
+    if (*until == VALUE_STILL)
+        *until = task->scanned_at;
+}
+
+static void note_look(struct current_task *task, uint64_t fingerprint, bool is_copied)
+{
+    struct value_folder *watch = &task->watch;
+    int64_t backed_up = backups_last_begun(task->machine, task->instance);
+
+    if (fingerprint != task->fingerprint) {
+        end_equality(&watch->copied_until, task);
+        end_equality(&watch->backed_up_until, task);
+        task->fingerprint = fingerprint;
+        task->changed_at = data_wall(task->machine);
+    }
+    task->scanned_at = data_wall(task->machine);
+    if (is_copied) {
+        watch->copied = fingerprint;
+        watch->copied_until = VALUE_STILL;
+    }
+    if (fingerprint != 0 && backed_up > task->changed_at) {
+        watch->backed_up = backed_up;
+        watch->backed_up_until = VALUE_STILL;
+    }
+    current_publish_watch(task);
+}
+
+/* ---- rounds ---- */
+
+static void on_copied(void *context, const struct copy_result *result)
+{
+    struct current_task *task = context;
+    const struct round_cost cost = {task->began, result->rewritten, result->resent,
+                                    .has_failed = result->err.code != ERR_NONE};
+
+    task->work = CURRENT_IDLE;
+    task->transfer = NULL;
+    if (!cost.has_failed)
+        end_failures(task);
+    pace_end_round(&task->pace, data_now(task->machine), &cost);
+    if (task->pace.failures >= FAILURES_TOLERATED)
+        report_trouble(task, result->err.text);
+    data_wake(task->machine, 0); /* for the next folder, or for a move */
+}
+
+static void start_round(struct current_task *task, node_id holder)
+{
+    struct data_machine *machine = task->machine;
+    const struct data_claim *claim = node_claim(machine->node, task->instance);
+    const struct copy_watcher watcher = {.done = on_copied, .context = task};
+    struct copy_request request = {
+        .kind = COPY_CURRENT,
+        .live = true,
+        .epoch = claim->epoch,
+        .origin = machine->id,
+        .max_rate = node_workload_of(machine->node, task->instance)->backup.max_rate};
+    struct copy_result failure = {0};
+
+    snprintf(request.source, sizeof request.source, "instances/%s", task->instance);
+    memcpy(request.name, task->instance, sizeof task->instance);
+    data_folder_format(claim->folder, request.folder);
+    task->work = CURRENT_COPYING;
+    task->began = data_now(machine);
+    if (machine->io->copy(machine->context, machine->id, holder, &request, &watcher,
+                          &task->transfer, &failure.err) != ERR_NONE)
+        on_copied(task, &failure);
+}
+
+static bool has_copy(const struct current_task *task, node_id holder, uint64_t fingerprint)
+{
+    const struct value_current copy = node_current_on(task->machine->node, holder, task->instance);
+
+    return fingerprint != 0 && copy.fingerprint == fingerprint && copy.epoch == task->epoch &&
+           !copy.is_used;
+}
+
+static void on_scanned(void *context, uint64_t fingerprint)
+{
+    struct current_task *task = context;
+    struct data_machine *machine = task->machine;
+    mono_t now = data_now(machine);
+    int64_t interval_ms = pace_scan_interval(mono_diff(now, task->began));
+    node_id holder;
+    bool is_copied;
+
+    task->work = CURRENT_IDLE;
+    if (*machine->stopping)
+        return;
+    data_wake(machine, 0); /* for the next folder */
+    if (task->epoch != data_epoch(machine->node, task->instance))
+        return;
+    is_copied = has_copy(task, node_choose_holder(machine->node, task->instance), fingerprint);
+    task->scan_at = mono_add(task->began, interval_ms);
+    task->watch.interval_s = (uint32_t)((interval_ms + DATA_CHECK_MS) / 1000);
+    note_look(task, fingerprint, is_copied);
+    if (is_copied)
+        end_failures(task);
+    holder = node_choose_holder(machine->node, task->instance);
+    if (is_copied || node_id_none(holder))
+        return;
+    /* Until then, a further look could only show again that the folder differs from its copy. */
+    if (!mono_reached(now, task->pace.next_at))
+        task->scan_at = task->pace.next_at;
+    else if (count_tasks(machine, CURRENT_COPYING) < ROUNDS_MAX)
+        start_round(task, holder);
+    else
+        task->scan_at = mono_add(now, DATA_CHECK_MS);
+    if (task->work == CURRENT_IDLE) {
+        end_equality(&task->watch.backed_up_until, task);
+        end_equality(&task->watch.copied_until, task);
+        current_publish_watch(task);
+    }
+}
+
+/* One folder is looked at at a time, so that the time of a look is its own. */
+static void scan_if_due(struct current_task *task)
+{
+    struct data_machine *machine = task->machine;
+    struct err err;
+
+    if (!mono_reached(data_now(machine), task->scan_at) ||
+        count_tasks(machine, CURRENT_SCANNING) > 0 ||
+        node_is_folder_busy(machine->node, task->instance))
+        return;
+    task->began = data_now(machine);
+    if (machine->io->scan(machine->context, task->instance, on_scanned, task, &err) == ERR_NONE)
+        task->work = CURRENT_SCANNING;
+}
+
+/* ---- all tasks ---- */
+
+static bool has_folder(const struct data_machine *machine, const char *instance)
+{
+    const struct data_claim *claim = node_claim(machine->node, instance);
+
+    return node_wants_current(machine->node, instance) && node_id_equal(claim->node, machine->id) &&
+           node_folder(machine->node, instance).id == claim->folder;
+}
+
+/* Begins to watch the folder anew, or with @is_own false ends that. The budget stays spent. */
+static void restart_watch(struct current_task *task, bool is_own)
+{
+    end_failures(task);
+    task->epoch = data_epoch(task->machine->node, task->instance);
+    task->watch = (struct value_folder){.watched_since = is_own ? data_wall(task->machine) : 0};
+    task->move = (struct current_move){0};
+    task->fingerprint = 0;
+    task->scan_at = task->pace.next_at = MONO_ZERO;
+    task->has_compared = task->has_warned = false;
+    current_publish_watch(task);
+}
+
+/* A disk that hangs, or a busy folder, keeps the looks from coming. */
+static void expire_watch(struct current_task *task)
+{
+    if (data_wall(task->machine) - task->scanned_at <= 2 * (int64_t)task->watch.interval_s)
+        return;
+    end_equality(&task->watch.copied_until, task);
+    end_equality(&task->watch.backed_up_until, task);
+    current_publish_watch(task);
+}
+
+static void advance(struct current_task *task)
+{
+    const struct node *node = task->machine->node;
+    bool is_own = has_folder(task->machine, task->instance);
+    bool is_outdated = is_own != (task->watch.watched_since != 0) ||
+                       task->epoch != data_epoch(node, task->instance);
+
+    if (is_outdated && task->transfer != NULL)
+        task->machine->io->cancel(task->transfer);
+    expire_watch(task);
+    if (task->work != CURRENT_IDLE)
+        return;
+    if (is_outdated)
+        restart_watch(task, is_own);
+    if (is_own && current_leave(task))
+        return;
+    current_tidy(task);
+    if (is_own && task->work == CURRENT_IDLE)
+        scan_if_due(task);
+}
+
+static bool is_needed(const struct data_machine *machine, const char *instance)
+{
+    return node_current_on(machine->node, machine->id, instance).folder != 0 ||
+           (node_wants_current(machine->node, instance) &&
+            node_folder(machine->node, instance).exists);
+}
+
+void currents_check(struct data_machine *machine)
+{
+    char instance[DATA_INSTANCE_MAX] = "";
+    const struct data_claim *claims;
+    size_t count;
+
+    if (node_desired(machine->node) == NULL)
+        return;
+    claims = node_claims(machine->node, &count);
+    for (size_t i = 0; i < count; i++)
+        if (is_needed(machine, claims[i].instance))
+            (void)current_track(machine, claims[i].instance);
+    while (node_next_current(machine->node, instance))
+        (void)current_track(machine, instance);
+    for (struct current_task *task = machine->currents; task != NULL; task = task->next)
+        advance(task);
+    for (struct current_task **at = &machine->currents, *task; (task = *at) != NULL;) {
+        if (task->work != CURRENT_IDLE || task->is_keeping || task->watch.watched_since != 0 ||
+            is_needed(machine, task->instance)) {
+            at = &task->next;
+            continue;
+        }
+        *at = task->next;
+        free(task);
+    }
+}
+
+void currents_free(struct data_machine *machine)
+{
+    while (machine->currents != NULL) {
+        struct current_task *task = machine->currents;
+
+        machine->currents = task->next;
+        free(task);
+    }
+}

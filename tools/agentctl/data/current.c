@@ -1,0 +1,173 @@
+/* agentctl data restore, from a current copy: of one workload, or of all that wait. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/agentctl/data/data.h"
+
+#define SOURCE_MAX (sizeof "data/current/" + INSTANCE_MAX)
+
+bool data_takes_current(const struct listing_item *item, const char *argument)
+{
+    return argument != NULL ? item->current.is_wanted && strcmp(argument, LISTING_CURRENT) == 0
+                            : item->current.is_newest_data;
+}
+
+/* The node that has the copy only renames it, so that one is preferred even to a new card. */
+static const char *choose_target(const struct context *context, const struct listing_item *item,
+                                 struct err *err)
+{
+    const char *wanted = option_value(context, "--node");
+
+    if (item->current.node == NULL) {
+        err_set(err, ERR_NOTFOUND,
+                "no responding Pi has a current copy of %s. agentctl data list %s shows its other "
+                "copies",
+                item->name, item->name);
+        return NULL;
+    }
+    if (wanted == NULL && listing_has_name(item->nodes, item->current.node))
+        return item->current.node;
+    return choose_node(item, wanted, NULL, err);
+}
+
+/* *@operation is as in data_perform. */
+static int install_copy(const struct context *context, const struct listing_item *item,
+                        json_t **operation, struct err *err)
+{
+    const char *node = choose_target(context, item, err);
+    char path[SOURCE_MAX];
+    const struct listing_entry copy = {.kind = LISTING_FILES,
+                                       .name = item->name,
+                                       .node = item->current.node,
+                                       .path = path,
+                                       .folder = item->folder};
+
+    *operation = NULL;
+    snprintf(path, sizeof path, "data/current/%s", item->name);
+    if (node == NULL)
+        return err->code;
+    return data_perform(context, data_make_restore_request(item, &copy, node), operation, err);
+}
+
+static void print_outcome(const struct listing_item *item, const char *node)
+{
+    char behind[LISTING_BEHIND_TEXT];
+
+    printf("%s was restored from its current copy and %s %s. ", item->name,
+           item->off ? "is switched off. It will run on" : "is ready on", node);
+    if (item->current.behind_s == 0)
+        puts("That copy was up to date.");
+    else
+        printf("What it wrote in its last %s on %s may be missing.\n",
+               listing_format_behind(item->current.behind_s, behind), item->node);
+}
+
+static int await_start(const struct context *context, const struct listing_item *item,
+                       json_t *operation, struct err *err)
+{
+    const char *node = member_string(operation, "node");
+    int rc = item->off ? ERR_NONE : data_wait_ready(context, item->name, node, err);
+
+    json_object_set_new(operation, "missingSeconds", json_integer(item->current.behind_s));
+    if (rc == ERR_NONE && !context->json && !context->quiet)
+        print_outcome(item, node);
+    return rc;
+}
+
+int data_restore_current(const struct context *context, const struct listing_item *item,
+                         struct err *err)
+{
+    json_t *operation;
+    int rc = install_copy(context, item, &operation, err);
+
+    if (rc == ERR_NONE)
+        rc = await_start(context, item, operation, err);
+    if (rc == ERR_NONE && context->json)
+        print_json(context, operation);
+    json_decref(operation);
+    return rc;
+}
+
+/* ---- all that wait ---- */
+
+/* Returns the exit status for @item, which waits without a current copy. */
+static int report_left(const struct listing_item *item)
+{
+    char line[2 * ERR_TEXT_MAX];
+
+    snprintf(line, sizeof line, "%s has no current copy, so it was left as it is: %s", item->name,
+             item->note);
+    fprintf(stderr, "%s\n", harmless(line));
+    return err_exit_status(ERR_DEGRADED);
+}
+
+/* Adds an operation to @operations for each item that has got its folder. */
+static int install_all(const struct context *context, const struct listing *list,
+                       json_t *operations)
+{
+    int status = 0;
+
+    for (const struct listing_item *item = list->items; item < list->items + list->count; item++) {
+        bool is_pair = item->standby != NULL;
+        json_t *operation = NULL;
+        struct err err;
+
+        if (item->workload[0] == '\0' || item->off || is_pair)
+            continue;
+        if (!item->current.is_newest_data && item->state != LISTING_WAITING)
+            continue;
+        if (!item->current.is_newest_data)
+            status = report_left(item);
+        else if (!confirm_instance_is_gone(context, item))
+            status = err_exit_status(ERR_CONFLICT);
+        else if (install_copy(context, item, &operation, &err) != ERR_NONE)
+            status = fail(&err);
+        else
+            json_array_append(operations, operation);
+        json_decref(operation);
+    }
+    return status;
+}
+
+/* All get their folders before any is waited for, because one may depend on another. */
+static int restore_waiting(const struct context *context)
+{
+    json_t *operations = json_array(), *operation;
+    struct listing list = {0};
+    struct err err;
+    int status;
+    size_t i;
+
+    if (data_await_first_commit(context, &err) != ERR_NONE ||
+        data_fetch_settled(context, NULL, &list, &err) != ERR_NONE) {
+        json_decref(operations);
+        return fail(&err);
+    }
+    status = install_all(context, &list, operations);
+    json_array_foreach(operations, i, operation)
+    {
+        const struct listing_item item = listing_find(&list, member_string(operation, "name"));
+
+        if (await_start(context, &item, operation, &err) != ERR_NONE)
+            status = fail(&err);
+    }
+    if (context->json) {
+        json_t *document = json_pack("{s:s, s:s, s:O}", "apiVersion", "covey.dev/v1", "kind",
+                                     "DataOperationList", "items", operations);
+
+        print_json(context, document);
+        json_decref(document);
+    } else if (status == 0 && json_array_size(operations) == 0 && !context->quiet) {
+        puts("No workload waits for its data.");
+    }
+    json_decref(operations);
+    listing_free(&list);
+    return status;
+}
+
+int data_restore_all(const struct context *context, int argc)
+{
+    if (argc > 1 || option_given(context, "--from"))
+        return usage("data", "restore --all takes neither a name nor --from");
+    return confirm_node_is_gone(context) ? restore_waiting(context) : err_exit_status(ERR_CONFLICT);
+}
