@@ -38,7 +38,8 @@ covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.new_address=70 lab.one_pi_off=40 la
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.power_cut=30 lab.full_card=35 lab.survivor=90 lab.report=130)
 covey_schedule(SLOTS 1 TESTS lab.late_member=90 lab.full_card_data=60 lab.copy_after_move=40)
-covey_schedule(SLOTS 1 TESTS lab.failed_card=120)
+covey_schedule(SLOTS 1 TESTS lab.failed_card=120 lab.current=400 lab.current_transfer=15)
+set_tests_properties(lab.current PROPERTIES TIMEOUT 1800)
 covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
 # The longest of the default run, which start first.
 covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data_interrupted=35

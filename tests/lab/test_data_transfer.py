@@ -54,7 +54,7 @@ def confined_children(process: subprocess.Popen) -> list[tuple[Path, int]]:
     return found
 
 
-class Transfer(unittest.TestCase):
+class TransferTest(unittest.TestCase):
     def setUp(self):
         self.top = Path(tempfile.mkdtemp(prefix="covey data["))
         self.addCleanup(shutil.rmtree, self.top)
@@ -131,6 +131,8 @@ class Transfer(unittest.TestCase):
             threading.Thread(target=pump, args=arguments, daemon=True).start()
         return sent
 
+
+class Transfer(TransferTest):
     def test_every_kind_of_file_comes_back(self):
         (self.home / "dir/empty").mkdir(parents=True)
         (self.home / "dir/a\nb *").write_text("odd name")

@@ -1,0 +1,170 @@
+"""A pushed SQLite app with a current copy, under writes: it moves, is restored, and fails over."""
+
+import json
+import signal
+
+import card_lab
+import flock
+from flock import eventually
+from safe_lab import SafeTest
+from test_safe_app import version
+
+WORKER = """import os, time
+while True:
+    with open(os.environ["HOME"] + "/worked", "a") as log:
+        log.write(".")
+    time.sleep(1)
+"""
+
+
+class CurrentTest(SafeTest):
+    make = card_lab.Flock
+
+    def deploy(self, app: str, worker: bool = False) -> str:
+        files = version("text", "create table if not exists notes(text)")
+        if worker:
+            files |= {"Procfile": files["Procfile"] + "worker: python3 work\n", "work": WORKER}
+        said = self.push(app, files)
+        self.expect(app, "/", "text")
+        return said
+
+    def copy(self, pi: flock.Pi, app: str) -> dict:
+        return next(item for item in pi.items("data") if item["name"] == f"{app}.0")["currentCopy"]
+
+    def await_copy(self, app: str) -> None:
+        """Until the copy has all that was written."""
+        home = self.home(app)
+        other, last = self.flock.other(home), self.notes(app)[-1].encode()
+        copy = other.state / f"data/current/{app}.0"
+
+        def has_last_note() -> bool:
+            info = (copy / "info").read_text().split() if (copy / "info").exists() else None
+            return (info and self.copy(other, app).get("behindSeconds") == 0
+                    and last in (copy / "ab"[int(info[7])] / "app.db").read_bytes())
+
+        eventually(has_last_note, lambda: self.copy(other, app), 120)
+
+    def await_all_good(self) -> None:
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: "All good" in pi.headline(), pi.headline, 120)
+        self.flock.await_votes()
+
+    def running(self, pi: flock.Pi) -> list[str]:
+        return [name for name, _ in pi.processes() if not name.startswith("welcome.")]
+
+    def assert_runs_on(self, pi: flock.Pi, *instances: str) -> None:
+        eventually(lambda: set(instances) <= dict(pi.processes()).keys(), pi.headline)
+
+
+class Moves(CurrentTest):
+    def shut_down(self, pi: flock.Pi) -> str:
+        pi.process.send_signal(signal.SIGPWR)
+        self.assertEqual(pi.process.wait(200), 0)
+        card_lab.sync(pi)
+        self.flock.power_off(pi)
+        return ""
+
+    def test_a_reboot_a_drain_and_a_read_only_card_lose_nothing(self):
+        self.assertIn("failoverAfterSeconds", self.deploy("notes", worker=True))
+        rows = []
+        for _ in self.flock.pis:
+            self.await_all_good()
+            home = self.home("notes")
+            other = self.flock.other(home)
+            eventually(lambda other=other: self.copy(other, "notes")["node"], other.headline)
+            rows += self.add_during("notes", lambda home=home: self.shut_down(home))[0]
+            self.assert_runs_on(other, "notes.0", "notes-worker.0")
+            self.assertEqual(self.notes("notes"), rows)
+            self.flock.power_on(home)
+
+        self.await_all_good()
+        home = self.home("notes")
+        other = self.flock.other(home)
+
+        def drain() -> str:
+            self.flock.must(other, "drain", home.name)
+            return self.flock.must(home, "wait", "drained").stdout
+
+        rows += self.add_during("notes", drain)[0]
+        self.assertEqual((self.home("notes"), self.notes("notes")), (other, rows))
+        self.flock.must(other, "undrain", home.name)
+        self.await_all_good()
+
+        self.add("notes", "last")
+        card_lab.sync(other)
+        card_lab.make_read_only(other)
+        self.assert_runs_on(home, "notes.0", "notes-worker.0")
+        self.expect("notes", "/notes", " ".join([*rows, "last"]))
+
+
+class Restore(CurrentTest):
+    def test_one_command_starts_all_apps_and_only_lost_writes_are_reported(self):
+        for app in ("idle", "busy"):
+            self.deploy(app)
+            self.add(app, "first")
+        home = self.home("idle")
+        other = self.flock.other(home)
+        if self.home("busy") is not home:
+            eventually(lambda: self.copy(home, "busy")["node"], home.headline)
+            self.flock.must(home, "data", "move", "busy", home.name)
+        for app in ("idle", "busy"):
+            self.await_copy(app)
+        self.await_all_good()
+
+        self.flock.cut()
+        with open(home.state / "instances/busy.0/upload", "w") as upload:
+            upload.write("the copy lacks this")
+        card_lab.sync(home)
+        self.flock.power_off(home)
+        self.flock.heal()
+        eventually(lambda: "lacks at most" in other.ctl("status").stdout, other.headline)
+        self.assertEqual(self.running(other), [])
+        done = json.loads(self.flock.must(other, "data", "restore", "--all", "-o", "json").stdout)
+        self.assertEqual([(item["name"], item["missingSeconds"] > 0) for item in done["items"]],
+                         [("busy.0", True), ("idle.0", True)])
+        for app in ("idle", "busy"):
+            self.expect(app, "/notes", "first")
+            self.add(app, "second")
+
+        self.flock.power_on(home)
+        eventually(lambda: home.has_event("busy.0", "has writes that the copy lacked"), home.events)
+        eventually(lambda: list(home.state.glob("data/aside/idle.0/*/app.db")), home.events)
+        self.assertFalse(home.has_event("idle.0", "has writes"))
+        self.assertEqual(len(list(home.state.glob("**/busy.0/**/upload"))), 1)
+        for app in ("idle", "busy"):
+            self.assertEqual(self.notes(app), ["first", "second"])
+
+
+class Failover(CurrentTest):
+    def test_an_app_starts_from_its_copy_but_not_while_the_router_is_off(self):
+        self.deploy("notes", worker=True)
+        self.pull()
+        self.flock.apply({"apps/notes/settings.yaml": json.dumps({
+            "apiVersion": "covey.dev/v1", "kind": "Settings",
+            "spec": {"workloads": {"notes": {"backup": {"failoverAfterSeconds": 5}}}}})})
+        self.expect("notes", "/", "text")
+        self.add("notes", "first")
+        self.await_all_good()
+        home = self.home("notes")
+        other = self.flock.other(home)
+
+        for pi in self.flock.pis:
+            self.flock.inside("ap", "ip", "link", "set", f"port-{pi.name}", "down")
+        eventually(lambda: self.running(home) == [], home.processes)
+        self.assertEqual(self.running(other), [])
+        for pi in self.flock.pis:
+            self.flock.inside("ap", "ip", "link", "set", f"port-{pi.name}", "up")
+        self.assert_runs_on(home, "notes.0", "notes-worker.0")
+        self.await_all_good()
+
+        copies = other.state / "data/current/notes.0"
+        eventually(lambda: sum(b"first" in db.read_bytes() for db in copies.glob("?/app.db")) == 2,
+                   other.headline, 150)
+        self.flock.power_off(home)
+        self.assert_runs_on(other, "notes.0", "notes-worker.0")
+        self.expect("notes", "/notes", "first")
+        self.assertTrue(other.has_event("starts from its current copy"))
+
+
+if __name__ == "__main__":
+    flock.main()
