@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from data_current import Cards, measure_current
 from data_delay import add_delay, add_loss, time_plain_tcp
 from data_lag import measure_lag
 from data_offsite import measure_offsite
@@ -63,6 +64,12 @@ def helper_kib(pid: int, program: str) -> int:
     return 0
 
 
+def limit_rate(flock: Flock, mbit: int) -> None:
+    for name in flock.pis if mbit else ():
+        flock.lab.run(name, "tc", "qdisc", "add", "dev", "wlan0", "root", "tbf", "rate",
+                      f"{mbit}mbit", "burst", "256k", "latency", f"{QUEUE_MS}ms")
+
+
 class Bench:
     def __init__(self, flock: Flock, mbit: int) -> None:
         self.flock = flock
@@ -83,23 +90,7 @@ class Bench:
             f"--address={flock.lab.address('pi2')}",
             f"--port={RSYNC_PORT}",
         )
-        for name in flock.pis if mbit else ():
-            flock.lab.run(
-                name,
-                "tc",
-                "qdisc",
-                "add",
-                "dev",
-                "wlan0",
-                "root",
-                "tbf",
-                "rate",
-                f"{mbit}mbit",
-                "burst",
-                "256k",
-                "latency",
-                f"{QUEUE_MS}ms",
-            )
+        limit_rate(flock, mbit)
         flock.clone()
         flock.write("cluster.yaml", CLUSTER)
         flock.write("apps/bench/vip.yaml", VIP)
@@ -251,13 +242,20 @@ def main() -> int:
     parser.add_argument("--offsite", action="store_true", help="measure only beside restic")
     parser.add_argument("--points", action="store_true", help="measure a restore point instead")
     parser.add_argument("--delay", action="store_true", help="measure a delayed link instead")
+    parser.add_argument("--current", type=int, nargs="?", const=20, metavar="MB",
+                        help="measure the current copy of such a database instead")
     parser.add_argument("--mbit", type=int)
     parser.add_argument("--json")
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
     report = Report("data", ROOT)
     if options.mbit is None:
-        options.mbit = WIFI_MBIT if options.delay else 200
+        options.mbit = WIFI_MBIT if options.delay or options.current else 200
+    if options.current:
+        with Cards("data", options.build) as flock:
+            limit_rate(flock, options.mbit)
+            measure_current(flock, report, (1 if SMOKE else options.current) * MB)
+        return int(report.end("rsync by hand", options.json))
     if options.delay:
         size = (1 if SMOKE else 40 if options.quick else 100) * MB
         with Flock("data", options.build) as flock:

@@ -44,10 +44,10 @@ def push(shop: Shop) -> None:
         shop.git(shop.own, *words.split())
 
 
-def deploy(shop: Shop) -> None:
+def deploy(shop: Shop, files: dict[str, str]) -> None:
     shop.own.mkdir()
     Path(shop.flock.work).mkdir()
-    for name, text in FILES.items():
+    for name, text in files.items():
         (shop.own / name).write_text(text)
     shop.git(shop.own, "init", "-q", "-b", "main")
     shop.address = re.findall(r"\d+(?:\.\d+){3}", shop.run("bootstrap", "--yes"))[0]
@@ -73,7 +73,7 @@ def time_pushes(shop: Shop, count: int) -> tuple[list[float], list[float]]:
 
 def measure_points(flock: Flock, report: Report, size: int, count: int) -> None:
     shop = Shop(flock)
-    deploy(shop)
+    deploy(shop, FILES)
     client = flock.lab.command("client", sys.executable, "-c", CLIENT, shop.address, str(shop.ca))
     with shop.log.open("a") as log, subprocess.Popen(client, stdin=subprocess.PIPE, stdout=log):
         without, plain_s = time_pushes(shop, count)

@@ -217,12 +217,16 @@ class Flock:
             self.lab.call("lab_up")
             for name in self.names:
                 self.pis[name] = Pi(self, name)
+                self.prepare(self.pis[name])
                 self.pis[name].start_agent()
             self.join()
         except BaseException as failure:
             self.close(failed=not isinstance(failure, KeyboardInterrupt))
             raise
         return self
+
+    def prepare(self, pi):
+        """For a subclass: before the first start of its agent."""
 
     def __exit__(self, kind, value, traceback):
         self.close(failed=kind is not None and kind is not KeyboardInterrupt)

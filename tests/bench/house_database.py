@@ -32,8 +32,8 @@ def take(order: str):
             cursor.execute("INSERT INTO orders VALUES (%s)", [order])
 """,
 }
-# Starts an order over HTTPS every 100 ms until its input ends. Prints each acknowledged one, with
-# its start and its end.
+# Starts an order over HTTPS every 100 ms until its input ends. Prints each one, with its start
+# and its end. One that has failed has no name.
 CLIENT = """
 import json, os, select, socket, ssl, sys, threading, time, uuid
 tls = ssl.create_default_context(cafile=sys.argv[2])
@@ -43,10 +43,11 @@ def order():
         with tls.wrap_socket(socket.create_connection((sys.argv[1], 443), 15),
                              server_hostname="shop.local") as s:
             s.sendall(f"POST /{name} HTTP/1.1\\r\\nHost: shop.local\\r\\n\\r\\n".encode())
-            if s.recv(4096).startswith(b"HTTP/1.1 200"):
-                os.write(1, json.dumps([name, began, time.monotonic()]).encode() + b"\\n")
+            if not s.recv(4096).startswith(b"HTTP/1.1 200"):
+                name = None
     except OSError:
-        pass
+        name = None
+    os.write(1, json.dumps([name, began, time.monotonic()]).encode() + b"\\n")
 while not select.select([sys.stdin], [], [], 0.1)[0]:
     threading.Thread(target=order, daemon=True).start()
 """
@@ -80,8 +81,11 @@ class Shop(App):
                     f"http://{self.flock.lab.address('pi1')}:8800/ca.crt")
         return seconds
 
-    def orders(self) -> list[tuple[str, float, float]]:
+    def requests(self) -> list[tuple[str | None, float, float]]:
         return [json.loads(line) for line in self.log.read_text().split("\n")[:-1]]
+
+    def orders(self) -> list[tuple[str, float, float]]:
+        return [request for request in self.requests() if request[0] is not None]
 
     def taken_after(self, moment: float) -> float:
         """When the first order that began after @moment was acknowledged."""
