@@ -243,18 +243,18 @@ struct status_current { /* the current copy of a data folder */
     const char *node_name; /* NULL: no present node has one */
     int64_t time;          /* Unix seconds: it lacks nothing that was written before */
     int64_t behind_s;      /* the most that it lacks; 0: nothing */
-    bool is_newest_data;   /* the folder itself is out of reach */
+    bool is_newest_data;   /* the folder itself is out of reach, and no backup is newer */
 };
 
 /* The data folder of an instance. */
 struct status_data {
     const struct data_claim *claim;
-    bool kept;  /* the claim decides where the instance runs */
-    bool moves; /* it is to leave its drained node, or is on its way */
-    struct status_current current;
+    bool kept; /* the claim decides where the instance runs */
     enum status_data_problem problem;
     char text[STATUS_DATA_TEXT_MAX]; /* the problem and what to do; "": none */
     struct problem details;
+    bool moves; /* it is to leave its drained node, or is on its way */
+    struct status_current current;
 };
 
 struct status_pair {

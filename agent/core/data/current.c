@@ -87,13 +87,16 @@ static void measure(const struct data *data, const struct data_claim *claim,
     int64_t last_word = find_last_word(data, owner);
     int64_t equal_until = folder.copied == copy->value.fingerprint ? folder.copied_until : 0;
     bool is_equal = equal_until == VALUE_STILL;
-    int64_t end = last_word != 0 ? last_word : data->core->wall;
+    bool is_lost = is_out_of_reach(data, owner, claim);
+    int64_t end = last_word != 0 ? last_word : data->core->wall, backed_up;
 
     if (is_equal)
         equal_until = last_word - folder.interval_s;
     copy->complete_at = equal_until > copy->value.time ? equal_until : copy->value.time;
-    copy->is_newest_data = is_out_of_reach(data, owner, claim);
-    if (is_equal && !copy->is_newest_data)
+    /* The owner looks at its folder after each backup, so an equal copy has all that one has. */
+    (void)data_find_copy(data, claim->folder, &backed_up);
+    copy->is_newest_data = is_lost && (is_equal || copy->complete_at >= backed_up);
+    if (is_equal && !is_lost)
         copy->behind_s = 0;
     else
         copy->behind_s = end > copy->complete_at ? end - copy->complete_at : 1;

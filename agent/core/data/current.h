@@ -15,7 +15,7 @@ struct current_copy {
     struct value_current value;
     int64_t complete_at; /* Unix seconds: it lacks nothing that was written before */
     int64_t behind_s;    /* the most that it lacks; 0: the folder has not changed since */
-    bool is_newest_data; /* the folder itself is out of reach */
+    bool is_newest_data; /* the folder itself is out of reach, and no backup is newer */
 };
 
 /* A .folder or .watched_since of 0 withdraws the record. */

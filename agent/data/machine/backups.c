@@ -151,8 +151,10 @@ static void on_done(void *context, const struct copy_result *result)
     if (b->state == BACKUP_COPYING) /* else the next dump has begun */
         b->state = failed && b->is_dump ? BACKUP_DUMPED : BACKUP_IDLE;
     backups_end_attempt(b, !failed);
-    if (result->err.code == ERR_NONE)
+    if (result->err.code == ERR_NONE) {
         report_success(b, result);
+        currents_note_backup(b->machine, b->instance);
+    }
     release_instance(b);
     report_trouble(b, failed && settings != NULL ? result->err.text : NULL);
     if (b->state != BACKUP_DUMPING)

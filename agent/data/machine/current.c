@@ -221,6 +221,16 @@ static void scan_if_due(struct current_task *task)
         task->work = CURRENT_SCANNING;
 }
 
+void currents_note_backup(struct data_machine *machine, const char *instance)
+{
+    for (struct current_task *task = machine->currents; task != NULL; task = task->next) {
+        if (strcmp(task->instance, instance) != 0)
+            continue;
+        task->scan_at = MONO_ZERO;
+        pace_hurry(&task->pace);
+    }
+}
+
 /* ---- all tasks ---- */
 
 static bool has_folder(const struct data_machine *machine, const char *instance)

@@ -50,6 +50,20 @@ static void a_busy_folder_keeps_each_budget(void **state)
                   PACE_DAY_MS / PACE_TIME_SHARE);
 }
 
+static void a_hurried_round_still_keeps_the_budget(void **state)
+{
+    const mono_t now = {1000};
+    struct pace pace = {0};
+
+    (void)state;
+    pace_end_round(&pace, now, &(struct round_cost){.began = now});
+    pace_hurry(&pace);
+    assert_true(mono_reached(now, pace.next_at));
+    pace_end_round(&pace, now, &(struct round_cost){now, .written = 2 * PACE_WRITTEN_A_DAY});
+    pace_hurry(&pace);
+    assert_false(mono_reached(mono_add(now, PACE_DAY_MS), pace.next_at));
+}
+
 static void failures_are_repeated_ever_more_slowly(void **state)
 {
     const uint64_t least = DAYS * PACE_DAY_MS / PACE_RETRY_MAX_MS;
@@ -63,6 +77,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_small_folder_is_never_slowed_down),
         cmocka_unit_test(a_busy_folder_keeps_each_budget),
+        cmocka_unit_test(a_hurried_round_still_keeps_the_budget),
         cmocka_unit_test(failures_are_repeated_ever_more_slowly),
     };
 

@@ -483,10 +483,9 @@ static void a_second_folder_has_a_command_to_type(void **state)
 
     (void)state;
     w.status.data_count = 1;
-    w.data =
-        (struct status_data){&claim, true, .problem = STATUS_DATA_UNUSED,
-                             .text = "pi2 has another one. Both are kept: agentctl data lists them",
-                             .details.what = "pi2 has another one"};
+    w.data = (struct status_data){&claim, true, STATUS_DATA_UNUSED,
+                                  "pi2 has another one. Both are kept: agentctl data lists them",
+                                  .details.what = "pi2 has another one"};
     expect(SUMMARY_WARNING, "", "No app is down.", "run: agentctl data list notes.0");
     assert_string_equal(w.summary.cause, "pi2 has another one");
 }

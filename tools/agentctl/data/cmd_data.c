@@ -561,9 +561,9 @@ static const struct command_option data_options[] = {
 const struct command data_command = {
     .name = "data",
     .arguments =
-        "[list [NAME] | move NAME NODE | restore NAME [COPY] | new NAME | backup NAME | "
-        "verify NAME | export NAME [COPY] | remove NAME [COPY] | cancel NAME | switchover NAME | "
-        "promote NAME]",
+        "[list [NAME] | move NAME NODE | restore NAME [COPY] | restore --all | new NAME | "
+        "backup NAME | verify NAME | export NAME [COPY] | remove NAME [COPY] | cancel NAME | "
+        "switchover NAME | promote NAME]",
     .summary = "list, move, back up and restore the data folders of workloads",
     .help = "NAME is a workload, or an instance such as notes.1. All verbs work on any Pi.\n"
             "The datastore of k3s is called k3s, and a local-path volume NAMESPACE_CLAIM.\n"
@@ -572,7 +572,7 @@ const struct command data_command = {
             "  move     move the folder and the workload to another node\n"
             "  restore  replace the folder by its newest copy, or by COPY. That may also be\n"
             "           the old name of a renamed workload. A workload whose node is off\n"
-            "           gets its current copy, if it has one\n"
+            "           gets its current copy, unless a backup is newer\n"
             "  new      start with an empty folder\n"
             "  backup   make a copy or a dump now\n"
             "  verify   restore the newest copy into a scratch folder and check it there\n"

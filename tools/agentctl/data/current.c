@@ -49,11 +49,11 @@ static int install_copy(const struct context *context, const struct listing_item
     return data_perform(context, data_make_restore_request(item, &copy, node), operation, err);
 }
 
-static void print_outcome(const struct listing_item *item, const char *node)
+static void print_outcome(const struct listing_item *item, const char *source, const char *node)
 {
     char behind[LISTING_BEHIND_TEXT];
 
-    printf("%s was restored from its current copy and %s %s. ", item->name,
+    printf("%s was restored from %s and %s %s. ", item->name, source,
            item->off ? "is switched off. It will run on" : "is ready on", node);
     if (item->current.behind_s == 0)
         puts("That copy was up to date.");
@@ -63,14 +63,14 @@ static void print_outcome(const struct listing_item *item, const char *node)
 }
 
 static int await_start(const struct context *context, const struct listing_item *item,
-                       json_t *operation, struct err *err)
+                       const char *source, json_t *operation, struct err *err)
 {
     const char *node = member_string(operation, "node");
     int rc = item->off ? ERR_NONE : data_wait_ready(context, item->name, node, err);
 
     json_object_set_new(operation, "missingSeconds", json_integer(item->current.behind_s));
     if (rc == ERR_NONE && !context->json && !context->quiet)
-        print_outcome(item, node);
+        print_outcome(item, source, node);
     return rc;
 }
 
@@ -81,7 +81,7 @@ int data_restore_current(const struct context *context, const struct listing_ite
     int rc = install_copy(context, item, &operation, err);
 
     if (rc == ERR_NONE)
-        rc = await_start(context, item, operation, err);
+        rc = await_start(context, item, "its current copy", operation, err);
     if (rc == ERR_NONE && context->json)
         print_json(context, operation);
     json_decref(operation);
@@ -101,6 +101,23 @@ static int report_left(const struct listing_item *item)
     return err_exit_status(ERR_DEGRADED);
 }
 
+/* A backup may be newer than the current copy. *@operation is as in data_perform. */
+static int install_newest(const struct context *context, const struct listing *list,
+                          const struct listing_item *item, json_t **operation, struct err *err)
+{
+    const struct listing_entry *backup;
+    const char *node = NULL;
+
+    if (item->current.is_newest_data)
+        return install_copy(context, item, operation, err);
+    backup = choose_source(list, item, NULL, err);
+    if (backup != NULL && choose_is_default(item, backup, err))
+        node = choose_node(item, option_value(context, "--node"), backup->node, err);
+    if (node == NULL)
+        return err->code;
+    return data_perform(context, data_make_restore_request(item, backup, node), operation, err);
+}
+
 /* Adds an operation to @operations for each item that has got its folder. */
 static int install_all(const struct context *context, const struct listing *list,
                        json_t *operations)
@@ -116,11 +133,11 @@ static int install_all(const struct context *context, const struct listing *list
             continue;
         if (!item->current.is_newest_data && item->state != LISTING_WAITING)
             continue;
-        if (!item->current.is_newest_data)
+        if (item->current.node == NULL)
             status = report_left(item);
         else if (!confirm_instance_is_gone(context, item))
             status = err_exit_status(ERR_CONFLICT);
-        else if (install_copy(context, item, &operation, &err) != ERR_NONE)
+        else if (install_newest(context, list, item, &operation, &err) != ERR_NONE)
             status = fail(&err);
         else
             json_array_append(operations, operation);
@@ -147,8 +164,9 @@ static int restore_waiting(const struct context *context)
     json_array_foreach(operations, i, operation)
     {
         const struct listing_item item = listing_find(&list, member_string(operation, "name"));
+        const char *source = item.current.is_newest_data ? "its current copy" : "its newest backup";
 
-        if (await_start(context, &item, operation, &err) != ERR_NONE)
+        if (await_start(context, &item, source, operation, &err) != ERR_NONE)
             status = fail(&err);
     }
     if (context->json) {
