@@ -152,7 +152,8 @@ class Notes(Shop):
         before = [count_written(pi) for pi in pis]
         action()
         os.sync()
-        return [count_written(pi) - bytes_before for pi, bytes_before in zip(pis, before)]
+        return [count_written(pi) - bytes_before for pi, bytes_before in
+                zip(pis, before, strict=True)]
 
 
 def time_by_hand(notes: Notes) -> float:

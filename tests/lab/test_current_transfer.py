@@ -107,6 +107,26 @@ class Rounds(TransferTest):
         self.assertLess(sent, MIB // 2)
         self.assertEqual(flock.run("fincore", "-nbo", "RES", upload).stdout.strip(), "0")
 
+    def test_a_round_for_a_database_alone_keeps_the_rest_equal(self):
+        folder = self.home / "a[1]/b"
+        folder.mkdir(parents=True)
+        fill(folder / "db", "wal", 1000)
+        (folder / "upload").write_text("first")
+        self.give_to_user()
+        changes = [None, None, None, lambda: (folder / "upload").write_text("later"), None, None,
+                   lambda: (self.home / "new").mkdir(), None, None,
+                   lambda: (folder / "upload").unlink(), None, None]
+        with closing(sqlite3.connect(folder / "db")) as db:
+            for change in changes:
+                pay(db)
+                if change:
+                    change()
+                copied, wanted = ({path: found for path, found in describe(top).items()
+                                   if not path.name.startswith("db")}
+                                  for top in (self.round(), self.home))
+                self.assertEqual(copied, wanted)
+                self.assertTrue((self.whole() / "a[1]/b/db").exists())
+
     def test_a_writer_without_a_busy_timeout_never_fails(self):
         def write(path: Path, stop: threading.Event) -> None:
             with closing(sqlite3.connect(path, timeout=0)) as db:

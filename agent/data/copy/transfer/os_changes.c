@@ -23,10 +23,15 @@ static uint64_t read_stamp(void)
     return now.tv_sec > 0 ? (uint64_t)fingerprint_nanoseconds(now) : 0;
 }
 
+static bool has_new_status(const struct stat *st, uint64_t stamp)
+{
+    return fingerprint_nanoseconds(st->st_ctim) >= (int64_t)stamp;
+}
+
 static bool has_changed_since(const struct tree_entry *entry, uint64_t stamp)
 {
     return S_ISREG(entry->stat.st_mode) && !fingerprint_ignores(entry) &&
-           fingerprint_nanoseconds(entry->stat.st_ctim) >= (int64_t)stamp;
+           has_new_status(&entry->stat, stamp);
 }
 
 /* The length of the suffix by which @name would be a log of a SQLite file, or 0. */
@@ -45,11 +50,23 @@ static uint64_t digest_name(const struct tree_entry *entry)
                : 0;
 }
 
+/* Whether @entry, without a suffix of that length, names a SQLite file. */
+static bool is_of_database(const struct tree_entry *entry, size_t suffix)
+{
+    char name[NAME_MAX + 1] = "";
+    struct tree_entry database = {.dir = entry->dir, .name = name, .path = entry->path};
+
+    memcpy(name, entry->name, strnlen(entry->name, NAME_MAX) - suffix);
+    return os_fstatat(entry->dir, name, &database.stat, AT_SYMLINK_NOFOLLOW) == 0 &&
+           os_sqlite_has_header(&database);
+}
+
 /* ---- the plan ---- */
 
-void os_changes_begin(struct changes *changes)
+void os_changes_begin(struct changes *changes, int top)
 {
     uint64_t now = read_stamp();
+    struct stat st;
 
     /* After the clock was set back, a changed file may be older than the stamp. */
     *changes = (struct changes){.known = changes->known <= now ? changes->known : 0,
@@ -57,6 +74,7 @@ void os_changes_begin(struct changes *changes)
                                 .twin = changes->twin,
                                 .fingerprint = FINGERPRINT_EMPTY,
                                 .pass_stamp = now};
+    changes->has_others = os_fstat(top, &st) != 0 || has_new_status(&st, changes->known);
 }
 
 /* A write through a mapping changes the times of a file only if its page was clean. The kernel
@@ -79,6 +97,9 @@ int os_changes_add(struct changes *changes, const struct tree_entry *entry, stru
     if (has_changed_since(entry, changes->twin) &&
         fingerprint_nanoseconds(entry->stat.st_mtim) < (int64_t)changes->twin)
         changes->twin_misleads = true;
+    if (!changes->has_others && has_new_status(&entry->stat, changes->known))
+        changes->has_others = !S_ISREG(entry->stat.st_mode) ||
+                              !is_of_database(entry, measure_log_suffix(entry->name));
     *is_changed = has_changed_since(entry, changes->known);
     if (!*is_changed)
         return ERR_NONE;
@@ -102,17 +123,6 @@ static bool has_snapshot(const struct text *databases, const char *path, size_t 
         if (strncmp(databases->data + at, path, length) == 0 && databases->data[at + length] == 0)
             return true;
     return false;
-}
-
-/* Whether @entry, without a suffix of that length, names a SQLite file. */
-static bool is_of_database(const struct tree_entry *entry, size_t suffix)
-{
-    char name[NAME_MAX + 1] = "";
-    struct tree_entry database = {.dir = entry->dir, .name = name, .path = entry->path};
-
-    memcpy(name, entry->name, strnlen(entry->name, NAME_MAX) - suffix);
-    return os_fstatat(entry->dir, name, &database.stat, AT_SYMLINK_NOFOLLOW) == 0 &&
-           os_sqlite_has_header(&database);
 }
 
 static int review_entry(void *context, const struct tree_entry *entry, struct err *err)

@@ -11,13 +11,14 @@ struct changes {
     uint64_t stamp; /* the one that it gets: when the plan began */
     uint64_t twin;  /* the stamp of the other side, from which it copies the files that it lacks */
     bool twin_misleads; /* a file has changed since then, and may have kept its size and time */
+    bool has_others;    /* more has changed than SQLite files and their logs */
     uint64_t fingerprint;
     uint64_t pass_stamp; /* when the last walk began */
     uint64_t names;      /* a digest of the paths and inodes that it found */
     unsigned passes;
 };
 
-void os_changes_begin(struct changes *changes); /* before the walk of the plan */
+void os_changes_begin(struct changes *changes, int top); /* before the walk of the plan */
 
 /* Takes an entry of that walk, and names it to the receiver if it has changed. Sets *@is_changed.
  */

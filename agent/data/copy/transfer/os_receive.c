@@ -66,7 +66,7 @@ int receiver_take_plan(struct receiver *r, struct err *err)
 {
     struct relay_message message;
     const char *at = message.text;
-    uint64_t has_failed, twin_misleads = 0;
+    uint64_t has_failed, twin_misleads = 0, only_databases = 0;
     int rc;
 
     while ((rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
@@ -81,8 +81,10 @@ int receiver_take_plan(struct receiver *r, struct err *err)
     r->is_rescue = copy_read_number(&at, &has_failed) && has_failed != 0;
     if (r->request->kind == COPY_CURRENT &&
         (!copy_read_number(&at, &r->fingerprint) || !copy_read_number(&at, &r->stamp) ||
-         !copy_read_number(&at, &r->snapshot_bytes) || !copy_read_number(&at, &twin_misleads)))
+         !copy_read_number(&at, &r->snapshot_bytes) || !copy_read_number(&at, &twin_misleads) ||
+         !copy_read_number(&at, &only_databases)))
         return relay_unexpected(&message, err);
+    r->has_other_files = only_databases != 0;
     if (twin_misleads != 0)
         r->previous[0] = '\0';
     rsync_exclude_others(&r->excludes, r->request->only);
@@ -153,6 +155,21 @@ static int fetch_pass(struct receiver *r, const struct rsync_fetch *fetch, uint6
     return rc == ERR_NONE ? relay_receive(relay, answer, err) : rc;
 }
 
+/* A pass that leaves out all but the directories of the databases, and so walks no uploads. */
+static int fetch_parents(struct receiver *r, struct rsync_fetch fetch, uint64_t *bytes,
+                         struct relay_message *answer, struct err *err)
+{
+    struct text excludes = {0};
+    int rc;
+
+    rsync_keep_parents(&excludes, &r->databases);
+    fetch.excludes = &excludes;
+    rc = excludes.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                         : fetch_pass(r, &fetch, bytes, answer, err);
+    text_free(&excludes);
+    return rc;
+}
+
 /* The snapshots come first, so that each row has its files. The second session then gives their
  * directories the right owners. */
 int receiver_fetch(struct receiver *r, struct err *err)
@@ -184,6 +201,8 @@ int receiver_fetch(struct receiver *r, struct err *err)
     fetch.in_place = r->patches_files;
     fetch.has_holes = r->bytes > r->disk_bytes;
     fetch.keeps_others = false;
+    if (rc == ERR_NONE && r->has_other_files)
+        rc = fetch_parents(r, fetch, &bytes, &answer, err);
     while (rc == ERR_NONE && answer.type == RELAY_AGAIN)
         rc = fetch_pass(r, &fetch, &bytes, &answer, err);
     if (rc == ERR_NONE && answer.type != RELAY_SENT)

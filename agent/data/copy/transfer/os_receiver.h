@@ -30,8 +30,9 @@ struct receiver {
     struct text excludes;
     struct text databases; /* their paths, each with its terminating zero */
     unsigned database_count;
-    bool is_rescue;                              /* the disk of the source has failed */
-    uint64_t files, bytes, disk_bytes;           /* of the source */
+    bool has_other_files;              /* the target has them all, as they were at the plan */
+    bool is_rescue;                    /* the disk of the source has failed */
+    uint64_t files, bytes, disk_bytes; /* of the source */
     uint64_t fingerprint, stamp, snapshot_bytes; /* for a current copy */
 };
 

@@ -15,7 +15,8 @@ enum relay_type {
     RELAY_CHANGED = 'C',  /* S: the path of a file that has changed since that stamp */
     RELAY_DATABASE = 'X', /* S: the path of a SQLite file of which it has made a snapshot */
     RELAY_PLAN = 'P',     /* S: "FILES BYTES DISK-BYTES", and " 1" if its disk has failed. For a
-                           * current copy: "… FAILED FINGERPRINT STAMP SNAPSHOT-BYTES TWIN-MISLEADS" */
+                           * current copy: "… FAILED FINGERPRINT STAMP SNAPSHOT-BYTES TWIN-MISLEADS
+                           * ONLY-DATABASES" */
     RELAY_SERVE = 'N',    /* R: "snapshots" or "files"; an rsync session follows */
     RELAY_DATA = 'D',     /* both: bytes of rsync */
     RELAY_PROGRESS = 'G', /* R: "BYTES" */

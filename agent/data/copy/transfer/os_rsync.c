@@ -243,6 +243,20 @@ void rsync_exclude_others(struct text *excludes, const char *path)
     }
 }
 
+void rsync_keep_parents(struct text *excludes, const struct text *paths)
+{
+    for (size_t at = 0; at < paths->size; at += strlen(paths->data + at) + 1) {
+        const char *path = paths->data + at;
+
+        for (const char *end = strchr(path, '/'); end != NULL; end = strchr(end + 1, '/')) {
+            text_put(excludes, "+ ");
+            put_path(excludes, path, (size_t)(end - path), false);
+            text_append(excludes, "", 1);
+        }
+    }
+    text_append(excludes, "*", sizeof "*");
+}
+
 struct client {
     const struct rsync_fetch *fetch;
     int output;      /* rsync's standard output */

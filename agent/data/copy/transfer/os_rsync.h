@@ -50,6 +50,9 @@ void rsync_exclude(struct text *excludes, const char *path, const char *suffix);
 /* Adds patterns that match all but @path, what is below it, and the directories above it. */
 void rsync_exclude_others(struct text *excludes, const char *path);
 
+/* Adds patterns that match all but the directories above @paths. Each path ends with a zero. */
+void rsync_keep_parents(struct text *excludes, const struct text *paths);
+
 /* The client's remote shell, "agent-data rsh": it passes its connection to rsync_fetch and exits.
  * Returns the exit status. */
 int rsync_shell(void);

@@ -158,6 +158,7 @@ static int add_database(struct sender *s, const struct tree_entry *entry, struct
     if (rc == ERR_NONE)
         rc = take_snapshot(s, entry, &is_database, err);
     s->lacks_memory = rc == ERR_NOSPACE && !s->snapshots_on_disk;
+    s->changes.has_others = s->changes.has_others || !is_database;
     if (rc != ERR_NONE || !is_database)
         return rc;
     if (++s->database_count > TRANSFER_DATABASES_MAX)
@@ -205,7 +206,7 @@ static int make_plan(struct sender *s, struct err *err)
 {
     s->files = s->bytes = s->disk_bytes = s->database_count = 0;
     text_truncate(&s->databases, 0);
-    os_changes_begin(&s->changes);
+    os_changes_begin(&s->changes, s->top);
     return os_folder_walk(s->top, 0, plan_entry, s, err);
 }
 
@@ -239,10 +240,10 @@ static int send_plan(struct sender *s, struct err *err)
     snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64, s->files, s->bytes,
              s->disk_bytes);
     if (s->request->kind == COPY_CURRENT)
-        text_join(text, sizeof text, " ", "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %d", s->is_rescue,
-                  s->changes.fingerprint, s->changes.stamp,
+        text_join(text, sizeof text, " ", "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %d %d",
+                  s->is_rescue, s->changes.fingerprint, s->changes.stamp,
                   s->snapshots_on_disk ? UINT64_MAX - s->limits.budget : 0,
-                  s->changes.twin_misleads);
+                  s->changes.twin_misleads, s->database_count > 0 && !s->changes.has_others);
     else if (s->is_rescue)
         text_join(text, sizeof text, " ", "1");
     return rc == ERR_NONE ? relay_send(relay, RELAY_PLAN, text, err) : rc;
