@@ -16,7 +16,7 @@ variants:
   - when: release-0.6
     spec:
       workloads:
-        redis: {backup: {currentCopy: always}} # any beginning of its log is consistent
+        "@NAME@": {backup: {currentCopy: always}} # any beginning of its log is consistent
 link:
   # All users of one Redis share its channels, whatever their numbered database is.
   ownServer: true

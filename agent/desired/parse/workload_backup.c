@@ -82,7 +82,8 @@ static int read_current_copy(const struct object *object, const struct kind_work
     if (!w->backup.current)
         return object_error(object, field, "it needs a current copy to start from: %s",
                             copies_live_files ? "add currentCopy: auto"
-                                              : "remove this line, or stop and exec");
+                                              : "add currentCopy: always, if the program can start "
+                                                "from its files as they are at any moment");
     if (w->replicas > 1)
         return object_error(object, field, "only a workload with one replica can have this");
     if (w->hand_over || w->order == DESIRED_ORDER_START_FIRST)
