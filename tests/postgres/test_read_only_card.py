@@ -42,9 +42,12 @@ class OnlyCopy(flock.FlockTest):
         sick, well = self.flock.paired()
         self.flock.lose(well.name)
         self.flock.sql("CREATE TABLE IF NOT EXISTS worn AS SELECT 'intact' AS word")
-        self.flock.sql("CHECKPOINT")
         (path,) = self.flock.sql("SELECT pg_relation_filepath('worn')")
         (table,) = sick.state.glob(f"instances/postgres.0/*/{path}")
+        before = self.flock.server_pid(sick)
+        self.flock.must(sick, "restart", "postgres")  # only a superuser may ask for a checkpoint
+        eventually(lambda: self.flock.server_pid(sick) not in (None, before), self.flock.describe)
+        self.flock.sql("SELECT 1")
         table.write_bytes(table.read_bytes().replace(b"intact", b"broken"))
         flock.run("sync", table)
         self.strand(sick, well)

@@ -105,6 +105,13 @@ int data_check_moved(const struct context *context, const struct listing_item *i
     if (!context->quiet)
         fprintf(stderr, "Checking the data from the card of %s with a backup\n", item->node);
     rc = moved != NULL ? data_back_up(context, moved, &operation, err) : err->code;
+    /* The first dump may connect while the server's address is still arriving. Damage fails both.
+     */
+    if (moved != NULL && rc != ERR_NONE) {
+        json_decref(operation);
+        operation = NULL;
+        rc = data_back_up(context, moved, &operation, err);
+    }
     json_decref(operation);
     listing_free(&list);
     if (rc == ERR_NONE)
