@@ -27,7 +27,7 @@ class Settings(AppTest):
         self.assertRegex(settings, "(?s)name: A.*revision.*# mine")
 
         said = self.push("shop", {"Procfile": WEB + "release: echo new > ~/mode\n"})
-        self.assertRegex(said, r"(?s)data of shop is on (pi\d).*if \1 is off, shop waits.*"
+        self.assertRegex(said, r"(?s)data of shop is on (pi\d).*for a reboot of \1; after.*"
                                r"is at https://store.local/")
         self.expect("store", "/MODE", "v1 new")
         self.assertEqual(self.read(SETTINGS), settings)

@@ -51,6 +51,7 @@ class FullCardData(AppTest):
         self.assertEqual(read_rows(self.flock.folder / "export"), rows)
         self.assertEqual(list(full.run.rglob("*.db")), [])
 
+        flock.run("mount", "-o", f"remount,size={TOO_LARGE_FOR_MEMORY}", self.flock.run_folder)
         (full.state / "large.db").rename(folder / "large.db")
         card_lab.fill(full)
         self.assertIn("data move needs none", full.ctl("data", "backup", "notes").stderr)

@@ -96,7 +96,8 @@ class Recover(LinkTest):
         done = type_from_manual(self, "After a fire", input=from_windows, timeout=BACKUP_S)
         self.assertIn("redis-notes.0 is on cellar", done.stderr)
         self.check_apps()
-        self.assertIn("already", type_from_manual(self, "After a fire", input=sheet).stdout)
+        self.assertIn("nothing is left to do",
+                      type_from_manual(self, "After a fire", input=sheet).stdout)
 
         eventually(lambda: "off-site backup is complete" in self.shell("events").stdout,
                    self.pi1.headline, BACKUP_S)

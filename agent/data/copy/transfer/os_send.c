@@ -230,9 +230,13 @@ static int send_plan(struct sender *s, struct err *err)
     os_layer_read_caches(s->top, &s->caches);
     rc = make_plan(s, err);
     if (s->lacks_memory && !s->has_failed_disk) {
+        const struct err lack = *err; /* it names the database, and what helps */
+
         remove_snapshots(s);
         s->snapshots_on_disk = true;
         rc = make_plan(s, err);
+        if (rc == ERR_NOSPACE)
+            *err = lack;
     }
     for (size_t at = 0; rc == ERR_NONE && at < s->databases.size;
          at += strlen(s->databases.data + at) + 1)
