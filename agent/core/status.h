@@ -244,6 +244,7 @@ struct status_current { /* the current copy of a data folder */
     int64_t time;          /* Unix seconds: it lacks nothing that was written before */
     int64_t behind_s;      /* the most that it lacks; 0: nothing */
     bool is_newest_data;   /* the folder itself is out of reach, and no backup is newer */
+    bool is_restored;      /* the folder has just been restored from such a copy */
 };
 
 /* The data folder of an instance. */

@@ -94,6 +94,7 @@ struct listing_current listing_read_current(const json_t *json)
         .time = rfc3339_read(listing_text(json, "time")) / RFC3339_SECOND,
         .behind_s = json_integer_value(json_object_get(json, "behindSeconds")),
         .is_newest_data = get_flag(json, "newestData"),
+        .is_restored = get_flag(json, "restored"),
     };
 }
 
@@ -333,7 +334,7 @@ json_t *listing_time(int64_t seconds)
 json_t *listing_current_json(const struct listing_current *current)
 {
     if (current->node == NULL)
-        return json_pack("{s:n}", "node");
+        return json_pack("{s:n, s:b}", "node", "restored", current->is_restored);
     return json_pack("{s:s, s:o, s:I, s:b}", "node", current->node, "time",
                      listing_time(current->time), "behindSeconds", (json_int_t)current->behind_s,
                      "newestData", current->is_newest_data);

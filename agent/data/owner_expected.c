@@ -151,9 +151,9 @@ static void add_workload(struct listing_item *item, const struct self *self,
         const struct status_current *current = &status->data[i].current;
 
         if (strcmp(status->data[i].claim->instance, item->name) == 0)
-            item->current =
-                (struct listing_current){current->is_wanted, current->node_name, current->time,
-                                         current->behind_s, current->is_newest_data};
+            item->current = (struct listing_current){current->is_wanted,      current->node_name,
+                                                     current->time,           current->behind_s,
+                                                     current->is_newest_data, current->is_restored};
     }
     if (workload->backup.schedule != NULL)
         add_backup(item, self, status, workload);

@@ -390,8 +390,9 @@ static json_t *drifts(const struct status *status)
 
 static json_t *current_copy(const struct status_current *copy)
 {
-    return listing_current_json(&(struct listing_current){
-        copy->is_wanted, copy->node_name, copy->time, copy->behind_s, copy->is_newest_data});
+    return listing_current_json(&(struct listing_current){copy->is_wanted, copy->node_name,
+                                                          copy->time, copy->behind_s,
+                                                          copy->is_newest_data, copy->is_restored});
 }
 
 static json_t *data_folders(const struct status *status)

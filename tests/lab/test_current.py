@@ -53,7 +53,7 @@ class CurrentTest(SafeTest):
         return [name for name, _ in pi.processes() if not name.startswith("welcome.")]
 
     def assert_runs_on(self, pi: flock.Pi, *instances: str) -> None:
-        eventually(lambda: set(instances) <= dict(pi.processes()).keys(), pi.headline)
+        eventually(lambda: set(instances) <= dict(pi.processes()).keys(), pi.headline, 120)
 
 
 class Moves(CurrentTest):
@@ -118,6 +118,7 @@ class Restore(CurrentTest):
         self.flock.power_off(home)
         self.flock.heal()
         eventually(lambda: "lacks at most" in other.ctl("status").stdout, other.headline)
+        eventually(lambda: "data restore --all" in other.ctl("status").stdout, other.headline)
         self.assertEqual(self.running(other), [])
         done = json.loads(self.flock.must(other, "data", "restore", "--all", "-o", "json").stdout)
         self.assertEqual([(item["name"], item["missingSeconds"] > 0) for item in done["items"]],
@@ -125,6 +126,7 @@ class Restore(CurrentTest):
         for app in ("idle", "busy"):
             self.expect(app, "/notes", "first")
             self.add(app, "second")
+        self.assertIn("current copy already", other.ctl("data", "restore", "idle").stderr)
 
         self.flock.power_on(home)
         eventually(lambda: home.has_event("busy.0", "has writes that the copy lacked"), home.events)
@@ -135,13 +137,47 @@ class Restore(CurrentTest):
             self.assertEqual(self.notes(app), ["first", "second"])
 
 
+class Redis(CurrentTest):
+    def redis(self, pi: flock.Pi, command: str) -> str:
+        return self.shell("db", "open", "notes", "--in", "redis", pi=pi.name,
+                          input=command + "\n").stdout.strip()
+
+    def server_home(self) -> flock.Pi:
+        """Redis overwrites the environment by which Pi.processes would find it."""
+        item = next(item for item in self.pi1.items("data") if item["name"] == "redis-notes.0")
+        return next(pi for pi in self.flock.pis if pi.name == item["node"])
+
+    def test_its_keys_survive_a_drain_and_a_dead_card(self):
+        self.deploy("notes")
+        self.shell("add", "redis", "--for", "notes")
+        home = self.server_home()
+        other = self.flock.other(home)
+        self.redis(home, "set key moved")
+        self.flock.must(home, "drain")
+        self.flock.must(home, "wait", "drained")
+        self.assertIs(self.server_home(), other)
+        self.flock.must(home, "undrain")
+        self.flock.must(home, "wait", "healthy")
+        self.assertEqual(self.redis(other, "get key"), "moved")
+
+        self.redis(other, "set key copied")
+        copy = home.state / "data/current/redis-notes.0"
+        eventually(lambda: any(b"copied" in log.read_bytes() for log in copy.glob(
+            "ab"[int((copy / "info").read_text().split()[7])] + "/*/*.aof")), home.headline, 120)
+        self.flock.await_votes()
+        self.flock.power_off(other)
+        eventually(lambda: "data restore" in home.headline(), home.headline)
+        self.flock.must(home, "data", "restore", "--all")
+        self.assertEqual(self.redis(home, "get key"), "copied")
+
+
 class Failover(CurrentTest):
     def test_an_app_starts_from_its_copy_but_not_while_the_router_is_off(self):
         self.deploy("notes", worker=True)
         self.pull()
         self.flock.apply({"apps/notes/settings.yaml": json.dumps({
             "apiVersion": "covey.dev/v1", "kind": "Settings",
-            "spec": {"workloads": {"notes": {"backup": {"failoverAfterSeconds": 5}}}}})})
+            "spec": {"workloads": {"notes": {"backup": {"failoverAfterSeconds": 20}}}}})})
         self.expect("notes", "/", "text")
         self.add("notes", "first")
         self.await_all_good()
@@ -161,6 +197,7 @@ class Failover(CurrentTest):
         eventually(lambda: sum(b"first" in db.read_bytes() for db in copies.glob("?/app.db")) == 2,
                    other.headline, 150)
         self.flock.power_off(home)
+        eventually(lambda: "fail over after 20 s" in other.headline(), other.headline)
         self.assert_runs_on(other, "notes.0", "notes-worker.0")
         self.expect("notes", "/notes", "first")
         self.assertTrue(other.has_event("starts from its current copy"))

@@ -127,6 +127,19 @@ struct current_copy current_find(const struct data *data, const struct data_clai
     return found;
 }
 
+bool current_is_restored(const struct data *data, const struct data_claim *claim)
+{
+    const struct value_current used = current_read_copy(data, claim->node, claim->instance);
+    const struct peer *origin = flock_find(data->flock, used.origin);
+    int64_t backed_up;
+
+    if (!used.is_used || used.epoch + 1 != claim->epoch ||
+        (origin != NULL && flock_present(origin)))
+        return false;
+    (void)data_find_copy(data, claim->folder, &backed_up);
+    return backed_up < claim->since;
+}
+
 int64_t current_extend_backup(const struct data *data, const struct data_claim *claim,
                               int64_t newest)
 {

@@ -33,6 +33,10 @@ struct value_folder current_read_folder(const struct data *data, node_id member,
 /* The newest current copy of the folder of @claim. */
 struct current_copy current_find(const struct data *data, const struct data_claim *claim);
 
+/* Whether the folder of @claim was a current copy, the node that this came from is still away, and
+ * no backup has been made since. */
+bool current_is_restored(const struct data *data, const struct data_claim *claim);
+
 /* The time as of which the backup that was made at @newest has all data of @claim's folder. */
 int64_t current_extend_backup(const struct data *data, const struct data_claim *claim,
                               int64_t newest);

@@ -56,6 +56,35 @@ static const struct peer *find_absent_member(const struct data *data,
     return NULL;
 }
 
+static bool has_other_waiting(const struct data *data, const struct data_claim *claim)
+{
+    for (size_t i = 0; i < data->claims.count; i++) {
+        const struct data_claim *other = &data->claims.items[i];
+
+        if (other != claim && node_id_equal(other->node, claim->node) &&
+            current_find(data, other).is_newest_data)
+            return true;
+    }
+    return false;
+}
+
+/* Says if the instance of @claim will start from its copy without a command. */
+static void add_failover(const struct data *data, const struct data_claim *claim,
+                         const struct current_copy *current, struct problem *why)
+{
+    const struct peer *owner = flock_find(data->flock, claim->node);
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(data, claim->instance, &replica);
+
+    if (w == NULL || w->backup.failover_s == 0 || owner == NULL || flock_present(owner))
+        return;
+    if (current->behind_s <= CURRENT_LOSS_MAX_S)
+        text_join(why->what, sizeof why->what, ", ", "and it is set to fail over after %u s",
+                  (unsigned)w->backup.failover_s);
+    else
+        text_join(why->what, sizeof why->what, ", ", "which is too much for a failover");
+}
+
 /* Adds the newest copy and the command to @why. @condition is "", or ends in a comma. */
 static void add_way_out(const struct data *data, const struct data_claim *claim,
                         const char *condition, struct problem *why)
@@ -71,12 +100,18 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
         format_age(current.behind_s, age, sizeof age);
         text_join(why->what, sizeof why->what, "; ", "its copy on %s lacks at most the last %s",
                   current.holder->head.name, age);
+        add_failover(data, claim, &current, why);
     } else if (peer != NULL) {
         format_age(data->core->wall - time, age, sizeof age);
         text_join(why->what, sizeof why->what, "; ", "the newest copy is %s old, on %s", age,
                   peer->head.name);
     }
-    if (current.is_newest_data || peer != NULL) {
+    if (current.is_newest_data && has_other_waiting(data, claim)) {
+        advice_set(&why->next, "%s%s: {}. For all apps: {}", condition,
+                   has_condition ? " run" : "Run");
+        advice_add_command(&why->next, "agentctl data restore %s", find_name(data, claim));
+        advice_add_command(&why->next, "agentctl data restore --all");
+    } else if (current.is_newest_data || peer != NULL) {
         advice_set(&why->next, "%s%s: {}", condition, has_condition ? " run" : "Run");
         advice_add_command(&why->next, "agentctl data restore %s", find_name(data, claim));
     } else if (absent != NULL) {

@@ -6,10 +6,16 @@
 
 #define SOURCE_MAX (sizeof "data/current/" + INSTANCE_MAX)
 
+/* Any backup would then be older than what the first command has restored. */
+static bool is_repeated(const struct listing_item *item)
+{
+    return item->current.is_restored && item->state == LISTING_IN_USE;
+}
+
 bool data_takes_current(const struct listing_item *item, const char *argument)
 {
     return argument != NULL ? item->current.is_wanted && strcmp(argument, LISTING_CURRENT) == 0
-                            : item->current.is_newest_data;
+                            : item->current.is_newest_data || is_repeated(item);
 }
 
 /* The node that has the copy only renames it, so that one is preferred even to a new card. */
@@ -49,28 +55,31 @@ static int install_copy(const struct context *context, const struct listing_item
     return data_perform(context, data_make_restore_request(item, &copy, node), operation, err);
 }
 
-static void print_outcome(const struct listing_item *item, const char *source, const char *node)
+static void print_outcome(const struct listing_item *item, const char *source, const char *state,
+                          const char *node)
 {
     char behind[LISTING_BEHIND_TEXT];
 
     printf("%s was restored from %s and %s %s. ", item->name, source,
-           item->off ? "is switched off. It will run on" : "is ready on", node);
+           item->off ? "is switched off. It will run on" : state, node);
     if (item->current.behind_s == 0)
         puts("That copy was up to date.");
     else
         printf("What it wrote in its last %s on %s may be missing.\n",
                listing_format_behind(item->current.behind_s, behind), item->node);
+    fflush(stdout);
 }
 
-static int await_start(const struct context *context, const struct listing_item *item,
-                       const char *source, json_t *operation, struct err *err)
+static int report_start(const struct context *context, const struct listing_item *item,
+                        const char *source, bool waits, json_t *operation, struct err *err)
 {
     const char *node = member_string(operation, "node");
-    int rc = item->off ? ERR_NONE : data_wait_ready(context, item->name, node, err);
+    int rc = waits && !item->off ? data_wait_ready(context, item->name, node, err) : ERR_NONE;
 
     json_object_set_new(operation, "missingSeconds", json_integer(item->current.behind_s));
-    if (rc == ERR_NONE && !context->json && !context->quiet)
-        print_outcome(item, source, node);
+    if (!context->json && !context->quiet)
+        print_outcome(item, source, waits && rc == ERR_NONE ? "is ready on" : "is to start on",
+                      node);
     return rc;
 }
 
@@ -78,10 +87,16 @@ int data_restore_current(const struct context *context, const struct listing_ite
                          struct err *err)
 {
     json_t *operation;
-    int rc = install_copy(context, item, &operation, err);
+    int rc;
 
+    if (is_repeated(item))
+        return err_set(err, ERR_CONFLICT,
+                       "%s has its data from its current copy already, and is on %s. Nothing has "
+                       "changed. To go back to a backup, name one from: agentctl data list %s",
+                       item->name, item->node, item->name);
+    rc = install_copy(context, item, &operation, err);
     if (rc == ERR_NONE)
-        rc = await_start(context, item, "its current copy", operation, err);
+        rc = report_start(context, item, "its current copy", true, operation, err);
     if (rc == ERR_NONE && context->json)
         print_json(context, operation);
     json_decref(operation);
@@ -146,7 +161,8 @@ static int install_all(const struct context *context, const struct listing *list
     return status;
 }
 
-/* All get their folders before any is waited for, because one may depend on another. */
+/* All get their folders before any is waited for, because one may depend on another. For the
+ * same reason, none is waited for after a failure. */
 static int restore_waiting(const struct context *context)
 {
     json_t *operations = json_array(), *operation;
@@ -166,7 +182,7 @@ static int restore_waiting(const struct context *context)
         const struct listing_item item = listing_find(&list, member_string(operation, "name"));
         const char *source = item.current.is_newest_data ? "its current copy" : "its newest backup";
 
-        if (await_start(context, &item, source, operation, &err) != ERR_NONE)
+        if (report_start(context, &item, source, status == 0, operation, &err) != ERR_NONE)
             status = fail(&err);
     }
     if (context->json) {
