@@ -87,8 +87,9 @@ struct node_config {
     struct value_head head;   /* own name, key, admission, address, version */
     struct value_facts facts; /* labels come from the desired state */
     char architecture[16];    /* Debian's name; "": unknown */
-    uint32_t boot;            /* a number that is unique to this start of the agent */
-    bool coordinator;         /* holds the cluster key: authors the voter set */
+    struct debian system;
+    uint32_t boot;    /* a number that is unique to this start of the agent */
+    bool coordinator; /* holds the cluster key: authors the voter set */
     uint64_t seed;
     mono_t now;                          /* CLOCK_BOOTTIME */
     int64_t wall;                        /* Unix seconds */

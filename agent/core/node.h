@@ -207,6 +207,16 @@ bool node_is_stopped(const struct node *node, const char *instance);
 bool node_is_assigning(const struct node *node);
 /* Whether every member has stored the claims that this node knows. */
 bool node_claims_are_stored(const struct node *node);
+/* As in data/systems.h, for the folder of @instance and the node @member. */
+bool node_can_open(const struct node *node, const char *instance, node_id member);
+bool node_has_system_of(const struct node *node, const char *instance, node_id member);
+struct debian node_system(const struct node *node, node_id member);
+struct debian node_folder_system(const struct node *node, const char *instance);
+
+enum start_verdict { START_UNDECIDED, START_PASSED, START_FAILED };
+/* Whether the program of @instance, which has just come to this node, starts here. */
+enum start_verdict node_judge_start(const struct node *node, mono_t now, const char *instance);
+
 /* ---- current copies, as data/current.h and work/current/current.h describe them ---- */
 
 /* Whether the folder of @instance, wherever it is, is to have one. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/systems.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/current/current.h"
@@ -11,6 +12,11 @@
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/update/update_copy.h"
 #include "agent/desired/versions.h"
+
+#define START_FAILURES_MAX 3 /* in a row, after which a program counts as not starting */
+#define START_UNPROBED_MS                                                                          \
+    10000 /* a program without a probe has started when it has run so long                         \
+           */
 
 const struct data_claim *node_claim(const struct node *node, const char *instance)
 {
@@ -148,6 +154,52 @@ struct value_pair node_pair_copy(const struct node *node, const char *workload)
 bool node_yields(const struct node *node)
 {
     return node->flock.yields;
+}
+
+/* ---- systems ---- */
+
+bool node_can_open(const struct node *node, const char *instance, node_id member)
+{
+    const struct desired_workload *w = node_workload_of(node, instance);
+
+    return w == NULL || systems_can_open(&node->data, w, node_claim(node, instance), member);
+}
+
+bool node_has_system_of(const struct node *node, const char *instance, node_id member)
+{
+    const struct desired_workload *w = node_workload_of(node, instance);
+
+    return w == NULL || systems_match(&node->data, w, node_claim(node, instance), member);
+}
+
+struct debian node_system(const struct node *node, node_id member)
+{
+    return systems_of_node(&node->flock, member);
+}
+
+struct debian node_folder_system(const struct node *node, const char *instance)
+{
+    const struct data_claim *claim = node_claim(node, instance);
+
+    return claim != NULL ? systems_of_folder(&node->data, claim) : (struct debian){0};
+}
+
+enum start_verdict node_judge_start(const struct node *node, mono_t now, const char *instance)
+{
+    const struct instance *found = instance_find(&node->work, instance);
+    const struct supervise *machine = found != NULL ? &found->process->machine : NULL;
+    bool has_probe;
+
+    if (machine == NULL || found->workload == NULL)
+        return START_UNDECIDED;
+    if (machine->failures >= START_FAILURES_MAX || machine->state == SUPERVISE_FAILED)
+        return START_FAILED;
+    has_probe = found->workload->readiness.kind != DESIRED_PROBE_NONE ||
+                found->workload->startup.kind != DESIRED_PROBE_NONE;
+    if (process_counts(found->process) &&
+        (has_probe || mono_diff(now, machine->started_at) >= START_UNPROBED_MS))
+        return START_PASSED;
+    return START_UNDECIDED;
 }
 
 /* ---- current copies ---- */

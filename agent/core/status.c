@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/core/data/systems.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/flock/waits.h"
 #include "agent/core/health/headline.h"
@@ -93,6 +94,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
         out->has_door = front_door_state(work->flock, peer, &out->door_open);
         flock_load_of(work->flock, peer, &out->load);
         flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
+        out->system = systems_of_node(work->flock, peer->id);
         if (peer->quarantined)
             out->state = STATUS_QUARANTINED;
         if (peer->self || membership_find(work->flock->members, peer->id, &view) != ERR_NONE)

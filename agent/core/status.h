@@ -22,6 +22,7 @@
 #include "proto/record/value_pair.h"
 #include "proto/record/value_revision.h"
 #include "proto/record/value_trial.h"
+#include "proto/wire/debian.h"
 
 #define STATUS_HEADLINE_MAX 512
 #define STATUS_DATA_TEXT_MAX 400
@@ -59,6 +60,7 @@ struct status_node {
     uint8_t public_key[32];
     char architecture[16];      /* "armhf"; "": unknown */
     struct value_holdup holdup; /* VALUE_HOLDUP_NONE: there is none, or it does not say */
+    struct debian system;
 };
 
 /* Whether the node takes part in the cluster, so that its records are current. */
@@ -256,6 +258,7 @@ struct status_data {
     struct problem details;
     bool moves; /* it is to leave its drained node, or is on its way */
     struct status_current current;
+    struct debian system; /* that has written it; unknown without spec.dataFormat */
 };
 
 struct status_pair {

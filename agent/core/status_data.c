@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/systems.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/current/current.h"
 
@@ -207,6 +208,8 @@ int status_fill_data(const struct work *work, struct status *status)
         status->data_count++;
         out->claim = claim;
         out->kept = data_binds(data, claim, w);
+        if (w != NULL && w->data_format != NULL)
+            out->system = systems_of_folder(data, claim);
         describe_current(work, out);
         if (w == NULL) {
             out->problem = STATUS_DATA_ORPHAN;

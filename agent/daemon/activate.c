@@ -7,6 +7,7 @@
 
 #include "agent/daemon/agent.h"
 #include "agent/desired/cron/cron.h"
+#include "agent/process/os_platform.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_zone.h"
 #include "proto/base/build.h"
@@ -68,6 +69,7 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
              covey_build_suffix);
     snprintf(config->architecture, sizeof config->architecture, "%s",
              agent->executor.builder.platform.architecture);
+    config->system = os_platform_read_system();
     memcpy(config->router, known->router, sizeof config->router);
     value_head_admit(&config->head, &agent->trust.admission);
     config->head.addr = agent->self.address;

@@ -118,8 +118,9 @@ struct listing_item {
     const char *unreadable_secret; /* one of its secrets that a present node cannot open */
     const char *dump_node;         /* where backup.exec runs */
     const char *last_backup, *last_verified, *verification_problem;
-    json_t *unloaded;                   /* as in the entry of its folder */
-    json_t *operation;                  /* the DataOperation that is running on it */
+    json_t *unloaded;    /* as in the entry of its folder */
+    json_t *data_format; /* {"debian", "converts"} of a workload with spec.dataFormat */
+    json_t *operation;   /* the DataOperation that is running on it */
     const struct listing_entry *copies; /* newest first */
     const struct listing_entry *others; /* likewise: the folders that are not in use */
 

@@ -124,6 +124,7 @@ struct listing_item listing_read_item(json_t *json)
         .current = listing_read_current(json_object_get(json, "currentCopy")),
         .nodes = json_object_get(json, "nodes"),
         .unloaded = json_object_get(json, "unloaded"),
+        .data_format = json_object_get(json, "dataFormat"),
         .off = get_flag(json, "off"),
         .empty = get_flag(json, "empty"),
         .before_update = get_flag(json, "beforeUpdate"),
@@ -298,6 +299,8 @@ json_t *listing_write_item(const struct listing_item *item)
     put_size(json, "standbyBytes", item->standby_size);
     if (item->operation != NULL)
         json_object_set(json, "operation", item->operation);
+    if (item->data_format != NULL)
+        json_object_set(json, "dataFormat", item->data_format);
     if (item->unloaded != NULL)
         json_object_set(json, "unloaded", item->unloaded);
     put_text(json, "lastBackup", item->last_backup);

@@ -139,12 +139,27 @@ static int copy(void *io, node_id from, node_id to, const struct copy_request *r
     return copier_start(runner->copier, from, to, request, watcher, job, err);
 }
 
-static int load_dump(void *io, const char *instance, const struct copy_watcher *watcher,
-                     struct err *err)
+static int load_dump(void *io, const char *instance, bool is_import,
+                     const struct copy_watcher *watcher, struct err *err)
 {
     const struct data_runner *runner = io;
 
-    return copier_restore(runner->copier, instance, watcher, err);
+    return copier_restore(runner->copier, instance, is_import, watcher, err);
+}
+
+static int export(void *io, const char *instance, const struct copy_watcher *watcher,
+                  struct err *err)
+{
+    const struct data_runner *runner = io;
+
+    return copier_export(runner->copier, instance, watcher, err);
+}
+
+static void end_export(void *io, const char *instance)
+{
+    const struct data_runner *runner = io;
+
+    copier_end_export(runner->copier, instance);
 }
 
 static int verify(void *io, const char *name, const struct copy_watcher *watcher, struct err *err)
@@ -194,7 +209,9 @@ void data_runner_enter(struct data_runner *runner)
                                       .copy = copy,
                                       .cancel = copier_cancel,
                                       .load_dump = load_dump,
-                                      .verify = verify};
+                                      .verify = verify,
+                                      .export = export,
+                                      .end_export = end_export};
     const struct self *self = runner->self;
     struct uv_jobs *jobs = runner->copier->background;
 

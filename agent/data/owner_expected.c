@@ -6,6 +6,7 @@
 #include "agent/core/node_secrets.h"
 #include "agent/data/listing.h"
 #include "agent/data/owner.h"
+#include "agent/web/status_json.h"
 
 /* Whether only the claim keeps its instance on its node, and the manifest does not. */
 static bool is_unpinned(const struct self *self, const struct status *status,
@@ -192,12 +193,17 @@ static json_t *describe_instance(const struct self *self, const struct status *s
         add_workload(&item, self, status, workload);
         item.nodes = allowed_nodes(self, status, workload, claim);
     }
+    if (workload != NULL && workload->data_format != NULL)
+        item.data_format = json_pack("{s:o*, s:b}", "debian",
+                                     status_json_debian(node_folder_system(self->node, name)),
+                                     "converts", workload->data_format->export.command != NULL);
     if (workload != NULL && workload->cron && workload->apart_from != NULL) {
         snprintf(dumps_of, sizeof dumps_of, "%s.0", workload->apart_from);
         item.dumps_of = dumps_of;
     }
     json = listing_write_item(&item);
     json_decref(item.nodes);
+    json_decref(item.data_format);
     json_decref(reason);
     return json;
 }

@@ -269,6 +269,7 @@ struct desired_workload {
     struct desired_release release;
     /* NULL: it is no pair. A pair has one replica here: one instance, with copies on two nodes. */
     const struct desired_pair_hooks *pair;
+    const struct desired_data_format *data_format; /* NULL: every system opens its folder */
     uint64_t log_bytes;       /* kept per instance; 0: the agent's default */
     uint32_t log_age_s;       /* a file is rotated at this age; 0: never for its age */
     uint32_t max_unavailable; /* replicas away at a time while they are replaced */

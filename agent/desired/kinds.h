@@ -163,6 +163,10 @@ struct kind_backup {
     enum desired_current_copy current_copy;
 };
 
+struct kind_data_format {
+    const struct kind_hook *export, *import;
+};
+
 struct kind_pair {
     const char *address;
     const struct kind_hook *follow, *pair, *alone, *keeps_up;
@@ -216,6 +220,7 @@ struct kind_workload {
     const struct kind_probe *startup, *readiness, *liveness;
     const struct kind_strategy *strategy;
     const struct kind_backup *backup;
+    const struct kind_data_format *data_format;
     const struct kind_pair *pair;
 
     struct desired_schedule schedule;
@@ -300,7 +305,7 @@ extern const struct kind_row kinds[KIND_COUNT];
 /* Their specs; each fills a struct kind_workload. */
 extern const struct schema_table kind_workload_table, kind_cron_table;
 extern const struct schema_table kind_common_table; /* the base of both */
-extern const struct schema_table kind_exec_table, kind_backup_table;
+extern const struct schema_table kind_exec_table, kind_backup_table, kind_data_format_table;
 extern const struct schema_table kind_hook_exec_table, kind_pair_table;
 
 /* Of the others: struct kind_cluster, kind_vip, kind_route, kind_k3s, kind_secret. */

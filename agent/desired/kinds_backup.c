@@ -1,4 +1,4 @@
-/* The fields of a Workload's spec.backup. */
+/* The fields of a Workload's spec.backup and spec.dataFormat. */
 #include "agent/desired/kinds.h"
 #include "agent/desired/yaml/formats.h"
 
@@ -173,4 +173,51 @@ static const struct schema_field backup_fields[] = {
 const struct schema_table kind_backup_table = {
     .size = sizeof(struct kind_backup),
     .fields = backup_fields,
+};
+
+static const struct schema_field conversion_fields[] = {
+    {.name = "exec",
+     .type = SCHEMA_OBJECT,
+     .required = true,
+     .table = &kind_exec_table,
+     .offset = offsetof(struct kind_hook, exec),
+     .since = SCHEMA_0_6,
+     .help = "a program with the workload's user, environment, secrets, files and limits"},
+    {.name = "timeoutSeconds",
+     .type = SCHEMA_INTEGER,
+     .low = 1,
+     .high = RESTORE_TIMEOUT_MAX_S,
+     .normal = RESTORE_TIMEOUT_S,
+     .offset = offsetof(struct kind_hook, timeout_s),
+     .since = SCHEMA_0_6,
+     .help = "the program is killed after this time, and the workload runs on its old folder"},
+    {.name = NULL},
+};
+
+static const struct schema_table conversion_table = {
+    .size = sizeof(struct kind_hook),
+    .fields = conversion_fields,
+};
+
+static const struct schema_field data_format_fields[] = {
+    {.name = "export",
+     .type = SCHEMA_OBJECT,
+     .table = &conversion_table,
+     .offset = offsetof(struct kind_data_format, export),
+     .since = SCHEMA_0_6,
+     .help = "only the same release and word size opens the files. For agentctl data upgrade, this "
+             "writes all data of the stopped workload from HOME to BACKUP_DIR"},
+    {.name = "import",
+     .type = SCHEMA_OBJECT,
+     .table = &conversion_table,
+     .offset = offsetof(struct kind_data_format, import),
+     .since = SCHEMA_0_6,
+     .help = "runs on the newer system, and fills an empty HOME from that BACKUP_DIR. It must fail "
+             "unless it has loaded everything"},
+    {.name = NULL},
+};
+
+const struct schema_table kind_data_format_table = {
+    .size = sizeof(struct kind_data_format),
+    .fields = data_format_fields,
 };

@@ -113,6 +113,14 @@ static int search_files(void *context, const struct tree_entry *entry, struct er
     return ERR_NONE;
 }
 
+static struct debian read_system(int folder)
+{
+    char text[DEBIAN_TEXT] = "";
+
+    (void)os_file_read_into(folder, DEBIAN_FILE, O_NOFOLLOW | O_NONBLOCK, text, sizeof text);
+    return debian_parse(text, strlen(text));
+}
+
 void os_folders_read(const char *state_dir, const char *instance, struct data_folder *folder)
 {
     struct data_folder found = {0};
@@ -132,6 +140,7 @@ void os_folders_read(const char *state_dir, const char *instance, struct data_fo
             found.has_files =
                 os_folder_walk(dirfd(dir), 0, search_files, &search, NULL) != ERR_NONE;
             found.is_empty = search.entries + search.layer_entries == 0 && !found.has_files;
+            found.system = read_system(dirfd(dir));
             closedir(dir);
         }
         found.id = read_id(paths.id, &found.was_used);
@@ -278,6 +287,27 @@ int os_folders_set_aside(const char *state_dir, const char *instance, struct err
         return err_errno(err, ERR_IO, errno, "remove %s", paths.id);
     /* Last: a pair's folder without its mark would pass for a single workload's. */
     return rc == ERR_NONE ? os_marks_save(state_dir, instance, &(struct pair_mark){0}, err) : rc;
+}
+
+int64_t os_folders_last_aside(const char *state_dir, const char *instance)
+{
+    char path[PATH_MAX];
+    DIR *dir = os_path_format(path, NULL, "%s/data/aside/%s", state_dir, instance) == ERR_NONE
+                   ? open_directory(path)
+                   : NULL;
+    int64_t last = 0;
+
+    if (dir == NULL)
+        return 0;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        char *end;
+        int64_t time = strtoll(entry->d_name, &end, 10);
+
+        if (*end == '\0' && time > last)
+            last = time;
+    }
+    closedir(dir);
+    return last;
 }
 
 uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const char *name)

@@ -39,6 +39,9 @@ int os_folders_set_aside(const char *state_dir, const char *instance, struct err
 int os_folders_put_aside(const char *state_dir, const char *instance, const char *path, uint64_t id,
                          struct err *err);
 
+/* The highest SECONDS below data/aside/@instance; 0: there is none. */
+int64_t os_folders_last_aside(const char *state_dir, const char *instance);
+
 /* The id of data/aside/@instance/@name; 0: it had none. */
 uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const char *name);
 

@@ -23,7 +23,9 @@ static const char *state_dir(const struct folders *folders)
 static bool is_same_folder(const struct data_folder *a, const struct data_folder *b)
 {
     return a->id == b->id && a->exists == b->exists && a->has_files == b->has_files &&
-           a->is_empty == b->is_empty && a->was_used == b->was_used;
+           a->is_empty == b->is_empty && a->was_used == b->was_used &&
+           a->system.release == b->system.release && a->system.bits == b->system.bits &&
+           a->aside_time == b->aside_time;
 }
 
 static void on_timer(uv_timer_t *timer);
@@ -308,6 +310,7 @@ static void run_change(void *value, struct store *store)
 {
     struct change *c = value;
     const char *dir = state_dir(c->folders);
+    int64_t aside_before = os_folders_last_aside(dir, c->what.instance), aside_after;
 
     (void)store;
     if (c->kind == CHANGE_IDENTIFY)
@@ -319,6 +322,8 @@ static void run_change(void *value, struct store *store)
             c->rc = os_folders_set_aside(dir, c->what.instance, &c->err);
         while (c->rc == ERR_NOSPACE && os_disk_reserve_take(dir));
     os_folders_scan(dir, c->what.instance, &c->result);
+    aside_after = os_folders_last_aside(dir, c->what.instance);
+    c->result.aside_time = aside_after > aside_before ? aside_after : 0;
 }
 
 static void on_changed(void *value)

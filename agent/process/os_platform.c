@@ -1,6 +1,7 @@
 #include "agent/process/os_platform.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -18,20 +19,36 @@
 #define ARCHITECTURE "other"
 #endif
 
-#define CODENAME "\nVERSION_CODENAME="
+/* Sets @value to the first word of the line @key in /etc/os-release, if there is such a line. */
+static void read_release(const char *key, char *value, size_t size)
+{
+    char text[2048] = "\n", start[32];
+    const char *found;
+
+    (void)os_file_read_into(AT_FDCWD, "/etc/os-release", 0, text + 1, sizeof text - 1);
+    snprintf(start, sizeof start, "\n%s=", key);
+    found = strstr(text, start);
+    if (found == NULL)
+        return;
+    found += strlen(start);
+    found += found[0] == '"';
+    snprintf(value, size, "%.*s", (int)strspn(found, "abcdefghijklmnopqrstuvwxyz0123456789"),
+             found);
+}
 
 void os_platform_read(struct platform *platform)
 {
-    char text[2048] = "\n";
-    const char *name;
-
     *platform = (struct platform){ARCHITECTURE, "unknown"};
-    (void)os_file_read_into(AT_FDCWD, "/etc/os-release", 0, text + 1, sizeof text - 1);
-    name = strstr(text, CODENAME);
-    if (name == NULL)
-        return;
-    name += strlen(CODENAME);
-    name += name[0] == '"';
-    snprintf(platform->release, sizeof platform->release, "%.*s",
-             (int)strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789"), name);
+    read_release("VERSION_CODENAME", platform->release, sizeof platform->release);
+}
+
+struct debian os_platform_read_system(void)
+{
+    char name[16] = "", release[8] = "", text[DEBIAN_TEXT];
+
+    read_release("ID", name, sizeof name);
+    if (strcmp(name, "debian") == 0 || strcmp(name, "raspbian") == 0)
+        read_release("VERSION_ID", release, sizeof release);
+    snprintf(text, sizeof text, "%s %zu", release, sizeof(void *) * CHAR_BIT);
+    return debian_parse(text, strlen(text));
 }

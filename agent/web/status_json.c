@@ -108,24 +108,31 @@ static json_t *node_commit(const struct status_node *n)
     return state;
 }
 
+json_t *status_json_debian(struct debian system)
+{
+    if (system.release == 0)
+        return NULL;
+    return json_pack("{s:i, s:i}", "release", (int)system.release, "bits", (int)system.bits);
+}
+
 static json_t *node(const struct status_node *n)
 {
     char id[NODE_ID_TEXT];
 
     node_id_format(n->id, id);
-    return json_pack("{s:o, s:s, s:b, s:s, s:o, s:o, s:o, s:s, s:o, s:o, s:I, s:I, s:b, s:o, s:I, "
-                     "s:b, s:s*, s:o*}",
-                     "name", text(n->name), "id", id, "self", (int)n->self, "state",
-                     status_member_state_name(n->state), "address", address(&n->addr, true),
-                     "heardMs", optional_int(n->heard_ms, n->heard_ms >= 0), "rttMs",
-                     optional_int(n->rtt_ms, n->rtt_ms >= 0), "role",
-                     n->role == VALUE_ROLE_WITNESS ? "witness" : "agent", "version",
-                     text(n->version), "started", status_json_time(n->facts.started), "cpus",
-                     (json_int_t)n->facts.cpus, "memoryMiB", (json_int_t)n->facts.memory_mib,
-                     "draining", (int)n->facts.draining, "commit", node_commit(n), "epoch",
-                     (json_int_t)n->keys.epoch, "holder", (int)n->keys.holder, "architecture",
-                     n->architecture[0] != '\0' ? n->architecture : NULL, "machineAnswers",
-                     n->machine_answers ? json_true() : NULL);
+    return json_pack(
+        "{s:o, s:s, s:b, s:s, s:o, s:o, s:o, s:s, s:o, s:o, s:I, s:I, s:b, s:o, s:I, "
+        "s:b, s:s*, s:o*, s:o*}",
+        "name", text(n->name), "id", id, "self", (int)n->self, "state",
+        status_member_state_name(n->state), "address", address(&n->addr, true), "heardMs",
+        optional_int(n->heard_ms, n->heard_ms >= 0), "rttMs",
+        optional_int(n->rtt_ms, n->rtt_ms >= 0), "role",
+        n->role == VALUE_ROLE_WITNESS ? "witness" : "agent", "version", text(n->version), "started",
+        status_json_time(n->facts.started), "cpus", (json_int_t)n->facts.cpus, "memoryMiB",
+        (json_int_t)n->facts.memory_mib, "draining", (int)n->facts.draining, "commit",
+        node_commit(n), "epoch", (json_int_t)n->keys.epoch, "holder", (int)n->keys.holder,
+        "architecture", n->architecture[0] != '\0' ? n->architecture : NULL, "machineAnswers",
+        n->machine_answers ? json_true() : NULL, "debian", status_json_debian(n->system));
 }
 
 json_t *status_json_nodes(const struct status *status)

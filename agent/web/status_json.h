@@ -12,6 +12,7 @@
 
 /* New references; NULL when memory ran out. Times are RFC 3339 in UTC, null where there is none. */
 json_t *status_json(const struct status *status);
+json_t *status_json_debian(struct debian system); /* NULL: it is not known */
 json_t *status_json_nodes(const struct status *status);
 json_t *status_json_vips(const struct status *status);
 void status_json_add_app(const struct status *status, const struct status_app *app, json_t *item);

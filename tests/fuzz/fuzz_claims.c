@@ -1,4 +1,4 @@
-/* The records and the file of the data claims, and the mark of a pair. */
+/* The records and the file of the data claims, the mark of a pair, and the name of a system. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,6 +40,16 @@ static void try_mark(const uint8_t *data, size_t size)
         abort();
 }
 
+/* What is accepted has one spelling. */
+static void try_system(const uint8_t *data, size_t size)
+{
+    struct debian system = debian_parse((const char *)data, size);
+    char text[DEBIAN_TEXT];
+
+    if (system.release != 0 && memcmp(data, text, debian_format(system, text)) != 0)
+        abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct data_claim page[VALUE_CLAIMS_MAX];
@@ -50,6 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bool synced;
 
     try_mark(data, size);
+    try_system(data, size);
     if (value_claims_decode(data, size, page, &count) == ERR_NONE)
         (void)claims_merge_page(&claims, data, size);
     /* With a correct checksum, so that the input gets past it. */

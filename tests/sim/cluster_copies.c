@@ -78,6 +78,10 @@ static void read_source(struct copy_job *job)
         return;
     if (copy_source_is_copy(request->source)) /* the one that the operator has chosen */
         job->content = strtoull(strrchr(request->source, '/') + 1, NULL, 10);
+    else if (text_ends_with(request->source, COPY_EXPORT_SUFFIX) && from->data.exported == 0)
+        err_set(&job->result.err, ERR_NOTFOUND, "there is no such export");
+    else if (text_ends_with(request->source, COPY_EXPORT_SUFFIX))
+        job->content = from->data.exported;
     else if (!from->card.folders[i].exists)
         err_set(&job->result.err, ERR_NOTFOUND, "there is no such folder");
     else if (!copy_kind_is_staged(request->kind) && !request->live && card_is_open(from, i))

@@ -11,7 +11,15 @@
 #define RETRY_MS 50
 #define QUERY_PREFIX "data "
 
-enum call_kind { CALL_REQUEST, CALL_ANSWER, CALL_ASSIGN, CALL_CHANGE, CALL_SCAN };
+enum call_kind {
+    CALL_REQUEST,
+    CALL_ANSWER,
+    CALL_ASSIGN,
+    CALL_CHANGE,
+    CALL_SCAN,
+    CALL_EXPORT,
+    CALL_IMPORT
+};
 
 struct data_call {
     struct data_call *next;
@@ -20,6 +28,7 @@ struct data_call {
     data_done *done;
     data_answered *answered;
     data_scanned *scanned;
+    struct copy_watcher watcher; /* of a hook */
     void *context;
     struct err err;
     json_t *message;
@@ -250,6 +259,54 @@ static int scan(void *io, const char *instance, data_scanned *done, void *contex
     return ERR_NONE;
 }
 
+/* ---- the hooks of spec.dataFormat ---- */
+
+static int run_hook(struct machine *m, enum call_kind kind, const struct copy_watcher *watcher)
+{
+    struct cluster *c = m->cluster;
+    struct data_call call = {.kind = kind, .watcher = *watcher};
+
+    if (world_chance(c, 0.1))
+        err_set(&call.err, ERR_IO, "the hook has failed");
+    add_call(m, call, world_range(c, 10, world_chance(c, 0.3) ? 2 * DATA_HOLD_MS : 1000));
+    return ERR_NONE;
+}
+
+static int load_dump(void *io, const char *instance, bool is_import,
+                     const struct copy_watcher *watcher, struct err *err)
+{
+    (void)instance;
+    (void)is_import;
+    (void)err;
+    return run_hook(io, CALL_IMPORT, watcher);
+}
+
+static int export(void *io, const char *instance, const struct copy_watcher *watcher,
+                  struct err *err)
+{
+    (void)instance;
+    (void)err;
+    return run_hook(io, CALL_EXPORT, watcher);
+}
+
+/* A hook that is asked to stop may take its time. */
+static void end_export(void *io, const char *instance)
+{
+    (void)instance;
+    ((struct machine *)io)->data.exported = 0;
+}
+
+static void finish_hook(struct machine *m, const struct data_call *call)
+{
+    const struct copy_result result = {.err = call->err};
+
+    if (call->kind == CALL_EXPORT && card_is_open(m, SIM_EXPORTED))
+        cluster_break(m->cluster, "pi%zu runs a workload beside its export", m->index + 1);
+    if (call->kind == CALL_EXPORT)
+        m->data.exported = card_read(m, SIM_EXPORTED);
+    call->watcher.done(call->watcher.context, &result);
+}
+
 /* ---- the agent's loop ---- */
 
 static void finish_call(struct machine *m, const struct data_call *call)
@@ -258,6 +315,8 @@ static void finish_call(struct machine *m, const struct data_call *call)
         serve(m, call);
     } else if (call->kind == CALL_ANSWER) {
         deliver_answer(call);
+    } else if (call->kind == CALL_EXPORT || call->kind == CALL_IMPORT) {
+        finish_hook(m, call);
     } else if (call->kind == CALL_SCAN) { /* the content serves as the fingerprint */
         call->scanned(call->context, card_read(m, call->index));
     } else if (call->kind == CALL_ASSIGN && node_is_assigning(m->node)) {
@@ -320,7 +379,7 @@ void data_task(struct machine *m)
 
 void data_begin(struct machine *m)
 {
-    /* No scenario loads or verifies a dump: those steps only run programs. */
+    /* No scenario verifies a dump: that step only runs programs. */
     static const struct data_io io = {.now = read_now,
                                       .wall = read_wall,
                                       .draw = draw,
@@ -337,7 +396,10 @@ void data_begin(struct machine *m)
                                       .keep_current = currents_keep,
                                       .drop_current = currents_drop,
                                       .copy = copies_start,
-                                      .cancel = copies_cancel};
+                                      .cancel = copies_cancel,
+                                      .load_dump = load_dump,
+                                      .export = export,
+                                      .end_export = end_export};
     static const bool stopping = false;
 
     m->data = (struct sim_data){.machine = {&io, m, m->node, m->id, m->heads[m->index].name, "",

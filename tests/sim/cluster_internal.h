@@ -19,8 +19,9 @@
 #define ROUTERS_MAX 8
 #define SYNC_WAITING_MAX 32 /* as in agent/git/uv_sync.h */
 #define CRONS_MAX 4
-#define SIM_KEPT 3    /* instances whose data is followed */
-#define SIM_FOLDERS 5 /* those, and the first two under another name */
+#define SIM_KEPT 3     /* instances whose data is followed */
+#define SIM_EXPORTED 2 /* the one of them that has spec.dataFormat */
+#define SIM_FOLDERS 5  /* those, and the first two under another name */
 #define SHOP_INSTANCE "shop.0"
 #define STARTED_MAX 4096
 #define FOREVER INT64_MAX
@@ -162,6 +163,7 @@ struct sim_data { /* what agent/data/owner.c has */
     struct data_call *calls;
     struct copy_job *transfers;
     uint64_t staged[SIM_FOLDERS]; /* the content */
+    uint64_t exported;            /* likewise; only SIM_EXPORTED has that hook */
     int64_t tick_at, check_at;    /* true time */
     bool is_running;              /* the agent cannot be paused in the midst of that */
 };

@@ -49,7 +49,9 @@ void cluster_move_data(struct cluster *c, size_t node)
     size_t i = rng_index(c->rng, SIM_KEPT);
     const struct machine *from = find_holder(c, i);
 
-    if (from != NULL && from->index != node)
+    if (from != NULL && i == SIM_EXPORTED && world_chance(c, 0.6))
+        (void)data_request(&c->machines[node], make_request("upgrade", find_claim(from, i)));
+    else if (from != NULL && from->index != node)
         (void)data_request(&c->machines[node], make_request("move", find_claim(from, i)));
 }
 

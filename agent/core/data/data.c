@@ -1,4 +1,5 @@
 /* The claims in memory and on the disk, and this node's folders. */
+#include "agent/core/data/systems.h"
 #include "agent/core/data/data.h"
 
 #include <stdio.h>
@@ -286,7 +287,10 @@ void data_folder_seen(struct data *data, const struct data_folder *seen)
         return;
     if (folder->seen.id != seen->id)
         folder->retry_at = MONO_ZERO;
+    if (folder->seen.system.release != seen->system.release)
+        data->changed = true; /* its dumps may belong on another node now */
     folder->seen = *seen;
+    systems_publish_folder(data, seen);
     data->unpublished = true;
 }
 

@@ -266,6 +266,7 @@ int flock_create(struct flock *flock, const struct core *core, struct outbox *ou
                                      .sign = config->crypto.sign_record,
                                      .verify = config->crypto.verify_record,
                                      .ctx = config->crypto.context};
+    char system[DEBIAN_TEXT];
     struct peer *self;
     int rc;
 
@@ -290,6 +291,9 @@ int flock_create(struct flock *flock, const struct core *core, struct outbox *ou
     if (config->architecture[0] != '\0')
         flock_publish(flock, "architecture", (const uint8_t *)config->architecture,
                       strlen(config->architecture));
+    if (config->system.release != 0)
+        flock_publish(flock, DEBIAN_KEY, (const uint8_t *)system,
+                      debian_format(config->system, system));
     return ERR_NONE;
 }
 

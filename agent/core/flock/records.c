@@ -90,7 +90,8 @@ bool flock_is_for_work(const char *key)
 /* Records that affect placement. */
 static bool is_for_placement(const char *key)
 {
-    return text_starts_with(key, "unsealed/") || strcmp(key, VALUE_FINDING_KEY FLOCK_DISK) == 0;
+    return text_starts_with(key, "unsealed/") || text_starts_with(key, DEBIAN_KEY) ||
+           strcmp(key, VALUE_FINDING_KEY FLOCK_DISK) == 0;
 }
 
 /* Records of k3s Services and Ingresses. A change only sets a flag here too. */

@@ -16,6 +16,13 @@ bool check_pair_stopped(const struct status *status, size_t i, struct finding *o
 bool check_pair_alone(const struct status *status, size_t i, struct finding *out);
 bool check_pair_manual(const struct status *status, size_t i, struct finding *out);
 
+/* ---- conditions_systems.c ---- */
+bool check_data_too_old(const struct status *status, size_t i, struct finding *out);
+bool check_systems_differ(const struct status *status, size_t i, struct finding *out);
+/* Describes @pair if it has no standby because that node has another system. */
+bool explain_pair_by_systems(const struct status *status, const struct status_pair *pair,
+                             struct finding *out);
+
 /* ---- conditions_commits.c ---- */
 bool check_commit_refused(const struct status *status, size_t i, struct finding *out);
 bool check_commit_unhealthy(const struct status *status, size_t i, struct finding *out);

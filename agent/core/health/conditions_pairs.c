@@ -17,6 +17,8 @@ bool check_pair_alone(const struct status *status, size_t i, struct finding *out
 
     if (!pair->serves || pair->state == PAIR_PAIRED || pair->state == PAIR_WAITING)
         return false;
+    if (explain_pair_by_systems(status, pair, out))
+        return true;
     if (pair->state == PAIR_COPYING)
         advice_set(&out->next, "Wait for the copy. If it makes no progress, run: {}");
     else if (pair->state == PAIR_ALONE && !advice_is_given(&pair->details.next))

@@ -255,6 +255,9 @@ static bool repeats_cause(const struct finding *finding, const struct finding *c
     if (is_named(cause, "TieBreakerSilent") &&
         (is_named(finding, "PairNoFailover") || is_named(finding, "SingletonNoFailover")))
         return true;
+    /* What follows from the different systems has the same next step. */
+    if (is_named(finding, "SystemsDiffer"))
+        return strcmp(finding->next.commands[0], cause->next.commands[0]) == 0;
     if (finding->trouble != NULL && cause->trouble != NULL && rank(cause) >= IMPORTANCE_EXPLANATION)
         return strcmp(finding->trouble->node_name, cause->trouble->node_name) == 0;
     /* The affected apps have a line of their own. */

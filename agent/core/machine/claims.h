@@ -6,6 +6,7 @@
 #include "agent/desired/desired.h"
 #include "proto/base/text.h"
 #include "proto/record/value_data.h"
+#include "proto/wire/debian.h"
 
 #define CLAIMS_LIVE_MAX DESIRED_KEPT_MAX /* no claim is made while the cluster has this many */
 #define CLAIMS_NOTED_MAX 128   /* nor one of state DATA_NOTED, which leaves room for kept ones */
@@ -21,11 +22,14 @@ struct claims {               /* {0} is empty */
 /* A data folder on this node. All zero but .instance: there is none. */
 struct data_folder {
     char instance[DATA_INSTANCE_MAX];
-    uint64_t id;    /* 0: it has no identity yet */
-    bool exists;    /* the directory does; the identity is stored elsewhere */
-    bool has_files; /* at any depth; directories, sockets and pipes do not count */
-    bool is_empty;  /* it has no entry at all */
-    bool was_used;  /* it has had files under this identity */
+    uint64_t id;          /* 0: it has no identity yet */
+    bool exists;          /* the directory does; the identity is stored elsewhere */
+    bool has_files;       /* at any depth; directories, sockets and pipes do not count */
+    bool is_empty;        /* it has no entry at all */
+    bool was_used;        /* it has had files under this identity */
+    struct debian system; /* by its DEBIAN_FILE */
+    /* Only in the report of a change that has set a folder aside: that one's name; else 0. */
+    int64_t aside_time;
 };
 
 /* Whether an instance may start on @folder as the folder @id, and if not, why. A folder with files

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/systems.h"
 #include "agent/desired/versions.h"
 #include "proto/base/quote.h"
 #include "proto/base/shorten.h"
@@ -108,23 +109,40 @@ static bool may_be_standby(const struct work *work, const struct desired_workloa
            work_may_run(work, w, peer->id);
 }
 
-/* The standby stays where it is, also while its node is briefly away. */
+/* The first present node that may be the standby, and has the system of @claim unless that is NULL.
+ */
+static node_id find_standby(const struct work *work, const struct desired_workload *w,
+                            const struct data_claim *claim)
+{
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        if (flock_present(peer) && may_be_standby(work, w, peer) &&
+            systems_match(work->data, w, claim, peer->id))
+            return peer->id;
+    }
+    return NODE_NONE;
+}
+
+/* The standby stays where it is, also while its node is briefly away. A node with another system
+ * comes last. It may still have the same server, which only the hook "follow" can tell. */
 static node_id choose_standby(const struct work *work, const struct desired_workload *w,
-                              const struct pair *m)
+                              const struct data_claim *claim, const struct pair *m)
 {
     const struct peer *last =
         flock_find(work->flock, node_id_none(m->peer.node) ? m->mark.partner : m->peer.node);
     int64_t hold_down_ms = (int64_t)work->core->desired->hold_down_s * 1000;
     node_id absent = may_be_standby(work, w, last) ? last->id : NODE_NONE;
+    bool may_stay = !node_id_none(absent) &&
+                    (flock_present(last) || mono_diff(work->core->now, last->since) < hold_down_ms);
+    node_id other;
 
-    if (!node_id_none(absent) &&
-        (flock_present(last) || mono_diff(work->core->now, last->since) < hold_down_ms))
+    if (may_stay && systems_match(work->data, w, claim, absent))
         return absent;
-    for (size_t i = 0; i < work->flock->peer_count; i++)
-        if (flock_present(&work->flock->peers[i]) &&
-            may_be_standby(work, w, &work->flock->peers[i]))
-            return work->flock->peers[i].id;
-    return absent;
+    other = find_standby(work, w, claim);
+    if (node_id_none(other) && !may_stay)
+        other = find_standby(work, w, NULL);
+    return node_id_none(other) ? absent : other;
 }
 
 static void build_view(const struct work *work, const struct pair_copy *copy,
@@ -158,7 +176,7 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
     view->leaves =
         flock_self(work->flock)->facts.draining || !work_may_run(work, w, work->core->config.self);
     if (m->mark.role == PAIR_ROLE_SOLE || m->storing)
-        view->candidate = choose_standby(work, w, m);
+        view->candidate = choose_standby(work, w, claim, m);
     view->peer_is_old = peer != NULL && peer->head.version[0] != '\0' &&
                         versions_schema(peer->head.version) < SCHEMA_0_4;
     view->claims_from = leases_claims_from(work->addresses->leases);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/systems.h"
 #include "agent/core/work/pairs.h"
 
 /* A singleton's standing on this node is its rank, or one of these. */
@@ -239,8 +240,8 @@ static bool may_have_data(const struct desired_workload *w, const struct data_cl
 }
 
 /* Marks the nodes that @w must avoid for reasons other than labels. A backup runs where its
- * workload cannot, so that it is on another SD card. If there is no such node, it runs beside
- * it. */
+ * workload cannot, so that it is on another SD card. If there is no such node with the same system,
+ * it runs beside it. */
 static void mark_excluded_nodes(const struct work *work, const struct desired_workload *w,
                                 struct place_node *nodes, size_t count)
 {
@@ -253,11 +254,13 @@ static void mark_excluded_nodes(const struct work *work, const struct desired_wo
         nodes[i].kept_off = nodes[i].shut_out = false;
     if (!work->placement.is_plan) /* the nodes report on the secrets that are applied */
         sealed_exclude_nodes(work, w, nodes, count);
-    for (size_t i = 0; backed_up != NULL && i < count; i++)
-        elsewhere |= nodes[i].usable && place_eligible(w, &nodes[i]) &&
+    for (size_t i = 0; backed_up != NULL && i < count; i++) {
+        nodes[i].kept_off = !systems_match(work->data, backed_up, claim, nodes[i].id);
+        elsewhere |= nodes[i].usable && !nodes[i].kept_off && place_eligible(w, &nodes[i]) &&
                      !may_have_data(backed_up, claim, &nodes[i]);
+    }
     for (size_t i = 0; elsewhere && i < count; i++)
-        nodes[i].kept_off = may_have_data(backed_up, claim, &nodes[i]);
+        nodes[i].kept_off = nodes[i].kept_off || may_have_data(backed_up, claim, &nodes[i]);
 }
 
 /* Whether a kept instance can stay placed on @peer. A drain does not count, nor does the time that

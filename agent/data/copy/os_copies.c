@@ -484,10 +484,10 @@ int os_staged_remove(const char *state_dir, const char *name, struct err *err)
 void os_copies_sweep(const char *state_dir)
 {
     static const char *const patterns[] = {
-        "data/copies/*/*/" COPY_PART "*",      "data/copies/*/*/*" REMOVED,
-        "data/staging/*/" COPY_PART "*",       "data/snapshots/*/*/" COPY_PART "*",
-        "instances/*.*" RESTORE_SUFFIX,        "instances/*" VERIFY_SUFFIX,
-        "data/staging/" VERIFY_STAGED "/files"};
+        "data/copies/*/*/" COPY_PART "*",   "data/copies/*/*/*" REMOVED,
+        "data/staging/*/" COPY_PART "*",    "data/snapshots/*/*/" COPY_PART "*",
+        "instances/*.*" RESTORE_SUFFIX,     "instances/*" VERIFY_SUFFIX,
+        "instances/*.*" COPY_EXPORT_SUFFIX, "data/staging/" VERIFY_STAGED "/files"};
     char parent[PATH_MAX];
     glob_t found;
 

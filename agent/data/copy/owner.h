@@ -46,9 +46,16 @@ void copier_cancel(struct copy_job *job);
  * place at os_staged_path. It runs the workload's backup.restore with the workload's user, secrets,
  * files and limits, an empty HOME and the dump in BACKUP_DIR. The instance and its present folder
  * are not involved. Only watcher->done is called. Errors: ERR_NOTFOUND (no such workload, or it has
- * no backup.restore), ERR_BUSY, ERR_NOMEM. */
-int copier_restore(struct copier *copier, const char *instance, const struct copy_watcher *watcher,
-                   struct err *err);
+ * no backup.restore), ERR_BUSY, ERR_NOMEM. With @is_import, the hook is dataFormat.import. */
+int copier_restore(struct copier *copier, const char *instance, bool is_import,
+                   const struct copy_watcher *watcher, struct err *err);
+
+/* Runs dataFormat.export on the folder of @instance, which must stay stopped until watcher->done.
+ * Its BACKUP_DIR is instances/INSTANCE.export. Errors: as above. */
+int copier_export(struct copier *copier, const char *instance, const struct copy_watcher *watcher,
+                  struct err *err);
+/* Stops that hook if it runs, and else removes what it has written. */
+void copier_end_export(struct copier *copier, const char *instance);
 
 /* Verifies the newest copy of @name on this node now. Only watcher->done is called. Errors:
  * ERR_NOTFOUND, ERR_BUSY (another verification is running, or a newer copy is arriving). */

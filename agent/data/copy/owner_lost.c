@@ -8,7 +8,8 @@
 #include "agent/data/copy/owner_inside.h"
 #include "agent/sys/os_clock.h"
 
-#define SETTLE_S 60 /* for a tick to start its run, and for a run's dump to be published */
+#define SETTLE_S 60       /* for a tick to start its run, and for a run's dump to be published */
+#define SENT_BEFORE_S 900 /* a dump that is sent and then stored here has two times, this close */
 
 struct lost_dump {
     struct lost_dump *next;
@@ -42,8 +43,9 @@ static bool has_recent_run(const struct status *status, const char *job, const c
     return false;
 }
 
-/* The node that has @job, if that is one of the @holders and ready for a run; else NODE_NONE. */
-static node_id find_runner(const struct copier *copier, const char *job,
+/* The node that has @job, if it is ready for a run whose dump reaches one of the @holders; else
+ * NODE_NONE. With @is_sent, a dump that is made on this node does. */
+static node_id find_runner(const struct copier *copier, const char *job, bool is_sent,
                            const struct backup_holder *holders, size_t count)
 {
     struct status *status = self_status(copier->self);
@@ -57,7 +59,8 @@ static node_id find_runner(const struct copier *copier, const char *job,
                 runner = status->nodes[i].id;
     status_free(status);
     for (size_t i = 0; i < count; i++)
-        if (node_id_equal(holders[i].id, runner))
+        if (node_id_equal(holders[i].id, runner) ||
+            (is_sent && holders[i].present && node_id_equal(runner, copier->self->identity.id)))
             return runner;
     return NODE_NONE;
 }
@@ -94,18 +97,19 @@ static void request_if_lost(struct copier *copier, const struct desired_workload
     size_t count;
     struct backup_holder *holders = node_backup_holders(node, claim->folder, now, &count);
     int64_t own = node_newest_copy(node, claim->node, claim->folder);
+    bool is_sent = w->data_format != NULL; /* machine/backups.c */
     node_id runner = NODE_NONE;
 
     plan.since = claim->since;
     plan.waits = own == 0;
     if (holders != NULL && own <= wall + BACKUP_SKEW_S)
-        ignore_older(holders, count, own);
+        ignore_older(holders, count, is_sent ? own - SENT_BEFORE_S : own);
     snprintf(job, sizeof job, "%.100s-backup", w->name);
     if (holders != NULL && backup_has_copy(holders, count))
         *schedule = (struct backup){.had_copy = true};
     else if (holders != NULL &&
              backup_step(schedule, &plan, holders, count, now, wall - SETTLE_S) >= 0)
-        runner = find_runner(copier, job, holders, count);
+        runner = find_runner(copier, job, is_sent, holders, count);
     free(holders);
     if (node_id_none(runner))
         return;

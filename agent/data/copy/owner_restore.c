@@ -1,6 +1,6 @@
-/* Runs backup.restore as the process INSTANCE.restore, and the hooks of a verification as
- * INSTANCE.verify. Such a process has a shim and a sandbox like the workload's own, but the node's
- * state machine does not know it. */
+/* Runs backup.restore and dataFormat.import as the process INSTANCE.restore, the hooks of a
+ * verification as INSTANCE.verify, and dataFormat.export as INSTANCE.export. Such a process has a
+ * shim and a sandbox like the workload's own, but the node's state machine does not know it. */
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +13,13 @@
 
 #define EXIT_PARTIAL 65 /* of backup.verify: only what its last line names does not restore */
 
+enum hook { HOOK_RESTORE, HOOK_VERIFY, HOOK_IMPORT, HOOK_EXPORT };
+
+static const char *const hook_names[] = {[HOOK_RESTORE] = "backup.restore",
+                                         [HOOK_VERIFY] = "backup.verify",
+                                         [HOOK_IMPORT] = "dataFormat.import",
+                                         [HOOK_EXPORT] = "dataFormat.export"};
+
 struct restore {
     struct copier *copier;
     struct restore *next;
@@ -20,7 +27,8 @@ struct restore {
     char instance[INSTANCE_MAX - sizeof RESTORE_SUFFIX];
     char process[INSTANCE_MAX];
     bool is_test; /* it is part of a verification */
-    bool is_verify, is_dump;
+    enum hook hook;
+    bool is_dump;
     bool started;
     struct err failure; /* of the command */
 };
@@ -30,10 +38,16 @@ static const char *const idle[] = {"/usr/bin/nice", "-n19", "/usr/bin/ionice", "
 
 #define IDLE_WORDS (sizeof idle / sizeof idle[0])
 
-static const struct desired_hook *find_hook(const struct restore *restore,
-                                            const struct desired_workload *workload)
+/* Its command is NULL if @workload, which may be NULL, has no such hook. */
+static struct desired_hook find_hook(enum hook hook, const struct desired_workload *workload)
 {
-    return restore->is_verify ? &workload->backup.verify : &workload->backup.restore;
+    bool is_of_format = hook == HOOK_IMPORT || hook == HOOK_EXPORT;
+
+    if (workload == NULL || (is_of_format && workload->data_format == NULL))
+        return (struct desired_hook){0};
+    if (is_of_format)
+        return hook == HOOK_IMPORT ? workload->data_format->import : workload->data_format->export;
+    return hook == HOOK_VERIFY ? workload->backup.verify : workload->backup.restore;
 }
 
 static struct restore *find_restore(const struct copier *copier, const char *process)
@@ -67,7 +81,7 @@ static void finish_restore(struct restore *restore)
     struct copy_result result = {0};
 
     restore->started = false;
-    if (restore->is_test ||
+    if (restore->is_test || restore->hook == HOOK_EXPORT ||
         copier_run(restore->copier, verb, restore->instance, &watcher, &result.err) != ERR_NONE)
         on_finished(restore, &result);
 }
@@ -83,24 +97,35 @@ static const char **add_idle_priority(const char *const *args, bool is_idle)
     return words;
 }
 
+static int find_folders(const struct restore *restore, char home[PATH_MAX], char dump[PATH_MAX])
+{
+    const char *state_dir = restore->copier->self->config->state_dir;
+    const char *process = restore->process;
+    bool is_export = restore->hook == HOOK_EXPORT;
+    int rc = is_export
+                 ? os_path_format(home, NULL, "%s/instances/%s", state_dir, restore->instance)
+                 : os_path_format(home, NULL, "%s/instances/%s/" RESTORE_HOME, state_dir, process);
+
+    if (rc != ERR_NONE)
+        return rc;
+    return os_path_format(dump, NULL, "%s/instances/%s%s", state_dir, process,
+                          is_export ? "" : "/" RESTORE_DUMP);
+}
+
 /* Adds HOME, BACKUP_DIR, BACKUP_TIMEOUT and BACKUP_VERIFY to what the node has rendered. */
 static void start_command(void *context, const struct effect_start *rendered)
 {
     struct restore *restore = context;
-    const char *state_dir = restore->copier->self->config->state_dir;
     struct desired_pair *env = calloc(rendered->env.count + 4, sizeof *env);
     const char **args = add_idle_priority(rendered->args, restore->is_test);
     size_t count = rendered->env.count;
     struct desired_workload workload = *rendered->workload;
     struct effect_start start = *rendered;
     char home[PATH_MAX], dump[PATH_MAX], timeout[24];
-    int64_t timeout_s = find_hook(restore, &workload)->timeout_s;
+    const char *const export_paths[] = {dump, NULL};
+    int64_t timeout_s = find_hook(restore->hook, &workload).timeout_s;
 
-    if (env == NULL || args == NULL ||
-        os_path_format(home, NULL, "%s/instances/%s/" RESTORE_HOME, state_dir, restore->process) !=
-            ERR_NONE ||
-        os_path_format(dump, NULL, "%s/instances/%s/" RESTORE_DUMP, state_dir, restore->process) !=
-            ERR_NONE) {
+    if (env == NULL || args == NULL || find_folders(restore, home, dump) != ERR_NONE) {
         free(env);
         free((void *)args);
         err_set(&restore->failure, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
@@ -117,6 +142,10 @@ static void start_command(void *context, const struct effect_start *rendered)
         env[count++] = (struct desired_pair){"BACKUP_VERIFY", "1"};
     if (workload.working_dir == NULL)
         workload.working_dir = home;
+    if (restore->hook == HOOK_EXPORT) { /* it shares the instance's folder, and writes to its own */
+        workload.data_from = workload.name;
+        workload.security.writable_paths = export_paths;
+    }
     start.workload = &workload;
     start.home = home;
     start.env = (struct desired_map){.pairs = env, .count = count};
@@ -128,17 +157,17 @@ static void start_command(void *context, const struct effect_start *rendered)
     free((void *)args);
 }
 
-static const struct desired_workload *find_workload(const struct copier *copier,
+static const struct desired_workload *find_workload(const struct copier *copier, enum hook hook,
                                                     const char *instance, struct err *err)
 {
     const struct desired_workload *workload = copier_workload(copier, instance);
 
-    if (workload != NULL && workload->backup.restore.command != NULL)
+    if (find_hook(hook, workload).command != NULL)
         return workload;
     err_set(err, ERR_NOTFOUND,
-            "the workload of %.100s has no spec.backup.restore, which turns a dump into its "
-            "folder. Add it: agentctl explain Workload.spec.backup.restore",
-            instance);
+            "the workload of %.100s has no spec.%s%s. Add it: agentctl explain Workload.spec.%s",
+            instance, hook_names[hook],
+            hook == HOOK_EXPORT ? "" : ", which turns a dump into its folder", hook_names[hook]);
     return NULL;
 }
 
@@ -157,7 +186,7 @@ static int start_hook(struct restore *restore, const struct desired_workload *fo
 {
     struct desired_workload workload = *found;
 
-    workload.command = find_hook(restore, found)->command;
+    workload.command = find_hook(restore->hook, found).command;
     workload.references = true;
     workload.port_count = 0;
     workload.hand_over = false;
@@ -173,9 +202,10 @@ static void on_prepared(void *context, const struct copy_result *result)
     struct restore *restore = context;
     const struct desired_workload *found = NULL;
 
-    restore->failure = result->err;
-    if (result->err.code == ERR_NONE)
-        found = find_workload(restore->copier, restore->instance, &restore->failure);
+    if (restore->failure.code == ERR_NONE)
+        restore->failure = result->err;
+    if (restore->failure.code == ERR_NONE)
+        found = find_workload(restore->copier, restore->hook, restore->instance, &restore->failure);
     if (found == NULL || start_hook(restore, found, &restore->failure) != ERR_NONE)
         finish_restore(restore);
 }
@@ -192,12 +222,12 @@ int copier_test_hook(struct copier *copier, const char *instance, bool is_verify
                                 .next = copier->restores,
                                 .watcher = *watcher,
                                 .is_test = true,
-                                .is_verify = is_verify,
+                                .hook = is_verify ? HOOK_VERIFY : HOOK_RESTORE,
                                 .is_dump = is_dump};
     snprintf(restore->instance, sizeof restore->instance, "%s", instance);
     snprintf(restore->process, sizeof restore->process, "%s" VERIFY_SUFFIX, restore->instance);
     copier->restores = restore;
-    if (workload == NULL || find_hook(restore, workload)->command == NULL)
+    if (find_hook(restore->hook, workload).command == NULL)
         err_set(&restore->failure, ERR_NOTFOUND, "its spec.backup has changed");
     else if (node_check_programs(copier->self->node, workload, &restore->failure) == ERR_NONE &&
              start_hook(restore, workload, &restore->failure) == ERR_NONE)
@@ -219,24 +249,29 @@ void copier_stop_test(struct copier *copier, const char *instance)
     uv_instances_stop(copier->instances, &(struct effect_stop){.instance = process});
 }
 
-int copier_restore(struct copier *copier, const char *instance, const struct copy_watcher *watcher,
-                   struct err *err)
+static int prepare_hook(struct copier *copier, enum hook hook, const char *instance,
+                        const struct copy_watcher *watcher, struct err *err)
 {
+    bool is_export = hook == HOOK_EXPORT;
     struct restore *restore;
     int rc;
 
-    if (find_workload(copier, instance, err) == NULL)
+    if (find_workload(copier, hook, instance, err) == NULL)
         return ERR_NOTFOUND;
     restore = calloc(1, sizeof *restore);
     if (restore == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    *restore = (struct restore){
-        .copier = copier, .next = copier->restores, .watcher = *watcher, .is_dump = true};
+    *restore = (struct restore){.copier = copier,
+                                .next = copier->restores,
+                                .watcher = *watcher,
+                                .hook = hook,
+                                .is_dump = true};
     snprintf(restore->instance, sizeof restore->instance, "%s", instance);
-    snprintf(restore->process, sizeof restore->process, "%s" RESTORE_SUFFIX, restore->instance);
+    snprintf(restore->process, sizeof restore->process, "%s%s", restore->instance,
+             is_export ? COPY_EXPORT_SUFFIX : RESTORE_SUFFIX);
     rc = find_restore(copier, restore->process) != NULL
-             ? err_set(err, ERR_BUSY, "backup.restore of %s is still running", instance)
-             : copier_run(copier, "restore-begin", instance,
+             ? err_set(err, ERR_BUSY, "%s of %s is still running", hook_names[hook], instance)
+             : copier_run(copier, is_export ? "export-remove" : "restore-begin", instance,
                           &(struct copy_watcher){.done = on_prepared, .context = restore}, err);
     if (rc == ERR_NONE)
         copier->restores = restore;
@@ -245,10 +280,59 @@ int copier_restore(struct copier *copier, const char *instance, const struct cop
     return rc;
 }
 
+int copier_restore(struct copier *copier, const char *instance, bool is_import,
+                   const struct copy_watcher *watcher, struct err *err)
+{
+    return prepare_hook(copier, is_import ? HOOK_IMPORT : HOOK_RESTORE, instance, watcher, err);
+}
+
+int copier_export(struct copier *copier, const char *instance, const struct copy_watcher *watcher,
+                  struct err *err)
+{
+    return prepare_hook(copier, HOOK_EXPORT, instance, watcher, err);
+}
+
+static void ignore_result(void *context, const struct copy_result *result)
+{
+    (void)context;
+    (void)result;
+}
+
+/* What cannot be removed now goes with the next export or the next start of the agent. */
+void copier_end_export(struct copier *copier, const char *instance)
+{
+    char process[INSTANCE_MAX];
+    struct restore *restore;
+    struct err ignored;
+
+    snprintf(process, sizeof process, "%.119s" COPY_EXPORT_SUFFIX, instance);
+    restore = find_restore(copier, process);
+    if (restore == NULL) {
+        (void)copier_run(copier, "export-remove", instance,
+                         &(struct copy_watcher){.done = ignore_result}, &ignored);
+        return;
+    }
+    err_set(&restore->failure, ERR_CONFLICT, "it was cancelled");
+    if (restore->started)
+        uv_instances_stop(copier->instances, &(struct effect_stop){.instance = process});
+}
+
+/* An export that an earlier agent has started still has the instance's folder open. */
+static void hold_for_export(struct copier *copier, const char *process, bool on)
+{
+    struct node_event event = {.type = NODE_HOLD, .hold.on = on};
+
+    if (!text_ends_with(process, COPY_EXPORT_SUFFIX) || find_restore(copier, process) != NULL)
+        return;
+    snprintf(event.hold.instance, sizeof event.hold.instance, "%.*s",
+             (int)(strlen(process) - strlen(COPY_EXPORT_SUFFIX)), process);
+    queue_submit(copier->queue, &event);
+}
+
 /* The result of a test goes into the status, which has room for little more than the error. */
 static void judge_exit(struct restore *restore, const struct node_event_instance *event)
 {
-    const char *hook = restore->is_verify ? "backup.verify" : "backup.restore";
+    const char *hook = hook_names[restore->hook];
 
     if (restore->failure.code != ERR_NONE ||
         (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0))
@@ -256,7 +340,8 @@ static void judge_exit(struct restore *restore, const struct node_event_instance
     copy_explain_exit(hook, event, &restore->failure);
     if (!restore->is_test)
         return;
-    if (copy_find_quote(event) != NULL && restore->is_verify && event->exit.value == EXIT_PARTIAL)
+    if (copy_find_quote(event) != NULL && restore->hook == HOOK_VERIFY &&
+        event->exit.value == EXIT_PARTIAL)
         err_set(&restore->failure, ERR_CORRUPT, COPY_PARTIAL "%s", copy_find_quote(event));
     else if (copy_find_quote(event) != NULL)
         err_set(&restore->failure, ERR_CORRUPT, "%s: %s", hook, copy_find_quote(event));
@@ -273,8 +358,11 @@ bool copier_take_event(struct copier *copier, const struct node_event *event)
         return false;
     stop.instance = event->instance.instance;
     if (!text_ends_with(stop.instance, RESTORE_SUFFIX) &&
-        !text_ends_with(stop.instance, VERIFY_SUFFIX))
+        !text_ends_with(stop.instance, VERIFY_SUFFIX) &&
+        !text_ends_with(stop.instance, COPY_EXPORT_SUFFIX))
         return false;
+    if (event->type == NODE_FOUND || event->type == NODE_EXITED)
+        hold_for_export(copier, stop.instance, event->type == NODE_FOUND);
     if (event->type == NODE_FOUND) /* an earlier agent started it; nobody waits for its result */
         uv_instances_stop(copier->instances, &stop);
     if (event->type != NODE_EXITED)

@@ -81,6 +81,12 @@ static bool is_current(const struct verifier *v, const struct subject *s)
     return true;
 }
 
+/* That another system's programs load a dump says nothing about the server that runs. */
+static bool can_verify(const struct verifier *v, const struct copy_info *copy, node_id node)
+{
+    return copy->kind != COPY_DUMP || node_has_system_of(v->copier->self->node, copy->name, node);
+}
+
 static bool is_newer_elsewhere(const struct verifier *v, const struct copy_info *copy)
 {
     struct backup_holder *holders = NULL;
@@ -92,6 +98,7 @@ static bool is_newer_elsewhere(const struct verifier *v, const struct copy_info 
         holders = node_backup_holders(v->copier->self->node, folder.v, os_clock_now(), &count);
     for (size_t i = 0; i < count; i++)
         found = found || (holders[i].present && holders[i].newest > copy->time &&
+                          can_verify(v, copy, holders[i].id) &&
                           !node_id_equal(holders[i].id, v->copier->self->identity.id));
     free(holders);
     return found;
@@ -102,7 +109,8 @@ static const char *find_schedule(const struct verifier *v, const struct subject 
 {
     const struct desired_workload *w = find_workload(v->copier, s->copy.info.name);
 
-    if (!is_current(v, s) || is_newer_elsewhere(v, &s->copy.info))
+    if (!is_current(v, s) || is_newer_elsewhere(v, &s->copy.info) ||
+        !can_verify(v, &s->copy.info, v->copier->self->identity.id))
         return NULL;
     if (!data_instance_valid(s->copy.info.name))
         return DESIRED_VERIFY_SCHEDULE;
@@ -481,6 +489,11 @@ int copier_verify_now(struct copier *copier, const char *name, const struct copy
     for (size_t i = 0; v != NULL && i < v->count; i++) {
         if (strcmp(v->subjects[i].copy.info.name, name) != 0 || !is_current(v, &v->subjects[i]))
             continue;
+        if (!can_verify(v, &v->subjects[i].copy.info, copier->self->identity.id))
+            return err_set(err, ERR_CONFLICT,
+                           "%s has another system than the server, so it cannot verify a dump. For "
+                           "a new one, run: agentctl data backup %s",
+                           copier->self->name, name);
         if (may_join(v, &v->subjects[i])) {
             v->watcher = *watcher;
             return ERR_NONE;

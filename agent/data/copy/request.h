@@ -18,6 +18,7 @@
 #define COPY_LINE_MAX 2048
 #define COPY_KEEP_MAX 1000
 #define COPY_CURRENT_AREA "data/current"
+#define COPY_EXPORT_SUFFIX ".export" /* after an instance's name: what dataFormat.export writes */
 
 /* Where the files go on the receiving node. */
 enum copy_kind {

@@ -138,6 +138,26 @@ void backups_end_attempt(struct backup_task *b, bool succeeded)
     job_queue_end(b->machine->queue, &b->queued);
 }
 
+/* The dump is stored on this node next, whatever the result. That attempt answers the watcher. */
+static void end_sending(struct backup_task *b, const struct copy_result *result)
+{
+    char subject[DATA_INSTANCE_MAX + 8];
+
+    snprintf(subject, sizeof subject, "app/%s", b->instance);
+    b->job = NULL;
+    if (b->state == BACKUP_COPYING)
+        b->state = BACKUP_DUMPED;
+    backups_end_attempt(b, true);
+    b->schedule.retry_at = MONO_ZERO;
+    if (result->err.code == ERR_NONE)
+        report_success(b, result);
+    else
+        data_report(b->machine, EFFECT_WARNING, subject,
+                    "the dump of %s has not reached another node: %s", b->instance,
+                    result->err.text);
+    data_wake(b->machine, 0);
+}
+
 static void on_done(void *context, const struct copy_result *result)
 {
     struct backup_task *b = context;
@@ -147,6 +167,10 @@ static void on_done(void *context, const struct copy_result *result)
                     (settings == NULL || !b->is_dump || settings->restore.command == NULL);
     bool failed = result->err.code != ERR_NONE && !is_empty;
 
+    if (b->is_dump && !node_id_equal(b->schedule.target, b->machine->id)) {
+        end_sending(b, result);
+        return;
+    }
     b->job = NULL;
     if (b->state == BACKUP_COPYING) /* else the next dump has begun */
         b->state = failed && b->is_dump ? BACKUP_DUMPED : BACKUP_IDLE;
@@ -207,19 +231,6 @@ static void begin_attempt(struct backup_task *b, enum job_kind kind, node_id tar
 
 /* ---- folders ---- */
 
-static bool is_ready_here(const struct data_machine *machine, const char *instance)
-{
-    struct status *status = data_status(machine);
-    bool ready = false;
-
-    for (size_t i = 0; status != NULL && i < status->instance_count; i++)
-        if (node_id_equal(status->instances[i].node, status->self) &&
-            strcmp(status->instances[i].name, instance) == 0)
-            ready = status->instances[i].value.state == VALUE_READY;
-    status_free(status);
-    return ready;
-}
-
 /* Returns the node that gets a copy of @b's folder now, or NODE_NONE. The first copy is made at
  * once, unless that would stop its workload out of hours. */
 static node_id choose_target(struct backup_task *b, const struct desired_backup *settings,
@@ -270,7 +281,8 @@ void data_machine_start_copy(void *machine, struct queued_job *job)
     const struct desired_backup *settings = find_settings(b);
     node_id target = settings != NULL ? choose_target(b, settings, true) : NODE_NONE;
 
-    if (settings != NULL && !node_id_none(target) && is_ready_here(machine, b->instance))
+    if (settings != NULL && !node_id_none(target) &&
+        data_is_ready(machine, b->instance, b->machine->id))
         begin_attempt(b, JOB_COPY, target, settings->stop);
     else
         job_queue_end(b->machine->queue, job);
@@ -376,6 +388,19 @@ static void back_up_for_update(struct data_machine *machine, const struct desire
         dumps_start_for_update(machine, w, instance, older);
 }
 
+/* A dump that had to be made beside its server, for want of a node with the same system, goes to
+ * another card first. It is stored here too, because only this node can verify it. */
+static node_id choose_dump_target(struct backup_task *b, const struct desired_backup *settings)
+{
+    const struct data_machine *machine = b->machine;
+    bool is_beside_server = node_workload_of(machine->node, b->instance)->data_format != NULL &&
+                            find_own_folder(machine, b->instance) != 0;
+    node_id other = is_beside_server && !b->is_sent ? choose_target(b, settings, false) : NODE_NONE;
+
+    b->is_sent = true;
+    return node_id_none(other) ? machine->id : other;
+}
+
 /* False: @b is no longer needed. */
 static bool advance_backup(struct backup_task *b)
 {
@@ -397,7 +422,7 @@ static bool advance_backup(struct backup_task *b)
         return b->state == BACKUP_DUMPING;
     } else if (b->state == BACKUP_DUMPED &&
                mono_reached(data_now(b->machine), b->schedule.retry_at)) {
-        begin_attempt(b, JOB_COPY_NOW, b->machine->id, false);
+        begin_attempt(b, JOB_COPY_NOW, choose_dump_target(b, settings), false);
     } else if (!b->is_dump) {
         queue_if_due(b, settings);
     }

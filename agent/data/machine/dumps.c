@@ -64,6 +64,7 @@ void data_machine_note_exit(struct data_machine *machine, const struct node_even
                           ? BACKUP_DUMPED
                           : BACKUP_IDLE);
     b->schedule.retry_at = MONO_ZERO;
+    b->is_sent = false;
     if (b->state == BACKUP_IDLE && b->watcher.done != NULL)
         report_failed_dump(b, event);
     data_wake(machine, 0);

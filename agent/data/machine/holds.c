@@ -8,6 +8,7 @@
 #include "agent/data/machine/inside.h"
 
 enum hold_state { HOLD_STOPPING, HOLD_SWITCHING, HOLD_SWITCHED };
+enum export_state { EXPORT_NONE, EXPORT_RUNNING, EXPORT_ENDED };
 
 struct data_hold {
     struct data_hold *next;
@@ -19,6 +20,9 @@ struct data_hold {
     enum hold_state state;
     bool leaves;       /* the claim goes to another node */
     int64_t copy_time; /* and the folder becomes the current copy as of this time; 0: it does not */
+    int64_t aside_time; /* or it was set aside under this name */
+    enum export_state export;
+    struct err export_result;
 };
 
 static json_t *answer_done(bool done)
@@ -43,12 +47,17 @@ static struct data_hold *find_by_name(const struct data_machine *machine, const 
     return hold;
 }
 
+static bool is_ending(const struct data_hold *hold)
+{
+    return hold->id[0] == '\0' && hold->export != EXPORT_NONE;
+}
+
 static struct data_hold *find_own(const struct data_machine *machine, const json_t *request,
                                   struct err *err)
 {
     struct data_hold *hold = find_by_name(machine, listing_text(request, "name"));
 
-    if (hold != NULL && strcmp(hold->id, listing_text(request, "id")) == 0)
+    if (hold != NULL && !is_ending(hold) && strcmp(hold->id, listing_text(request, "id")) == 0)
         return hold;
     err_set(err, ERR_CONFLICT,
             "the instance was started again, because the agent was restarted or heard nothing of "
@@ -84,10 +93,17 @@ static struct data_hold *add_hold(struct data_machine *machine, const json_t *re
     return hold;
 }
 
+/* An export has the folder open, so its hold lasts until it has stopped. No request finds it. */
 static void end_hold(struct data_hold *hold)
 {
     struct data_hold **at = &hold->machine->holds;
+    bool is_exporting = hold->export == EXPORT_RUNNING;
 
+    hold->id[0] = '\0';
+    if (hold->export != EXPORT_NONE)
+        hold->machine->io->end_export(hold->machine->context, hold->name);
+    if (is_exporting)
+        return;
     while (*at != hold)
         at = &(*at)->next;
     *at = hold->next;
@@ -120,7 +136,12 @@ void data_holds_expire(struct data_machine *machine)
 {
     for (struct data_hold *hold = machine->holds, *next; hold != NULL; hold = next) {
         next = hold->next;
-        if (hold->state == HOLD_SWITCHING || data_now(machine).ms - hold->renewed_ms < DATA_HOLD_MS)
+        if (is_ending(hold) && hold->export == EXPORT_ENDED) {
+            end_hold(hold);
+            continue;
+        }
+        if (is_ending(hold) || hold->state == HOLD_SWITCHING ||
+            data_now(machine).ms - hold->renewed_ms < DATA_HOLD_MS)
             continue;
         if (hold->state == HOLD_STOPPING)
             data_report(machine, EFFECT_WARNING, hold->name,
@@ -139,6 +160,49 @@ void data_holds_free(struct data_machine *machine)
     }
 }
 
+/* ---- exporting the folder ---- */
+
+static void on_exported(void *context, const struct copy_result *result)
+{
+    struct data_hold *hold = context;
+
+    hold->export = EXPORT_ENDED;
+    hold->export_result = result->err;
+}
+
+/* A standby that takes over from the stopped primary would accept writes that the export lacks. */
+static int start_export(struct data_hold *hold, struct err *err)
+{
+    const struct data_machine *machine = hold->machine;
+    const struct desired_workload *workload = data_owning_workload(machine->node, hold->name);
+    const struct copy_watcher watcher = {.done = on_exported, .context = hold};
+    bool has_standby = workload != NULL && workload->pair != NULL &&
+                       node_pair_copy(machine->node, workload->name).role != PAIR_ROLE_SOLE;
+    int rc;
+
+    if (has_standby || !node_is_stopped(machine->node, hold->name) ||
+        data_epoch(machine->node, hold->name) != hold->epoch)
+        return err_set(err, ERR_CONFLICT, "its folder or its standby has changed meanwhile");
+    hold->export = EXPORT_RUNNING;
+    rc = machine->io->export(machine->context, hold->name, &watcher, err);
+    if (rc != ERR_NONE)
+        hold->export = EXPORT_NONE;
+    return rc;
+}
+
+json_t *data_verb_export(struct data_machine *machine, const json_t *request, struct err *err)
+{
+    struct data_hold *hold = find_own(machine, request, err);
+
+    if (hold == NULL || (hold->export == EXPORT_NONE && start_export(hold, err) != ERR_NONE))
+        return NULL;
+    hold->renewed_ms = data_now(machine).ms;
+    if (hold->export_result.code == ERR_NONE)
+        return answer_done(hold->export == EXPORT_ENDED);
+    *err = hold->export_result;
+    return NULL;
+}
+
 /* ---- changing the claim ---- */
 
 /* A folder that cannot be set aside stays where it is, and is listed as not in use. */
@@ -149,6 +213,8 @@ static void on_set_aside(void *context, int rc, const struct err *err)
     if (rc != ERR_NONE && !*hold->machine->stopping)
         data_report(hold->machine, EFFECT_WARNING, hold->name,
                     "its previous folder could not be set aside: %s", err->text);
+    if (rc == ERR_NONE && !*hold->machine->stopping)
+        hold->aside_time = node_folder(hold->machine->node, hold->name).aside_time;
     hold->state = HOLD_SWITCHED;
 }
 
@@ -185,8 +251,9 @@ json_t *data_verb_switch(struct data_machine *machine, const json_t *request, st
                    : NULL;
     hold->renewed_ms = data_now(machine).ms;
     if (hold->state != HOLD_STOPPING)
-        return answer_done(hold->state == HOLD_SWITCHED);
-    if (data_epoch(machine->node, hold->name) != hold->epoch ||
+        return json_pack("{s:b, s:I}", "done", hold->state == HOLD_SWITCHED, "asideTime",
+                         (json_int_t)hold->aside_time);
+    if (data_epoch(machine->node, hold->name) != hold->epoch || hold->export == EXPORT_RUNNING ||
         !node_is_stopped(machine->node, hold->name)) {
         err_set(err, ERR_CONFLICT, "another operation has changed the folder meanwhile");
         return NULL;

@@ -7,7 +7,15 @@
 #include "agent/data/machine/operation.h"
 
 #define DATA_TICK_MS 250
+#define DATA_RENEW_MS 2000    /* between renewals of a hold */
 #define DATA_QUICK_TICK_MS 40 /* while clients wait for a move that has little to copy */
+
+enum undo_state {
+    UNDO_NEVER,    /* the operation stands, whether or not its program starts */
+    UNDO_POSSIBLE, /* it is taken back if its program does not start */
+    UNDO_ASKING,
+    UNDO_BEGUN,
+};
 
 struct data_job { /* an operation that runs on this node */
     struct data_job *next;
@@ -41,6 +49,20 @@ struct data_job { /* an operation that runs on this node */
     bool held;                 /* the owner has granted the hold */
     unsigned attempts;         /* of this step */
     int64_t began_ms, renewed_ms, polled_ms;
+
+    struct {          /* of a pair that is upgraded; it is held like the primary */
+        node_id node; /* NODE_NONE: there is none, or it was released */
+        bool is_held;
+        int64_t renewed_ms;
+    } standby;
+
+    bool undoes; /* it takes another operation back */
+    struct {
+        enum undo_state state;
+        int64_t aside_time; /* names the previous folder on the owner; 0: not known */
+        int64_t since_ms;
+        char cause[VALUE_REASON_MAX];
+    } undo;
 };
 
 /* machine.c */
@@ -56,6 +78,7 @@ void data_report(const struct data_machine *machine, enum effect_severity severi
  * says when its processes are gone. Holds are not stored: after a restart of agentd the instance
  * runs again wherever its claim says. */
 void data_set_held(const struct data_machine *machine, const char *instance, bool on);
+bool data_is_ready(const struct data_machine *machine, const char *instance, node_id node);
 
 /* steps.c */
 void data_job_run(struct data_job *job);  /* begins the current step */
@@ -67,10 +90,33 @@ const char *data_job_source(const struct data_job *job);
  * ERR_NOTFOUND, ERR_NOMEM. */
 int data_job_find_disk(const struct data_job *job, uint8_t problem, char name[NODE_NAME_MAX + 1]);
 
+data_done data_job_finish_step; /* takes the job */
+/* Sends @verb about the instance @name to @node. @renews: that node has granted the job a hold. */
+void data_job_send(const struct data_job *job, node_id node, const char *verb, const char *name,
+                   bool renews, data_answered *done, void *context);
+data_answered data_ignore_answer;
+/* Errors: ERR_BUSY (this node still installs the job's packages), ERR_IO. */
+int data_job_check_packages(const struct data_job *job, struct err *err);
+static inline bool data_job_keeps_copy(const struct data_job *job)
+{
+    return job->uses_current && job->operation.type == OPERATION_MOVE;
+}
+
+/* upgrade.c */
+/* Refuses the files of the instance if this node's program cannot open them. */
+int upgrade_check_files(const struct data_job *job, struct err *err);
+int upgrade_read(struct data_job *job, const struct data_claim *claim, struct err *err);
+int upgrade_unpair(struct data_job *job, struct err *err); /* begins or repeats that step */
+void upgrade_keep_standby(struct data_job *job); /* renews its hold, or ends it with the job */
+
+/* undo.c */
+void undo_prepare(struct data_job *job); /* when the job is accepted */
+bool undo_watch(struct data_job *job);   /* at each tick; returns whether it needs another */
+
 /* holds.c */
 typedef json_t *data_verb(struct data_machine *machine, const json_t *request, struct err *err);
-data_verb data_verb_hold, data_verb_switch, data_verb_release, data_verb_confirm, data_verb_retire,
-    data_verb_forget;
+data_verb data_verb_hold, data_verb_export, data_verb_switch, data_verb_release, data_verb_confirm,
+    data_verb_retire, data_verb_forget;
 void data_holds_expire(struct data_machine *machine);
 void data_holds_free(struct data_machine *machine);
 

@@ -75,6 +75,19 @@ void data_set_held(const struct data_machine *machine, const char *instance, boo
     machine->io->submit(machine->context, &event);
 }
 
+bool data_is_ready(const struct data_machine *machine, const char *instance, node_id node)
+{
+    struct status *status = data_status(machine);
+    bool ready = false;
+
+    for (size_t i = 0; status != NULL && i < status->instance_count; i++)
+        if (node_id_equal(status->instances[i].node, node) &&
+            strcmp(status->instances[i].name, instance) == 0)
+            ready = status->instances[i].value.state == VALUE_READY;
+    status_free(status);
+    return ready;
+}
+
 void data_report(const struct data_machine *machine, enum effect_severity severity,
                  const char *subject, const char *format, ...)
 {
@@ -125,7 +138,7 @@ void data_machine_tick(struct data_machine *machine)
         return;
     for (struct data_job *job = machine->jobs; job != NULL; job = job->next) {
         data_job_tick(job);
-        has_work = has_work || job->operation.step != OPERATION_DONE;
+        has_work = undo_watch(job) || has_work || job->operation.step != OPERATION_DONE;
         if (job->uses_current && job->operation.stopped && job->operation.step < OPERATION_RELEASE)
             data_wake(machine, DATA_QUICK_TICK_MS);
     }

@@ -5,12 +5,14 @@
  * A request is a JSON object, from agentctl or from a peer. Its "verb" is one of:
  *
  *   start     {type, name, epoch, sourceNode, source, folder, dump, forPoint, to, automatic}: an
- *             operation
+ *             operation. With {undoes}, a restore takes back a move whose program does not start
  *   progress  {id}: the state of that operation
  *   cancel    {id}
  *   hold      {name, id, epoch, renew}: stops the instance for the operation id; answers {done}
+ *   export    {name, id}: runs dataFormat.export under that hold, and renews it; answers {done}
  *   switch    {name, id, nodeId, folder, copyTime}: changes the claim, if that hold has never
- *             ended. With copyTime, the folder that is left becomes the current copy
+ *             ended. With copyTime, the folder that is left becomes the current copy.
+ *             Else the answer's {asideTime} names it
  *   release   {name, id}
  *   confirm   {name, epoch}: fails if the claim is newer than that, or is about to change
  *   retire    {name, folder}: sets aside a folder that is not in use, after it was restored

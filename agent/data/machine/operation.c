@@ -1,6 +1,6 @@
 #include "agent/data/machine/operation.h"
 
-#define PLAN_MAX 8
+#define PLAN_MAX 9
 
 /* Each plan ends with one of the final steps, which begin at OPERATION_RELEASE. */
 static const struct {
@@ -28,6 +28,10 @@ static const struct {
                            OPERATION_RETIRE}},
     [OPERATION_BACKUP] = {"backup", {OPERATION_SEND, OPERATION_DONE}},
     [OPERATION_VERIFY] = {"verify", {OPERATION_TEST, OPERATION_DONE}},
+    [OPERATION_UPGRADE] = {"upgrade",
+                           {OPERATION_PREPARE, OPERATION_UNPAIR, OPERATION_STOP, OPERATION_DUMP,
+                            OPERATION_COPY_AGAIN, OPERATION_LOAD_DUMP, OPERATION_INSTALL,
+                            OPERATION_SWITCH, OPERATION_RELEASE}},
 };
 
 struct operation operation_begin(enum operation_type type)
@@ -82,7 +86,9 @@ const char *operation_step_name(enum operation_step step)
                                         [OPERATION_COPY] = "copy",
                                         [OPERATION_LOAD_DUMP] = "load-dump",
                                         [OPERATION_RETIRE] = "retire",
+                                        [OPERATION_UNPAIR] = "unpair",
                                         [OPERATION_STOP] = "stop",
+                                        [OPERATION_DUMP] = "dump",
                                         [OPERATION_COPY_AGAIN] = "copy-again",
                                         [OPERATION_INSTALL] = "install",
                                         [OPERATION_SWITCH] = "switch",

@@ -23,15 +23,18 @@ enum operation_type {
     OPERATION_BACKUP,
     OPERATION_REMOVE,
     OPERATION_VERIFY,
+    OPERATION_UPGRADE, /* a move through dataFormat.export and import, to a newer system */
     OPERATION_TYPES,
 };
 
 enum operation_step {
     OPERATION_PREPARE,    /* remove what an interrupted operation has staged */
     OPERATION_COPY,       /* copy the source to the staged directory; the instance still runs */
-    OPERATION_LOAD_DUMP,  /* run backup.restore, which turns the staged dump into a folder */
+    OPERATION_LOAD_DUMP,  /* backup.restore or dataFormat.import makes a folder of what is staged */
+    OPERATION_UNPAIR,     /* wait for the packages here, and until no standby can take over */
     OPERATION_STOP,       /* stop the instance and wait until its process is gone */
-    OPERATION_COPY_AGAIN, /* copy what has changed since OPERATION_COPY */
+    OPERATION_DUMP,       /* run dataFormat.export on the folder of the stopped instance */
+    OPERATION_COPY_AGAIN, /* copy what has changed since OPERATION_COPY, or what was exported */
     OPERATION_INSTALL,    /* make the staged or an empty directory the instance's folder */
     OPERATION_SWITCH,     /* change the claim to that folder */
     OPERATION_OFFER,      /* keep the staged directory while agentctl reads it */

@@ -25,14 +25,22 @@ static json_t *describe_step(const struct data_job *job)
         return strcmp(job->source_name, self) == 0
                    ? json_sprintf("Copying on %s", self)
                    : json_sprintf("Copying from %s to %s", job->source_name, self);
+    case OPERATION_UNPAIR:
+        return json_sprintf("Preparing %s", self);
+    case OPERATION_DUMP:
+        return json_sprintf("Exporting its data on %s", job->owner_name);
     case OPERATION_LOAD_DUMP:
+        if (job->operation.type == OPERATION_UPGRADE)
+            return json_sprintf("Importing it on %s", self);
         return json_sprintf(job->asking ? "Running backup.restore on %s"
                                         : "Waiting for the packages and builds on %s",
                             self);
     case OPERATION_STOP:
         return json_sprintf("Stopping %s on %s", job->name, job->owner_name);
     case OPERATION_COPY_AGAIN:
-        return json_string("Copying what has changed meanwhile");
+        return json_string(job->operation.type == OPERATION_UPGRADE
+                               ? "Copying the export"
+                               : "Copying what has changed meanwhile");
     case OPERATION_SEND:
         return json_sprintf("Copying %s", job->name);
     case OPERATION_TEST:
@@ -66,18 +74,24 @@ static json_t *describe_copy(const struct data_job *job)
     return entry;
 }
 
+/* NULL unless the operation is being taken back. */
+static json_t *describe_undo(const struct data_job *job)
+{
+    if (job->undo.state != UNDO_BEGUN)
+        return NULL;
+    return json_pack("{s:s, s:s}", "node", job->owner_name, "cause", job->undo.cause);
+}
+
 static json_t *describe_job(const struct data_job *job)
 {
-    bool keeps_copy = job->uses_current && job->operation.type == OPERATION_MOVE;
-
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:o*, s:o*, s:o}",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:o*, s:o*, s:o*, s:o}",
                      "apiVersion", "covey.dev/v1", "kind", "DataOperation", "id", job->id, "type",
                      operation_type_name(job->operation.type), "name", job->name, "node",
                      job->machine->name, "step", operation_step_name(job->operation.step), "doing",
                      describe_step(job), "bytes", (json_int_t)job->bytes, "totalBytes",
                      (json_int_t)job->total, "copy", describe_copy(job), "keepsCopy",
-                     keeps_copy ? json_true() : NULL, "error",
-                     json_string(job->operation.failed ? job->err.text : ""));
+                     data_job_keeps_copy(job) ? json_true() : NULL, "undo", describe_undo(job),
+                     "error", json_string(job->operation.failed ? job->err.text : ""));
 }
 
 json_t *data_machine_operations(const struct data_machine *machine)
@@ -198,10 +212,14 @@ static int read_move(struct data_job *job, const struct data_claim *claim, struc
     return ERR_NONE;
 }
 
-/* Only a primary that cannot store, and has had no standby to take over, moves like a folder. */
+/* Only a primary that has had no standby to take over moves like a folder: one that cannot store,
+ * or one that cannot run since its node was upgraded in place. */
 static int check_pair_move(const struct data_job *job, const char *workload, struct err *err)
 {
     struct status *status = data_status(job->machine);
+    const struct node *node = job->machine->node;
+    bool has_lost_server =
+        debian_differs(node_folder_system(node, job->name), node_system(node, job->owner));
     bool is_stranded = false;
 
     if (status == NULL)
@@ -211,7 +229,8 @@ static int check_pair_move(const struct data_job *job, const char *workload, str
 
         if (strcmp(pair->name, workload) == 0 && strcmp(pair->primary, job->owner_name) == 0)
             is_stranded = pair->state != PAIR_PAIRED &&
-                          status_disk_problem(status, job->owner) == PROBLEM_DISK_READ_ONLY;
+                          (status_disk_problem(status, job->owner) == PROBLEM_DISK_READ_ONLY ||
+                           (has_lost_server && !pair->serves));
     }
     status_free(status);
     if (is_stranded)
@@ -281,6 +300,10 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
                        machine->name);
     snprintf(job->staged, sizeof job->staged, "%s", job->name);
     choose_owner(job, claim);
+    if (job->operation.type == OPERATION_UPGRADE)
+        return upgrade_read(job, claim, err);
+    if (job->operation.type == OPERATION_MOVE && upgrade_check_files(job, err) != ERR_NONE)
+        return err->code;
     if (job->operation.type == OPERATION_MOVE && workload->pair != NULL &&
         check_pair_move(job, workload->name, err) != ERR_NONE)
         return err->code;
@@ -291,6 +314,8 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
     if (node_id_parse(listing_text(request, "folder"), &folder) == ERR_NONE && folder.v != 0)
         job->folder = folder.v;
     if (read_source(request, job, err) != ERR_NONE)
+        return err->code;
+    if (copy_source_is_current(job->source) && upgrade_check_files(job, err) != ERR_NONE)
         return err->code;
     note_takeover(job);
     note_current(job);
@@ -326,6 +351,7 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
     job->dump = json_is_true(json_object_get(request, "dump"));
     job->for_point = json_is_true(json_object_get(request, "forPoint"));
     job->is_automatic = json_is_true(json_object_get(request, "automatic"));
+    job->undoes = json_is_true(json_object_get(request, "undoes"));
     switch (job->operation.type) {
     case OPERATION_IMPORT:
         return job->for_point ? read_point(request, job, err) : ERR_NONE;
@@ -372,7 +398,7 @@ static int make_room(struct data_machine *machine, const struct data_job *job, s
         if ((*at)->operation.step < OPERATION_CLEAN && strcmp((*at)->name, job->name) == 0)
             return err_set(err, ERR_BUSY, "another operation on %s is running: see agentctl data",
                            job->name);
-        if (!is_running(*at) && !(*at)->renewing)
+        if (!is_running(*at) && !(*at)->renewing && (*at)->undo.state != UNDO_ASKING)
             oldest = at;
     }
     if (count < DATA_OPERATIONS_MAX)
@@ -403,6 +429,7 @@ static json_t *verb_start(struct data_machine *machine, const json_t *request, s
     }
     job->next = machine->jobs;
     machine->jobs = job;
+    undo_prepare(job);
     data_wake(machine, DATA_TICK_MS);
     data_job_run(job);
     return describe_job(job);
@@ -413,17 +440,12 @@ json_t *data_machine_answer(struct data_machine *machine, const json_t *request,
     static const struct {
         const char *name;
         data_verb *answer;
-    } verbs[] = {{"start", verb_start},
-                 {"progress", verb_progress},
-                 {"cancel", verb_cancel},
-                 {"hold", data_verb_hold},
-                 {"switch", data_verb_switch},
-                 {"release", data_verb_release},
-                 {"confirm", data_verb_confirm},
-                 {"retire", data_verb_retire},
-                 {"forget", data_verb_forget},
-                 {"promote", data_verb_promote},
-                 {"switchover", data_verb_switchover}};
+    } verbs[] = {{"start", verb_start},          {"progress", verb_progress},
+                 {"cancel", verb_cancel},        {"hold", data_verb_hold},
+                 {"export", data_verb_export},   {"switch", data_verb_switch},
+                 {"release", data_verb_release}, {"confirm", data_verb_confirm},
+                 {"retire", data_verb_retire},   {"forget", data_verb_forget},
+                 {"promote", data_verb_promote}, {"switchover", data_verb_switchover}};
 
     if (*machine->stopping) {
         err_set(err, ERR_UNREACHABLE, "the agent of %s is stopping", machine->name);

@@ -1,4 +1,5 @@
-/* Performs the steps of an operation. Each step ends in exactly one call of finish_step. */
+/* Performs the steps of an operation. Each step ends in exactly one call of data_job_finish_step.
+ */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,6 @@
 #include "proto/wire/points.h"
 
 #define QUERY_MAX (INSTANCE_MAX + 256)
-#define RENEW_MS 2000         /* between renewals of the hold */
 #define OFFER_MS 30000        /* an export is removed when agentctl has not asked for so long */
 #define SWITCH_FAILURES_MAX 3 /* requests without an answer; repeating one is safe */
 
@@ -57,6 +57,8 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
         outcome = "Nothing has changed. If this Pi's card is full, export it on another Pi";
     else if (cause != NULL && cause->code == ERR_NOSPACE)
         outcome = "Nothing has changed. agentctl data shows what could be removed";
+    else if (job->operation.type == OPERATION_UPGRADE)
+        outcome = "It keeps its old folder, and no data is lost";
     else if (cause != NULL && cause->code == ERR_CORRUPT && data_job_source(job) != NULL)
         outcome = "Nothing has changed. agentctl data restore goes back to a copy";
     else if (cause != NULL && node_yields(job->machine->node) &&
@@ -82,6 +84,10 @@ static void report_outcome(const struct data_job *job)
     else if (type == OPERATION_MOVE)
         data_report(machine, EFFECT_INFO, job->name, "its data was moved from %s to %s",
                     job->source_name, job->machine->name);
+    else if (type == OPERATION_UPGRADE)
+        data_report(machine, EFFECT_INFO, job->name,
+                    "its data was upgraded to the system of %s, and the old folder is kept on %s",
+                    machine->name, job->source_name);
     else if (type == OPERATION_RESTORE && job->is_automatic)
         data_report(machine, EFFECT_WARNING, job->name,
                     "%s starts from its current copy on %s, because its own node stays off. The "
@@ -98,7 +104,7 @@ static void report_outcome(const struct data_job *job)
 }
 
 /* @err is read only if @rc is an error. */
-static void finish_step(void *context, int rc, const struct err *err)
+void data_job_finish_step(void *context, int rc, const struct err *err)
 {
     struct data_job *job = context;
     struct operation before = job->operation;
@@ -115,6 +121,7 @@ static void finish_step(void *context, int rc, const struct err *err)
         data_wake(job->machine, DATA_QUICK_TICK_MS);
     if (before.step == OPERATION_RELEASE)
         data_set_held(job->machine, job->name, false);
+    upgrade_keep_standby(job);
     job->bytes = job->total = job->attempts = 0;
     if (job->operation.step == OPERATION_DONE)
         report_outcome(job);
@@ -127,8 +134,8 @@ static void finish_step(void *context, int rc, const struct err *err)
 /* @path NULL: the staged directory. */
 static int start_discard(struct data_job *job, const char *path, struct err *err)
 {
-    return job->machine->io->discard(job->machine->context, path, job->staged, finish_step, job,
-                                     err);
+    return job->machine->io->discard(job->machine->context, path, job->staged, data_job_finish_step,
+                                     job, err);
 }
 
 static int start_delete(struct data_job *job, struct err *err)
@@ -161,11 +168,11 @@ static int start_install(struct data_job *job, struct err *err)
     if (job->uses_current)
         return machine->io->use_current(
             machine->context, job->name,
-            &(struct value_current){.folder = job->folder, .epoch = job->epoch}, finish_step, job,
-            err);
+            &(struct value_current){.folder = job->folder, .epoch = job->epoch},
+            data_job_finish_step, job, err);
     return machine->io->install(machine->context, job->name,
                                 job->operation.type == OPERATION_NEW ? NULL : job->staged,
-                                job->folder, finish_step, job, err);
+                                job->folder, data_job_finish_step, job, err);
 }
 
 /* ---- steps that agent-data performs ---- */
@@ -186,7 +193,7 @@ static bool go_on_without_round(struct data_job *job, int code)
 
     /* A database that is never at rest is copied once its program has stopped. */
     if (code == ERR_TIMEOUT) {
-        finish_step(job, ERR_NONE, NULL);
+        data_job_finish_step(job, ERR_NONE, NULL);
         return true;
     }
     if (!lacks_copy || job->is_automatic)
@@ -213,7 +220,7 @@ static void on_copied(void *context, const struct copy_result *result)
         return;
     }
     memcpy(job->copy, result->id, sizeof job->copy);
-    finish_step(job, result->err.code, &result->err);
+    data_job_finish_step(job, result->err.code, &result->err);
 }
 
 static struct copy_watcher watcher_of(struct data_job *job)
@@ -308,13 +315,10 @@ static int start_store_point(struct data_job *job, struct err *err)
                              &job->transfer, err);
 }
 
-/* On a new card, the packages that backup.restore needs may still be installing. Each tick then
- * tries again. */
-static int start_load_dump(struct data_job *job, struct err *err)
+int data_job_check_packages(const struct data_job *job, struct err *err)
 {
     const struct data_machine *machine = job->machine;
     const struct desired_workload *workload = data_owning_workload(machine->node, job->name);
-    const struct copy_watcher watcher = watcher_of(job);
     char reason[VALUE_REASON_MAX] = "";
     enum prerequisite_state state =
         workload != NULL && workload->replicas > 0 &&
@@ -324,10 +328,21 @@ static int start_load_dump(struct data_job *job, struct err *err)
 
     if (job->operation.cancelled || state == PREREQUISITE_BLOCKED || state == PREREQUISITE_FAILED)
         return err_set(err, ERR_IO, "%s", reason);
-    job->asking = state == PREREQUISITE_MET;
-    return job->asking
-               ? job->machine->io->load_dump(job->machine->context, job->name, &watcher, err)
-               : ERR_NONE;
+    return state == PREREQUISITE_MET ? ERR_NONE : ERR_BUSY;
+}
+
+/* On a new card, the packages that backup.restore needs may still be installing. Each tick then
+ * tries again. */
+static int start_load_dump(struct data_job *job, struct err *err)
+{
+    const struct copy_watcher watcher = watcher_of(job);
+    int rc = data_job_check_packages(job, err);
+
+    job->asking = rc == ERR_NONE;
+    if (rc != ERR_NONE)
+        return rc == ERR_BUSY ? ERR_NONE : rc;
+    return job->machine->io->load_dump(job->machine->context, job->name,
+                                       job->operation.type == OPERATION_UPGRADE, &watcher, err);
 }
 
 /* ---- steps that another node, or this one, performs on request ---- */
@@ -336,13 +351,12 @@ static int start_load_dump(struct data_job *job, struct err *err)
  * that has not changed since the time that this returns. 0: the operation leaves no such folder. */
 static int64_t choose_copy_time(const struct data_job *job)
 {
-    bool keeps_copy = job->uses_current && job->operation.type == OPERATION_MOVE;
-
-    return keeps_copy ? data_wall(job->machine) - 1 : 0; /* the clock of files may lag */
+    return data_job_keeps_copy(job) ? data_wall(job->machine) - 1
+                                    : 0; /* the clock of files may lag */
 }
 
-static void send_request(struct data_job *job, node_id node, const char *verb, const char *name,
-                         data_answered *done)
+void data_job_send(const struct data_job *job, node_id node, const char *verb, const char *name,
+                   bool renews, data_answered *done, void *context)
 {
     char folder[DATA_FOLDER_TEXT], self[NODE_ID_TEXT], line[QUERY_MAX];
 
@@ -352,9 +366,24 @@ static void send_request(struct data_job *job, node_id node, const char *verb, c
     snprintf(line, sizeof line,
              "data {\"verb\":\"%s\",\"name\":\"%s\",\"id\":\"%s\",\"epoch\":%u,\"renew\":%s,"
              "\"nodeId\":\"%s\",\"folder\":\"%s\",\"copyTime\":%lld}",
-             verb, name, job->id, (unsigned)job->epoch, job->held ? "true" : "false", self, folder,
+             verb, name, job->id, (unsigned)job->epoch, renews ? "true" : "false", self, folder,
              (long long)choose_copy_time(job));
-    job->machine->io->ask(job->machine->context, node, line, done, job);
+    job->machine->io->ask(job->machine->context, node, line, done, context);
+}
+
+static void send_request(struct data_job *job, node_id node, const char *verb, const char *name,
+                         data_answered *done)
+{
+    data_job_send(job, node, verb, name, job->held, done, job);
+}
+
+void data_ignore_answer(void *context, int code, uint8_t *data, size_t size, const char *reason)
+{
+    (void)context;
+    (void)code;
+    (void)size;
+    (void)reason;
+    free(data);
 }
 
 static void on_renewed(void *context, int code, uint8_t *data, size_t size, const char *reason)
@@ -362,10 +391,7 @@ static void on_renewed(void *context, int code, uint8_t *data, size_t size, cons
     struct data_job *job = context;
 
     /* If the hold has ended, the owner refuses OPERATION_SWITCH. */
-    (void)code;
-    (void)size;
-    (void)reason;
-    free(data);
+    data_ignore_answer(job, code, data, size, reason);
     job->renewing = false;
 }
 
@@ -378,6 +404,8 @@ static void on_answer(void *context, int code, uint8_t *data, size_t size, const
     enum operation_step step = job->operation.step;
     struct err err;
 
+    if (step == OPERATION_SWITCH && !node_id_equal(job->owner, job->machine->id))
+        job->undo.aside_time = json_integer_value(json_object_get(answer, "asideTime"));
     json_decref(answer);
     free(data);
     job->asking = false;
@@ -390,9 +418,9 @@ static void on_answer(void *context, int code, uint8_t *data, size_t size, const
         ++job->attempts < SWITCH_FAILURES_MAX)
         return;
     if (code != ERR_NONE)
-        finish_step(job, err_set(&err, code, "%s: %s", job->owner_name, reason), &err);
+        data_job_finish_step(job, err_set(&err, code, "%s: %s", job->owner_name, reason), &err);
     else if (done || job->operation.cancelled)
-        finish_step(job, ERR_NONE, NULL);
+        data_job_finish_step(job, ERR_NONE, NULL);
 }
 
 static void ask_for_step(struct data_job *job)
@@ -406,6 +434,7 @@ static void ask_for_step(struct data_job *job)
     else
         send_request(job, job->owner,
                      step == OPERATION_STOP     ? "hold"
+                     : step == OPERATION_DUMP   ? "export"
                      : step == OPERATION_SWITCH ? "switch"
                                                 : "release",
                      job->name, on_answer);
@@ -419,12 +448,13 @@ static void on_confirmed(void *context, int code, uint8_t *data, size_t size, co
     (void)size;
     free(data);
     if (code == ERR_NONE || code == ERR_INVALID) /* release 0.2 does not know the request */
-        finish_step(job, ERR_NONE, NULL);
+        data_job_finish_step(job, ERR_NONE, NULL);
     else
-        finish_step(job,
-                    err_set(&err, code, "%s must confirm that it has the current folder: %s",
-                            job->owner_name, reason),
-                    &err);
+        data_job_finish_step(job,
+                             err_set(&err, code,
+                                     "%s must confirm that it has the current folder: %s",
+                                     job->owner_name, reason),
+                             &err);
 }
 
 /* An interrupted move leaves a folder with the claim's id. Its last request may still arrive, or
@@ -437,7 +467,7 @@ static void start_confirm(struct data_job *job)
 
     if (claim == NULL || node_folder(node, instance).id != claim->folder ||
         node_peer(node, claim->node) == NULL) {
-        finish_step(job, ERR_NONE, NULL);
+        data_job_finish_step(job, ERR_NONE, NULL);
         return;
     }
     job->epoch = claim->epoch;
@@ -473,12 +503,14 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_COPY:
         if (needs_first_pass(job))
             return start_copy(job, err);
-        finish_step(job, ERR_NONE, NULL);
+        data_job_finish_step(job, ERR_NONE, NULL);
         return ERR_NONE;
     case OPERATION_COPY_AGAIN:
         return start_copy(job, err);
     case OPERATION_STORE:
         return job->for_point ? start_store_point(job, err) : start_store(job, err);
+    case OPERATION_UNPAIR:
+        return upgrade_unpair(job, err);
     case OPERATION_LOAD_DUMP:
         return start_load_dump(job, err);
     case OPERATION_SEND:
@@ -502,32 +534,37 @@ void data_job_run(struct data_job *job)
     struct err err;
 
     if (begin_step(job, &err) != ERR_NONE)
-        finish_step(job, err.code, &err);
+        data_job_finish_step(job, err.code, &err);
 }
 
 void data_job_tick(struct data_job *job)
 {
     enum operation_step step = job->operation.step;
     int64_t now = data_now(job->machine).ms;
+    bool is_repeated = step == OPERATION_UNPAIR || step == OPERATION_STOP ||
+                       step == OPERATION_DUMP || step == OPERATION_SWITCH ||
+                       step == OPERATION_SEND || step == OPERATION_TEST ||
+                       step == OPERATION_LOAD_DUMP;
+    /* The other steps under a hold renew it with their own requests. */
+    bool needs_renewal = job->held && (step == OPERATION_COPY_AGAIN ||
+                                       step == OPERATION_LOAD_DUMP || step == OPERATION_INSTALL);
 
-    if ((step == OPERATION_STOP || step == OPERATION_SWITCH || step == OPERATION_SEND ||
-         step == OPERATION_TEST || step == OPERATION_LOAD_DUMP) &&
-        !job->asking) {
+    upgrade_keep_standby(job);
+    if (is_repeated && !job->asking) {
         data_job_run(job);
-    } else if ((step == OPERATION_COPY_AGAIN || step == OPERATION_INSTALL) && !job->renewing &&
-               now - job->renewed_ms >= RENEW_MS) {
+    } else if (needs_renewal && !job->renewing && now - job->renewed_ms >= DATA_RENEW_MS) {
         job->renewing = true;
         job->renewed_ms = now;
         send_request(job, job->owner, "hold", job->name, on_renewed);
     } else if (step == OPERATION_OFFER && now - job->polled_ms >= OFFER_MS) {
-        finish_step(job, ERR_NONE, NULL);
+        data_job_finish_step(job, ERR_NONE, NULL);
     }
 }
 
 int data_job_cancel(struct data_job *job, struct err *err)
 {
     if (job->operation.step == OPERATION_OFFER)
-        finish_step(job, ERR_NONE, NULL);
+        data_job_finish_step(job, ERR_NONE, NULL);
     else if (!operation_cancel(&job->operation))
         return err_set(err, ERR_CONFLICT,
                        "it is too late to cancel the operation on %s. It will finish or fail by "

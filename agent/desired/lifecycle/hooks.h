@@ -13,6 +13,11 @@ struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */
     struct desired_hook follow, pair, alone, keeps_up;
 };
 
+struct desired_data_format { /* spec.dataFormat: docs/design/data-formats.md */
+    /* Both have a command, or neither. Without them, a later Debian opens the files as they are. */
+    struct desired_hook export, import;
+};
+
 struct desired_release {      /* spec.lifecycle.preUpdate */
     struct desired_hook hook; /* its command is NULL if the workload has no step */
     const char *owner; /* the workload whose step comes before this one's versions; or NULL */

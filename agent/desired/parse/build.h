@@ -142,6 +142,8 @@ int access_read_networks(struct build *build, const char *const *texts,
 /* Reads spec.backup, if there is one. */
 int workload_read_backup(const struct object *object, const struct kind_workload *spec,
                          struct workload_item *item);
+int workload_read_data_format(const struct object *object, const struct kind_workload *spec,
+                              struct workload_item *item);
 int workload_check_failover(struct build *build, const struct desired_workload *w); /* at the end */
 /* Adds the CronWorkload of backup.exec. */
 int workload_backup(const struct object *object, const struct desired_backup *backup);

@@ -305,6 +305,7 @@ static void read_parts(const struct object *object, const struct kind_workload *
     workload_files(object, spec, item);
     check_replicas(object, spec);
     workload_read_backup(object, spec, item);
+    workload_read_data_format(object, spec, item);
     if (read_ports(object, spec, item) == 0 && check_hand_over(object, w) == 0 &&
         workload_read_pair(object, spec, w) == 0 && check_order(object, w) == 0 &&
         read_probes(object, spec, w) == 0) /* probes name ports */

@@ -16,7 +16,7 @@
 #define DAILY_KEEP 14
 #define WEEKLY_KEEP 8
 
-/* Reads the command of spec.backup.@field. */
+/* Reads the command of spec.@field. */
 static int read_hook(const struct object *object, const struct kind_workload *spec,
                      struct workload_item *item, const char *field, const struct kind_hook *hook,
                      struct desired_hook *out)
@@ -29,7 +29,7 @@ static int read_hook(const struct object *object, const struct kind_workload *sp
     if (command == NULL)
         return report_no_memory(&object->build->report);
     for (size_t i = 0; i < count && rc == 0; i++) {
-        snprintf(path, sizeof path, "spec.backup.%s.exec.command[%zu]", field, i);
+        snprintf(path, sizeof path, "spec.%s.exec.command[%zu]", field, i);
         rc = workload_text(object, spec, item, path, PLACE_ARGS, hook->exec->command[i],
                            &command[i]);
     }
@@ -60,7 +60,7 @@ static int read_verify(const struct object *object, const struct kind_workload *
     if (verify->suspend)
         backup->verify_schedule = NULL;
     return verify->hook.exec != NULL
-               ? read_hook(object, spec, item, "verify", &verify->hook, &backup->verify)
+               ? read_hook(object, spec, item, "backup.verify", &verify->hook, &backup->verify)
                : 0;
 }
 
@@ -156,8 +156,36 @@ int workload_read_backup(const struct object *object, const struct kind_workload
         item->workload.data = DESIRED_DATA_KEEP;
     rc = read_verify(object, spec, item);
     return rc == 0 && written->restore != NULL
-               ? read_hook(object, spec, item, "restore", written->restore, &backup->restore)
+               ? read_hook(object, spec, item, "backup.restore", written->restore, &backup->restore)
                : rc;
+}
+
+int workload_read_data_format(const struct object *object, const struct kind_workload *spec,
+                              struct workload_item *item)
+{
+    const struct kind_data_format *written = spec->data_format;
+    struct desired_data_format *format;
+
+    if (written == NULL)
+        return 0;
+    if (spec->data_from != NULL)
+        return object_error(object, "spec.dataFormat", "the folder belongs to %s: move this there",
+                            spec->data_from);
+    if ((written->export == NULL) != (written->import == NULL))
+        return object_error(object, "spec.dataFormat",
+                            "it needs both export and import, or neither");
+    if (written->export != NULL && spec->pair == NULL && spec->replicas > 1)
+        return object_error(object, "spec.dataFormat.export",
+                            "only a pair or a workload with one replica can have this");
+    format = arena_array(object->build->arena, 1, sizeof *format);
+    if (format == NULL)
+        return report_no_memory(&object->build->report);
+    item->workload.data_format = format;
+    if (written->export == NULL)
+        return 0;
+    if (read_hook(object, spec, item, "dataFormat.export", written->export, &format->export) != 0)
+        return ERR_INVALID;
+    return read_hook(object, spec, item, "dataFormat.import", written->import, &format->import);
 }
 
 int workload_backup(const struct object *object, const struct desired_backup *backup)

@@ -35,6 +35,7 @@ struct example {
 static const struct status_object crashing = {.value.state = VALUE_BACKOFF};
 static const struct status_object ready = {.value.state = VALUE_READY};
 static const struct data_claim claim = {.instance = "db.0"};
+static const struct data_claim claim_on_pi2 = {.instance = "db.0", .node_name = "pi2"};
 static const struct value_suspend suspension;
 static const struct kind_secret without_scope;
 static const struct desired_recipient only_pi1 = {.node = "pi1"};
@@ -72,6 +73,10 @@ static const struct example examples[] = {
      .data = {&claim, false, STATUS_DATA_LEFT_BEHIND, .text = "has moved"}},
     {"DataFolderUnused", STATUS_OK, .data = {&claim, true, STATUS_DATA_UNUSED, .text = "has two"}},
     {"DataHasNoBackup", STATUS_OK, .data = {&claim, true, STATUS_DATA_NO_BACKUP, .text = "none"}},
+    {"SystemsDiffer", STATUS_OK, .node.system = {13, 64}},
+    {"DataNeedsUpgrade", STATUS_FAILED, .node.system = {12, 64}, .app.count = 1,
+     .data = {&claim_on_pi2, true, .system = {12, 32}},
+     .instance = {.name = "db.0", .value.state = VALUE_FAILED}},
     {"NoRestorePoint", STATUS_OK,
      .app = {.app = "shop", .desired = 1, .ready = 1, .lacks_point = true}},
     {"RestoreUnfinished", STATUS_OK,
@@ -155,7 +160,7 @@ static void check_summary(const struct status *status, const struct condition *c
 static const struct alert *run_example(struct example e)
 {
     static struct alerts alerts;
-    struct status_node nodes[] = {{.name = "pi1"}, e.node};
+    struct status_node nodes[] = {{.name = "pi1", .system = {12, 64}}, e.node};
     struct status_app apps[] = {e.app, {.name = "postgres", .app = "postgres", .off = true}};
     struct status status = {.now = NOON,
                             .desired = e.desired,

@@ -44,6 +44,8 @@ static void test_order(void **state)
     expect(OPERATION_IMPORT, NEVER, NEVER, "store clean ok");
     expect(OPERATION_REMOVE, NEVER, NEVER, "prepare confirm delete retire clean ok");
     expect(OPERATION_BACKUP, NEVER, NEVER, "send ok");
+    expect(OPERATION_UPGRADE, NEVER, NEVER,
+           "prepare unpair stop dump copy-again load-dump install switch release clean ok");
 }
 
 static void test_bad_copy_never_stops_the_instance(void **state)
@@ -63,6 +65,8 @@ static void test_failure_releases_the_instance(void **state)
            "prepare copy stop copy-again release clean failed");
     expect(OPERATION_RESTORE, OPERATION_INSTALL, NEVER,
            "prepare copy stop install release clean failed");
+    expect(OPERATION_UPGRADE, OPERATION_LOAD_DUMP, NEVER,
+           "prepare unpair stop dump copy-again load-dump release clean failed");
     expect(OPERATION_NEW, OPERATION_SWITCH, NEVER,
            "prepare stop install switch release clean failed");
 }

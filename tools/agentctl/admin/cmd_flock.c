@@ -8,6 +8,7 @@
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/os_hangup.h"
 
 #define TYPED_MAX 2048
@@ -216,6 +217,8 @@ static int cmd_join(const struct context *context, int argc, char **argv)
         return new_key_activate(context, &err) == ERR_NONE ? 0 : fail(&err);
     if (status == 0 && !await_voters(context))
         warn_of_absent_nodes(context, true);
+    if (status == 0)
+        data_warn_of_system(context);
     return status;
 }
 

@@ -300,3 +300,20 @@ const char *choose_node(const struct listing_item *item, const char *wanted, con
                 name, own[0] != '\0' ? own : "NODE");
     return any;
 }
+
+/* Only a node with the server's system verifies a dump, and the one that makes them has it. */
+const struct listing_entry *choose_verified_copy(const struct listing_item *item)
+{
+    bool prefers_maker = item->data_format != NULL && item->dump_node != NULL;
+    const struct listing_entry *newest = NULL;
+
+    for (const struct listing_entry *copy = item->copies; copy != NULL; copy = copy->next) {
+        if (strcmp(copy->folder, item->folder) != 0)
+            continue;
+        if (!prefers_maker || strcmp(copy->node, item->dump_node) == 0)
+            return copy;
+        if (newest == NULL)
+            newest = copy;
+    }
+    return newest;
+}

@@ -33,6 +33,9 @@ const struct listing_entry *choose_source(const struct listing *list,
 bool choose_is_default(const struct listing_item *item, const struct listing_entry *source,
                        struct err *err);
 
+/* The copy of @item's folder that a verification is about; NULL, without an error: it has none. */
+const struct listing_entry *choose_verified_copy(const struct listing_item *item);
+
 /* Whether the choice of a node may be better in a moment: the workload of a new name is not known
  * yet, no node may run it, or the card that has replaced its own may not run it yet. @item may
  * be NULL. */

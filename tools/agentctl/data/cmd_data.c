@@ -19,88 +19,16 @@ struct call {
 
 /* ---- operations that give an instance a folder ---- */
 
-static int require_kept(const struct call *call, struct err *err)
-{
-    if (call->item->workload[0] == '\0')
-        return err_set(err, ERR_CONFLICT,
-                       "no workload owns %s. To give its data to a workload: agentctl data restore "
-                       "WORKLOAD %s",
-                       call->name, call->name);
-    if (call->item->data != LISTING_KEEP)
-        return err_set(err, ERR_CONFLICT,
-                       "%s does not stay with its data. Add data: keep to the spec of %s and push, "
-                       "then run this again",
-                       call->name, call->item->workload);
-    return ERR_NONE;
-}
-
-/* The epoch makes the agent refuse the request if the claim has changed since the list was made. */
-static json_t *make_request(const struct listing_item *item, const char *type, const char *node)
-{
-    return json_pack("{s:s, s:s, s:s, s:o*}", "type", type, "name", item->name, "node", node,
-                     "epoch", item->claim.exists ? json_integer(item->claim.epoch) : NULL);
-}
-
-/* Performs @request, waits for the instance, and prints "NAME @outcome". */
-static int install(const struct call *call, json_t *request, const char *outcome, struct err *err)
-{
-    const struct context *context = call->context;
-    bool off = call->item->off;
-    json_t *operation;
-    int rc = data_perform(context, request, &operation, err);
-    const char *node = member_string(operation, "node");
-
-    if (rc == ERR_NONE && !off && !context->quiet)
-        fprintf(stderr, "Starting %s on %s\n", call->name, node);
-    if (rc == ERR_NONE && !off)
-        rc = data_wait_ready(context, call->name, node, err);
-    if (rc == ERR_NONE && context->json) {
-        print_json(context, operation);
-    } else if (rc == ERR_NONE && !context->quiet) {
-        printf("%s %s and %s %s.\n", call->name, outcome,
-               off ? "is switched off. It will run on" : "is ready on", node);
-        if (member_true(operation, "keepsCopy"))
-            printf("Its previous folder on %s is its current copy now.\n", call->item->node);
-        else if (call->item->state == LISTING_IN_USE && !call->item->empty)
-            printf("Its previous folder is kept on %s: agentctl data list %s\n", call->item->node,
-                   call->name);
-    }
-    json_decref(operation);
-    return rc;
-}
-
 static int run_move(const struct call *call, struct err *err)
 {
-    bool needs_check = data_move_needs_check(call->context, call->item);
-    int rc;
-
-    if (require_kept(call, err) != ERR_NONE)
-        return err->code;
-    if (!call->item->claim.exists)
-        return err_set(err, ERR_CONFLICT, "%s has no data to move yet", call->name);
-    if (call->item->state != LISTING_IN_USE)
-        return err_set(err, ERR_CONFLICT,
-                       "the folder of %s on %s is not available. To use its newest copy: agentctl "
-                       "data restore %s --node %s",
-                       call->name, call->item->node, call->name, call->argument);
-    if (strcmp(call->item->node, call->argument) == 0) {
-        if (call->context->json)
-            print_member(call->context, "DataOperation", "node", call->argument);
-        else if (!call->context->quiet)
-            printf("%s is on %s already.\n", call->name, call->argument);
-        return ERR_NONE;
-    }
-    if (choose_node(call->item, call->argument, NULL, err) == NULL)
-        return err->code;
-    rc = install(call, make_request(call->item, "move", call->argument), "was moved", err);
-    return rc == ERR_NONE && needs_check ? data_check_moved(call->context, call->item, err) : rc;
+    return data_move(call->context, call->item, call->argument, err);
 }
 
 json_t *data_make_restore_request(const struct listing_item *item,
                                   const struct listing_entry *source, const char *node)
 {
     json_t *request =
-        make_request(item, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
+        data_make_request(item, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
 
     json_object_set_new(request, "sourceNode", json_string(source->node));
     json_object_set_new(request, "source", json_string(source->path));
@@ -116,7 +44,7 @@ int data_install(const struct context *context, const struct listing_item *item,
     json_t *operation;
     int rc = data_perform(context,
                           source != NULL ? data_make_restore_request(item, source, node)
-                                         : make_request(item, "new", node),
+                                         : data_make_request(item, "new", node),
                           &operation, err);
 
     json_decref(operation);
@@ -132,14 +60,19 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
 
     if (node == NULL)
         return err->code;
+    if (call->argument == NULL && !option_given(call->context, "--from") &&
+        data_refuse_as_upgrade(call->context, call->item, node, err))
+        return err->code;
     if (option_given(call->context, "--from"))
         snprintf(outcome, sizeof outcome, "was restored from the export");
     else
         snprintf(outcome, sizeof outcome, "was restored from %s (%s old)", source->id,
                  age_of(source->time, text, sizeof text));
-    if (install(call, data_make_restore_request(call->item, source, node), outcome, err) !=
-        ERR_NONE)
+    if (data_install_and_wait(call->context, call->item,
+                              data_make_restore_request(call->item, source, node), outcome,
+                              err) != ERR_NONE)
         return err->code;
+    data_report_newer_writes(call->context, call->item, source);
     return source->kind == LISTING_DUMP ? data_check_restored(call->context, call->name, err)
                                         : ERR_NONE;
 }
@@ -151,7 +84,7 @@ static int run_restore(const struct call *call, struct err *err)
     struct listing_entry imported;
     int rc;
 
-    if (require_kept(call, err) != ERR_NONE)
+    if (data_require_kept(call->item, err) != ERR_NONE)
         return err->code;
     if (from == NULL && data_takes_current(call->item, call->argument))
         return data_restore_current(call->context, call->item, err);
@@ -180,13 +113,15 @@ static int run_restore(const struct call *call, struct err *err)
 static int run_new(const struct call *call, struct err *err)
 {
     const char *node =
-        require_kept(call, err) == ERR_NONE
+        data_require_kept(call->item, err) == ERR_NONE
             ? choose_node(call->item, option_value(call->context, "--node"), NULL, err)
             : NULL;
 
     if (node == NULL)
         return err->code;
-    return install(call, make_request(call->item, "new", node), "has a new, empty folder", err);
+    return data_install_and_wait(call->context, call->item,
+                                 data_make_request(call->item, "new", node),
+                                 "has a new, empty folder", err);
 }
 
 /* ---- the other verbs ---- */
@@ -196,7 +131,7 @@ int data_back_up(const struct context *context, const struct listing_item *item,
 {
     const char *node = item->dump_node != NULL ? item->dump_node : item->node;
 
-    return data_perform(context, make_request(item, "backup", node), operation, err);
+    return data_perform(context, data_make_request(item, "backup", node), operation, err);
 }
 
 /* An app without files may have all its data in a linked database. */
@@ -248,18 +183,16 @@ static int run_backup(const struct call *call, struct err *err)
 
 static int run_verify(const struct call *call, struct err *err)
 {
-    const struct listing_entry *copy = call->item->copies;
+    const struct listing_entry *copy = choose_verified_copy(call->item);
     json_t *operation;
     int rc;
 
-    while (copy != NULL && strcmp(copy->folder, call->item->folder) != 0)
-        copy = copy->next;
     if (copy == NULL)
         return err_set(err, ERR_NOTFOUND,
                        "no reachable Pi has a copy of %s. To make one: agentctl data backup %s",
                        call->name, call->name);
-    rc = data_perform(call->context, make_request(call->item, "verify", copy->node), &operation,
-                      err);
+    rc = data_perform(call->context, data_make_request(call->item, "verify", copy->node),
+                      &operation, err);
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)
@@ -321,7 +254,7 @@ static int run_export(const struct call *call, struct err *err)
 static int remove_entry(const struct call *call, const char *node, const char *path,
                         struct err *err)
 {
-    json_t *request = make_request(call->item, "remove", node);
+    json_t *request = data_make_request(call->item, "remove", node);
     json_t *operation;
     int rc;
 
@@ -514,6 +447,15 @@ static int check_archive(const struct context *context, const struct verb *verb,
     return remote_run(context);
 }
 
+static int change_roles(const struct context *context, const char *verb, const char *name)
+{
+    struct err err;
+
+    if (strcmp(verb, "promote") == 0)
+        return data_promote(context, name);
+    return data_switch_over(context, name, &err) == ERR_NONE ? 0 : fail(&err);
+}
+
 static int cmd_data(const struct context *context, int argc, char **argv)
 {
     if (argc == 0 || (strcmp(argv[0], "list") == 0 && argc <= 2))
@@ -521,10 +463,16 @@ static int cmd_data(const struct context *context, int argc, char **argv)
     if (context->watch)
         return usage("data", "can only watch its list: remove -w");
     if (strcmp(argv[0], "switchover") == 0 || strcmp(argv[0], "promote") == 0)
-        return argc == 2 ? data_change_roles(context, strcmp(argv[0], "promote") == 0, argv[1])
+        return argc == 2 ? change_roles(context, argv[0], argv[1])
                          : usage("data", "%s needs the name of one pair", argv[0]);
     if (strcmp(argv[0], "restore") == 0 && option_given(context, "--all"))
         return data_restore_all(context, argc);
+    if (strcmp(argv[0], "move") == 0 && option_given(context, "--all"))
+        return argc == 2 ? data_move_all(context, argv[1])
+                         : usage("data", "move --all needs one node");
+    if (strcmp(argv[0], "upgrade") == 0)
+        return argc <= 2 ? data_upgrade(context, argc == 2 ? argv[1] : NULL)
+                         : usage("data", "upgrade takes at most one workload");
     for (const struct verb *verb = verbs; verb < verbs + sizeof verbs / sizeof verbs[0]; verb++) {
         int status;
         if (strcmp(argv[0], verb->name) != 0)
@@ -537,10 +485,12 @@ static int cmd_data(const struct context *context, int argc, char **argv)
         return status >= 0 ? status : run_verb(context, verb, argv + 1);
     }
     return usage("data", "needs a verb: list, move, restore, new, backup, verify, export, remove, "
-                         "cancel, switchover or promote");
+                         "cancel, upgrade, switchover or promote");
 }
 
 static const struct command_option data_options[] = {
+    {"--all", .help = "move the data of all workloads to NODE", .verb = "move"},
+    {"--node", "NODE", .help = "take it to this node", .verb = "upgrade"},
     {"--node", "NODE", .help = "restore it on this node", .verb = "restore"},
     {"--all", .help = "start all workloads that wait from their current copies", .verb = "restore"},
     {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder",
@@ -561,7 +511,8 @@ static const struct command_option data_options[] = {
 const struct command data_command = {
     .name = "data",
     .arguments =
-        "[list [NAME] | move NAME NODE | restore NAME [COPY] | restore --all | new NAME | "
+        "[list [NAME] | move NAME NODE | move --all NODE | upgrade [NAME] | "
+        "restore NAME [COPY] | restore --all | new NAME | "
         "backup NAME | verify NAME | export NAME [COPY] | remove NAME [COPY] | cancel NAME | "
         "switchover NAME | promote NAME]",
     .summary = "list, move, back up and restore the data folders of workloads",
@@ -569,7 +520,10 @@ const struct command data_command = {
             "The datastore of k3s is called k3s, and a local-path volume NAMESPACE_CLAIM.\n"
             "\n"
             "  list     every folder, its node, size and copies; with NAME, each copy\n"
-            "  move     move the folder and the workload to another node\n"
+            "  move     move the folder and the workload to another node, and back if\n"
+            "           its program does not start there\n"
+            "  upgrade  take all data, or NAME's, to the node with the newest Debian. A\n"
+            "           server that cannot open its old files there gets an export of them\n"
             "  restore  replace the folder by its newest copy, or by COPY. That may also be\n"
             "           the old name of a renamed workload. A workload whose node is off\n"
             "           gets its current copy, unless a backup is newer\n"
@@ -584,10 +538,11 @@ const struct command data_command = {
             "  switchover  make the standby the primary; nothing is lost\n"
             "  promote     use a copy that may be stale, because the other one is gone\n"
             "\n"
-            "Only remove deletes anything: move, restore and new set the previous folder\n"
+            "Only remove deletes anything: the other verbs set the previous folder\n"
             "aside. They wait until the workload is ready; --timeout N bounds that (300 s).\n",
     .examples = "  agentctl data\n"
                 "  agentctl data move postgres pi2\n"
+                "  agentctl data upgrade\n"
                 "  agentctl data restore postgres\n"
                 "  agentctl data restore --all\n"
                 "  sudo agentctl data export postgres --to /media/usb\n"

@@ -51,6 +51,34 @@ int data_install(const struct context *context, const struct listing_item *item,
 json_t *data_make_restore_request(const struct listing_item *item,
                                   const struct listing_entry *source, const char *node);
 
+/* ---- install.c ---- */
+
+int data_require_kept(const struct listing_item *item, struct err *err);
+json_t *data_make_request(const struct listing_item *item, const char *type, const char *node);
+
+/* Performs @request (taken over), waits for the instance, and prints "NAME @outcome". */
+int data_install_and_wait(const struct context *context, const struct listing_item *item,
+                          json_t *request, const char *outcome, struct err *err);
+int data_move(const struct context *context, const struct listing_item *item, const char *node,
+              struct err *err);
+
+/* Says where the writes are that the restore of @source has left out. @item is from before it. */
+void data_report_newer_writes(const struct context *context, const struct listing_item *item,
+                              const struct listing_entry *source);
+
+/* ---- upgrade.c: the first two return the exit status ---- */
+
+int data_upgrade(const struct context *context, const char *name); /* NULL: all workloads */
+int data_move_all(const struct context *context, const char *node);
+
+/* Whether a restore of @item on @node would lose writes that an upgrade keeps. @err then says so.
+ */
+bool data_refuse_as_upgrade(const struct context *context, const struct listing_item *item,
+                            const char *node, struct err *err);
+
+/* Says on standard error what follows if this node has another system than the others. */
+void data_warn_of_system(const struct context *context);
+
 /* ---- current.c ---- */
 
 /* Whether a restore of @item that names the copy @argument, or NULL, takes its current copy. */
@@ -94,6 +122,10 @@ int data_cancel(const struct context *context, const json_t *operation, struct e
 int data_wait_ready(const struct context *context, const char *name, const char *node,
                     struct err *err);
 
+/* The same for the instance of @operation, which has ended. Errors: also ERR_CONFLICT, when the
+ * operation was undone because the program does not start. */
+int data_wait_started(const struct context *context, const json_t *operation, struct err *err);
+
 /* ---- points.c ---- */
 
 /* Deletes the stored point @id of @app on all nodes, or with NULL all, and counts the copies. */
@@ -111,8 +143,8 @@ void data_note_database(const struct context *context, const char *workload, con
 /* Prints the "pairs" of a status or a list after an empty line, if there are any. */
 void data_print_pairs(const struct context *context, const json_t *pairs);
 
-/* Performs "switchover", or with @promote that verb. Returns the exit status. */
-int data_change_roles(const struct context *context, bool promote, const char *name);
+int data_switch_over(const struct context *context, const char *name, struct err *err);
+int data_promote(const struct context *context, const char *name); /* returns the exit status */
 
 /* ---- k3s.c: for k3s' datastore and volumes ---- */
 

@@ -200,8 +200,16 @@ static bool report_crash(const json_t *instance, long wait_s)
     return true;
 }
 
-int data_wait_ready(const struct context *context, const char *name, const char *node,
-                    struct err *err)
+/* Replaces *@operation, which may be NULL, by its present state. */
+static bool is_undone(const struct context *context, json_t **operation)
+{
+    return *operation != NULL && data_refresh(context, operation, NULL) == ERR_NONE &&
+           json_object_get(*operation, "undo") != NULL;
+}
+
+/* Also ends when the *@operation that has brought the instance is undone. */
+static int wait_ready(const struct context *context, const char *name, const char *node,
+                      json_t **operation, struct err *err)
 {
     long wait_s = context->timeout_given ? context->timeout_s : READY_S;
     int64_t end_ms = os_clock_now().ms + (int64_t)wait_s * 1000;
@@ -220,8 +228,37 @@ int data_wait_ready(const struct context *context, const char *name, const char 
                 is_silent = true;
         }
         json_decref(apps);
-    } while (err->code != ERR_NONE && os_clock_now().ms < end_ms);
+    } while (err->code != ERR_NONE && os_clock_now().ms < end_ms && !is_undone(context, operation));
     return err->code == ERR_NONE
                ? ERR_NONE
                : err_wrap(err, "the data of %s is on %s, but it is not ready", name, node);
+}
+
+int data_wait_ready(const struct context *context, const char *name, const char *node,
+                    struct err *err)
+{
+    json_t *none = NULL;
+
+    return wait_ready(context, name, node, &none, err);
+}
+
+int data_wait_started(const struct context *context, const json_t *operation, struct err *err)
+{
+    const char *name = member_string(operation, "name"), *node = member_string(operation, "node");
+    json_t *state = json_deep_copy(operation);
+    int rc = wait_ready(context, name, node, &state, err);
+    const json_t *undo = json_object_get(state, "undo");
+    const char *previous = member_string(undo, "node");
+
+    if (undo != NULL && !context->quiet)
+        fprintf(stderr, "Going back to its folder on %s\n", previous);
+    if (undo != NULL)
+        rc = data_wait_ready(context, name, previous, err);
+    if (undo != NULL && rc == ERR_NONE)
+        rc = err_set(err, ERR_CONFLICT,
+                     "%s does not start on %s, so it runs on %s again, with its data: %.200s. To "
+                     "read its output, run: agentctl logs %s --node %s",
+                     name, node, previous, member_string(undo, "cause"), name, node);
+    json_decref(state);
+    return rc;
 }

@@ -255,6 +255,14 @@ static bool is_only_on(const struct listing_item *item, const char *node)
     return false;
 }
 
+static bool has_folder_elsewhere(const struct listing_item *item, const char *node)
+{
+    for (const struct listing_entry *other = item->others; other != NULL; other = other->next)
+        if (strcmp(other->node, node) != 0 && !other->empty)
+            return true;
+    return false;
+}
+
 size_t data_warn_only_on(const struct context *context, const char *node)
 {
     struct listing list = {0};
@@ -266,7 +274,8 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         const struct listing_item *item = &list.items[i];
         const struct listing_entry *copy = listing_newest_copy(item, node);
         const char *name = item->name;
-        bool has_source = copy != NULL || has_current_elsewhere(item, node) || item->others != NULL;
+        bool has_source =
+            copy != NULL || has_current_elsewhere(item, node) || has_folder_elsewhere(item, node);
         if (is_only_on(item, node)) {
             fprintf(stderr, "%s: its data on %s has no copy on another node.", name, node);
             count++;

@@ -24,7 +24,7 @@ int data_check_new_dump(const struct context *context, const char *name, struct 
     struct listing list = {0};
     int rc = client_get_data(context, "/v1/data?all=1", &list, err);
     const struct listing_item *item = choose_item(&list, name, NULL);
-    const struct listing_entry *copy = item != NULL ? item->copies : NULL;
+    const struct listing_entry *copy = item != NULL ? choose_verified_copy(item) : NULL;
     json_t *operation = NULL;
 
     fflush(stdout);

@@ -104,29 +104,47 @@ static int await_primary(const struct context *context, const json_t *before, co
     return done ? ERR_NONE : err->code;
 }
 
-int data_change_roles(const struct context *context, bool promote, const char *name)
+int data_switch_over(const struct context *context, const char *name, struct err *err)
 {
-    const char *chosen = promote ? option_value(context, "--node") : NULL;
+    json_t *pair = fetch_pair(context, name, err);
+    const char *primary =
+        member_string(pair, member_is(pair, "primary", "") ? "standby" : "primary");
+    int rc;
+
+    if (pair == NULL)
+        return err->code;
+    rc = client_post(
+        context, "/v1/data/switchover",
+        json_pack("{s:s, s:s*}", "name", name, "node", primary[0] != '\0' ? primary : NULL), NULL,
+        err);
+    if (rc == ERR_NONE)
+        rc = await_primary(context, pair, member_string(pair, "standby"), err);
+    json_decref(pair);
+    return rc;
+}
+
+int data_promote(const struct context *context, const char *name)
+{
+    const char *chosen = option_value(context, "--node");
     struct err err;
     json_t *pair, *body;
     int rc;
 
-    if (promote && !option_given(context, "--accept-loss"))
+    if (!option_given(context, "--accept-loss"))
         return usage("data", "promote loses any writes that only the other copy has. If its node "
                              "is off for good, add --accept-loss");
-    if (promote && !confirm_node_is_gone(context))
+    if (!confirm_node_is_gone(context))
         return err_exit_status(ERR_CONFLICT);
     pair = fetch_pair(context, name, &err);
     if (pair == NULL)
         return fail(&err);
-    if (promote && chosen == NULL && member_is(pair, "state", "split")) {
+    if (chosen == NULL && member_is(pair, "state", "split")) {
         json_decref(pair);
         return usage("data", "promote needs --node here, to say which copy is to be used");
     }
     /* Choosing a primary that cannot start would only set the standby's good folder aside. */
-    if (promote && chosen == NULL && !member_is(pair, "primary", "") &&
-        !member_is(pair, "standby", "") && member_is(pair, "state", "starting") &&
-        !member_true(pair, "serving")) {
+    if (chosen == NULL && !member_is(pair, "primary", "") && !member_is(pair, "standby", "") &&
+        member_is(pair, "state", "starting") && !member_true(pair, "serving")) {
         err_set(&err, ERR_CONFLICT,
                 "%s is the primary already: %.200s. To use the standby's folder instead: agentctl "
                 "data promote %s --accept-loss --node %s",
@@ -138,10 +156,9 @@ int data_change_roles(const struct context *context, bool promote, const char *n
     if (chosen == NULL)
         chosen = member_string(pair, member_is(pair, "primary", "") ? "standby" : "primary");
     body = json_pack("{s:s, s:s*}", "name", name, "node", chosen[0] != '\0' ? chosen : NULL);
-    rc = client_post(context, promote ? "/v1/data/promote" : "/v1/data/switchover", body, NULL,
-                     &err);
+    rc = client_post(context, "/v1/data/promote", body, NULL, &err);
     if (rc == ERR_NONE)
-        rc = await_primary(context, pair, promote ? chosen : member_string(pair, "standby"), &err);
+        rc = await_primary(context, pair, chosen, &err);
     json_decref(pair);
     return rc == ERR_NONE ? 0 : fail(&err);
 }

@@ -9,8 +9,8 @@ void show_members(const struct context *context, const json_t *document)
 {
     static const char *const columns[] = {"NAME",  "ID",  "STATE",   "ADDRESS",
                                           "HEARD", "RTT", "VERSION", NULL};
-    static const char *const wide[] = {"NAME",    "ID",   "STATE",  "ADDRESS", "HEARD", "RTT",
-                                       "VERSION", "CPUS", "MEMORY", "STARTED", NULL};
+    static const char *const wide[] = {"NAME",    "ID",   "STATE",  "ADDRESS", "HEARD",  "RTT",
+                                       "VERSION", "CPUS", "MEMORY", "STARTED", "SYSTEM", NULL};
     bool more = context->form == FORM_WIDE;
     struct table *table = table_new(context, more ? wide : columns);
     char buffer[32];
@@ -22,6 +22,7 @@ void show_members(const struct context *context, const json_t *document)
         const json_t *heard = json_object_get(node, "heardMs");
         const json_t *rtt =
             member_is(node, "state", "dead") ? NULL : json_object_get(node, "rttMs");
+        const json_t *system = json_object_get(node, "debian");
         const char *state = member_string(node, "state");
 
         table_cell(table, TABLE_PLAIN, "%s%s", member_string(node, "name"),
@@ -43,6 +44,11 @@ void show_members(const struct context *context, const json_t *document)
         table_cell(table, TABLE_PLAIN, "%lld MiB", member_integer(node, "memoryMiB"));
         table_cell(table, TABLE_PLAIN, "%s ago",
                    age(json_object_get(node, "started"), buffer, sizeof buffer));
+        if (system != NULL)
+            table_cell(table, TABLE_PLAIN, "Debian %lld, %lld-bit",
+                       member_integer(system, "release"), member_integer(system, "bits"));
+        else
+            table_cell(table, TABLE_PLAIN, "-");
     }
     table_print(table);
 }

@@ -1,6 +1,7 @@
 /* The holder of a current copy takes the workload's lease as soon as the other node falls silent,
  * and not only when the delay is over. The lease has then stopped the workload there, so the copy
  * lacks at most what was written until that moment. */
+#include "agent/core/data/systems.h"
 #include "agent/core/work/current/current.h"
 
 /* Whether this node could start the instance of @claim from its copy, if the workload had been
@@ -20,7 +21,7 @@ static bool could_take_over(const struct work *work, const struct data_claim *cl
     /* A copy from the future shows a clock that was set back, and so has no known age. */
     return copy.holder == self && copy.complete_at <= work->core->wall &&
            stopped - copy.complete_at <= CURRENT_LOSS_MAX_S && work_may_run(work, w, self->id) &&
-           takeover_can_run_here(work, w);
+           systems_can_open(work->data, w, claim, self->id) && takeover_can_run_here(work, w);
 }
 
 static bool has_instance(const struct work *work, uint64_t lease)

@@ -1,3 +1,4 @@
+#include "agent/core/data/systems.h"
 #include "agent/core/work/current/current.h"
 #include "agent/desired/versions.h"
 
@@ -25,10 +26,18 @@ static bool can_store(const struct work *work, const struct peer *peer,
            !problem_is_disk_failure(flock_disk_problem(work->flock, peer));
 }
 
-static bool can_inherit(const struct work *work, const struct peer *peer,
-                        const struct desired_workload *w)
+static bool may_run(const struct work *work, const struct peer *peer,
+                    const struct data_claim *claim, const struct desired_workload *w)
 {
-    return !peer->facts.draining && work_may_run(work, w, peer->id);
+    return work_may_run(work, w, peer->id) && systems_can_open(work->data, w, claim, peer->id);
+}
+
+/* The files could not come back from a later system, so only the owner moves them there. */
+static bool can_inherit(const struct work *work, const struct peer *peer,
+                        const struct data_claim *claim, const struct desired_workload *w)
+{
+    return !peer->facts.draining && work_may_run(work, w, peer->id) &&
+           systems_match(work->data, w, claim, peer->id);
 }
 
 struct standing_as_holder { /* the members are compared in this order */
@@ -60,9 +69,9 @@ static const struct peer *choose(const struct work *work, const struct data_clai
         struct standing_as_holder standing;
 
         if (!can_store(work, peer, claim) || (!flock_present(peer) && !is_awaited) ||
-            (at_once && !can_inherit(work, peer, w)))
+            (at_once && !can_inherit(work, peer, claim, w)))
             continue;
-        standing = (struct standing_as_holder){.may_run = work_may_run(work, w, peer->id),
+        standing = (struct standing_as_holder){.may_run = may_run(work, peer, claim, w),
                                                .copied = has_copy ? copy.time : 0,
                                                .draw = hash64_mix(claim->folder, peer->id.v)};
         if (chosen == NULL || is_better(&standing, &best)) {

@@ -87,6 +87,16 @@ int os_restore_end(const char *state_dir, const char *instance, bool succeeded, 
     return rc;
 }
 
+int os_export_remove(const char *state_dir, const char *instance, struct err *err)
+{
+    char path[PATH_MAX];
+    int rc = os_staged_path(state_dir, instance, path, err); /* this checks the name */
+
+    if (rc == ERR_NONE)
+        rc = os_path_format(path, err, "%s/instances/%s" COPY_EXPORT_SUFFIX, state_dir, instance);
+    return rc == ERR_NONE ? os_folder_remove(path, err) : rc;
+}
+
 /* ---- test restores ---- */
 
 static int check_file(void *context, const struct tree_entry *entry, struct err *err)

@@ -17,6 +17,9 @@ int os_restore_begin(const char *state_dir, const char *name, bool is_test, bool
  * written nothing). */
 int os_restore_end(const char *state_dir, const char *instance, bool succeeded, struct err *err);
 
+/* Removes what dataFormat.export has written for @instance. Errors: ERR_INVALID, ERR_IO. */
+int os_export_remove(const char *state_dir, const char *instance, struct err *err);
+
 /* Checks the SQLite files of a test restore. With @needs_home, backup.restore must have written a
  * file. Errors: ERR_CORRUPT, and those of os_sqlite_check. */
 int os_verify_check(const char *state_dir, const char *name, bool needs_home, struct err *err);

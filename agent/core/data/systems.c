@@ -1,0 +1,61 @@
+#include "agent/core/data/systems.h"
+
+#include <stdio.h>
+
+static void format_key(const char *instance, char key[RECORD_KEY_MAX])
+{
+    snprintf(key, RECORD_KEY_MAX, DEBIAN_KEY "/%.*s", DATA_INSTANCE_MAX, instance);
+}
+
+static struct debian read_record(const struct flock *flock, node_id author, const char *key)
+{
+    struct record_view view;
+
+    if (records_get(flock->records, author, key, &view) != ERR_NONE)
+        return (struct debian){0};
+    return debian_parse((const char *)view.value, view.value_len);
+}
+
+void systems_publish_folder(struct data *data, const struct data_folder *folder)
+{
+    char key[RECORD_KEY_MAX], text[DEBIAN_TEXT];
+
+    format_key(folder->instance, key);
+    if (debian_differs(folder->system, data->core->config.system))
+        flock_publish(data->flock, key, (const uint8_t *)text, debian_format(folder->system, text));
+    else if (flock_has_record(data->flock, data->core->config.self, key))
+        flock_unpublish(data->flock, key);
+}
+
+struct debian systems_of_node(const struct flock *flock, node_id node)
+{
+    return read_record(flock, node, DEBIAN_KEY);
+}
+
+struct debian systems_of_folder(const struct data *data, const struct data_claim *claim)
+{
+    char key[RECORD_KEY_MAX];
+    struct debian said;
+
+    format_key(claim->instance, key);
+    said = read_record(data->flock, claim->node, key);
+    return said.release != 0 ? said : systems_of_node(data->flock, claim->node);
+}
+
+bool systems_match(const struct data *data, const struct desired_workload *w,
+                   const struct data_claim *claim, node_id node)
+{
+    /* After an upgrade in place, the folder's own node still runs the earlier release's server. */
+    if (w->data_format == NULL || claim == NULL || node_id_equal(claim->node, node))
+        return true;
+    return !debian_differs(systems_of_folder(data, claim), systems_of_node(data->flock, node));
+}
+
+bool systems_can_open(const struct data *data, const struct desired_workload *w,
+                      const struct data_claim *claim, node_id node)
+{
+    if (systems_match(data, w, claim, node))
+        return true;
+    return w->data_format->export.command == NULL &&
+           systems_of_node(data->flock, node).release >= systems_of_folder(data, claim).release;
+}

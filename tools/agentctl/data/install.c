@@ -1,0 +1,94 @@
+/* Performs an operation that gives an instance a folder, and says what has become of the old one.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/agentctl/data/data.h"
+
+int data_require_kept(const struct listing_item *item, struct err *err)
+{
+    if (item->workload[0] == '\0')
+        return err_set(err, ERR_CONFLICT,
+                       "no workload owns %s. To give its data to a workload: agentctl data restore "
+                       "WORKLOAD %s",
+                       item->name, item->name);
+    if (item->data != LISTING_KEEP)
+        return err_set(err, ERR_CONFLICT,
+                       "%s does not stay with its data. Add data: keep to the spec of %s and push, "
+                       "then run this again",
+                       item->name, item->workload);
+    return ERR_NONE;
+}
+
+/* The epoch makes the agent refuse the request if the claim has changed since the list was made. */
+json_t *data_make_request(const struct listing_item *item, const char *type, const char *node)
+{
+    return json_pack("{s:s, s:s, s:s, s:o*}", "type", type, "name", item->name, "node", node,
+                     "epoch", item->claim.exists ? json_integer(item->claim.epoch) : NULL);
+}
+
+int data_install_and_wait(const struct context *context, const struct listing_item *item,
+                          json_t *request, const char *outcome, struct err *err)
+{
+    bool off = item->off;
+    json_t *operation;
+    int rc = data_perform(context, request, &operation, err);
+    const char *node = member_string(operation, "node");
+
+    if (rc == ERR_NONE && !off && !context->quiet)
+        fprintf(stderr, "Starting %s on %s\n", item->name, node);
+    if (rc == ERR_NONE && !off)
+        rc = data_wait_started(context, operation, err);
+    if (rc == ERR_NONE && context->json) {
+        print_json(context, operation);
+    } else if (rc == ERR_NONE && !context->quiet) {
+        printf("%s %s and %s %s.\n", item->name, outcome,
+               off ? "is switched off. It will run on" : "is ready on", node);
+        if (member_true(operation, "keepsCopy"))
+            printf("Its previous folder on %s is its current copy now.\n", item->node);
+        else if (item->state == LISTING_IN_USE && !item->empty)
+            printf("Its previous folder is kept on %s: agentctl data list %s\n", item->node,
+                   item->name);
+    }
+    json_decref(operation);
+    return rc;
+}
+
+int data_move(const struct context *context, const struct listing_item *item, const char *node,
+              struct err *err)
+{
+    bool needs_check = data_move_needs_check(context, item);
+    int rc;
+
+    if (data_require_kept(item, err) != ERR_NONE)
+        return err->code;
+    if (!item->claim.exists)
+        return err_set(err, ERR_CONFLICT, "%s has no data to move yet", item->name);
+    if (item->state != LISTING_IN_USE)
+        return err_set(err, ERR_CONFLICT,
+                       "the folder of %s on %s is not available. To use its newest copy: agentctl "
+                       "data restore %s --node %s",
+                       item->name, item->node, item->name, node);
+    if (strcmp(item->node, node) == 0) {
+        if (context->json)
+            print_member(context, "DataOperation", "node", node);
+        else if (!context->quiet)
+            printf("%s is on %s already.\n", item->name, node);
+        return ERR_NONE;
+    }
+    if (choose_node(item, node, NULL, err) == NULL)
+        return err->code;
+    rc = data_install_and_wait(context, item, data_make_request(item, "move", node), "was moved",
+                               err);
+    return rc == ERR_NONE && needs_check ? data_check_moved(context, item, err) : rc;
+}
+
+void data_report_newer_writes(const struct context *context, const struct listing_item *item,
+                              const struct listing_entry *source)
+{
+    bool is_copy = source->kind == LISTING_FILES || source->kind == LISTING_DUMP;
+
+    if (!is_copy || item->state != LISTING_IN_USE || item->empty || context->json || context->quiet)
+        return;
+    printf("What it wrote after that copy was made is only in that previous folder.\n");
+}
