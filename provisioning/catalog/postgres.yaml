@@ -31,6 +31,13 @@ variants:
             keepsUp: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" keeps-up']}}
             pair: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" pair']}}
             alone: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" alone']}}
+  - when: release-0.6
+    spec:
+      workloads:
+        postgres:
+          dataFormat:
+            export: {exec: {command: [/bin/sh, "${file:postgres.sh}", export]}}
+            import: {exec: {command: [/bin/sh, "${file:postgres.sh}", import]}}
 link:
   default: true
   variable: DATABASE_URL

@@ -8,6 +8,14 @@ spec:
     rabbitmq: {replicas: 1, nodeSelector: null}
   routes:
     rabbitmq: {tls: {issuer: cluster}}
+variants:
+  - when: release-0.6
+    spec:
+      workloads:
+        rabbitmq:
+          dataFormat:
+            export: {exec: {command: [/bin/sh, "${file:rabbitmq.sh}", export]}}
+            import: {exec: {command: [/bin/sh, "${file:rabbitmq.sh}", import]}}
 link:
   variable: AMQP_URL
   url: "amqp://@USER@:@PASSWORD@@${service:rabbitmq/amqp}/@USER@"

@@ -16,7 +16,9 @@ variants:
   - when: release-0.6
     spec:
       workloads:
-        "@NAME@": {backup: {currentCopy: always}} # any beginning of its log is consistent
+        "@NAME@":
+          backup: {currentCopy: always} # any beginning of its log is consistent
+          dataFormat: {} # a later Redis loads it
 link:
   # All users of one Redis share its channels, whatever their numbered database is.
   ownServer: true

@@ -21,6 +21,7 @@ spec:
     - path: rabbitmq.sh
       source: rabbitmq.sh
       template: false
+    - {path: messages.erl, source: messages.erl, template: false}
     - {path: db.sh, source: db.sh, template: false}
     - {path: links, source: links, onChange: Hook}
   lifecycle:

@@ -3,12 +3,13 @@
 #   backup.sh run HOST:PORT              dumps the whole server, as covey_backup with $BACKUP_PASSWORD
 #   backup.sh restore HOST:PORT [FILE]   replaces the tables of $POSTGRES_DB in a running server, in one
 #                                        transaction, as $POSTGRES_USER with $POSTGRES_PASSWORD
-#   backup.sh server|load|try|check      for postgres.sh, whose private server is in $PGHOST
+#   backup.sh export|server|load|try|check   for postgres.sh, whose private server is in $PGHOST
 # Covey keeps $HOME/backups as a copy after each run. It holds:
 #   DB.dump                    the database $POSTGRES_DB, in pg_dump's custom format
 #   server/databases/DB.dump   each other database; its name is written as in a URL
 #   server/databases/DB.failed why DB could not be dumped; DB.earlier is then its last dump, if this Pi had one
 #   server/roles.sql           all roles with their memberships, settings and password hashes
+#   server/too-new             if pg_dump was newer than the server, which then cannot load these dumps
 #   server/*.conf              the configuration files of the data folder
 set -eu
 umask 077
@@ -99,10 +100,7 @@ dump_database() { # FILE, and the FILE of the run before
     done
 }
 
-dump_server() { # HOST:PORT
-    export PGPASSWORD="$BACKUP_PASSWORD"
-    # The certificate is self-signed. Channel binding proves that its owner knows the password.
-    server=postgresql://covey_backup@$1 options="$options&sslmode=require&channel_binding=require"
+dump_all() { # of the URL in $server
     # A newer pg_dump writes what the server's own version cannot restore.
     version=$(ask "$server/postgres?$options" 'SHOW server_version_num')
     own=/usr/lib/postgresql/$((version / 10000))/bin
@@ -111,6 +109,8 @@ dump_server() { # HOST:PORT
     new=$folder/server.new
     rm -rf "$new" "$main.new"
     mkdir -p "$new/databases"
+    [ "$bin" = "$own" ] ||
+        echo "PostgreSQL $((version / 10000)) cannot load a dump of this Pi's newer pg_dump" >"$new/too-new"
     list_databases "$server/postgres?$options" >"$new/list"
     while read -r database is_main; do
         if [ -n "$is_main" ]; then
@@ -131,8 +131,27 @@ dump_server() { # HOST:PORT
         mv "$main.new" "$main"
     fi
     mv "$new" "$folder/server"
-    touch "$HOME/.covey-verify" # Covey then verifies this dump at once
     echo "backup: all roles and $(wc -l <"$folder/server/list") databases are in $folder"
+}
+
+dump_server() { # HOST:PORT
+    export PGPASSWORD="$BACKUP_PASSWORD"
+    # The certificate is self-signed. Channel binding proves that its owner knows the password.
+    server=postgresql://covey_backup@$1 options="$options&sslmode=require&channel_binding=require"
+    dump_all
+    touch "$HOME/.covey-verify" # Covey then verifies this dump at once
+}
+
+# Unlike a backup, it must have everything. The closed databases of an app are those that db.sh has replaced.
+export_server() {
+    server=postgresql://
+    closed=$(ask "$server/postgres" "SELECT min(datname) FROM pg_database
+        WHERE NOT datallowconn AND datname <> 'template0' AND datname !~ '^app_[a-z0-9_]+[.]'")
+    [ -z "$closed" ] || fail "the database $closed allows no connections: open it or drop it"
+    dump_all
+    for failure in "$folder"/server/databases/*.failed; do
+        [ ! -e "$failure" ] || fail "$(cat "$failure") (database $(basename "$failure" .failed))"
+    done
 }
 
 dump_one_database() { # HOST:PORT
@@ -269,6 +288,7 @@ check() {
     # shellcheck source=provisioning/example/apps/postgres/files/session.sh
     . "$CONFIG_DIR/session.sh"
     export PGOPTIONS="$neutral_options"
+    if has_server && [ -e "$folder/server/too-new" ]; then fail "$(cat "$folder/server/too-new")"; fi
     list=$folder/server/list
     has_server || { list=$PGHOST/list && list_databases postgres >"$list"; }
     while read -r database _; do
@@ -286,6 +306,7 @@ restore)
     export PGPASSWORD="${POSTGRES_PASSWORD:-}"
     restore_one_database "postgresql://$POSTGRES_USER@${2:?$usage}/$POSTGRES_DB?$options" "${3:-$(newest_dump)}"
     ;;
+export) export_server ;;
 server) has_server && echo "$folder/server" ;;
 load) if has_server; then load_server; else load_one_database; fi ;;
 try) try_database "$2" "$3" ;;

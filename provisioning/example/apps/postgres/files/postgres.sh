@@ -5,6 +5,8 @@
 #   ready     the probe, which logs in; the first one after a start gives the users their sealed passwords
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
+#   export    dumps the stopped server's folder to $BACKUP_DIR, for "agentctl data upgrade"
+#   import    as restore, but fails unless every database loads
 #   try       loads the dump of one database in a new server, for db.sh
 #   prepare, preload, session, roles, links, archive   the parts that pair.sh and links.sh need too
 set -eu
@@ -17,14 +19,18 @@ fail() {
     exit 1
 }
 
+newest_bin() {
+    printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1
+}
+
 # A data folder belongs to the version that made it.
 if [ -s "$data/PG_VERSION" ]; then
     read -r major <"$data/PG_VERSION"
     bin=/usr/lib/postgresql/$major/bin
     [ -x "$bin/postgres" ] ||
-        fail "the database is intact, but needs PostgreSQL $major: apt-get install postgresql-$major"
+        fail "the database is intact, but needs PostgreSQL $major: apt-get install postgresql-$major, or agentctl data upgrade"
 else
-    bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+    bin=$(newest_bin)
     [ -x "$bin/postgres" ] || fail "this Pi has no PostgreSQL: apt-get install postgresql"
 fi
 
@@ -82,6 +88,14 @@ take_settings_from_git() {
         { print }' "$settings/settings.conf" "$altered" >"$altered.new"
     cmp -s "$altered" "$altered.new" || { sync "$altered.new" && mv "$altered.new" "$altered"; }
     rm -f "$altered.new"
+}
+
+# Tells Covey that the folder belongs to this system (docs/design/data-formats.md). After an upgrade in place, it
+# does not: it still runs with the earlier release's PostgreSQL.
+note_system() {
+    [ "$bin" = "$(newest_bin)" ] || return 0
+    system="$(sed -n 's/^VERSION_ID=//p' /etc/os-release | tr -d '"') $(getconf LONG_BIT)"
+    grep -qsxF "$system" "$HOME/.covey-debian" || echo "$system" >"$HOME/.covey-debian" || :
 }
 
 # Prints LD_PRELOAD for the server, with the library that keeps one query from using up its memory or the card.
@@ -193,6 +207,7 @@ ready() {
 run() {
     remove_stale_locks
     take_settings_from_git
+    note_system
     [ ! -d "$HOME/pair" ] || rm -f "$data/standby.signal" # it was one of a pair, and not yet promoted
     # The dump needs TLS, because it has the hashes of all passwords.
     said=$(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 36500 -subj /CN=postgres \
@@ -217,14 +232,14 @@ run() {
 
 # It may run beside the real one, so it needs little memory, and it neither archives nor runs jobs.
 # Covey syncs a restored folder afterwards.
-start_private() {
+start_private() { # [OPTIONS that replace these]
     take_settings_from_git
     printf "include '%s'\n" "$data/postgresql.conf" settings.conf >"$settings/postgresql.conf"
     LD_PRELOAD=$(preload) "$bin/pg_ctl" start -D "$data" --wait --timeout=600 --silent --log="$settings/private.log" -o "-p 5432 \
         -c config_file=$settings/postgresql.conf -c listen_addresses= -c unix_socket_directories=$PGHOST \
         -c hba_file=$PGHOST/hba.conf -c ssl=off -c fsync=off -c synchronous_standby_names= -c archive_mode=off \
         -c shared_buffers=32MB -c maintenance_work_mem=64MB -c max_wal_size=128MB -c max_worker_processes=0 \
-        -c autovacuum=off -c logging_collector=off -c log_destination=stderr -c log_statement=none"
+        -c autovacuum=off -c logging_collector=off -c log_destination=stderr -c log_statement=none ${1:-}"
 }
 
 why_not_started() {
@@ -262,6 +277,21 @@ restore() {
     sh "$CONFIG_DIR/backup.sh" load
 }
 
+# This folder is the real one, and the server returns to it after a failure. So it is synced, and keeps the
+# log that its archive and its standby may lack.
+export_folder() {
+    remove_stale_locks
+    open_private
+    trap 'exit 1' HUP INT TERM
+    start_private '-c fsync=on -c wal_keep_size=1GB' || fail "$(why_not_started)"
+    sh "$CONFIG_DIR/backup.sh" export
+}
+
+import_folder() {
+    restore
+    [ ! -e "$HOME/unloaded" ] || fail "$(head -n 1 "$HOME/unloaded")"
+}
+
 try() { # DATABASE FILE
     open_private
     trap 'exit 1' HUP INT TERM
@@ -287,11 +317,14 @@ init) [ -s "$data/PG_VERSION" ] || first_start ;;
 run) run ;;
 ready) ready ;;
 restore) restore ;;
+export) export_folder ;;
+import) import_folder ;;
 try) try "$2" "$3" ;;
 verify) verify "${2:-}" ;;
 prepare)
     remove_stale_locks
     take_settings_from_git
+    note_system
     rm -f "$settings/passwords-due"
     ;;
 preload) preload ;;
@@ -299,5 +332,5 @@ session) session ;;
 roles) roles ;;
 links) links ;;
 archive) start_archive "$2" ;;
-*) echo "usage: postgres.sh init|run|ready|restore|verify" >&2 && exit 2 ;;
+*) echo "usage: postgres.sh init|run|ready|restore|verify|export|import" >&2 && exit 2 ;;
 esac

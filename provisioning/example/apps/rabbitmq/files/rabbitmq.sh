@@ -1,5 +1,5 @@
 #!/bin/sh
-# RabbitMQ of Debian's package as a workload: rabbitmq.sh run|ready|reload|ctl ARGUMENT...
+# RabbitMQ of Debian's package as a workload: rabbitmq.sh run|ready|reload|export|import|ctl ARGUMENT...
 # Everything that is kept lies in $HOME. Erlang's ports answer on 127.0.0.1 alone. At each start the user
 # $RABBITMQ_USER gets the password $RABBITMQ_PASSWORD and all permissions; without a password there is
 # only RabbitMQ's own guest, who may come from 127.0.0.1.
@@ -11,6 +11,11 @@ if [ ! -x "$scripts/rabbitmq-server" ]; then
     echo "rabbitmq: $scripts has no RabbitMQ: apt-get install rabbitmq-server" >&2
     exit 1
 fi
+# These hooks get no ports. They run while the broker is stopped, and use its own.
+case $1 in
+export) read -r PORT_DIST PORT_EPMD <"$HOME/ports" ;;
+import) read -r PORT_DIST PORT_EPMD <"$BACKUP_DIR/ports" ;;
+esac
 export RABBITMQ_CONF_ENV_FILE=/dev/null
 export RABBITMQ_CONFIG_FILE="$HOME/rabbitmq"
 export RABBITMQ_MNESIA_BASE="$HOME/mnesia"
@@ -101,18 +106,22 @@ memory_limit() {
     cat "/sys/fs/cgroup/memory$group/memory.limit_in_bytes" 2>/dev/null || :
 }
 
+# RabbitMQ slows its publishers at a part of the machine's memory: of the limit, or it is killed there.
+memory_setting() {
+    limit=$(memory_limit)
+    case $limit in
+    "" | *[!0-9]* | ?????????????????*) ;;
+    *) echo "total_memory_available_override_value = $limit" ;;
+    esac
+}
+
 settings() {
     echo "listeners.tcp.1 = $HOST:$PORT"
     case $HOST in
     0.0.0.0 | 127.0.0.1) ;; # a port is bound once
     *) echo "listeners.tcp.2 = 127.0.0.1:$PORT" ;;
     esac
-    # RabbitMQ slows its publishers at a part of the machine's memory: of the limit, or it is killed there.
-    limit=$(memory_limit)
-    case $limit in
-    "" | *[!0-9]* | ?????????????????*) ;;
-    *) echo "total_memory_available_override_value = $limit" ;;
-    esac
+    memory_setting
     echo "management.tcp.ip = $HOST"
     echo "management.tcp.port = $PORT_MANAGEMENT"
     echo "prometheus.tcp.ip = $HOST"
@@ -121,8 +130,7 @@ settings() {
     [ -z "${RABBITMQ_PASSWORD:-}" ] || echo "load_definitions = $private/definitions.json"
 }
 
-configure() (
-    umask 077
+write_host_names() {
     # RabbitMQ does so again and again, and for the names of its addresses: it finds the answers here.
     name=$(uname -n)
     cat >"$ERL_INETRC" <<TEXT
@@ -130,6 +138,11 @@ configure() (
 {host, {$(echo "$HOST" | tr . ,)}, ["$name"]}.
 {lookup, [file, native]}.
 TEXT
+}
+
+configure() (
+    umask 077
+    write_host_names
     echo "[rabbitmq_management, rabbitmq_prometheus]." >"$RABBITMQ_ENABLED_PLUGINS_FILE"
     # The password lies in the workload's own /tmp, which is in memory. RabbitMQ stores only its hash.
     private=$(mktemp -d)
@@ -140,6 +153,49 @@ TEXT
     note_linked_users
     touch "$HOME/unlinked-due"
 )
+
+# Tells Covey that this system's broker has opened the folder (docs/design/data-formats.md).
+note_system() {
+    system="$(sed -n 's/^VERSION_ID=//p' /etc/os-release | tr -d '"') $(getconf LONG_BIT)"
+    grep -qsxF "$system" "$HOME/.covey-debian" || echo "$system" >"$HOME/.covey-debian" || :
+}
+
+# ---- "agentctl data upgrade": a newer RabbitMQ refuses this one's folder ----
+
+# Starts a broker that no client can reach. The next start writes the real one's settings again.
+start_private() {
+    umask 077
+    write_host_names
+    echo "[amqp_client]." >"$RABBITMQ_ENABLED_PLUGINS_FILE"
+    { echo "listeners.tcp = none" && echo "log.console.level = error" && memory_setting; } >"$RABBITMQ_CONFIG_FILE.conf"
+    rm -f "$RABBITMQ_PID_FILE"
+    "$scripts/rabbitmq-server" &
+    broker=$!
+    trap 'kill $broker 2>/dev/null && wait $broker' EXIT
+    trap 'exit 1' HUP INT TERM
+    "$scripts/rabbitmqctl" --quiet wait --timeout 600 "$RABBITMQ_PID_FILE"
+}
+
+in_broker() { # FUNCTION of messages.erl
+    "$scripts/rabbitmqctl" --quiet eval '
+        Source = filename:join(os:getenv("CONFIG_DIR"), "messages.erl"),
+        {ok, messages, Code} = compile:file(Source, [binary, return_errors]),
+        {module, messages} = code:load_binary(messages, Source, Code),
+        messages:'"$1"'(os:getenv("BACKUP_DIR")).'
+}
+
+export_folder() {
+    start_private
+    "$scripts/rabbitmqctl" --quiet export_definitions "$BACKUP_DIR/definitions.json"
+    in_broker export
+    cp "$HOME/ports" "$HOME/linked" "$BACKUP_DIR"
+}
+
+import_folder() {
+    start_private
+    in_broker import
+    cp "$BACKUP_DIR/ports" "$BACKUP_DIR/linked" "$HOME"
+}
 
 case $1 in
 run)
@@ -153,10 +209,13 @@ ready)
         exit 1
     fi
     "$scripts/rabbitmq-diagnostics" --quiet check_running
+    note_system
     [ ! -e "$HOME/unlinked-due" ] || delete_unlinked_users
     rm -f "$HOME/unlinked-due"
     ;;
 reload) reload ;;
+export) export_folder ;;
+import) import_folder ;;
 ctl)
     shift
     exec "$scripts/rabbitmqctl" "$@"
