@@ -40,6 +40,7 @@ covey_schedule(SLOTS 1 TESTS lab.power_cut=30 lab.full_card=35 lab.survivor=90 l
 covey_schedule(SLOTS 1 TESTS lab.late_member=90 lab.full_card_data=60 lab.copy_after_move=40)
 covey_schedule(SLOTS 1 TESTS lab.failed_card=120 lab.current=400 lab.current_transfer=15)
 set_tests_properties(lab.current PROPERTIES TIMEOUT 1800)
+covey_schedule(SLOTS 1 TESTS lab.newer_debian=200)
 covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
 # The longest of the default run, which start first.
 covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data_interrupted=35
@@ -115,6 +116,9 @@ covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)
 covey_short_form(restore_points Points.test_1_a_failed_push_names_the_command_that_undoes_it)
+covey_short_form(newer_debian Upgrade.test_1_the_join_and_the_status_say_what_differs
+  Upgrade.test_2_files_do_not_move_to_a_system_that_cannot_open_them
+  Upgrade.test_7_the_upgrade_keeps_the_last_write_and_the_old_folder)
 covey_short_form(report Report)
 covey_short_form(whole_commands Table config_set.refused config_set.disconnected
   db_restore.disconnected db_undo.unanswered)

@@ -51,7 +51,7 @@ class LinkTest(AppTest):
         self.assertEqual(self.in_cluster("rev-parse", "main"), before)
 
     def await_pair(self) -> None:
-        eventually(lambda: all(pi.status()["pairs"][0]["state"] == "paired"
+        eventually(lambda: all([pair["state"] for pair in pi.status().get("pairs", [])] == ["paired"]
                                for pi in self.flock.pis), self.pi1.headline, 180)
 
     def pids(self, *workloads: str) -> set[int]:

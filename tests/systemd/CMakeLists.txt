@@ -33,6 +33,9 @@ covey_schedule(SLOTS 3 TESTS package.links=300)
 covey_schedule(SLOTS 2 TESTS package.install=120)
 set_tests_properties(package.add package.catalog.12 package.catalog.13
                      PROPERTIES LABELS "package;long" RUN_SERIAL TRUE)
+covey_package_journey(newer_debian 12 test_newer_debian.py)
+set_tests_properties(package.newer_debian PROPERTIES FIXTURES_REQUIRED "packages_12;packages_13"
+                     LABELS "package;long" RUN_SERIAL TRUE TIMEOUT 3600)
 
 add_test(NAME lab.release
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/provisioning/test_release.py ${CMAKE_BINARY_DIR})

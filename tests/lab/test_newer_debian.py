@@ -1,0 +1,243 @@
+"""Pis with different Debian releases (docs/newer-debian.md). Each Pi has an /etc/os-release of its
+own here. package.newer_debian has the real systems and servers."""
+
+import re
+import subprocess
+import threading
+
+import flock
+from flock import CLUSTER, eventually, workload
+from link_lab import PLAIN, LinkTest
+from test_secret import Flock
+
+RELEASE = 'release=$(sed -n "s/^VERSION_ID=//p" /etc/os-release)\n'
+# A server that opens only the files of its own release, and writes a line as it stops.
+SERVER = RELEASE + """[ -e format ] || echo $release >format
+[ "$(cat format)" = $release ] || { echo "error: the files are of another version" >&2; exit 1; }
+echo "$release 64" >.covey-debian
+trap 'echo stopped >>rows; exit' TERM
+touch rows /tmp/ready
+sleep infinity & wait
+"""
+# Files in FAULTS make a hook fail or wait.
+FAULT = """[ ! -e FAULTS/$1-fails ] || { echo "error: the $1 is broken" >&2; exit 1; }
+while [ -e FAULTS/$1-waits ]; do sleep 0.1; done
+"""
+EXPORT = RELEASE + FAULT + '[ "$(cat format)" = $release ] && cp rows "$BACKUP_DIR"'
+IMPORT = RELEASE + FAULT + 'cp "$BACKUP_DIR/rows" . && echo $release >format'
+
+
+class Pi(flock.Pi):
+    def set_release(self, release):
+        (self.folder / "os-release").write_text(f"ID=debian\nVERSION_ID={release}\n")
+
+    def write_config(self, extra=""):
+        super().write_config(extra)
+        self.set_release(12)
+
+    def inside(self, *command):
+        cover = f'mount --bind {self.folder}/os-release /etc/os-release && exec "$@"'
+        return super().inside("unshare", "--mount", "--propagation", "slave", "sh", "-c", cover,
+                              "sh", *command)
+
+    def upgrade_in_place(self, release):
+        self.flock.power_off(self)
+        self.set_release(release)
+        self.flock.power_on(self)
+        self.await_release(release)
+
+    def await_release(self, release):
+        other = self.flock.other(self)
+        eventually(lambda: other.member(self.name).get("debian", {}).get("release") == release,
+                   other.headline)
+
+
+class Systems(Flock):
+    make_pi = Pi
+
+
+def hook(script, name, faults):
+    return {"exec": {"command": ["sh", "-ec", script.replace("FAULTS", str(faults)), "sh", name]}}
+
+
+def server(name, **spec):
+    probe = {"exec": {"command": ["test", "-e", "/tmp/ready"]}, "periodSeconds": 1,
+             "timeoutSeconds": 30}
+    return workload(name, ["sh", "-ec", SERVER], data="keep", backup={"suspend": True},
+                    readinessProbe=probe, **spec)
+
+
+class Upgrade(flock.FlockTest):
+    make = Systems
+    found = False
+
+    @classmethod
+    def prepare(cls):
+        cls.faults = cls.flock.folder / "faults"
+        cls.faults.mkdir()
+        cls.pi2.set_release(13)
+        cls.pi1.start()
+        cls.pi2.start()
+        cls.flock.must(cls.pi1, "init")
+        token = cls.flock.must(cls.pi1, "token", "create").stdout
+        cls.joined = cls.flock.must(cls.pi2, "join", "-", input=token).stderr
+        cls.flock.settle()
+        hooks = {"export": hook(EXPORT, "export", cls.faults),
+                 "import": hook(IMPORT, "import", cls.faults)}
+        for spec in ({"nodeSelector": {"covey.dev/node": "pi1"}}, {}):
+            cls.flock.apply({"cluster.yaml": CLUSTER,
+                             "apps/books/books.yaml": server("books", dataFormat=hooks, **spec),
+                             "apps/plain/plain.yaml": server("plain", **spec)})
+        for name in ("books", "plain"):
+            cls.rows(cls.pi1, name).write_text("first\n")
+
+    @staticmethod
+    def rows(pi, name="books"):
+        return pi.state / f"instances/{name}.0/rows"
+
+    def fault(self, name):
+        (self.faults / name).touch()
+        self.addCleanup((self.faults / name).unlink, missing_ok=True)
+        return self.faults / name
+
+    def expect_on(self, pi, name="books"):
+        def is_there():
+            found = pi.instances(name).get(f"{name}.0", {})
+            return (found.get("node"), found.get("state")) == (pi.name, "ready")
+
+        eventually(is_there, pi.headline, 2 * flock.WAIT_S)
+        self.assertTrue(self.rows(pi, name).read_text().startswith("first\n"))
+
+    def fails(self, pattern, *words):
+        done = self.pi1.ctl("data", *words)
+        self.assertNotEqual(done.status, 0, done.stdout)
+        self.assertRegex(done.stderr, pattern)
+
+    def begin_upgrade(self, until):
+        upgrade = self.enterContext(subprocess.Popen(
+            [flock.programs / "agentctl", "--socket", self.pi2.run / "agent.sock", "data",
+             "upgrade", "books"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        self.addCleanup(upgrade.kill)
+        self.assertIn(until, next((line for line in upgrade.stdout if until in line), ""))
+        return upgrade
+
+    def test_1_the_join_and_the_status_say_what_differs(self):
+        self.assertIn("pi2 has Debian 13, and pi1 has Debian 12", self.joined)
+        self.assertRegex(self.pi1.text("status"),
+                         r"(?s)pi2 has Debian 13, and pi1 has Debian 12.*agentctl data upgrade")
+
+    def test_2_files_do_not_move_to_a_system_that_cannot_open_them(self):
+        pid = self.pi1.instances("books")["books.0"]["pid"]
+        self.fails("is from Debian 12.*data upgrade books --node pi2", "move", "books", "pi2")
+        self.assertEqual(self.pi1.instances("books")["books.0"]["pid"], pid)
+
+    def test_3_a_move_whose_program_does_not_start_is_undone(self):
+        self.fails("does not start on pi2, so it runs on pi1 again", "move", "plain", "pi2")
+        self.expect_on(self.pi1, "plain")
+        self.assertTrue(self.pi2.has_event("plain.0 does not start on pi2"))
+
+    def test_4_a_failed_hook_leaves_the_old_folder_in_use(self):
+        for name in ("export", "import"):
+            fault = self.fault(f"{name}-fails")
+            self.fails(f"the {name} is broken.*keeps its old folder", "upgrade", "books")
+            self.expect_on(self.pi1)
+            fault.unlink()
+        eventually(lambda: not (self.pi1.state / "instances/books.0.export").exists(),
+                   "the export stays on the card")
+
+    def test_5_an_export_ends_before_its_server_starts_again(self):
+        self.fault("export-waits")
+        upgrade = self.begin_upgrade(until="Exporting")
+
+        def exports():
+            return [pid for name, pid in self.pi1.processes() if name == "books.0.export"]
+
+        eventually(exports, "the export does not run")
+        self.pi1.kill()
+        self.pi1.start()
+        self.assertNotEqual(upgrade.wait(), 0)
+        self.expect_on(self.pi1)
+        self.assertEqual(exports(), [])
+
+    def test_6_a_power_cut_during_the_import_goes_back(self):
+        waits = self.fault("import-waits")
+        self.begin_upgrade(until="Importing")
+        self.flock.power_off(self.pi2)
+        waits.unlink()
+        self.expect_on(self.pi1)
+        self.flock.power_on(self.pi2)
+        self.flock.settle()
+
+    def test_7_the_upgrade_keeps_the_last_write_and_the_old_folder(self):
+        written = self.rows(self.pi1).read_text() + "stopped\n"
+        said = self.flock.must(self.pi1, "data", "upgrade", "books").stdout
+        self.assertIn("books.0 was upgraded to Debian 13 and is ready on pi2", said)
+        self.assertEqual(self.rows(self.pi2).read_text(), written)
+        newest = max((self.pi1.state / "data/aside/books.0").glob("*/rows"))
+        self.assertEqual(newest.read_text(), written)
+        self.assertIn("Nothing was changed",
+                      self.flock.must(self.pi1, "data", "upgrade", "books").stdout)
+        self.fails("is from Debian 13.*Write Debian 13 to a new card", "move", "books", "pi1")
+        self.fails("is from Debian 13", "upgrade", "books", "--node", "pi1")
+
+    def test_8_a_pi_that_was_upgraded_in_place_has_the_other_one_export(self):
+        self.flock.apply({"apps/plain/plain.yaml": None})
+        self.assertRegex(self.pi1.text("status"), "No data is left on pi1.*node replace pi1")
+        self.pi2.upgrade_in_place(14)
+        eventually(lambda: re.search("(?s)books.0 does not start.*Next: .*data upgrade",
+                                     self.pi1.text("status")), self.pi1.headline)
+        self.fails("is intact, but only Debian 13 can open it", "upgrade")
+        self.pi1.upgrade_in_place(13)
+        self.assertIn("upgraded to Debian 14 and is ready on pi2",
+                      self.flock.must(self.pi1, "data", "upgrade").stdout)
+        self.expect_on(self.pi2)
+
+
+class Pair(LinkTest):
+    """PostgreSQL has the same version on both systems here, so the pair outlives their change."""
+
+    make = Systems
+
+    def insert_until(self, stop, acknowledged):
+        number = 0
+        while not stop.is_set():
+            number += 1
+            said = self.sql("shop", f"INSERT INTO notes VALUES ({number}) RETURNING n")
+            if said == str(number):
+                acknowledged.append(number)
+
+    def test_no_acknowledged_row_is_lost_and_dumps_go_on(self):
+        self.shell("add", "postgres", "--for", "shop")
+        self.push("shop", PLAIN)
+        self.sql("shop", "CREATE TABLE notes (n int)")
+        self.await_pair()
+        new = getattr(self.flock, self.pi1.status()["pairs"][0]["standby"])
+        old = self.flock.other(new)
+        new.upgrade_in_place(13)
+        self.await_pair()
+
+        self.shell("data", "backup", "postgres")
+        copies = old.items_of("data", "list", "postgres")[0]["copies"]
+        self.assertEqual({copy["node"] for copy in copies[:2]}, {"pi1", "pi2"})
+        self.assertEqual(old.items_of("data", "list", "postgres")[0]["dumpNode"], old.name)
+        self.refused("data upgrade postgres", "data", "restore", "postgres", "--node", new.name)
+
+        stop, acknowledged = threading.Event(), []
+        writer = threading.Thread(target=self.insert_until, args=(stop, acknowledged))
+        writer.start()
+        self.addCleanup(writer.join)
+        self.addCleanup(stop.set)
+        eventually(lambda: acknowledged, "no row is written")
+        said = self.shell("data", "upgrade", "postgres").stdout
+        before = len(acknowledged)
+        eventually(lambda: len(acknowledged) > before + 1, new.headline)
+        stop.set()
+        writer.join()
+        self.assertIn(f"is ready on {new.name}", said)
+        stored = map(int, re.findall(r"\d+", self.sql("shop", "TABLE notes")))
+        self.assertEqual(set(acknowledged) - set(stored), set())
+        self.shell("data", "verify", "postgres")
+
+
+if __name__ == "__main__":
+    flock.main()
