@@ -224,6 +224,7 @@ struct kind_workload {
     const struct kind_pair *pair;
 
     struct desired_schedule schedule;
+    bool runs_alone;
     const char *apart_from; /* written by nobody: workload_backup.c */
 };
 

@@ -390,6 +390,13 @@ static const struct schema_field cron_spec_fields[] = {
      .no_restart = true,
      .offset = offsetof(struct kind_workload, restart),
      .help = "whether a failed run is retried before the next scheduled run"},
+    {.name = "runAlone",
+     .type = SCHEMA_BOOLEAN,
+     .no_restart = true,
+     .since = SCHEMA_0_6,
+     .offset = offsetof(struct kind_workload, runs_alone),
+     .help = "also run while no majority of the nodes responds, as when one of two is off; only "
+             "the holder of the first virtual IP does"},
     {.name = NULL},
 };
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "agent/core/work/jobs.h"
+#include "agent/desired/kinds.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
@@ -244,6 +245,34 @@ static bool may_dump_alone(const struct work *work, const struct desired_workloa
     return dumped != NULL && dumped->backup.restore.command != NULL && lacks_majority(work, view);
 }
 
+/* Whether this node holds the first virtual IP. That of a pair follows its data, and so does not
+ * count. */
+static bool holds_first_vip(const struct work *work)
+{
+    const struct desired *desired = work->core->desired;
+    const struct addresses *addresses = work->addresses;
+
+    for (size_t i = 0; i < desired->vip_count; i++)
+        for (size_t k = 0; k < addresses->vip_count; k++) {
+            const struct held_vip *vip = &addresses->vips[k];
+
+            if (!vip->pair.is_pair &&
+                addr_equal(&vip->address, addresses_of(addresses, &desired->vips[i])))
+                return vip->value.holding;
+        }
+    return false;
+}
+
+/* Whether a run of @w starts without promises. With runAlone, the lease of a virtual IP takes their
+ * place: of two nodes that have lost each other, only one holds it. */
+static bool may_run_alone(const struct work *work, const struct desired_workload *w,
+                          const struct tick_view *view)
+{
+    if (w->apart_from != NULL)
+        return may_dump_alone(work, w, view);
+    return lacks_majority(work, view) && w->spec->runs_alone && holds_first_vip(work);
+}
+
 static void go_on(struct work *work, struct job *job, struct instance *instance,
                   const struct tick_view *view)
 {
@@ -251,7 +280,7 @@ static void go_on(struct work *work, struct job *job, struct instance *instance,
 
     if (job->promised > job->stored)
         return;
-    if (verdict == TICK_WAIT && may_dump_alone(work, instance->workload, view))
+    if (verdict == TICK_WAIT && may_run_alone(work, instance->workload, view))
         verdict = TICK_START;
     switch (verdict) {
     case TICK_START:
@@ -404,7 +433,7 @@ static void update_ticks(struct work *work, struct instance *instance, struct jo
 {
     const struct desired_workload *w = instance->workload;
     bool busy = w->schedule.concurrency != DESIRED_ALLOW && any_alive(work, w->name);
-    bool blocked = lacks_majority(work, view) && !may_dump_alone(work, w, view);
+    bool blocked = lacks_majority(work, view) && !may_run_alone(work, w, view);
     struct cron_out due;
     int64_t tick = 0;
     uint8_t attempt = 0;
