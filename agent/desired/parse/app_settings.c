@@ -106,7 +106,7 @@ static void check_section(const struct object *object, const char *section,
     const struct tree_node *entries = tree_get(tree_get(object->root, "spec"), section);
     const struct tree_document *generated = NULL; /* parsed only if an entry needs it */
 
-    if (!check_map(object, entries))
+    if (!check_map(object, entries) || manifest == NULL) /* the first push checks them */
         return;
     for (const struct tree_node *entry = patch_first(entries); entry != NULL; entry = entry->next) {
         if (patch_is_empty(entry))
@@ -123,22 +123,97 @@ static void check_section(const struct object *object, const char *section,
     }
 }
 
-/* An app may get variables before its first push, such as the address of its database. */
+static void check_job(const struct object *object, const struct tree_node *job)
+{
+    bool is_complete = tree_get(job, "schedule") != NULL && tree_get(job, "command") != NULL;
+
+    if (tree_is_null(job) || !check_map(object, job))
+        return;
+    if (!is_complete)
+        report_add(&object->build->report, ERR_INVALID, object->file, job->key_line,
+                   "a job needs both jobs.%.63s.schedule and jobs.%.63s.command", job->key,
+                   job->key);
+    else if (job->count > SCHEMA_FIELDS_MAX)
+        report_add(&object->build->report, ERR_LIMIT, object->file, job->key_line,
+                   "%.63s: more than %d fields", job->key, SCHEMA_FIELDS_MAX);
+}
+
+/* @manifest is NULL before the first push. */
+static void check_jobs(const struct object *object, const struct desired_file *manifest,
+                       struct arena *trees)
+{
+    const struct tree_node *spec = tree_get(object->root, "spec"), *jobs = tree_get(spec, "jobs");
+    const struct tree_node *first;
+
+    if (jobs == NULL)
+        return;
+    object_uses(object, "spec.jobs", SCHEMA_0_6);
+    if (!check_map(object, jobs) || jobs->count == 0)
+        return;
+    first =
+        settings_find_target(parse_file(object->build, manifest, trees), "workloads", object->app);
+    if (jobs->count > SETTINGS_JOBS_MAX)
+        object_error(object, "spec.jobs", "an app has at most %d jobs", SETTINGS_JOBS_MAX);
+    if ((manifest != NULL && first == NULL) ||
+        patch_is_removal(tree_get(tree_get(spec, "workloads"), object->app)))
+        object_error(object, "spec.jobs",
+                     "jobs run as the workload %s does, and there is none. Write a CronWorkload",
+                     object->app);
+    for (const struct tree_node *job = jobs->first; job != NULL; job = job->next)
+        check_job(object, job);
+}
+
+static void check_stopped(const struct object *object)
+{
+    static const char *const values[] = {"true", "false", NULL};
+    const struct tree_node *spec = tree_get(object->root, "spec");
+
+    if (tree_get(spec, "stopped") == NULL)
+        return;
+    object_uses(object, "spec.stopped", SCHEMA_0_6);
+    if (!text_list_has(values, tree_text(spec, "stopped")))
+        object_error(object, "spec.stopped", "expected true or false");
+}
+
+static bool has_entries(const struct tree_node *spec, const char *section)
+{
+    const struct tree_node *entry = patch_first(tree_get(spec, section));
+
+    while (entry != NULL && patch_is_empty(entry))
+        entry = entry->next;
+    return entry != NULL;
+}
+
+/* An app may get settings and sealed variables before its first push. Any other file in its folder
+ * means that they were written for a manifest that is gone. */
 static bool awaits_first_push(const struct object *object)
 {
+    const struct tree_node *spec = tree_get(object->root, "spec");
     const struct build *build = object->build;
     char app[NODE_NAME_MAX + 1];
-    size_t files = 0;
+    size_t secrets = 0;
 
-    for (size_t i = 0; i < build->source_count; i++)
-        files += desired_app_of_path(build->sources[i]->path, app) && strcmp(app, object->app) == 0;
-    return files == 1 && tree_get(tree_get(object->root, "spec"), "env") != NULL;
+    for (size_t i = 0; i < build->source_count; i++) {
+        const char *path = build->sources[i]->path;
+
+        if (!desired_app_of_path(path, app) || strcmp(app, object->app) != 0 ||
+            strcmp(path, object->file) == 0)
+            continue;
+        if (!text_starts_with(files_skip_app(path), "secret-"))
+            return false;
+        secrets++;
+    }
+    /* Release 0.5 accepts only plain variables there. */
+    if (secrets > 0 || tree_get(spec, "env") == NULL || has_entries(spec, "workloads") ||
+        has_entries(spec, "routes"))
+        object_uses(object, "a setting before the app's first push", SCHEMA_0_6);
+    return true;
 }
 
 static void check_document(const struct object *object, struct arena *trees)
 {
     static const char *const top[] = {"apiVersion", "kind", "metadata", "spec", NULL};
-    static const char *const sections[] = {"env", "workloads", "routes", NULL};
+    static const char *const sections[] = {"env", "workloads", "routes", "jobs", "stopped", NULL};
     struct build *build = object->build;
     const struct desired_file *manifest = find_generated(build, object->app);
     const struct tree_node *first;
@@ -154,18 +229,21 @@ static void check_document(const struct object *object, struct arena *trees)
         generated_path(object->app, path);
         object_error(object, "kind",
                      "Settings change only a generated manifest, and %s is missing or lacks "
-                     "Covey's first line. Push a new app before its settings. Otherwise restore "
+                     "Covey's first line. Restore "
                      "that file, or move the settings into your own manifest and delete this "
                      "document",
                      path);
         return;
     }
     check_keys(object, object->root, top, "settings belong below spec");
-    check_keys(object, tree_get(object->root, "spec"), sections,
-               "expected env, workloads or routes. The fields of a Workload belong below "
-               "workloads.NAME, and those of a Route below routes.NAME");
+    check_keys(
+        object, tree_get(object->root, "spec"), sections,
+        "expected env, workloads, routes, jobs or stopped. The fields of a Workload belong below "
+        "workloads.NAME, and those of a Route below routes.NAME");
     check_section(object, "workloads", manifest, trees);
     check_section(object, "routes", manifest, trees);
+    check_jobs(object, manifest, trees);
+    check_stopped(object);
 }
 
 int app_settings_check(const struct object *object)

@@ -311,6 +311,30 @@ static int read_document(struct build *build, const char *file,
     return read_foreign(build, file, root);
 }
 
+/* @root is a document with the @settings applied. The app's first workload brings its jobs. */
+static void read_jobs(struct build *build, const struct tree_node *root,
+                      const struct app_settings *settings, struct patcher *patcher)
+{
+    const struct tree_node *jobs = tree_get(tree_get(settings->root, "spec"), "jobs");
+    char app[NODE_NAME_MAX + 1];
+
+    /* app_settings_check reports such jobs. */
+    if (jobs == NULL || jobs->kind != TREE_MAP || jobs->count > SETTINGS_JOBS_MAX)
+        return;
+    if (!desired_app_of_path(settings->file, app) || strcmp(settings_name_of(root), app) != 0 ||
+        strcmp(tree_text(root, "kind"), "Workload") != 0)
+        return;
+    for (const struct tree_node *job = jobs->first; job != NULL; job = job->next) {
+        const struct tree_node *derived =
+            job->kind == TREE_MAP ? settings_derive_job(patcher, settings->root, root, job) : NULL;
+
+        if (patcher->failed)
+            report_no_memory(&build->report);
+        else if (derived != NULL)
+            read_object(build, settings->file, derived, KIND_CRON_WORKLOAD);
+    }
+}
+
 /* An object that the @settings mention counts as written in their file. */
 static void read_with_settings(struct build *build, const char *file,
                                const struct tree_document *document,
@@ -326,8 +350,9 @@ static void read_with_settings(struct build *build, const char *file,
         file = settings->file;
     if (patcher.failed)
         report_no_memory(&build->report);
-    else if (read_document(build, file, &merged, native_only) == 0)
-        read_document(build, file, &second, native_only);
+    else if (read_document(build, file, &merged, native_only) == 0 &&
+             read_document(build, file, &second, native_only) == 0)
+        read_jobs(build, merged.root, settings, &patcher);
     arena_free(&patcher.arena);
 }
 

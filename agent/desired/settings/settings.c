@@ -121,26 +121,130 @@ static const struct tree_node *apply_field(struct patcher *patcher, const struct
     return patch_merge(patcher, root, patch_copy(patcher, &patch.node));
 }
 
+static const struct tree_node *apply_entry(struct patcher *patcher, const struct tree_node *root,
+                                           const struct tree_node *entry, int line)
+{
+    /* The parser refuses any other entry. */
+    if (entry != NULL && entry->kind == TREE_MAP && entry->count <= SCHEMA_FIELDS_MAX)
+        for (const struct tree_node *field = entry->first; field != NULL; field = field->next)
+            root = apply_field(patcher, root, field, line);
+    return root;
+}
+
+/* @key and @text are borrowed. */
+static struct tree_node make_scalar(const char *key, const char *text, bool is_plain, int line)
+{
+    return (struct tree_node){.kind = TREE_SCALAR,
+                              .key = key,
+                              .text = text,
+                              .plain = is_plain,
+                              .line = line,
+                              .key_line = line};
+}
+
+static void append_text(struct patcher *patcher, struct patch_parent *map, const char *key,
+                        const char *text)
+{
+    const struct tree_node value = make_scalar(key, text, false, 0);
+
+    patch_append(patcher, map, key, &value);
+}
+
+/* The line "stopped: true" of @settings, or NULL. */
+static const struct tree_node *find_stop(const struct tree_node *settings)
+{
+    const struct tree_node *spec = tree_get(settings, "spec");
+
+    return strcmp(tree_text(spec, "stopped"), "true") == 0 ? tree_get(spec, "stopped") : NULL;
+}
+
+/* It comes after the owner's entry, which so keeps its number of replicas for the next start. */
+static const struct tree_node *apply_stop(struct patcher *patcher, const struct tree_node *root,
+                                          int line)
+{
+    const struct tree_node off = has_kind(root, "CronWorkload")
+                                     ? make_scalar("suspend", "true", true, line)
+                                     : make_scalar("replicas", "0", true, line);
+
+    return apply_field(patcher, root, &off, line);
+}
+
 const struct tree_node *settings_apply(struct patcher *patcher, const struct tree_node *settings,
                                        const struct tree_node *root)
 {
     const char *section = settings_section(root);
     const struct tree_node *spec = tree_get(settings, "spec");
     const struct tree_node *entry = tree_get(tree_get(spec, section), settings_name_of(root));
-    const struct tree_node *env = strcmp(section, "workloads") == 0 ? tree_get(spec, "env") : NULL;
-    int line;
+    bool is_workload = strcmp(section, "workloads") == 0;
+    const struct tree_node *env = is_workload ? tree_get(spec, "env") : NULL;
+    const struct tree_node *stop = is_workload ? find_stop(settings) : NULL;
+    const struct tree_node *mention = entry != NULL ? entry : env != NULL ? env : stop;
 
-    if (section[0] == '\0' || (entry == NULL && env == NULL))
+    if (section[0] == '\0' || mention == NULL)
         return root;
     if (patch_is_removal(entry))
         return NULL;
-    line = entry != NULL ? entry->key_line : env->key_line;
-    root = patch_relocate(patcher, root, line);
+    root = patch_relocate(patcher, root, mention->key_line);
     if (env != NULL)
-        root = apply_field(patcher, root, env, line);
-    /* The parser refuses any other entry. */
-    if (entry != NULL && entry->kind == TREE_MAP && entry->count <= SCHEMA_FIELDS_MAX)
-        for (const struct tree_node *field = entry->first; field != NULL; field = field->next)
-            root = apply_field(patcher, root, field, line);
-    return root;
+        root = apply_field(patcher, root, env, mention->key_line);
+    root = apply_entry(patcher, root, entry, mention->key_line);
+    return stop != NULL ? apply_stop(patcher, root, mention->key_line) : root;
+}
+
+/* ---- jobs ---- */
+
+/* Whether a job takes the field @name from the @spec of its app's first workload. It takes all that
+ * both kinds have, as a one-off command does, unless that is listed here. */
+static bool is_inherited(const char *name, const struct tree_node *spec, bool shares_data)
+{
+    static const char *const of_program[] = {"command", "args", "lifecycle", "dataFrom", NULL};
+    static const char *const of_build[] = {"build", "downloads", NULL};
+    static const char *const of_data[] = {"user", "nodeSelector", NULL};
+
+    return !text_list_has(of_program, name) &&
+           !(text_list_has(of_build, name) && tree_get(spec, "build") != NULL) &&
+           !(text_list_has(of_data, name) && shares_data);
+}
+
+static struct tree_node derive_spec(struct patcher *patcher, const struct tree_node *first)
+{
+    const struct tree_node *spec = tree_get(first, "spec");
+    const struct tree_node alone = make_scalar("runAlone", "true", true, 0);
+    bool shares_data = strcmp(tree_text(spec, "data"), "scratch") != 0;
+    struct patch_parent derived = {.node.kind = TREE_MAP};
+
+    for (const struct schema_field *field = kind_common_table.fields; field->name != NULL; field++)
+        if (is_inherited(field->name, spec, shares_data))
+            patch_append(patcher, &derived, field->name, tree_get(spec, field->name));
+    if (tree_get(spec, "build") != NULL)
+        append_text(patcher, &derived, "buildFrom", settings_name_of(first));
+    if (shares_data)
+        append_text(patcher, &derived, "dataFrom", settings_name_of(first));
+    patch_append(patcher, &derived, alone.key, &alone);
+    return derived.node;
+}
+
+const struct tree_node *settings_derive_job(struct patcher *patcher,
+                                            const struct tree_node *settings,
+                                            const struct tree_node *first,
+                                            const struct tree_node *job)
+{
+    size_t name_size = strlen(settings_name_of(first)) + strlen(job->key) + sizeof "-";
+    char *name = arena_alloc(&patcher->arena, name_size);
+    struct patch_parent document = {.node.kind = TREE_MAP}, metadata = document;
+    const struct tree_node spec = derive_spec(patcher, first), *root;
+
+    if (name == NULL) {
+        patcher->failed = true;
+        return NULL;
+    }
+    snprintf(name, name_size, "%s-%s", settings_name_of(first), job->key);
+    append_text(patcher, &metadata, "name", name);
+    append_text(patcher, &document, "apiVersion", KIND_API_VERSION);
+    append_text(patcher, &document, "kind", "CronWorkload");
+    patch_append(patcher, &document, "metadata", &metadata.node);
+    patch_append(patcher, &document, "spec", &spec);
+    root = patch_relocate(patcher, &document.node, job->key_line);
+    root = apply_entry(patcher, root, job, job->key_line);
+    return find_stop(settings) != NULL ? apply_stop(patcher, root, job->key_line) : root;
 }

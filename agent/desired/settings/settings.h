@@ -9,6 +9,7 @@
 #include "proto/base/text.h"
 
 #define SETTINGS_KIND "Settings"
+#define SETTINGS_JOBS_MAX 16 /* of one app */
 #define GENERATED_HEADER_0_4                                                                       \
     "# Written by Covey (" /* of a pushed app's manifest in that release                           \
                             */
@@ -50,5 +51,12 @@ const struct tree_node *settings_find_target(const struct tree_document *documen
  * because only those can be corrected: a generated value has the line of the object's entry. */
 const struct tree_node *settings_apply(struct patcher *patcher, const struct tree_node *settings,
                                        const struct tree_node *root);
+
+/* Returns the CronWorkload of @job, an entry of spec.jobs in @settings. It has all that a process
+ * of the Workload @first has, to which the settings are applied already. */
+const struct tree_node *settings_derive_job(struct patcher *patcher,
+                                            const struct tree_node *settings,
+                                            const struct tree_node *first,
+                                            const struct tree_node *job);
 
 #endif
