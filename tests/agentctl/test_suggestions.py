@@ -131,7 +131,7 @@ class Suggestions(unittest.TestCase):
             ("Run agentctl logs to see why.", "wrong arguments"),
             ("agentctl data recover %s", "wrong arguments"),
             ("Run: agentctl apps --all", "wrong option"),
-            ("Run: ssh covey@%s.local doctor", "not for the user covey"),
+            ("Run: ssh covey@%s.local bugreport", "not for the user covey"),
             ("Run: ssh covey@PI rollback a --key b", "not for the user covey"),
             ("Run: agentctl file list a b", "needs sudo"),
         ):

@@ -47,7 +47,7 @@ covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data
   lab.update=35 lab.state=35 lab.services=30 lab.suspend=30 lab.versions=30 lab.row=30)
 covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summary=190)
 covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=60 lab.releases=240 lab.ssh_commands=120)
-covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.app_upgrade=60)
+covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.second_week=70 lab.app_upgrade=60)
 covey_schedule(SLOTS 2 TESTS lab.catalog=200)
 covey_schedule(SLOTS 1 TESTS lab.going_back=150 lab.commit_faults=200 lab.commit_older=120)
 set_tests_properties(lab.commit_older PROPERTIES LABELS "lab;long" TIMEOUT 1800)
@@ -112,6 +112,8 @@ covey_short_form(service_address ServiceAddress.test_a_drain_fails_no_call)
 covey_short_form(catalog Catalog.test_1_alerts_as_the_manual_adds_them)
 covey_short_form(ssh_commands SshCommands.test_a_limited_key SshCommands.test_looking_on_either_pi
   SshCommands.test_run_is_in_the_sandbox_of_the_app)
+covey_short_form(second_week SecondWeek.test_1_an_app_gets_its_settings_before_its_first_push
+  SecondWeek.test_2_a_live_database_goes_out_and_in)
 covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)

@@ -11,6 +11,7 @@ from link_lab import PLAIN
 from whole_lab import COMMITTED, Lab, Row
 
 POOLS = ("10.77.0.240-10.77.0.247", "10.77.0.240-10.77.0.248")
+LIMIT = "resources.limits.pids"
 numbers = itertools.count()
 
 
@@ -62,6 +63,12 @@ def variable(verb: str, word: str, after: str, **more: object) -> Row:
                       on_site(f"config site set {name}=old"),
                       lambda lab: lab.get("site", f"/{name}"),
                       before="v1 old", after=f"v1 {after}", **more)
+
+
+def setting(name: str, command: str, undo: str, line: str, before: bool) -> Row:
+    return commit_row(name, command, command.replace("site", "Site"), on_site(undo),
+                      lambda lab: line in read(lab, "apps/site/settings.yaml"),
+                      before=before, after=not before)
 
 
 def fail_push(lab: Lab) -> None:
@@ -162,6 +169,13 @@ ROWS = [
             refused="config site set COLOR=${{secret:none/value}}"),
     variable("unset", "COLOR", "None"),
     variable("seal", "COLOR", "sealed", input="sealed"),
+    commit_row("config import", "config site import", "config Site import",
+               on_site("config site set COLOR=old"), lambda lab: lab.get("site", "/COLOR"),
+               before="v1 old", after="v1 imported", input="COLOR=imported"),
+    setting("settings set", f"settings site set {LIMIT}=99", f"settings site unset {LIMIT}",
+            "pids:", before=False),
+    setting("settings unset", f"settings site unset {LIMIT}", f"settings site set {LIMIT}=99",
+            "pids:", before=True),
     commit_row("config convert", "config mine convert", "config none convert", own_manifest,
                lambda lab: has_file(lab, "apps/mine/settings.yaml")),
     hosts("add", "site2.local", ONE, BOTH),
@@ -195,6 +209,9 @@ ROWS = [
 
 EXCLUDED = {
     "bootstrap": "it needs a cluster without a commit: test_commit_faults.py",
+    "files": "put changes only the app's own files, as its programs do: test_second_week.py",
+    "start": "it is settings unset",
+    "stop": "it is settings set",
     "import": "it commits only to the user's clone",
     "push": "it is git push, which does not use the agent's socket: test_commit_faults.py",
 }

@@ -23,6 +23,8 @@ extern const struct command bootstrap_command, import_command, config_command, s
     app_hook_command;
 
 extern const struct command one_off_command, domain_command, password_command, destroy_command;
+extern const struct command settings_command, stop_command, start_command, files_command,
+    files_work_command;
 
 #define GROUP_MAX 20
 
@@ -33,7 +35,8 @@ static const struct {
 } groups[] = {
     {"Every day", {
         &status_command, &apps_command, &logs_command, &restart_command, &one_off_command,
-        &config_command, &releases_command, &rollback_command, &data_command, &add_command,
+        &config_command, &settings_command, &stop_command, &start_command, &files_command,
+        &releases_command, &rollback_command, &data_command, &add_command,
         &db_command, &points_command, &domain_command, &password_command, &destroy_command}},
     {"Inspect the cluster", {
         &describe_command, &events_command, &top_command, &cron_command, &alerts_command,
@@ -57,7 +60,7 @@ static const struct {
         &doctor_command, &bugreport_command, &version_command}},
     {"Shell", {
         &completion_command, &hook_command, &k3s_data_command, &shell_command, &app_hook_command,
-        &offsite_work_command}},
+        &offsite_work_command, &files_work_command}},
 };
 /* clang-format on */
 

@@ -381,7 +381,7 @@ static const struct condition conditions[] = {
      {"Run {} to see both versions. Push the right one.", {"agentctl releases {name}"}},
      CONDITION_TROUBLE, check_app_held, .trouble = "conflict/", .delay_s = 60, .is_note = true},
     /* This row matches every subject, so it must be the last of its scope. */
-    {"PiHasTrouble", "node", {"Run {} on {node}.", {"agentctl doctor"}},
+    {"PiHasTrouble", "node", {"Run {} on {node}.", {"sudo agentctl doctor"}},
      CONDITION_TROUBLE, check_other_trouble, .trouble = "", .delay_s = 300},
 
     {"CommitNotEverywhere", "", {"Run {} to see which commit each node runs.", {"agentctl status"}},

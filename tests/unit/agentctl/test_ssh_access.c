@@ -66,6 +66,13 @@ static void test_decisions(void **state)
         {"allow all push-only shop", false, "data restore shop blog", "no"},
         {"allow all push-only shop", false, "config shop2", "no"},
         {"allow all push-only shop", false, "config shop seal A", "yes"},
+        {"allow config push-only shop", false, "config shop import", "yes"},
+        {"allow config push-only shop", false, "settings blog", "no"},
+        {"allow config push-only shop", false, "files shop get a", "no"},
+        {"allow run push-only shop", false, "files blog get a", "blog"},
+        {"allow all push-only shop", false, "doctor", "no"},
+        {"", false, "doctor", "yes"},
+        {"", false, "doctor --report", "no"},
         {"allow all push-only shop", false, "config shop set A=${secret:b/c}", "no"},
     };
 
@@ -95,7 +102,8 @@ static void test_a_refused_option_can_be_left_out(void **state)
 
 static void test_every_row_needs_its_grant(void **state)
 {
-    static const char *const like_git[] = {"config", "releases", "rollback", NULL};
+    static const char *const like_git[] = {"config",   "settings", "stop", "start",
+                                           "releases", "rollback", NULL};
     const struct access_row *row;
 
     (void)state;

@@ -232,7 +232,7 @@ static void the_next_step_of_an_alert_has_real_names(void **state)
         {{"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "fails"}},
          "Fix the cause, then run agentctl data verify db.0."},
         {{"PiHasTrouble", STATUS_DEGRADED, .trouble = {"clock", "pi2", .value.what = "is wrong"}},
-         "Run agentctl doctor on pi2."},
+         "Run sudo agentctl doctor on pi2."},
         {{"K3sNodeNotReady", STATUS_DEGRADED,
           .trouble = {"k3s-node/pi2", "pi1", .value.what = "is not ready"}},
          "Run kubectl get nodes, and read the k3s log on pi2."},

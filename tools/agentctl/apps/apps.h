@@ -78,6 +78,9 @@ void apps_name_secret(const char *app, const char *variable, char name[NODE_NAME
 
 bool apps_has_workloads(const struct desired *desired, const char *app); /* @desired may be NULL */
 
+/* The variables of @app's workloads and of its settings, by name. The caller releases them. */
+json_t *apps_list_variables(const json_t *before, const struct desired *desired, const char *app);
+
 /* Adds to @files, the changes to @before, what sets the variable @name for all workloads of @app,
  * or for its first push. A NULL @value removes it. Errors: ERR_INVALID, ERR_LIMIT, ERR_NOMEM. */
 int apps_edit_variable(json_t *before, struct desired *desired, json_t *files, const char *app,

@@ -7,6 +7,8 @@
 #include "agent/desired/yaml/formats.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/apps/change/config_import.h"
+#include "tools/agentctl/apps/change/first_push.h"
 #include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/deploy/secret_file.h"
@@ -37,20 +39,56 @@ bool apps_has_workloads(const struct desired *desired, const char *app)
     return false;
 }
 
-static int read_settings(const struct context *context, struct settings *s, struct err *err)
+json_t *apps_list_variables(const json_t *before, const struct desired *desired, const char *app)
+{
+    const struct tree_document *documents = NULL;
+    const struct tree_node *env = NULL;
+    json_t *variables = json_object();
+    char path[DESIRED_PATH_MAX];
+    struct arena arena = {0};
+    const char *settings;
+
+    settings_path(app, path);
+    settings = member_string(json_object_get(before, "files"), path);
+    if (tree_parse(&arena, path, settings, strlen(settings), &documents, NULL) == ERR_NONE)
+        env = tree_get(tree_get(settings_find(documents), "spec"), "env");
+    for (const struct tree_node *item = patch_first(env); item != NULL; item = item->next)
+        json_object_set_new(variables, tree_text(item, "name"),
+                            json_string(tree_text(item, "value")));
+    arena_free(&arena);
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        for (size_t k = 0; strcmp(w->app, app) == 0 && k < w->env.count; k++)
+            json_object_set_new(variables, w->env.pairs[k].name,
+                                json_string(w->env.pairs[k].value));
+    }
+    return variables;
+}
+
+static int read_settings(const struct context *context, struct settings *s, bool may_begin,
+                         struct err *err)
 {
     s->desired = fetch_desired(context, "/v1/files?rev=branch", &s->before, err);
     if (s->desired == NULL && err->code != ERR_NOTFOUND)
         return err->code;
-    if (apps_has_workloads(s->desired, s->app))
-        return ERR_NONE;
-    return err_set(err, ERR_NOTFOUND,
-                   "there is no app %s. Push it first, even if it fails without its settings",
-                   s->app);
+    return first_push_check_app(s->before, s->desired, s->app, may_begin, err);
+}
+
+static void print_waiting(const struct settings *s)
+{
+    json_t *variables = apps_list_variables(s->before, s->desired, s->app), *value;
+    const char *name;
+
+    printf("# %s, for its first push\n", s->app);
+    json_object_foreach(variables, name, value) printf("%s=%s\n", name, json_string_value(value));
+    json_decref(variables);
 }
 
 static void print_settings(const struct settings *s)
 {
+    if (!apps_has_workloads(s->desired, s->app))
+        print_waiting(s);
     for (size_t i = 0; i < s->desired->workload_count; i++) {
         const struct desired_workload *w = &s->desired->workloads[i];
 
@@ -186,7 +224,8 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
     json_t *value;
     int rc = parse_commit_files(base, &s.desired, err);
 
-    if (rc == ERR_NONE && !apps_has_workloads(s.desired, s.app))
+    if (rc == ERR_NONE && apps_has_workloads(wanted->desired, s.app) &&
+        !apps_has_workloads(s.desired, s.app))
         rc = err_set(err, ERR_CONFLICT, "%s has just been removed, so nothing was changed", s.app);
     json_object_clear(s.files);
     json_object_foreach(wanted->secrets, name, value)
@@ -199,7 +238,19 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
         if (rc == ERR_NONE)
             rc = edit_files(&s, name, json_string_value(value), err);
     }
+    if (rc == ERR_NONE)
+        config_import_remove_unused(base, s.app, s.files);
     desired_free(s.desired);
+    return rc;
+}
+
+static int import_variables(const struct context *context, const struct settings *s,
+                            struct err *err)
+{
+    json_t *present = apps_list_variables(s->before, s->desired, s->app);
+    int rc = config_import_read(context, s->app, present, s->values, s->secrets, err);
+
+    json_decref(present);
     return rc;
 }
 
@@ -218,6 +269,8 @@ static int change_settings(const struct context *context, struct settings *s, in
                                              &repository, &err);
 
     text_put(&subject, "Configure %s: %s", s->app, argv[0]);
+    if (rc == ERR_NONE && strcmp(argv[0], "import") == 0)
+        rc = import_variables(context, s, &err);
     for (int i = 1; i < argc && rc == ERR_NONE; i++) {
         rc = change_setting(context, s, argv[0], argv[i], &err);
         text_put(&subject, " %s", argv[i]); /* now only its name */
@@ -228,6 +281,8 @@ static int change_settings(const struct context *context, struct settings *s, in
         rc = edit_settings(s, s->before, &err);
     change.subject = subject.data;
     status = rc == ERR_NONE ? change_deploy(context, &change) : fail(&err);
+    if (status == 0)
+        first_push_print_note(s->desired, s->app);
     if (rc == ERR_NONE && status == err_exit_status(ERR_DEGRADED))
         fprintf(stderr,
                 VERDICT_PREFIX "the change stays in the settings, so the next push or setting of "
@@ -241,23 +296,25 @@ static int change_settings(const struct context *context, struct settings *s, in
 static int cmd_config(const struct context *context, int argc, char **argv)
 {
     bool converts = argc == 2 && strcmp(argv[1], "convert") == 0;
+    bool adds = (argc >= 3 && strcmp(argv[1], "set") == 0) ||
+                (argc == 3 && strcmp(argv[1], "seal") == 0) ||
+                (argc == 2 && strcmp(argv[1], "import") == 0);
+    bool removes = argc >= 3 && strcmp(argv[1], "unset") == 0;
     bool is_dry_run = option_given(context, "--dry-run");
     struct settings s = {0};
     struct err err;
     int status = 0;
 
-    if (argc < 1 || !name_valid(argv[0]) ||
-        !(argc == 1 || converts || (argc == 3 && strcmp(argv[1], "seal") == 0) ||
-          (argc >= 3 && (strcmp(argv[1], "set") == 0 || strcmp(argv[1], "unset") == 0))))
+    if (!(argc == 1 || converts || adds || removes) || !name_valid(argv[0]))
         return usage("config", "needs an app, and then nothing, set NAME=VALUE..., unset NAME..., "
-                               "seal NAME, or convert");
+                               "seal NAME, import, or convert");
     if (is_dry_run && !converts)
         return usage("config", "takes --dry-run only with convert");
     s.app = argv[0];
     s.files = json_object();
     s.secrets = json_object();
     s.values = json_object();
-    if (read_settings(context, &s, &err) != ERR_NONE)
+    if (read_settings(context, &s, adds, &err) != ERR_NONE)
         status = fail(&err);
     else if (converts)
         status = apps_convert(context, s.before, s.app, is_dry_run);
@@ -282,17 +339,19 @@ static const struct command_option config_options[] = {
 
 const struct command config_command = {
     .name = "config",
-    .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME | convert]",
+    .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME | import | convert]",
     .summary = "show or change the variables and secrets of an app",
     .help = "Each change is a commit to spec.env of all workloads in apps/APP, and is rolled\n"
             "back if they fail with it; the next change or push tries it again. A value that\n"
             "you set is plain text in Git. seal reads it from standard input and encrypts it\n"
-            "for the nodes.\n\n"
+            "for the nodes. import does that for each variable of the .env file on standard\n"
+            "input. All of this also works before the app's first push.\n\n"
             "convert splits a pushed app's edited manifest into a generated one, which follows\n"
             "each push, and your settings.yaml. It shows the fields that change.\n\n"
             "A key that may push can run this as: ssh covey@PI config APP ...\n",
     .examples = "  agentctl config shop set LOG_LEVEL=debug\n"
-                "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n",
+                "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n"
+                "  cat .env | agentctl config shop import\n",
     .options = config_options,
     .run = cmd_config,
 };

@@ -146,8 +146,12 @@ void apps_print_urls(const struct context *context, const struct desired *desire
     json_decref(network);
     for (size_t i = 0; desired != NULL && i < desired->route_count; i++) {
         const struct desired_route *route = &desired->routes[i];
+        const struct desired_workload *served = desired_workload(desired, route->workload);
 
-        if (strcmp(route->app, app) == 0)
+        if (strcmp(route->app, app) == 0 && served != NULL && served->replicas == 0)
+            fprintf(stderr, VERDICT_PREFIX "%s is off, so it has had no health check\n",
+                    route->workload);
+        else if (strcmp(route->app, app) == 0)
             fprintf(stderr, VERDICT_PREFIX "%s %s http%s://%s%s\n", route->workload,
                     desired->vip_count > 0 ? "is at" : "needs a VirtualIP to be reached at",
                     desired_host_has_tls(desired, route->hosts[0]) ? "s" : "", route->hosts[0],

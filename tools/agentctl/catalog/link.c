@@ -6,6 +6,7 @@
 #include "agent/git/os_git_changes.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/manifest/manifest.h"
+#include "tools/agentctl/manifest/setting.h"
 
 static bool has_own_servers(const struct tree_node *entry)
 {
@@ -59,35 +60,6 @@ void app_link_expand(const struct app_link *link, const char *text, struct text 
 
 /* ---- the app's side ---- */
 
-/* Returns the values of the variables of @app by name. Before its first push they are only in its
- * settings. */
-static json_t *list_variables(const struct link_repository *repository, const char *app)
-{
-    const struct tree_document *documents = NULL;
-    const struct tree_node *env = NULL;
-    json_t *variables = json_object();
-    char path[DESIRED_PATH_MAX];
-    struct arena arena = {0};
-    const char *settings;
-
-    settings_path(app, path);
-    settings = member_string(json_object_get(repository->before, "files"), path);
-    if (tree_parse(&arena, path, settings, strlen(settings), &documents, NULL) == ERR_NONE)
-        env = tree_get(tree_get(settings_find(documents), "spec"), "env");
-    for (const struct tree_node *item = patch_first(env); item != NULL; item = item->next)
-        json_object_set_new(variables, tree_text(item, "name"),
-                            json_string(tree_text(item, "value")));
-    arena_free(&arena);
-    for (size_t i = 0; i < repository->desired->workload_count; i++) {
-        const struct desired_workload *w = &repository->desired->workloads[i];
-
-        for (size_t k = 0; strcmp(w->app, app) == 0 && k < w->env.count; k++)
-            json_object_set_new(variables, w->env.pairs[k].name,
-                                json_string(w->env.pairs[k].value));
-    }
-    return variables;
-}
-
 const struct desired_workload *app_link_find_user(const struct app_link *link,
                                                   const struct desired *applied)
 {
@@ -103,7 +75,8 @@ const struct desired_workload *app_link_find_user(const struct app_link *link,
 bool app_link_find_variable(const struct app_link *link, const struct link_repository *repository,
                             char *name, size_t size)
 {
-    json_t *variables = list_variables(repository, link->app), *value;
+    json_t *variables = apps_list_variables(repository->before, repository->desired, link->app),
+           *value;
     const char *key;
 
     name[0] = '\0';
@@ -132,7 +105,7 @@ static void put_url(const struct app_link *link, const char *old, struct text *u
 int app_link_set_variable(const struct app_link *link, const struct link_repository *repository,
                           const char *variable, struct err *err)
 {
-    json_t *variables = list_variables(repository, link->app);
+    json_t *variables = apps_list_variables(repository->before, repository->desired, link->app);
     const char *old = member_string(variables, variable);
     struct text url = {0};
     int rc = ERR_NONE;
@@ -153,10 +126,22 @@ int app_link_set_variable(const struct app_link *link, const struct link_reposit
     return rc;
 }
 
+static bool has_other_settings(const struct link_repository *repository, const char *app,
+                               const char *path)
+{
+    const char *file = member_string(json_object_get(repository->before, "files"), path);
+    struct text lines = {0};
+    bool found = setting_list(file, app, &lines, NULL) != ERR_NONE || lines.size > 0;
+
+    text_free(&lines);
+    return found;
+}
+
 int app_link_remove_variables(const struct app_link *link, const struct link_repository *repository,
                               struct err *err)
 {
-    json_t *variables = list_variables(repository, link->app), *value;
+    json_t *variables = apps_list_variables(repository->before, repository->desired, link->app),
+           *value;
     char path[DESIRED_PATH_MAX];
     size_t removed = 0;
     const char *name;
@@ -173,6 +158,7 @@ int app_link_remove_variables(const struct app_link *link, const struct link_rep
     /* Nothing else is left of an app that was never pushed. */
     settings_path(link->app, path);
     if (removed > 0 && removed == json_object_size(variables) &&
+        !has_other_settings(repository, link->app, path) &&
         !apps_has_workloads(repository->desired, link->app))
         json_object_set_new(repository->files, path, json_null());
     json_decref(variables);

@@ -175,31 +175,42 @@ static int read_file(struct sealing *s, const char *argument, struct err *err)
     return rc;
 }
 
+int secret_read_env_file(const char *path, json_t *values, struct err *err)
+{
+    bool is_piped = strcmp(path, "-") == 0;
+    const char *name = is_piped ? "standard input" : path, *oddity = NULL;
+    struct text warnings = {0};
+    char *text = NULL;
+    size_t len = 0;
+    int rc = secret_file_read_text(path, DESIRED_FILE_MAX, &text, &len, &oddity, err);
+
+    if (rc == ERR_NONE && strlen(text) < len)
+        rc = err_set(err, ERR_INVALID, "%s contains a zero byte: save it as UTF-8 text", name);
+    if (rc == ERR_NONE) {
+        len = newline_convert(text, len, NEWLINE_ANY_CR);
+        rc = env_file_parse(name, text, values, &warnings, err);
+    }
+    if (rc == ERR_NONE && warnings.size > 0)
+        fputs(warnings.data, stderr);
+    if (rc == ERR_NONE && is_piped)
+        secret_warn_of_lost_letters(text, oddity);
+    text_free(&warnings);
+    secret_free(text, len);
+    return rc;
+}
+
 static int read_list(struct sealing *s, const char *path, struct err *err)
 {
     json_t *values = json_object(), *value;
-    struct text warnings = {0};
     const char *key;
-    char *text = NULL;
-    size_t len = 0;
-    int rc = secret_file_read_text(path, DESIRED_FILE_MAX, &text, &len, NULL, err);
+    int rc = secret_read_env_file(path, values, err);
 
-    if (rc == ERR_NONE && strlen(text) < len)
-        rc = err_set(err, ERR_INVALID, "%s contains a zero byte: save it as UTF-8 text", path);
-    if (rc == ERR_NONE) {
-        len = newline_convert(text, len, NEWLINE_ANY_CR);
-        rc = env_file_parse(path, text, values, &warnings, err);
-    }
     json_object_foreach(values, key, value)
     {
         if (rc == ERR_NONE)
             rc = add_value(s, key, json_string_value(value), json_string_length(value), err);
     }
-    if (rc == ERR_NONE && warnings.size > 0)
-        fputs(warnings.data, stderr);
-    text_free(&warnings);
     json_decref(values);
-    secret_free(text, len);
     return rc;
 }
 

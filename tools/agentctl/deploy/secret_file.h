@@ -54,6 +54,10 @@ int secret_seal_input(const struct context *context, const char *name, const cha
 int secret_seal_values(const struct context *context, const char *name, json_t *values,
                        char **document, struct err *err);
 
+/* cmd_secret.c: adds the variables of the .env file @path ("-": standard input) to the object
+ * @values, and prints its warnings. Errors: those of secret_file_read and env_file_parse. */
+int secret_read_env_file(const char *path, json_t *values, struct err *err);
+
 /* Replaces @path as a whole. */
 int secret_file_write(const char *path, const char *text, struct err *err);
 

@@ -104,6 +104,14 @@ static bool rewrite_entry(struct patcher *patcher, struct text *file, const stru
     return done;
 }
 
+static int refuse_braces(const char *path, struct err *err)
+{
+    return err_set(err, ERR_INVALID,
+                   "%.200s is written in braces, which Covey does not edit. Change it in a clone "
+                   "of the cluster's repository",
+                   path);
+}
+
 typedef const struct tree_node *document_finder(const struct tree_document *documents);
 
 static int set_field(struct text *file, const char *path, document_finder *find,
@@ -116,10 +124,7 @@ static int set_field(struct text *file, const char *path, document_finder *find,
     if (rc == ERR_NONE)
         rc = tree_parse(&patcher.arena, "the value", value, strlen(value), &parsed, err);
     if (rc == ERR_NONE && !yaml_is_block_map(file->data, find(documents)))
-        rc = err_set(err, ERR_INVALID,
-                     "%.200s is written in braces, which Covey does not edit. Change it in a clone "
-                     "of the cluster's repository",
-                     path);
+        rc = refuse_braces(path, err);
     else if (rc == ERR_NONE && !rewrite_entry(&patcher, file, find(documents), keys, parsed->root))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     arena_free(&patcher.arena);
@@ -130,6 +135,66 @@ int settings_file_set(struct text *file, const char *path, const char *const *ke
                       const char *value, struct err *err)
 {
     return set_field(file, path, settings_find, keys, value, err);
+}
+
+/* Returns the map @old without the field at @keys; NULL if nothing is left of it. */
+/* NOLINTNEXTLINE(misc-no-recursion): the number of keys bounds it */
+static const struct tree_node *drop_value(struct patcher *patcher, const struct tree_node *old,
+                                          const char *const *keys)
+{
+    struct patch_parent made = {.node.kind = TREE_MAP};
+
+    if (keys[0] == NULL)
+        return NULL;
+    for (const struct tree_node *child = old->first; child != NULL; child = child->next)
+        patch_append(patcher, &made, child->key,
+                     strcmp(child->key, keys[0]) == 0 ? drop_value(patcher, child, keys + 1)
+                                                      : child);
+    return made.node.count > 0 ? patch_copy(patcher, &made.node) : NULL;
+}
+
+/* As rewrite_entry, for a field that exists. False: no memory. */
+static bool remove_entry(struct patcher *patcher, struct text *file, const struct tree_node *map,
+                         const char *const *keys)
+{
+    const struct tree_node *old = tree_get(map, keys[0]);
+    const struct tree_node *rest = drop_value(patcher, old, keys + 1);
+    struct text lines = {0};
+    const char *from;
+    bool done;
+
+    while (rest != NULL && yaml_is_block_map(file->data, old)) {
+        old = tree_get(old, *++keys);
+        rest = drop_value(patcher, old, keys + 1);
+    }
+    if (patcher->failed)
+        return false;
+    from = yaml_find_line(file->data, old->key_line);
+    if (rest != NULL)
+        yaml_put_entry(&lines, yaml_indent_of(from), keys[0], rest);
+    done = yaml_replace_lines(file, from, yaml_find_end(from), &lines);
+    text_free(&lines);
+    return done;
+}
+
+int settings_file_unset(struct text *file, const char *path, const char *const *keys,
+                        struct err *err)
+{
+    const struct tree_document *documents = NULL;
+    struct patcher patcher = {0};
+    int rc = tree_parse(&patcher.arena, path, file->data, file->size, &documents, err);
+    const struct tree_node *root = rc == ERR_NONE ? settings_find(documents) : NULL, *field = root;
+
+    for (const char *const *key = keys; *key != NULL; key++)
+        field = tree_get(field, *key);
+    if (rc == ERR_NONE && patch_is_empty(field))
+        rc = ERR_NOTFOUND;
+    else if (rc == ERR_NONE && !yaml_is_block_map(file->data, root))
+        rc = refuse_braces(path, err);
+    else if (rc == ERR_NONE && !remove_entry(&patcher, file, root, keys))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    arena_free(&patcher.arena);
+    return rc;
 }
 
 static const struct tree_node *find_cluster(const struct tree_document *documents)

@@ -15,7 +15,12 @@ void settings_file_write(struct text *file, const char *app, const char *generat
 int settings_file_set(struct text *file, const char *path, const char *const *keys,
                       const char *value, struct err *err);
 
-/* The same for the Cluster document in @file. */
+/* Removes the field at @keys, and the maps below spec that this leaves empty. Errors: as above,
+ * and ERR_NOTFOUND, without a message, if it is not set. */
+int settings_file_unset(struct text *file, const char *path, const char *const *keys,
+                        struct err *err);
+
+/* As settings_file_set, for the Cluster document in @file. */
 int settings_file_set_cluster(struct text *file, const char *path, const char *const *keys,
                               const char *value, struct err *err);
 

@@ -160,7 +160,7 @@ static int check_options(const struct command_line *line, const struct access_ro
 /* A plain value can name any app's secret, and opens the way to each service that it names. */
 static bool writes_plain_values(const struct access_row *row, const struct command_line *line)
 {
-    static const char *const harmless_verbs[] = {"seal", "unset", NULL};
+    static const char *const harmless_verbs[] = {"seal", "import", "unset", NULL};
 
     return strcmp(row->name, "config") == 0 && line->argc > 1 &&
            !text_list_has(harmless_verbs, line->argv[1]);

@@ -1,0 +1,133 @@
+#include "tools/agentctl/apps/change/config_import.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/desired/desired.h"
+#include "agent/desired/yaml/formats.h"
+#include "agent/sys/os_clock.h"
+#include "proto/base/encoding.h"
+#include "proto/base/text.h"
+#include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/deploy/verdict.h"
+
+#define FOLDER "apps/%.63s/secret-"
+#define NAME_START "%.40s-dotenv-"
+
+/* A .env file was written for another computer. NULL: the variable is taken. */
+static const char *find_objection(const char *name, const json_t *present)
+{
+    static const char *const own[] = {"HOME", "HOST", "METRICS_PORT", "PATH", "PORT", NULL};
+
+    if (text_list_has(own, name) || text_starts_with(name, "PORT_"))
+        return "Covey sets it";
+    if (strstr(member_string(present, name), "${service:") != NULL)
+        return "it leads to a server of this cluster. To replace it, unset it first";
+    return NULL;
+}
+
+static int check_variable(const char *name, const json_t *value, struct err *err)
+{
+    const char *text = json_string_value(value);
+    size_t size = json_string_length(value);
+
+    if (!format_env_name.check(name))
+        return err_set(err, ERR_INVALID, "%.63s cannot be the name of a variable; expected %s",
+                       name, format_env_name.expected);
+    for (size_t at = 0, step; at < size; at += step) {
+        step = utf8_sequence(text + at, size - at);
+        if (step == 0)
+            return err_set(err, ERR_INVALID,
+                           "the value of %s is not UTF-8. Save the file as UTF-8, and not as ANSI",
+                           name);
+    }
+    return ERR_NONE;
+}
+
+static int choose_variables(json_t *all, const json_t *present, struct err *err)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+
+    json_object_foreach_safe(all, next, name, value)
+    {
+        const char *objection = find_objection(name, present);
+
+        if (check_variable(name, value, err) != ERR_NONE)
+            return err->code;
+        if (objection == NULL)
+            continue;
+        fprintf(stderr, VERDICT_PREFIX "%s is left out, because %s\n", name, objection);
+        json_object_del(all, name);
+    }
+    if (json_object_size(all) == 0)
+        return err_set(err, ERR_INVALID, "the file has no other variable, so nothing was changed");
+    return ERR_NONE;
+}
+
+int config_import_read(const struct context *context, const char *app, const json_t *present,
+                       json_t *values, json_t *secrets, struct err *err)
+{
+    /* Each import has a new name: an earlier one may still have other variables, and a build runs
+     * again only if the text of a variable changes. */
+    uint64_t unique = hash64_mix((uint64_t)os_clock_wall_ms(), (uint64_t)getpid());
+    char secret[NODE_NAME_MAX + 1], path[DESIRED_PATH_MAX], *document = NULL;
+    json_t *imported = json_object(), *value;
+    const char *name;
+    int rc = secret_read_env_file("-", imported, err);
+
+    snprintf(secret, sizeof secret, NAME_START "%08x", app, (unsigned)unique);
+    snprintf(path, sizeof path, FOLDER "%s.yaml", app, secret);
+    if (rc == ERR_NONE)
+        rc = choose_variables(imported, present, err);
+    if (rc == ERR_NONE)
+        rc = secret_seal_values(context, secret, imported, &document, err);
+    if (rc == ERR_NONE && json_object_set_new(secrets, path, json_string(document)) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_object_foreach(imported, name, value)
+    {
+        if (rc == ERR_NONE &&
+            json_object_set_new(values, name, json_sprintf("${secret:%s/%s}", secret, name)) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    free(document);
+    json_decref(imported);
+    return rc;
+}
+
+/* Whether one of @texts, other than the file @own and those in @replaced, contains @secret. */
+static bool is_named(json_t *texts, const json_t *replaced, const char *own, const char *secret)
+{
+    const char *path;
+    json_t *text;
+
+    json_object_foreach(texts, path, text)
+    {
+        bool counts = strcmp(path, own) != 0 && json_object_get(replaced, path) == NULL;
+
+        if (counts && json_is_string(text) && strstr(json_string_value(text), secret) != NULL)
+            return true;
+    }
+    return false;
+}
+
+void config_import_remove_unused(const json_t *base, const char *app, json_t *files)
+{
+    json_t *texts = json_object_get(base, "files"), *text;
+    char start[DESIRED_PATH_MAX], secret[NODE_NAME_MAX + 1];
+    int folder = snprintf(start, sizeof start, FOLDER, app);
+    const char *path;
+
+    snprintf(start, sizeof start, FOLDER NAME_START, app, app);
+    json_object_foreach(texts, path, text)
+    {
+        if (!text_starts_with(path, start))
+            continue;
+        snprintf(secret, sizeof secret, "%.*s", (int)strcspn(path + folder, "."), path + folder);
+        if (!is_named(texts, files, path, secret) && !is_named(files, NULL, path, secret))
+            json_object_set_new(files, path, json_null());
+    }
+}

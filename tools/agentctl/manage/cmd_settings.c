@@ -1,0 +1,335 @@
+/* agentctl settings, stop and start: change an app's settings.yaml, as a commit. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/desired/policy/policy.h"
+#include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/apps/change/first_push.h"
+#include "tools/agentctl/manifest/setting.h"
+#include "tools/agentctl/manifest/settings_file.h"
+
+#define INSTEAD                                                                                    \
+    "Change the app's settings.yaml in a clone of the cluster's repository, and push that."
+
+struct assignment {
+    struct setting setting;
+    struct text yaml; /* empty: the setting is removed */
+};
+
+struct request {
+    const char *app;
+    char path[DESIRED_PATH_MAX]; /* of its settings */
+    json_t *before;              /* the answer to GET /v1/files */
+    struct desired *desired;     /* of those files */
+    json_t *files;               /* the changes */
+    struct assignment *assignments;
+    size_t count;
+};
+
+static const char *read_file(const json_t *commit, const char *path)
+{
+    return member_string(json_object_get(commit, "files"), path);
+}
+
+/* Sets *@generated to the app's manifest in @commit, or to "" before its first push. */
+static int find_manifest(const struct request *r, const json_t *commit, const char **generated,
+                         struct err *err)
+{
+    char path[DESIRED_PATH_MAX];
+
+    generated_path(r->app, path);
+    *generated = read_file(commit, path);
+    if (generated_has_checksum(*generated, strlen(*generated)) ||
+        !apps_has_workloads(r->desired, r->app))
+        return ERR_NONE;
+    if (commit != r->before && **generated == '\0')
+        return err_set(err, ERR_CONFLICT, "%s has just been removed, so nothing was changed",
+                       r->app);
+    return err_set(err, ERR_CONFLICT,
+                   "Covey does not generate the manifest of %s, so it has no settings. Edit it in "
+                   "a clone of the cluster's repository. For a pushed app, you can instead run: "
+                   "config %s convert",
+                   r->app, r->app);
+}
+
+/* The parser only warns of a process that the Procfile lacks, because that may return. */
+static int check_object(const struct setting *setting, const char *generated, struct err *err)
+{
+    const char *section = setting->keys[SETTING_SECTION], *name = setting->keys[SETTING_OBJECT];
+    const struct tree_document *document = NULL;
+    char known[ERR_TEXT_MAX / 2] = "";
+    struct arena arena = {0};
+    int rc;
+
+    if (generated[0] == '\0' || name == NULL || strcmp(section, "jobs") == 0)
+        return ERR_NONE;
+    rc = tree_parse(&arena, "the manifest", generated, strlen(generated), &document, err);
+    if (rc == ERR_NONE && settings_find_target(document, section, name) == NULL) {
+        for (; document != NULL; document = document->next)
+            if (strcmp(settings_section(document->root), section) == 0)
+                text_join(known, sizeof known, ", ", "%s.%s", section,
+                          settings_name_of(document->root));
+        rc = err_set(err, ERR_USAGE, "the app has no %s.%s. It has: %s", section, name,
+                     known[0] != '\0' ? known : "none");
+    }
+    arena_free(&arena);
+    return rc;
+}
+
+static int apply_assignment(const struct request *r, const struct assignment *a,
+                            const char *generated, struct text *file, struct err *err)
+{
+    int rc;
+
+    if (a->yaml.size == 0) {
+        rc = settings_file_unset(file, r->path, a->setting.keys, err);
+        return rc == ERR_NOTFOUND ? ERR_NONE : rc; /* so the command can be repeated */
+    }
+    rc = check_object(&a->setting, generated, err);
+    return rc == ERR_NONE ? settings_file_set(file, r->path, a->setting.keys, a->yaml.data, err)
+                          : rc;
+}
+
+/* Fills the files of the struct request @editor, on top of @base. */
+static int edit_settings(void *editor, json_t *base, struct err *err)
+{
+    const struct request *r = editor;
+    const char *generated;
+    struct text file = {0};
+    int rc = find_manifest(r, base, &generated, err);
+
+    text_put(&file, "%s", read_file(base, r->path));
+    if (rc == ERR_NONE)
+        rc = apps_prepare_settings(base, r->app, generated, &file, err);
+    for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
+        rc = apply_assignment(r, &r->assignments[i], generated, &file, err);
+    if (rc == ERR_NONE && json_object_set_new(r->files, r->path, json_string(file.data)) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    text_free(&file);
+    return rc;
+}
+
+/* A job runs any command, which is nothing new only for a key that can push the app's code. */
+static bool is_allowed(const struct request *r, const struct assignment *a)
+{
+    const struct desired_workload *first = desired_workload(r->desired, r->app);
+    bool takes_pushes = first == NULL || first->links->is_pushed;
+    bool is_job = strcmp(a->setting.keys[SETTING_SECTION], "jobs") == 0;
+
+    return getenv(LIMITED_KEY_VARIABLE) == NULL ||
+           (setting_is_confined(&a->setting, a->yaml.data) && (takes_pushes || !is_job));
+}
+
+/* @word is KEY, or with @sets KEY=VALUE, and is split in place. */
+static int parse_assignment(const struct request *r, bool sets, char *word, struct assignment *a,
+                            struct err *err)
+{
+    const char *app = r->app;
+    char *value = word;
+    const char *key = strsep(&value, "=");
+    int rc;
+
+    if (sets && value == NULL)
+        return err_set(err, ERR_USAGE,
+                       "expected KEY=VALUE in place of \"%.60s\". Over ssh, quote a value with "
+                       "spaces twice: \"backup.schedule='0 3 * * *'\"",
+                       key);
+    if (!sets && value != NULL)
+        return err_set(err, ERR_USAGE, "unset takes only the key: settings %s unset %.100s", app,
+                       key);
+    rc = setting_parse_key(&a->setting, app, key, err);
+    if (rc == ERR_NONE && sets)
+        rc = setting_parse_value(&a->setting, app, value, &a->yaml, err);
+    if (rc == ERR_NONE && !is_allowed(r, a))
+        return err_set(err, ERR_DENIED,
+                       "this key is limited to %s, so only the cluster's owner can change %.100s. "
+                       "It may change the path and times of health checks, and the schedule and "
+                       "command of jobs, in values without \"${\"",
+                       app, key);
+    return rc;
+}
+
+static int commit_request(const struct context *context, struct request *r, const char *subject)
+{
+    struct file_change change = {.before = r->before,
+                                 .files = r->files,
+                                 .subject = subject,
+                                 .app = r->app,
+                                 .is_setting = true,
+                                 .is_for_routes = true,
+                                 .edit = edit_settings,
+                                 .editor = r};
+    json_t *repository = NULL;
+    struct err err;
+    int status, rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD,
+                                         &repository, &err);
+
+    json_decref(repository);
+    for (size_t i = 0; i < r->count; i++)
+        if (strcmp(r->assignments[i].setting.keys[SETTING_SECTION], "routes") != 0)
+            change.is_for_routes = false;
+    if (rc != ERR_NONE || edit_settings(r, r->before, &err) != ERR_NONE)
+        return fail(&err);
+    status = change_deploy(context, &change);
+    if (status == 0)
+        first_push_print_note(r->desired, r->app);
+    if (status == err_exit_status(ERR_DEGRADED))
+        fprintf(stderr,
+                VERDICT_PREFIX "the change stays in the settings, so the next push or setting of "
+                               "%s has it too. To take it back: settings %s set, or unset\n",
+                r->app, r->app);
+    return status;
+}
+
+static int open_request(const struct context *context, const char *app, bool may_begin,
+                        struct request *r, struct err *err)
+{
+    *r = (struct request){.app = app, .files = json_object()};
+    settings_path(app, r->path);
+    r->desired = fetch_desired(context, "/v1/files?rev=branch", &r->before, err);
+    if (r->desired == NULL && err->code != ERR_NOTFOUND)
+        return err->code;
+    return first_push_check_app(r->before, r->desired, app, may_begin, err);
+}
+
+static void close_request(struct request *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        text_free(&r->assignments[i].yaml);
+    free(r->assignments);
+    desired_free(r->desired);
+    json_decref(r->before);
+    json_decref(r->files);
+}
+
+/* @words ends with NULL. @title is the commit's subject; NULL: that lists the keys. */
+static int change_settings(const struct context *context, const char *app, bool sets, char **words,
+                           const char *title)
+{
+    size_t count = text_list_count((const char *const *)words);
+    struct text subject = {0};
+    struct request r;
+    struct err err;
+    int status, rc = open_request(context, app, sets && title == NULL, &r, &err);
+
+    r.assignments = calloc(count + 1, sizeof *r.assignments);
+    r.count = r.assignments != NULL ? count : 0;
+    text_put(&subject, "Configure %s: %s", app, title != NULL ? title : sets ? "set" : "unset");
+    for (size_t i = 0; i < r.count && rc == ERR_NONE; i++) {
+        rc = parse_assignment(&r, sets, words[i], &r.assignments[i], &err);
+        if (title == NULL)
+            text_put(&subject, " %s", words[i]); /* now only its key */
+    }
+    if (rc == ERR_NONE && (r.assignments == NULL || subject.failed))
+        rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    status = rc == ERR_NONE ? commit_request(context, &r, subject.data) : fail(&err);
+    text_free(&subject);
+    close_request(&r);
+    return status;
+}
+
+static int print_settings(const struct context *context, const char *app)
+{
+    struct text lines = {0};
+    const char *generated;
+    struct request r;
+    struct err err;
+    int rc = open_request(context, app, false, &r, &err);
+
+    if (rc == ERR_NONE)
+        rc = find_manifest(&r, r.before, &generated, &err);
+    if (rc == ERR_NONE)
+        rc = setting_list(read_file(r.before, r.path), app, &lines, &err);
+    if (rc == ERR_NONE && lines.size > 0)
+        fputs(lines.data, stdout);
+    else if (rc == ERR_NONE)
+        fprintf(stderr, "%s has only the defaults. For examples: help settings\n", app);
+    text_free(&lines);
+    close_request(&r);
+    return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+static int cmd_settings(const struct context *context, int argc, char **argv)
+{
+    bool sets = argc >= 3 && strcmp(argv[1], "set") == 0;
+    bool unsets = argc >= 3 && strcmp(argv[1], "unset") == 0;
+
+    if (!(argc == 1 || sets || unsets) || !name_valid(argv[0]))
+        return usage("settings",
+                     "needs an app, and then nothing, set KEY=VALUE... or unset KEY...");
+    return argc == 1 ? print_settings(context, argv[0])
+                     : change_settings(context, argv[0], sets, argv + 2, NULL);
+}
+
+static int cmd_stop(const struct context *context, int argc, char **argv)
+{
+    char word[] = "stopped=true", *words[] = {word, NULL};
+    int status;
+
+    if (argc != 1 || !name_valid(argv[0]))
+        return usage("stop", "needs the name of an app");
+    status = change_settings(context, argv[0], true, words, "stop");
+    if (status == 0)
+        fprintf(stderr, VERDICT_PREFIX "%s stays stopped, also after a push, until: start %s\n",
+                argv[0], argv[0]);
+    return status;
+}
+
+static int cmd_start(const struct context *context, int argc, char **argv)
+{
+    char word[] = "stopped", *words[] = {word, NULL};
+
+    if (argc != 1 || !name_valid(argv[0]))
+        return usage("start", "needs the name of an app");
+    return change_settings(context, argv[0], false, words, "start");
+}
+
+static const struct command_option options[] = {
+    {"--no-wait", .help = "do not wait for the health check"},
+    {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
+    {0},
+};
+
+const struct command settings_command = {
+    .name = "settings",
+    .arguments = "APP [set KEY=VALUE... | unset KEY...]",
+    .summary = "show or change an app's limits, health check, packages and jobs",
+    .help = "Each change is a commit to the app's settings.yaml, also before its first push.\n"
+            "KEY is a field of the app's first workload or of its Route, with dots between\n"
+            "the names. Another process is workloads.APP-TYPE.FIELD, and a scheduled job is\n"
+            "jobs.NAME.FIELD. A job runs with the app's folder, variables and data.\n\n"
+            "VALUE is text, a list such as a,b, or YAML in brackets or braces. A command is\n"
+            "a line for bash. null removes a generated field, and unset brings it back.\n"
+            "Packages are added to those that are set.\n\n"
+            "Over ssh, quote a value with spaces twice: \"backup.schedule='0 3 * * *'\"\n",
+    .examples = "  agentctl settings shop set resources.limits.memory=256Mi\n"
+                "  agentctl settings shop set readinessProbe.httpGet.path=/health\n"
+                "  agentctl settings shop set packages=imagemagick,ffmpeg\n"
+                "  agentctl settings shop set jobs.mail.schedule=@daily jobs.mail.command=./mail\n"
+                "  agentctl settings shop unset jobs.mail\n",
+    .options = options,
+    .run = cmd_settings,
+};
+
+const struct command stop_command = {
+    .name = "stop",
+    .arguments = "APP",
+    .summary = "stop all processes and jobs of an app, and keep its data",
+    .help = "This commits the setting stopped=true, which lasts through pushes and reboots.\n"
+            "One-off commands still work.\n",
+    .examples = "  agentctl stop shop\n",
+    .options = options,
+    .run = cmd_stop,
+};
+
+const struct command start_command = {
+    .name = "start",
+    .arguments = "APP",
+    .summary = "start a stopped app again",
+    .examples = "  agentctl start shop\n",
+    .options = options,
+    .run = cmd_start,
+};

@@ -1,0 +1,361 @@
+#include "tools/agentctl/manage/os_app_transfer.h"
+
+#include <errno.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+#include "tools/agentctl/manage/os_database.h"
+
+#define STAGE_PREFIX ".covey-files-"
+#define TAR "/bin/tar" /* the app's PATH may lead to another */
+#define TAR_CHANGED 1  /* its exit status if a file has changed while it was read */
+#define UNPACK_TIMEOUT_MS 86400000
+#define CHUNK 65536
+
+struct job {
+    const struct app_transfer *transfer;
+    char stage[PATH_MAX];    /* a scratch folder; "": there is none yet */
+    char tree[PATH_MAX];     /* in it, the counterpart of the transfer's path */
+    int lock;                /* of .stage */
+    FILE *plain, *snapshots; /* the lists of names for tar */
+    bool is_checked;         /* all files of the archive may be written */
+};
+
+/* ---- scratch files ---- */
+
+static void remove_abandoned_stages(const char *home)
+{
+    glob_t found;
+
+    if (os_folder_glob(home, STAGE_PREFIX "*", 0, &found, NULL) == ERR_NONE)
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+            int lock;
+
+            if (os_folder_lock(found.gl_pathv[i], &lock, NULL) != ERR_NONE)
+                continue;
+            (void)os_folder_remove(found.gl_pathv[i], NULL);
+            close(lock);
+        }
+    globfree(&found);
+}
+
+static int open_stage(struct job *job, struct err *err)
+{
+    char stage[PATH_MAX];
+    int rc = os_path_format(stage, err, "%s/" STAGE_PREFIX "XXXXXX", job->transfer->home);
+
+    remove_abandoned_stages(job->transfer->home);
+    if (rc != ERR_NONE)
+        return rc;
+    if (mkdtemp(stage) == NULL)
+        return err_errno(err, ERR_IO, errno, "make a folder in %s", job->transfer->home);
+    memcpy(job->stage, stage, sizeof stage);
+    rc = os_folder_lock(stage, &job->lock, err);
+    return rc == ERR_NONE ? os_path_format(job->tree, err, "%s/tree", stage) : rc;
+}
+
+static void close_stage(struct job *job)
+{
+    if (job->stage[0] != '\0')
+        (void)os_folder_remove(job->stage, NULL);
+    if (job->lock >= 0)
+        close(job->lock);
+    job->stage[0] = '\0';
+    job->lock = -1;
+}
+
+static int copy_stream(int from, int to, const char *name, struct err *err)
+{
+    char bytes[CHUNK];
+    ssize_t size;
+
+    while ((size = os_read_all(from, bytes, sizeof bytes)) > 0)
+        if (!os_write_all(to, bytes, (size_t)size))
+            break;
+    return size == 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "copy %s", name);
+}
+
+/* ---- get ---- */
+
+static int get_file(struct job *job, struct err *err)
+{
+    const char *path = job->transfer->path;
+    bool is_database = database_has_header(path);
+    int fd, rc = is_database ? open_stage(job, err) : ERR_NONE;
+
+    if (rc == ERR_NONE && is_database)
+        rc = database_snapshot(path, job->tree, err);
+    if (rc != ERR_NONE)
+        return rc;
+    fd = open(is_database ? job->tree : path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return err_errno(err, ERR_IO, errno, "open %s", path);
+    close_stage(job); /* so an interrupted transfer leaves nothing */
+    rc = copy_stream(fd, job->transfer->stream, path, err);
+    close(fd);
+    return rc;
+}
+
+/* The two places of @entry: in the app's folder, and in the stage. */
+static int locate_entry(const struct job *job, const struct tree_entry *entry, char *own,
+                        char *staged, struct err *err)
+{
+    const char *folder = job->transfer->path, *slash = text_ends_with(folder, "/") ? "" : "/";
+    int rc = os_path_format(own, err, "%s%s%s", folder, slash, entry->path);
+
+    return rc == ERR_NONE ? os_path_format(staged, err, "%s/%s", job->tree, entry->path) : rc;
+}
+
+static int list_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    const struct job *job = context;
+    char own[PATH_MAX], staged[PATH_MAX];
+    bool is_database;
+    int rc = locate_entry(job, entry, own, staged, err);
+
+    if (rc != ERR_NONE || database_is_log(own))
+        return rc;
+    if (S_ISDIR(entry->stat.st_mode) && text_starts_with(entry->name, STAGE_PREFIX))
+        return WALK_SKIP;
+    is_database = S_ISREG(entry->stat.st_mode) && database_has_header(own);
+    if (is_database)
+        rc = os_folder_make_parents(staged, 0700, false, err);
+    if (is_database && rc == ERR_NONE)
+        rc = database_snapshot(own, staged, err);
+    fprintf(is_database ? job->snapshots : job->plain, "%s%c", entry->path, '\0');
+    return rc;
+}
+
+/* It closes the lists. */
+static int write_lists(struct job *job, const char *folder, const char *plain,
+                       const char *snapshots, struct err *err)
+{
+    int rc = ERR_NONE;
+
+    job->plain = fopen(plain, "we");
+    job->snapshots = fopen(snapshots, "we");
+    if (job->plain == NULL || job->snapshots == NULL)
+        rc = err_errno(err, ERR_IO, errno, "write to %s", job->stage);
+    if (rc == ERR_NONE)
+        rc = os_folder_walk_path(folder, 0, list_entry, job, err);
+    for (int i = 0; i < 2; i++) {
+        FILE *list = i == 0 ? job->plain : job->snapshots;
+        bool has_failed = list != NULL && ferror(list) != 0;
+
+        if (list != NULL && (fclose(list) != 0 || has_failed) && rc == ERR_NONE)
+            rc = err_errno(err, ERR_IO, errno, "write to %s", job->stage);
+    }
+    return rc;
+}
+
+/* The archive is streamed, which the helpers of os_child.h cannot do. */
+static int run_tar(const char *const *argv, int output, struct err *err)
+{
+    char *const environment[] = {NULL};
+    posix_spawn_file_actions_t actions;
+    int status = 0, error = posix_spawn_file_actions_init(&actions);
+    pid_t pid = -1;
+
+    if (error != 0)
+        return err_errno(err, ERR_IO, error, "run tar");
+    error = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+    if (error == 0)
+        error = posix_spawn(&pid, argv[0], &actions, NULL, (char *const *)argv, environment);
+    posix_spawn_file_actions_destroy(&actions);
+    if (error != 0 || waitpid(pid, &status, 0) < 0)
+        return err_errno(err, ERR_IO, error != 0 ? error : errno, "run tar");
+    if (WIFEXITED(status) && WEXITSTATUS(status) <= TAR_CHANGED) /* tar has named those files */
+        return ERR_NONE;
+    return err_set(err, ERR_IO, "the archive is incomplete. Try again, or stop the app first");
+}
+
+static int get_folder(struct job *job, struct err *err)
+{
+    char folder[PATH_MAX], plain[PATH_MAX], snapshots[PATH_MAX];
+    const char *const argv[] = {TAR,  "-cf", "-",  "--no-recursion", "--null", "-C",      folder,
+                                "-T", plain, "-C", job->tree,        "-T",     snapshots, NULL};
+    int rc = open_stage(job, err);
+
+    if (rc == ERR_NONE && realpath(job->transfer->path, folder) == NULL)
+        rc = err_errno(err, ERR_IO, errno, "open %s", job->transfer->path);
+    if (rc == ERR_NONE)
+        rc = os_path_format(plain, err, "%s/plain", job->stage);
+    if (rc == ERR_NONE)
+        rc = os_path_format(snapshots, err, "%s/snapshots", job->stage);
+    if (rc == ERR_NONE)
+        rc = os_folder_make(job->tree, 0700, 0700, err);
+    if (rc == ERR_NONE)
+        rc = write_lists(job, folder, plain, snapshots, err);
+    return rc == ERR_NONE ? run_tar(argv, job->transfer->stream, err) : rc;
+}
+
+int app_transfer_get(const struct app_transfer *transfer, struct err *err)
+{
+    struct job job = {.transfer = transfer, .lock = -1};
+    struct stat info;
+    int rc;
+
+    if (os_stat(transfer->path, &info) != 0)
+        return errno == ENOENT
+                   ? err_set(err, ERR_NOTFOUND, "the app has no file %.200s", transfer->path)
+                   : err_errno(err, ERR_IO, errno, "open %s", transfer->path);
+    if (!S_ISDIR(info.st_mode) && !S_ISREG(info.st_mode))
+        return err_set(err, ERR_IO, "%.200s is neither a file nor a folder", transfer->path);
+    rc = S_ISDIR(info.st_mode) ? get_folder(&job, err) : get_file(&job, err);
+    close_stage(&job);
+    return rc;
+}
+
+/* ---- put ---- */
+
+static int check_target(const struct job *job, const char *path, struct err *err)
+{
+    struct stat info;
+
+    if (database_is_log(path))
+        return err_set(err, ERR_INVALID, "%.200s is a part of a database: put the database itself",
+                       path);
+    if (os_lstat(path, &info) != 0)
+        return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "open %s", path);
+    if (S_ISDIR(info.st_mode))
+        return err_set(err, ERR_EXISTS,
+                       "%.200s is a folder. Name a file in it, or for a tar archive, end the path "
+                       "with a slash",
+                       path);
+    if (!job->transfer->may_replace)
+        return err_set(err, ERR_EXISTS,
+                       "the app has %.200s already, so nothing was changed. To replace it, add "
+                       "--force",
+                       path);
+    return ERR_NONE;
+}
+
+static int check_content(const char *path, const char *staged, struct err *err)
+{
+    if (database_has_header(staged))
+        return database_check(staged, path, err);
+    if (database_has_header(path))
+        return err_set(err, ERR_INVALID,
+                       "%.200s is a SQLite database and the new file is none, so nothing was "
+                       "changed. In PowerShell, write: cmd /c \"ssh ... < FILE\"",
+                       path);
+    return ERR_NONE;
+}
+
+/* A replaced file keeps its permissions, and a new one gets @mode. */
+static int write_file(const char *path, const char *staged, mode_t mode, struct err *err)
+{
+    struct os_replacement file;
+    struct stat old;
+    bool exists = os_stat(path, &old) == 0;
+    /* A program may have opened an empty file as its database. */
+    bool suits_sqlite = !exists || old.st_size == 0 || database_has_header(path);
+    int fd, rc = os_folder_make_parents(path, 0755, true, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (suits_sqlite && database_has_header(staged))
+        return database_replace(path, staged, err);
+    fd = open(staged, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return err_errno(err, ERR_IO, errno, "open %s", staged);
+    rc = os_file_begin(&file, AT_FDCWD, path, (exists ? old.st_mode : mode) & 0777, err);
+    if (rc == ERR_NONE && (rc = copy_stream(fd, file.fd, path, err)) != ERR_NONE)
+        os_file_abort(&file);
+    close(fd);
+    return rc == ERR_NONE ? os_file_commit(&file, OS_DURABLE, err) : rc;
+}
+
+static int put_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    const struct job *job = context;
+    char own[PATH_MAX], staged[PATH_MAX];
+    int rc = locate_entry(job, entry, own, staged, err);
+
+    if (rc != ERR_NONE || database_is_log(staged)) /* SQLite reads that with its database */
+        return rc;
+    if (S_ISDIR(entry->stat.st_mode))
+        return job->is_checked ? os_folder_make(own, 0755, 0755, err) : ERR_NONE;
+    if (!S_ISREG(entry->stat.st_mode))
+        return err_set(err, ERR_INVALID,
+                       "%.200s in the archive is a link or a device, so nothing was changed",
+                       entry->path);
+    if (job->is_checked)
+        return write_file(own, staged, entry->stat.st_mode | 0600, err);
+    rc = check_target(job, own, err);
+    return rc == ERR_NONE ? check_content(own, staged, err) : rc;
+}
+
+static int put_folder(struct job *job, const char *archive, struct err *err)
+{
+    const char *const argv[] = {TAR, "-xf", archive, "-C", job->tree, NULL};
+    int rc = os_folder_make(job->tree, 0700, 0700, err);
+
+    if (rc == ERR_NONE && child_call(argv, "", UNPACK_TIMEOUT_MS, err) != ERR_NONE)
+        return err_wrap(err, "a path that ends with a slash needs a whole tar archive");
+    (void)unlink(archive); /* its room may be needed */
+    if (rc == ERR_NONE)
+        rc = os_folder_walk_path(job->tree, 0, put_entry, job, err);
+    if (rc != ERR_NONE)
+        return rc;
+    job->is_checked = true;
+    if (os_folder_walk_path(job->tree, 0, put_entry, job, err) != ERR_NONE)
+        return err_wrap(err, "only a part of the files was written");
+    return ERR_NONE;
+}
+
+/* The file gets its name, @upload, only when it is complete. */
+static int receive(struct job *job, char *upload, struct err *err)
+{
+    const struct app_transfer *transfer = job->transfer;
+    int rc, fd = open(transfer->home, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    char link[sizeof "/proc/self/fd/2147483647"];
+
+    if (fd < 0)
+        return err_errno(err, ERR_IO, errno, "make a file in %s", transfer->home);
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    rc = copy_stream(transfer->stream, fd, "the input", err);
+    if (rc == ERR_NONE && lseek(fd, 0, SEEK_CUR) == 0) /* as when the command before a pipe fails */
+        rc = err_set(err, ERR_INVALID, "the input is empty, so nothing was changed. Add < FILE");
+    if (rc == ERR_NONE)
+        rc = open_stage(job, err);
+    if (rc == ERR_NONE)
+        rc = os_path_format(upload, err, "%s/upload", job->stage);
+    if (rc == ERR_NONE && linkat(AT_FDCWD, link, AT_FDCWD, upload, AT_SYMLINK_FOLLOW) != 0)
+        rc = err_errno(err, ERR_IO, errno, "make %s", upload);
+    close(fd);
+    return rc;
+}
+
+/* The app may have made the file while its new content was on the way. */
+static int put_file(const struct job *job, const char *upload, struct err *err)
+{
+    const char *path = job->transfer->path;
+    int rc = check_target(job, path, err);
+
+    if (rc == ERR_NONE)
+        rc = check_content(path, upload, err);
+    return rc == ERR_NONE ? write_file(path, upload, 0644, err) : rc;
+}
+
+int app_transfer_put(const struct app_transfer *transfer, struct err *err)
+{
+    struct job job = {.transfer = transfer, .lock = -1};
+    bool is_folder = text_ends_with(transfer->path, "/");
+    char upload[PATH_MAX];
+    int rc = is_folder ? ERR_NONE : check_target(&job, transfer->path, err);
+
+    if (rc == ERR_NONE)
+        rc = receive(&job, upload, err);
+    if (rc == ERR_NONE)
+        rc = is_folder ? put_folder(&job, upload, err) : put_file(&job, upload, err);
+    close_stage(&job);
+    return rc;
+}
