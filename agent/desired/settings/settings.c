@@ -206,6 +206,20 @@ static bool is_inherited(const char *name, const struct tree_node *spec, bool sh
            !(text_list_has(of_data, name) && shares_data);
 }
 
+/* A job has no ports, so it gets no file that names one, such as a web server's configuration. */
+static const struct tree_node *drop_server_files(struct patcher *patcher,
+                                                 const struct tree_node *field)
+{
+    struct patch_parent kept = {.node.kind = TREE_LIST};
+
+    if (field == NULL || field->kind != TREE_LIST || strcmp(field->key, "files") != 0)
+        return field;
+    for (const struct tree_node *file = field->first; file != NULL; file = file->next)
+        if (strstr(tree_text(file, "content"), "${port:") == NULL)
+            patch_append(patcher, &kept, NULL, file);
+    return patch_copy(patcher, &kept.node);
+}
+
 static struct tree_node derive_spec(struct patcher *patcher, const struct tree_node *first)
 {
     const struct tree_node *spec = tree_get(first, "spec");
@@ -215,7 +229,8 @@ static struct tree_node derive_spec(struct patcher *patcher, const struct tree_n
 
     for (const struct schema_field *field = kind_common_table.fields; field->name != NULL; field++)
         if (is_inherited(field->name, spec, shares_data))
-            patch_append(patcher, &derived, field->name, tree_get(spec, field->name));
+            patch_append(patcher, &derived, field->name,
+                         drop_server_files(patcher, tree_get(spec, field->name)));
     if (tree_get(spec, "build") != NULL)
         append_text(patcher, &derived, "buildFrom", settings_name_of(first));
     if (shares_data)

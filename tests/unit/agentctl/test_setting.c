@@ -199,13 +199,15 @@ static void test_the_last_edit_of_each_setting_holds(void **state)
 static void test_a_job_is_a_process_of_its_app(void **state)
 {
     struct err err;
-    struct desired *desired =
-        parse(MANIFEST, (const char *[]){JOB, "packages=jq,bc", "user=shop", NULL}, &err);
+    struct desired *desired = parse(
+        MANIFEST,
+        (const char *[]){JOB, "packages=jq,bc", "user=shop",
+                         "files=[{path: a, content: '${port:http}'}, {path: b, content: b}]", NULL},
+        &err);
     const struct desired_workload *job;
 
     (void)state;
-    if (desired == NULL)
-        fail_msg("%s", err.text);
+    assert_non_null(desired);
     job = desired_workload(desired, "shop-mail");
     assert_true(job->cron && job->spec->runs_alone && !job->schedule.suspend);
     assert_string_equal(job->command[2], "./mail \"$TO\"");
@@ -215,6 +217,7 @@ static void test_a_job_is_a_process_of_its_app(void **state)
     assert_string_equal(desired_map_get(&job->env, "PATH"), "/opt");
     assert_string_equal(desired_map_get(&job->env, "TOKEN"), "abc");
     assert_int_equal(text_list_count(job->packages), 3);
+    assert_int_equal(job->file_count, 1);
     assert_null(job->release.hook.command);
     assert_int_equal(desired->schema, SCHEMA_0_6);
     desired_free(desired);
