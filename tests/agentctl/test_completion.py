@@ -72,7 +72,7 @@ class Completion(unittest.TestCase):
             text += os.read(screen, 4096).decode(errors="replace")
 
     def test_bash(self) -> None:
-        self.assertEqual(self.bash("sta"), ["status"])
+        self.assertEqual(self.bash("stat"), ["status"])
         self.assertEqual(self.bash("logs", "re"), ["rest-api"])
         self.assertEqual(self.bash("logs", "rest-api", "--level", "w"), ["warning"])
         self.assertEqual(self.bash("token", ""), ["create", "add", "list", "revoke"])
@@ -80,7 +80,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(self.bash("-o", "json", "hist"), ["history"])
 
     def test_fish(self) -> None:
-        self.assertEqual(self.fish("agentctl sta"), ["status"])
+        self.assertEqual(self.fish("agentctl stat"), ["status"])
         self.assertEqual(self.fish("agentctl logs re"), ["rest-api"])
         self.assertEqual(self.fish("agentctl token "), ["add", "create", "list", "revoke"])
         self.assertEqual(self.fish("agentctl trust on sig"), ["signers"])

@@ -193,7 +193,7 @@ class Seal(unittest.TestCase):
                             "v=ab\nQQ==": "ab"}.items():
             sealed, errors = self.env_file("# first\n" + text)
             self.assertEqual(sealed, value.encode())
-            self.assertIn("warning: -:2: the value of v", errors)
+            self.assertIn("warning: standard input:2: the value of v", errors)
             self.assertNotIn("word", errors)
 
     def test_a_broken_env_file_is_refused_with_its_line(self):

@@ -79,7 +79,7 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
 
     (void)context;
     if (argc < 2 || argc > 3 || !is_verb(argv[0]) || transfer.home == NULL)
-        return fail_with(ERR_IO, "files-work is run by agentctl files, and needs $HOME");
+        return fail_with(ERR_IO, "files-work is run by the command files, and needs $HOME");
     is_put = strcmp(argv[0], "put") == 0;
     is_in_home = strcmp(argv[1], "~") == 0 || text_starts_with(argv[1], "~/");
     rc = os_path_format(path, &err, "%s%s", is_in_home ? transfer.home : "", argv[1] + is_in_home);
@@ -106,7 +106,7 @@ const struct command files_command = {
             "app's folder, or with ~/ in its $HOME. A folder travels as a tar archive; for\n"
             "put, end its PATH with a slash.\n\n"
             "The app may keep running. A SQLite database is read as of one moment, and is\n"
-            "replaced in one transaction. For a file from a backup, see agentctl file.\n\n"
+            "replaced in one transaction. The command \"file\" reads from a backup instead.\n\n"
             "PowerShell alters binary data, so there write: cmd /c \"ssh ... > FILE\"\n",
     .examples = "  agentctl files shop get db.sqlite3 > db.sqlite3\n"
                 "  agentctl files shop put db.sqlite3 --force < db.sqlite3\n"
@@ -119,8 +119,8 @@ const struct command files_command = {
 const struct command files_work_command = {
     .name = "files-work",
     .arguments = "get PATH | put PATH [force]",
-    .summary = "do the work of agentctl files in an app's sandbox",
-    .help = "For internal use: agentctl files runs it as a one-off command.\n",
+    .summary = "copy files in an app's sandbox",
+    .help = "For internal use: the command files runs it as a one-off command.\n",
     .place = PLACE_HERE,
     .hidden = true,
     .run = cmd_files_work,
