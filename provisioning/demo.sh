@@ -244,6 +244,7 @@ make_folders() {
     mkdir "$bin"
     cp "${PROGRAMS[@]/#/$build/bin/}" "$bin/"
     cp "$build/bin/"agent-{reach,report,ssh-key} "$bin/"
+    cp "$build/bin/agent-system" "$bin/" # it refuses to update this machine
     ! $k3s || cp "$build/bin/agent-software" "$bin/" # it installs k3s
     prepare_recipes
     for pi in "${LAB_PIS[@]}"; do

@@ -53,7 +53,7 @@ agent/k3s/reconcile
 agent/k3s/adopt
 agent/k3s
 agent/door/plan agent/data/machine
-agent/data agent/door agent/mdns agent/one_off
+agent/data agent/door agent/mdns agent/one_off agent/system
 agent/policy
 agent/daemon
 agent/main.+agent/no_tls.

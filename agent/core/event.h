@@ -23,6 +23,7 @@
 #include "proto/lease/lease.h"
 #include "proto/lease/voters.h"
 #include "proto/record/proxied.h"
+#include "proto/record/system/value_system.h"
 #include "proto/record/value.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_copy_before.h"
@@ -165,6 +166,7 @@ enum node_event_type {
     NODE_DRIFT,        /* drift: a process's files were edited, or an address was removed */
     NODE_TROUBLE,      /* trouble: a problem of this node has started or ended */
     NODE_LOAD,         /* load: how busy this machine is */
+    NODE_SYSTEM,       /* system: this node's part in a system update */
     NODE_CERTIFICATES, /* certificates: what this node has and needs for its Routes */
     NODE_K3S,          /* k3s: the commit's state in k3s; state 0: this node no longer applies it */
     NODE_OBJECT,       /* object: an object in k3s has changed */
@@ -492,6 +494,7 @@ struct node_event {
         struct node_event_trouble trouble;
         const char *restart;
         struct value_load load;
+        struct value_system system;
         struct value_certificates certificates;
         struct value_k3s k3s;
         struct node_event_object object;

@@ -314,6 +314,9 @@ void node_dispatch(struct node *node, const struct node_event *event)
     case NODE_LOAD:
         flock_load(flock, &event->load);
         break;
+    case NODE_SYSTEM:
+        flock_publish_value(flock, VALUE_SYSTEM_KEY, &value_system_codec, &event->system);
+        break;
     case NODE_CERTIFICATES:
         flock_publish_value(flock, NODE_CERTIFICATES_KEY, &value_certificates_codec,
                             &event->certificates);

@@ -45,7 +45,7 @@ static void add_trouble(const struct flock *flock, struct status *status, const 
 
     if (value_trouble_decode(view->value, view->value_len, &out->value) != ERR_NONE)
         return;
-    snprintf(out->subject, sizeof out->subject, "%s", view->key + strlen(TROUBLE_KEY));
+    snprintf(out->subject, sizeof out->subject, "%s", strchr(view->key, '/') + 1);
     out->node_name = peer->head.name;
     read_finding(flock, peer, out);
     status->trouble_count++;
@@ -103,17 +103,19 @@ static int compare_troubles(const void *a, const void *b)
 int status_fill_reports(const struct work *work, struct status *status)
 {
     const struct records *records = work->flock->records;
+    size_t trouble_count = records_count(records, NODE_NONE, TROUBLE_KEY) +
+                           records_count(records, NODE_NONE, VALUE_NOTICE_KEY);
 
     status->drifts =
         calloc(records_count(records, NODE_NONE, DRIFT_KEY) + 1, sizeof *status->drifts);
-    status->troubles =
-        calloc(records_count(records, NODE_NONE, TROUBLE_KEY) + 1, sizeof *status->troubles);
+    status->troubles = calloc(trouble_count + 1, sizeof *status->troubles);
     if (status->drifts == NULL || status->troubles == NULL)
         return ERR_NOMEM;
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
         struct records_walk drifts = records_walk(records, peer->id, DRIFT_KEY);
         struct records_walk troubles = records_walk(records, peer->id, TROUBLE_KEY);
+        struct records_walk notices = records_walk(records, peer->id, VALUE_NOTICE_KEY);
 
         if (!peer->self && !flock_present(peer)) {
             add_last_disk_failure(work->flock, status, peer);
@@ -123,6 +125,8 @@ int status_fill_reports(const struct work *work, struct status *status)
             add_drift(status, peer, &drifts.record);
         while (records_next(&troubles))
             add_trouble(work->flock, status, peer, &troubles.record);
+        while (records_next(&notices))
+            add_trouble(work->flock, status, peer, &notices.record);
         if (add_installs(work, peer, status) != ERR_NONE)
             return ERR_NOMEM;
     }

@@ -164,6 +164,7 @@ int agent_enter(void *context, struct err *err)
     point_runner_open(&agent->executor.points);
     space_guard_open(&agent->space, &agent->self, &agent->queue, agent->executor.instances);
     trust_admit_known(&agent->trust);
+    updater_open(&agent->updater);
     uv_sync_branch(agent->repository.sync);
     wire_arm(&agent->wire);
     return ERR_NONE;

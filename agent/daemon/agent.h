@@ -24,6 +24,7 @@
  *   data            moves, restores and removes data folders
  *   offsite         schedules the off-site backups
  *   upgrade         replaces the running agentd
+ *   updater         finds replaced libraries, and takes part in system updates
  *   api/            the control socket and the status page
  *
  * start.c, network.c, activate.c and shutdown.c start and stop them. All run on the loop thread. */
@@ -38,6 +39,7 @@
 #include "agent/daemon/space_guard.h"
 #include "agent/data/owner_offsite.h"
 #include "agent/door/owner.h"
+#include "agent/system/owner.h"
 
 struct agent {
     struct self self;
@@ -66,11 +68,13 @@ struct agent {
     struct offsite_runner offsite;
     struct uv_jobs jobs;
     struct upgrade upgrade;
+    struct updater updater;
     struct api api;
 
     char agentctl[4096], shim[4096], seccomp[4096], publisher[4096], shipper[4096],
         k3s_keeper[4096], applier[4096]; /* programs */
     char data_program[4096], packages_program[4096], build_program[4096], cert_program[4096];
+    char system_program[4096];
     char files_dir[4096 + 8]; /* of workloads */
     bool power_save_reported;
     char interface_problem[VALUE_REASON_MAX]; /* "" if the interface exists */

@@ -73,6 +73,7 @@ void agent_close(struct agent *agent)
     folders_close(&agent->folders);
     server_watch_close(&agent->servers);
     space_guard_close(&agent->space);
+    updater_close(&agent->updater);
     certifier_close(&agent->certifier);
     enforcer_close(&agent->executor.enforcer);
     door_close(&agent->door);

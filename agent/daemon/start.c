@@ -180,6 +180,7 @@ static int open_all(struct agent *agent, int fd_page, struct err *err)
     find_program("agent-k3s", "/usr/libexec/covey/agent-k3s", agent->k3s_keeper);
     find_program("agent-data", "/usr/libexec/covey/agent-data", agent->data_program);
     find_program("agent-packages", "/usr/libexec/covey/agent-packages", agent->packages_program);
+    find_program("agent-system", "/usr/libexec/covey/agent-system", agent->system_program);
     find_program("agent-build", "/usr/libexec/covey/agent-build", agent->build_program);
     find_program("agent-cert", "/usr/libexec/covey/agent-cert", agent->cert_program);
     find_program("agent-kube", "/usr/libexec/covey/agent-kube", agent->applier);
@@ -220,6 +221,42 @@ static int open_all(struct agent *agent, int fd_page, struct err *err)
     /* A revoked node keeps running, so that users can ask it for the reason. */
     journal_report(&agent->journal, EFFECT_ERROR, "node", "%s", err->text);
     return ERR_NONE;
+}
+
+/* ---- for the updater ---- */
+
+static void update_drain(void *context)
+{
+    struct agent *agent = context;
+
+    door_drain_node(&agent->door, trust_must_drain(&agent->trust));
+}
+
+static void restart_proxy(void *agent)
+{
+    door_restart(&((struct agent *)agent)->door);
+}
+
+static void on_restart_checked(void *context, int code, const char *text)
+{
+    struct agent *agent = context;
+
+    if (code != ERR_NONE)
+        snprintf(agent->upgrade.failure, sizeof agent->upgrade.failure, "%s", text);
+}
+
+static void restart_agent(void *agent)
+{
+    upgrade_begin(&((struct agent *)agent)->upgrade, NULL, on_restart_checked, agent);
+}
+
+static enum system_agent find_agent_state(void *agent)
+{
+    const struct upgrade *upgrade = &((struct agent *)agent)->upgrade;
+
+    if (upgrade->under_way)
+        return SYSTEM_AGENT_RESTARTS;
+    return upgrade->failure[0] != '\0' ? SYSTEM_AGENT_FAILED : SYSTEM_AGENT_RUNS;
 }
 
 /* Sets the pointers and callbacks between the modules. */
@@ -315,6 +352,15 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->api = (struct api){self,     journal,       queue,          &a->persist,
                           &a->wire, &a->trust,     &a->repository, &a->executor,
                           &a->door, &a->retention, &a->recorder,   .upgrade = &a->upgrade};
+    a->updater =
+        (struct updater){self,
+                         journal,
+                         queue,
+                         .disk = &a->persist.store,
+                         .reader = &a->api.fetcher,
+                         .program = a->system_program,
+                         .host = {update_drain, restart_proxy, restart_agent, find_agent_state, a}};
+    a->api.updater = &a->updater;
     a->api.k3s = a->k3s;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
     a->api.data = a->executor.data = &a->data.machine;

@@ -224,6 +224,33 @@ static const struct schema_table defaults_table = {
     .implied = true,
 };
 
+static const struct schema_field system_updates_fields[] = {
+    {.name = "schedule",
+     .type = SCHEMA_TEXT,
+     .required = true,
+     .format = &format_not_empty,
+     .offset = offsetof(struct kind_system_updates, schedule),
+     .help = "when the window opens: five cron fields, such as 0 4 * * sun"},
+    {.name = "timeZone",
+     .type = SCHEMA_TEXT,
+     .format = &format_time_zone,
+     .offset = offsetof(struct kind_system_updates, time_zone),
+     .help = "the time zone of the schedule; default: Etc/UTC"},
+    {.name = "windowMinutes",
+     .type = SCHEMA_INTEGER,
+     .low = 1,
+     .high = 1440,
+     .normal = 180,
+     .offset = offsetof(struct kind_system_updates, window_minutes),
+     .help = "how long the window stays open; a node that has begun its turn finishes it"},
+    {.name = NULL},
+};
+
+static const struct schema_table system_updates_table = {
+    .size = sizeof(struct kind_system_updates),
+    .fields = system_updates_fields,
+};
+
 static const struct schema_field cluster_spec_fields[] = {
     {.name = "pool",
      .type = SCHEMA_TEXT,
@@ -266,6 +293,12 @@ static const struct schema_field cluster_spec_fields[] = {
      .since = SCHEMA_0_3,
      .offset = offsetof(struct kind_cluster, offsite),
      .help = "regular encrypted backups outside the cluster, with restic"},
+    {.name = "systemUpdates",
+     .type = SCHEMA_OBJECT,
+     .table = &system_updates_table,
+     .since = SCHEMA_0_6,
+     .offset = offsetof(struct kind_cluster, system_updates),
+     .help = "a window in which the nodes install Debian's updates and reboot, one at a time"},
     {.name = "trustedProxies",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_ALLOW_MAX,

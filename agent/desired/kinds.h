@@ -45,6 +45,11 @@ struct kind_defaults {
     const char *memory_limit, *disk_reserve;
 };
 
+struct kind_system_updates {
+    const char *schedule, *time_zone;
+    uint32_t window_minutes;
+};
+
 struct kind_cluster {
     const char *pool;
     uint32_t hold_down_s;
@@ -57,6 +62,7 @@ struct kind_cluster {
     const struct desired_offsite *offsite;
     const char *const *proxies;
     const struct desired_certificates *certificates;
+    const struct kind_system_updates *system_updates;
 };
 
 struct kind_env {

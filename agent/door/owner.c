@@ -296,6 +296,7 @@ static int make_target(struct door *door, const struct door_plan *plan, struct d
     door_slots_free(&before);
     if (rc == ERR_NONE)
         rc = door_config_make(plan, &door->slots, &target->config);
+    target->config.structure += door->restarts;
     target->interface = door->self->config->interface;
     door->router = os_nat_forwards("all");
     if (rc == ERR_NONE)
@@ -442,6 +443,13 @@ void door_sync(struct door *door)
     if (!uv_is_active((uv_handle_t *)&door->timer))
         uv_timer_start(&door->timer, on_timer,
                        pace_find_delay(&door->pace, os_clock_now(), COALESCE_MS), 0);
+}
+
+void door_restart(struct door *door)
+{
+    door->restarts++;
+    door->number--; /* so that door_sync sees a change */
+    door_sync(door);
 }
 
 static bool is_outdated(const struct door *door)

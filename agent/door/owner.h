@@ -41,6 +41,7 @@ struct door {
     uint64_t entries_digest;                        /* as last announced */
     bool applying;                                  /* the last target has no result yet */
     uint64_t target_hash;                           /* hash of the last target; 0: none yet */
+    uint64_t restarts;                              /* counts the calls of door_restart */
     uint64_t structure;                             /* of its configuration */
     struct door_certificates certificates;          /* the sealed ones that HAProxy serves */
     struct door_stats stats;                        /* the latest statistics */
@@ -58,6 +59,9 @@ struct door {
 };
 
 void door_sync(struct door *door); /* call after each step of the node */
+/* Replaces HAProxy by a new process, as a changed configuration does. */
+void door_restart(struct door *door);
+
 /* Whether HAProxy has yet to follow a change, or a handover waits for open requests. */
 bool door_is_changing(const struct door *door);
 /* Announces that door->entries have @digest. Returns whether they and the present Routes have been

@@ -26,6 +26,7 @@ struct self {
     unsigned prefix;       /* prefix length of that subnet */
     bool revoked;          /* the cluster has revoked this node */
     bool replaced;         /* a member says so, under a cluster key that this node lacks */
+    bool is_updating;      /* it is drained for its turn in a system update */
     bool stopping;         /* shutting down: no new work may start */
     char notice[SELF_NOTICE_MAX]; /* status note on a feature that this node lacks, or "" */
     char backup[SELF_NOTICE_MAX]; /* status note on the backup of the cluster key, or "" */

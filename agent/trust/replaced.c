@@ -9,10 +9,15 @@
 
 #define SIGNERS_MAX 16 /* members whose key is tried on one notice, which anybody can send */
 
+bool trust_must_drain(const struct trust *trust)
+{
+    return trust->persist->known.drain || trust->self->is_updating || trust->self->replaced ||
+           keyring_cloned(trust->ring);
+}
+
 void trust_update_drain(struct trust *trust)
 {
-    bool drain =
-        trust->persist->known.drain || trust->self->replaced || keyring_cloned(trust->ring);
+    bool drain = trust_must_drain(trust);
 
     queue_submit(trust->queue, &(struct node_event){.type = NODE_DRAIN, .drain = drain});
 }

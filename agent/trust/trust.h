@@ -73,7 +73,8 @@ void trust_save_peer(struct trust *trust, const struct effect_peer *peer);
 
 /* ---- keys ---- */
 
-void trust_announce_epoch(struct trust *trust); /* announces this node's key epoch to its peers */
+bool trust_must_drain(const struct trust *trust); /* for any reason but a failed disk */
+void trust_announce_epoch(struct trust *trust);   /* announces this node's key epoch to its peers */
 /* Fails with ERR_CONFLICT unless this node holds the cluster key. The message says that @what needs
  * the key, and names its holder. */
 int trust_check_holder(struct trust *trust, const char *what, struct err *err);

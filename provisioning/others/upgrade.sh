@@ -7,9 +7,9 @@ programs=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 # shellcheck source-path=SCRIPTDIR source=reach.sh
 . "$programs/agent-reach"
 
-BACK_S=${COVEY_BACK_S:-900} # a slow card after a new kernel
+BACK_S=${COVEY_BACK_S:-900} # for a pair to get its standby back; with --system, also its --limit
 APT_WAIT_S=${COVEY_APT_WAIT_S:-1800} # for another apt, such as unattended-upgrades
-system="" check="" source="" drained="" packages=() waiting=()
+system="" check="" source="" packages=()
 while [[ $1 != -- ]]; do
     case $1 in
     --system) system=1 ;;
@@ -121,64 +121,24 @@ install_packages() {
     on "$1" rm -r "$folder"
 }
 
-upgrade_system() {
-    apt_on "$1" full-upgrade -qq -y -o Dpkg::Options::=--force-confold
-}
-
-# members ROLE DRAINING: the names of those that are so, by patterns.
-members() {
-    agentctl -o json members | { grep -oE '"(name|role|draining)": *"?[^",]*' || true; } | sed 's/.*[": ]//' |
-        paste -d ' ' - - - | sed -n "s/ $1 $2\$//p"
-}
-
-# What its owner has drained stays so. Sets failed.
-drain() {
-    local resting working
-    resting=$(members '.*' true)
-    working=$(members agent false)
-    if grep -qxF "$1" <<<"$resting"; then
-        echo "$1 stays drained, as it was: agentctl undrain $1"
-    elif [[ $working == "$1" && -n $resting ]]; then
-        failed="no other Pi takes its work (agentctl undrain ${resting%%$'\n'*})"
-        return
+# The agents update the system. A release before 0.6 has no part in that, but its own command updates
+# all Pis over ssh.
+update_system() {
+    local update older=${nodes[-1]}
+    if update=$(agentctl -o json system 2>/dev/null); then
+        older=$(grep -E '"(name|takesPart)":' <<<"$update" | paste - - |
+            sed -nE '/"takesPart": *false/{s/^ *"name": *"([^"]*)".*/\1/p;q}')
+    fi
+    if [[ -z $older ]]; then
+        on "${nodes[-1]}" agentctl system update --limit "$BACK_S"
+    elif [[ -n ${address[$older]} ]]; then
+        on "$older" true || die "$(refusal "$older")"
+        say "$older has an older Covey, so it leads the system upgrade"
+        "${ssh[@]}" -A "${address[$older]}" agentctl upgrade --all --system
+    elif ! agentctl help system >/dev/null 2>&1; then # after a downgrade
+        agentctl upgrade --all --system
     else
-        drained=$1
-    fi
-    on "$1" agentctl drain && on "$1" agentctl --timeout 300 wait drained ||
-        failed="its work does not go to the others"
-}
-
-# A new kernel, or libraries that ask for it.
-wants_restart() {
-    # shellcheck disable=SC2016
-    on "$1" sh -c '[ -e /run/reboot-required ] || { now=$(uname -r)
-        newest=$(ls /lib/modules 2>/dev/null | grep -- "-${now##*-}\$" | sort -V | tail -n 1)
-        [ -n "$newest" ] && [ "$newest" != "$now" ]; }'
-}
-
-restart() {
-    local before now end=$((SECONDS + BACK_S))
-    before=$(on "$1" cat /proc/sys/kernel/random/boot_id)
-    on "$1" sh -c 'systemctl reboot' || true
-    until now=$(on "$1" cat /proc/sys/kernel/random/boot_id 2>/dev/null) && [[ $now != "$before" ]]; do
-        ((SECONDS < end)) || die "$1 does not come back after its restart: the others are left as they are"
-        sleep 2
-    done
-}
-
-# After a restart ssh answers before the agent does. A lost connection takes the forwarded key with it, so
-# this Pi's agent is asked if the login fails.
-undrain() {
-    local node=$drained
-    [[ -n $node ]] || return 0
-    if on "$node" agentctl -q --timeout 120 wait members=1 && on "$node" agentctl undrain; then
-        drained=""
-        return
-    fi
-    drained=""
-    agentctl -q --timeout 120 wait "members=${#nodes[@]}" 2>/dev/null || true
-    if ! agentctl undrain "$node"; then
-        die "$node is still drained. When it answers: agentctl undrain $node"
+        die "the agent of $older is older than its package, or does not answer: run sudo agentctl upgrade"
     fi
 }
 
@@ -199,29 +159,21 @@ await_pairs() {
 upgrade() {
     local failed=""
     say "$1"
-    if [[ -n $system ]]; then
-        drain "$1"
-        [[ -n $failed ]] || upgrade_system "$1" || failed="Debian's own packages cannot be upgraded (see above)"
-    fi
-    ((${#packages[@]} == 0)) || [[ -n $failed ]] || install_packages "$1" || failed="its packages cannot be installed"
+    ((${#packages[@]} == 0)) || install_packages "$1" || failed="its packages cannot be installed"
     # After a package's installation once more: only this says whether the new program lives.
     [[ -n $failed ]] || on "$1" agentctl --timeout 60 upgrade ||
         failed="its old agent goes on, but its next start runs the one that has failed.
 Before that, fix the cause or roll back: agentctl upgrade --all with the older packages or source"
-    if [[ -n $system && -z $failed ]] && wants_restart "$1"; then
-        if [[ -n ${address[$1]} ]]; then
-            restart "$1"
-        else
-            waiting+=("$1")
-        fi
-    fi
-    undrain
     [[ -z $failed ]] || die "$1 was not upgraded: $failed. The Pis after it are left as they are"
     await_pairs "$1"
     on "$1" agentctl --timeout 300 wait "members=${#nodes[@]}" "${healthy[@]}" ||
         die "$1 is not well after its upgrade (see above): the Pis after it are left as they are"
 }
 
+if [[ -n $system && -z $source ]] && ((${#packages[@]} == 0)); then
+    update_system
+    exit
+fi
 # Nothing begins that cannot be ended.
 for node in "${nodes[@]}"; do
     on "$node" true || die "$(refusal "$node")"
@@ -245,7 +197,6 @@ if [[ -n $check ]]; then
     say "nothing was installed, because of --check"
     exit
 fi
-trap 'trap "" HUP PIPE; undrain' EXIT # also after Ctrl-C or a lost connection
 paired=$(count_paired)
 healthy=(healthy)
 agentctl -q --timeout 2 wait healthy 2>/dev/null || {
@@ -254,5 +205,4 @@ agentctl -q --timeout 2 wait healthy 2>/dev/null || {
 }
 for node in "${nodes[@]}"; do upgrade "$node"; done
 say "all ${#nodes[@]} are upgraded"
-((${#waiting[@]} == 0)) ||
-    echo "${waiting[*]}, where you are, wants a restart for its new kernel: run this again on another Pi"
+[[ -z $system ]] || update_system

@@ -4,6 +4,7 @@
 
 #include "proto/base/earlier.h"
 #include "proto/record/deploy/value_app_release.h"
+#include "proto/record/system/value_system.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_codec.h"
 #include "proto/record/value_copy_before.h"
@@ -59,6 +60,7 @@ static union {
     struct value_installing installing;
     struct value_app_release app_release;
     struct value_release_question release_question;
+    struct value_system system;
     struct value_holdup holdup;
     struct value_culprit culprit;
     struct value_certificates certificates;
@@ -246,6 +248,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 43:
         try_codec(&value_waits_codec, data, size);
+        break;
+    case 47:
+        try_codec(&value_system_codec, data, size);
         break;
     case 50:
         try_codec(&value_revision_codec, data, size);

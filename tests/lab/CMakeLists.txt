@@ -55,6 +55,8 @@ covey_schedule(SLOTS 1 TESTS lab.app_files=150 lab.app_offsite=90)
 covey_schedule(SLOTS 1 TESTS lab.recreate=90 lab.safe_app=30 lab.app_mistakes=45)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.good_push=60 lab.acme=55 lab.https=30)
 covey_schedule(SLOTS 1 TESTS lab.languages=90)
+covey_schedule(SLOTS 1 TESTS lab.system=400)
+set_tests_properties(lab.system PROPERTIES TIMEOUT 1200)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
 covey_schedule(SLOTS 1 TESTS lab.isolation=140 lab.ready=80 lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
 covey_schedule(SLOTS 1 TESTS lab.policy=35 lab.policy_apps=90 lab.policy_k3s=40 lab.unenforced=40)
@@ -121,6 +123,7 @@ covey_short_form(restore_points Points.test_1_a_failed_push_names_the_command_th
 covey_short_form(newer_debian Upgrade.test_1_the_join_and_the_status_say_what_differs
   Upgrade.test_2_files_do_not_move_to_a_system_that_cannot_open_them
   Upgrade.test_7_the_upgrade_keeps_the_last_write_and_the_old_folder)
+covey_short_form(system System.test_1_a_replaced_library_is_named_and_restarted)
 covey_short_form(report Report)
 covey_short_form(whole_commands Table config_set.refused config_set.disconnected
   db_restore.disconnected db_undo.unanswered)

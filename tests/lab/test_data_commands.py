@@ -191,9 +191,9 @@ class Commands(data_lab.DataTest):
                             "date >> $HOME/days; exec sleep infinity").stdout
         self.assertIn("data: auto", printed)
         self.assertIs(self.kept("diary"), self.pi2)
-        # No ssh, so it ends before it has begun.
-        upgrade = self.pi1.ctl("upgrade", "--all", "--system",
-                               env={**os.environ, "COVEY_SSH": "false"})
+        upgrade = self.pi1.ctl("system", "update")
+        self.assertIn("does not run as agentd.service", upgrade.stderr)
+        self.must("system", "cancel")
         self.assertIn("diary.0 stays with its data on pi2", upgrade.stdout)
         for verb in ("revoke", "replace"):
             self.assertEqual(self.pi1.ctl("node", verb, "pi2").status, 6)

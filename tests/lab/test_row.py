@@ -9,7 +9,6 @@ import flock
 COUNTS = flock.fixture("counts", ["/bin/sh", "-c", "while :; do sleep 1; done"], replicas=2)
 # In the place of ssh: a login of its own on each Pi.
 LOGIN = """#!/bin/sh
-case $2 in *reboot*) exit 1 ;; esac
 exec nsenter --net=/run/netns/{prefix}-pi${{1##*.1}} -- \
   env COVEY_SOCKET={folder}/run/pi${{1##*.1}}/agent.sock sh -c "$2"
 """
@@ -52,50 +51,6 @@ class Row(flock.FlockTest):
         self.assertEqual(order, ["==> pi2", "==> pi1", "==> all 2 are upgraded"])
         self.assertEqual([(self.upgrades(pi), pi.processes()) for pi in self.flock.pis],
                          [(count + 1, running) for count, running in before])
-
-    def test_1_system(self) -> None:
-        """Each Pi is afterwards as its owner had it. The apt-get that they find does nothing."""
-        def drained() -> list[bool]:
-            return [pi.member(pi.name)["draining"] for pi in self.flock.pis]
-
-        def upgrade() -> object:
-            return self.pi1.ctl("upgrade", "--all", "--system", env={
-                **self.environment, "PATH": f"{apt.parent}:{self.environment['PATH']}"})
-
-        apt = self.flock.folder / "apt/apt-get"
-        apt.parent.mkdir()
-        apt.symlink_to("/bin/true")
-        self.assertIn("all 2 are upgraded", upgrade().stdout)
-        self.assertEqual(drained(), [False, False])
-        self.flock.must(self.pi2, "drain")
-        self.flock.must(self.pi2, "--timeout", "30", "wait", "drained")
-        self.flock.settle()
-        before = self.upgrades(self.pi2), self.pi1.processes()
-        result = upgrade()
-        self.assertEqual(drained(), [False, True])
-        self.assertIn("pi2 stays drained", result.stdout)
-        self.assertIn("pi1 was not upgraded: no other Pi takes its work", result.stderr)
-        self.assertEqual(result.status, 1)
-        self.assertEqual((self.upgrades(self.pi2) - 1, self.pi1.processes()), before)
-        self.flock.must(self.pi2, "undrain")
-        self.flock.settle()
-
-    def test_1_system_without_its_connection(self) -> None:
-        """The connection, and with it the forwarded key, is lost while apt runs on pi2."""
-        folder = self.flock.folder / "lost"
-        folder.mkdir()
-        for name, text in {
-            "apt-get": f'[ $1 = update ] || {{ touch {folder}/gone; kill -HUP 0; }}',
-            "login": f'[ ! -e {folder}/gone ] && exec {self.environment["COVEY_SSH"]} "$@"',
-        }.items():
-            (folder / name).write_text(f"#!/bin/sh\n{text}\n")
-            (folder / name).chmod(0o755)
-        result = self.pi1.ctl("upgrade", "--all", "--system", start_new_session=True, env={
-            **self.environment, "COVEY_SSH": str(folder / "login"),
-            "PATH": f"{folder}:{self.environment['PATH']}"})
-        self.assertNotEqual(result.status, 0)
-        self.assertTrue((folder / "gone").exists(), result.stderr)
-        self.assertFalse(self.pi2.member("pi2")["draining"])
 
     def test_2_stops_at_one_that_fails(self) -> None:
         program = self.own_program(self.pi2)

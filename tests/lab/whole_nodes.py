@@ -409,4 +409,5 @@ DATA = [
 
 LAB = Cards
 ROWS = [replace(row, as_covey=False) for row in (*JOINING, *FAILED_CARD, *PUSHING, RENEW, *DATA)]
-EXCLUDED = {}
+EXCLUDED = {f"system {verb}": "it needs stand-ins for apt and reboots, so lab.system interrupts it"
+            for verb in ("update", "cancel")}

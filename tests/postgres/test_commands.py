@@ -1,10 +1,11 @@
 """A pair under its owner's commands: the first copy, restart, upgrade and promote; and a pod."""
 
-import os
 import re
-from pathlib import Path
 
 from postgres_lab import DOCUMENT, SETTLE_S, Cluster, Pi, eventually, flock, run
+
+# isort: split
+from machine_lab import Machine
 
 # At this rate, 20 MB that do not compress take longer to copy than this program may run.
 HELD = "    - {name: COPY_RATE, value: 32k}\n"
@@ -14,19 +15,10 @@ BLOCK_STANDBY = """add table ip block
 add chain ip block in {{ type filter hook input priority 0; }}
 add rule ip block in tcp dport 5432 ip saddr {address} reject with tcp reset
 """
-# In the place of ssh. The lab's Pis cannot reboot.
-LOGIN = """#!/bin/sh
-case $2 in *reboot*) exit 1 ;; esac
-exec nsenter --net=/run/netns/{prefix}-pi${{1##*.1}} -- \
-  env COVEY_SOCKET={folder}/run/pi${{1##*.1}}/agent.sock sh -c "$2"
-"""
-# In the place of apt-get. It notes whether the Pi that it upgrades still runs PostgreSQL.
-APT = """#!/bin/sh
-[ "$1" = full-upgrade ] || exit 0
-pi=$(basename "${{COVEY_SOCKET%/*}}")
-state=stopped
-[ ! -e "{folder}/$pi/state/instances/postgres.0/data/postmaster.pid" ] || state=runs
-echo "$pi $state" >>{folder}/upgraded
+# It notes whether the Pi that apt upgrades still runs PostgreSQL.
+WHILE_INSTALLING = """state=stopped
+[ ! -e "{pi.state}/instances/postgres.0/data/postmaster.pid" ] || state=runs
+echo "{pi.name} $state" >>{pi.flock.folder}/upgraded
 """
 # As k3s and flannel set it up.
 POD_BRIDGE = """ip link add cni0 up type bridge; ip address add 10.42.0.1/24 dev cni0
@@ -40,8 +32,12 @@ POD = (
 )
 
 
+class Machines(Cluster):
+    make_pi = Machine
+
+
 class Commands(flock.FlockTest):
-    make = Cluster
+    make = Machines
 
     @classmethod
     def prepare(cls) -> None:
@@ -61,13 +57,6 @@ class Commands(flock.FlockTest):
                 return run(*pi.inside("env", socket, *command), check=False).stdout
 
             eventually(lambda shown=shown: re.search(pattern, shown()), shown, SETTLE_S)
-
-    def script(self, name: str, text: str) -> Path:
-        path = self.flock.folder / "scripts" / name
-        path.parent.mkdir(exist_ok=True)
-        path.write_text(text.format_map(vars(self.flock)))
-        path.chmod(0o755)
-        return path
 
     def add_row(self, text: str, host: str | None = None) -> None:
         self.flock.sql(f"INSERT INTO t SELECT '{text}' EXCEPT SELECT a FROM t", client=host)
@@ -120,18 +109,15 @@ class Commands(flock.FlockTest):
 
     def test_3_a_system_upgrade_switches_over_first(self) -> None:
         """Also if the cluster is unhealthy for another reason, so that health is not waited for."""
-        apt = self.script("apt-get", APT)
-        environment = {
-            "COVEY_SSH": str(self.script("login", LOGIN)),
-            "PATH": f"{apt.parent}:{flock.programs}:{os.environ['PATH']}",
-        }
+        for pi in self.flock.pis:
+            pi.offer_update(WHILE_INSTALLING.format(pi=pi))
         unready = flock.workload("unready", ["true"], nodeSelector={"covey.dev/node": "pi9"})
         cluster = (self.flock.desired / "cluster.yaml").read_text()
         cluster = cluster.replace("  nodes:\n", "  nodes:\n    - {name: pi9}\n")  # it never joins
         self.flock.push({"cluster.yaml": cluster, "apps/unready/unready.yaml": unready})
         self.expect("unready", str(flock.programs / "agentctl"), "status")
         self.flock.make_primary(self.pi2)  # which is upgraded first
-        result = self.pi1.ctl("upgrade", "--all", "--system", env=environment)
+        result = self.pi1.ctl("system", "update")
         self.assertIn("all 2 are upgraded", result.stdout, result.stderr)
         self.assertEqual((self.flock.folder / "upgraded").read_text(), "pi2 stopped\npi1 stopped\n")
 

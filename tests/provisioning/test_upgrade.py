@@ -1,4 +1,4 @@
-"""agentctl upgrade --all --system where something fails. The Pi is a script in the place of ssh."""
+"""The script of agentctl upgrade --all --system. The Pi is a script in the place of ssh."""
 
 import fcntl
 import os
@@ -10,56 +10,53 @@ import unittest
 from pathlib import Path
 
 OTHERS = Path(__file__).resolve().parents[2] / "provisioning/others"
-# It wants a restart, after which its agent answers only who has waited for it.
 PI = """case $2 in
 {fault}
-*"'drain'"*) touch drained ;;
-*"'undrain'"*) [ ! -e starting ] && rm drained ;;
-*"'wait'"*) rm -f starting ;;
-*"systemctl reboot"*) touch starting ;;
-*boot_id*) echo $$ ;;
+*"'system' 'update'"*) echo "$1 updates the system" ;;
 *os-release*) echo "~deb13u1_arm64.deb" ;;
 esac
 """
+AGENTCTL = """#!/bin/sh
+printf '"name": "%s",\\n"takesPart": %s,\\n' pi2 {takes_part} pi3 true
+"""
+PACKAGE = "covey_1~deb13u1_arm64.deb"
 
 
 class Upgrade(unittest.TestCase):
-    def upgrade(self, *packages: str, fault: str = "", drained: bool = False) -> str:
+    def upgrade(self, *packages: str, fault: str = "", takes_part: str = "true") -> str:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name in ("upgrade", "reach"):
             shutil.copy(OTHERS / f"{name}.sh", folder / f"agent-{name}")
         for name in packages:
             (folder / name).touch()
         (folder / "pi").write_text(PI.format(fault=fault))
-        (folder / "agentctl").write_text('#!/bin/sh\n[ "$1" != undrain ]\n')  # cannot reach pi2
+        (folder / "agentctl").write_text(AGENTCTL.format(takes_part=takes_part))
         (folder / "agentctl").chmod(0o755)
         result = subprocess.run(
-            ["bash", "agent-upgrade", "--system", *packages, "--", "pi2=there", "pi3=there"],
-            cwd=folder, env={"COVEY_SSH": "sh pi", "COVEY_BACK_S": "0",
-                             "PATH": f"{folder}:{os.environ['PATH']}"},
+            ["bash", "agent-upgrade", "--system", *packages, "--", "pi2=there", "pi3=here"],
+            cwd=folder, env={"COVEY_SSH": "sh pi", "PATH": f"{folder}:{os.environ['PATH']}"},
             capture_output=True, text=True, check=False, timeout=30)
-        self.assertEqual((folder / "drained").exists(), drained, result.stderr)
         return result.stdout + result.stderr
 
-    def test_after_a_restart(self) -> None:
-        self.assertIn("are upgraded", self.upgrade())
+    def test_the_agents_update_the_system(self) -> None:
+        self.assertEqual(self.upgrade(), "here updates the system\n")
 
-    def test_one_that_does_not_come_back(self) -> None:
-        said = self.upgrade(fault='*) [ -e starting ] && exit 255 ;;\nesac\ncase $2 in',
-                            drained=True)
-        self.assertIn("pi2 does not come back after its restart", said)
-        self.assertNotIn("pi3", said)
+    def test_packages_come_first(self) -> None:
+        self.assertRegex(self.upgrade(PACKAGE, fault="*tar*) cat >/dev/null ;;"),
+                         "all 2 are upgraded\nhere updates the system\n$")
+
+    def test_an_older_pi_leads(self) -> None:
+        said = self.upgrade(takes_part="false", fault='there) echo "ssh $*" ;;')
+        self.assertIn("ssh -A there agentctl upgrade --all --system", said)
+        self.assertNotIn("updates the system", said)
 
     def test_no_package_fits(self) -> None:
         self.assertIn("nothing was begun", self.upgrade("covey_1~deb12u1_armhf.deb"))
 
     def test_a_check_installs_nothing(self) -> None:
         said = self.upgrade("--check", "covey_1~deb13u1_arm64.deb",
-                            fault="*--check*) echo a warning ;;\n*install*) touch drained ;;")
+                            fault="*--check*) echo a warning ;;\n*install*) echo installs ;;")
         self.assertRegex(said, "pi2: a warning\npi3: a warning\n.*nothing was installed.*\n$")
-
-    def test_its_work_stays(self) -> None:
-        self.assertIn("does not go to the others", self.upgrade(fault="*drained*) exit 7 ;;"))
 
     def test_no_internet(self) -> None:
         """The real apt, which by itself only warns of a source that it cannot reach."""
@@ -71,14 +68,14 @@ class Upgrade(unittest.TestCase):
         (apt / "etc/apt/sources.list").write_text(
             f"deb http://127.0.0.1:{nobody.getsockname()[1]}/ ./\n")
         (apt / "config").write_text(f'Dir "{apt}"; Acquire::Retries "0";\n')
-        said = self.upgrade(fault=f'*apt-get*update*) APT_CONFIG={apt}/config sh -c "$2" ;;\n'
-                                  "*drain*) touch drained ;;")
+        said = self.upgrade(PACKAGE,
+                            fault=f'*apt-get*update*) APT_CONFIG={apt}/config sh -c "$2" ;;')
         self.assertIn("pi2 cannot fetch Debian's lists (see above), so nothing was begun", said)
 
     def test_waits_for_another_apt(self) -> None:
         """The real apt finds each of its locks taken at the first try."""
         for verb, lock in (("update", "var/lib/apt/lists/lock"),
-                           ("full-upgrade", "var/lib/dpkg/lock-frontend")):
+                           ("install", "var/lib/dpkg/lock-frontend")):
             apt = Path(self.enterContext(tempfile.TemporaryDirectory()))
             for folder in ("etc/apt/apt.conf.d", "var/lib/apt/lists/partial", "var/lib/dpkg",
                            "var/cache/apt/archives/partial"):
@@ -86,8 +83,9 @@ class Upgrade(unittest.TestCase):
             (apt / "config").write_text(f'Dir "{apt}";\n')
             (apt / "var/lib/dpkg/status").touch()
             fcntl.lockf(self.enterContext((apt / lock).open("w")), fcntl.LOCK_EX)
-            said = self.upgrade(fault=f"*apt-get*{verb}*) APT_CONFIG={apt}/config apt-get {verb} "
-                                      f"|| {{ rm {apt / lock}; exit 100; }} ;;")
+            said = self.upgrade(PACKAGE, fault="*tar*) cat >/dev/null ;;\n"
+                                f"*apt-get*{verb}*) APT_CONFIG={apt}/config apt-get {verb} "
+                                f"|| {{ rm {apt / lock}; exit 100; }} ;;")
             self.assertIn("pi2: waiting for another apt", said)
             self.assertIn("are upgraded", said)
 
@@ -96,14 +94,8 @@ class Upgrade(unittest.TestCase):
                               ("Host key verification failed.", "ssh-keygen -R there"),
                               ("ssh: connect to host there port 22: Connection refused",
                                "systemctl enable --now ssh")):
-            self.assertIn(advice, self.upgrade(fault=f"*) echo '{error}' >&2; exit 255 ;;"))
-
-    def test_interrupted(self) -> None:
-        self.assertNotIn("are upgraded", self.upgrade(fault="*full-upgrade*) kill $PPID ;;"))
-
-    def test_says_where_it_cannot(self) -> None:
-        self.assertIn("agentctl undrain pi2",
-                      self.upgrade(fault="*undrain*) exit 255 ;;", drained=True))
+            said = self.upgrade(PACKAGE, fault=f"*) echo '{error}' >&2; exit 255 ;;")
+            self.assertIn(advice, said)
 
 
 if __name__ == "__main__":

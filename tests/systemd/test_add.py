@@ -58,9 +58,11 @@ def list_scraped():
 
 
 def expected_headline():
-    """On a machine with cgroup v1, the containers get no controllers, and the status says so."""
+    """On a machine with cgroup v1, the containers get no controllers, and the status says so. The
+    packages of an app may also bring a newer library than the image has."""
     controllers = on_pc("ssh pi2 cat /sys/fs/cgroup/cgroup.controllers").stdout.split()
-    return "All good" if "memory" in controllers else "without memory"
+    usual = "All good" if "memory" in controllers else "without memory"
+    return f"({usual}|needs? a restart)"
 
 
 def describe_failover():

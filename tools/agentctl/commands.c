@@ -15,7 +15,7 @@ extern const struct command status_command, members_command, net_command, apps_c
     software_command, upgrade_command, validate_command, completion_command, version_command,
     hook_command, data_command, builds_command, file_command, offsite_command, k3s_data_command,
     renew_command;
-extern const struct command points_command;
+extern const struct command points_command, system_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
 extern const struct command offsite_work_command;
@@ -50,8 +50,8 @@ static const struct {
         &exec_command, &suspend_command, &resume_command, &file_command, &offsite_command}},
     {"Manage nodes", {
         &init_command, &token_command, &join_command, &node_command, &drain_command,
-        &undrain_command, &upgrade_command, &protect_command, &software_command, &backup_command,
-        &restore_command}},
+        &undrain_command, &upgrade_command, &system_command, &protect_command, &software_command,
+        &backup_command, &restore_command}},
     {"Control access", {
         &ssh_key_command, &trust_command, &keys_command, &renew_command}},
     {"k3s", {

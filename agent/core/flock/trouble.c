@@ -5,7 +5,15 @@
 
 #include "agent/core/flock/flock.h"
 #include "proto/base/shorten.h"
+#include "proto/base/text.h"
 #include "proto/record/value_finding.h"
+
+static void format_key(char key[RECORD_KEY_MAX], const char *subject)
+{
+    bool is_notice = text_starts_with(subject, VALUE_NOTICE_SUBJECTS);
+
+    snprintf(key, RECORD_KEY_MAX, "%s%.100s", is_notice ? VALUE_NOTICE_KEY : "trouble/", subject);
+}
 
 static void publish_finding(struct flock *flock, const char *subject, const struct problem *problem)
 {
@@ -42,7 +50,7 @@ void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
         flock->disk_problem = (uint8_t)event->code;
         flock->members_changed = true;
     }
-    snprintf(key, sizeof key, "trouble/%.100s", event->subject);
+    format_key(key, event->subject);
     if (records_get(flock->records, flock->core->config.self, key, &view) != ERR_NONE ||
         value_trouble_decode(view.value, view.value_len, &before) != ERR_NONE)
         before.what[0] = '\0';
@@ -80,6 +88,6 @@ bool flock_troubled(const struct flock *flock, const struct peer *peer, const ch
 {
     char key[RECORD_KEY_MAX];
 
-    snprintf(key, sizeof key, "trouble/%.100s", subject);
+    format_key(key, subject);
     return flock_has_record(flock, peer->id, key);
 }

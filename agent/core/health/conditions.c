@@ -117,6 +117,13 @@ static bool leave_healthy(const struct status *status, size_t i, struct finding 
     return true;
 }
 
+/* Its effect makes it come before the restarts that the other Pis still need. */
+static bool check_system_stopped(const struct status *status, size_t i, struct finding *out)
+{
+    snprintf(out->effect, sizeof out->effect, "No further Pi is updated.");
+    return leave_healthy(status, i, out);
+}
+
 /* ---- virtual addresses ---- */
 
 static bool check_vip_unowned(const struct status *status, size_t i, struct finding *out)
@@ -328,6 +335,17 @@ static const struct condition conditions[] = {
     {"Undervoltage", "node",
      {"Use the official power supply and a short cable, then reboot {node}.", {0}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "power", .delay_s = 0, .is_note = true},
+    {"SystemUpdateStopped", "node",
+     {"Fix the cause, then run {}. To give up, run {}.",
+      {"agentctl system update", "agentctl system cancel"}},
+     CONDITION_TROUBLE, check_system_stopped, .trouble = "system/stopped", .delay_s = 0,
+     .is_note = true},
+    {"SystemUpdateSlow", "node", {"Wait. To see how far it is, run {}.", {"agentctl system"}},
+     CONDITION_TROUBLE, leave_healthy, .trouble = "system/turn", .delay_s = 1800, .is_note = true},
+    {"PiNeedsRestart", "node",
+     {"To restart what needs it, one Pi at a time, run {}.", {"agentctl system update"}},
+     CONDITION_TROUBLE, leave_healthy, .trouble = "system/restart", .delay_s = 1800,
+     .is_note = true},
     {"K3sBackupOverdue", "node",
      {"Run {}, then {} to see why.", {"agentctl data", "agentctl data backup NAME"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "backup/k3s-overdue", .delay_s = 0,

@@ -295,6 +295,12 @@ static const struct route {
     {"GET", "/v1/upgrade", .handle = api_get_upgrade, .without_cluster = true},
     /* Root only: replaces the running agentd. Body: program (optional). */
     {"POST", "/v1/upgrade", .handle = api_post_upgrade, .without_cluster = true},
+    /* Each node's part in the newest system update, and what it needs restarted. */
+    {"GET", "/v1/system", .handle = api_get_system},
+    /* Begins a system update; with signed commits, root only. Body: limitSeconds (optional). */
+    {"POST", "/v1/system/update", .handle = api_post_system_update},
+    /* Cancels the system update, or dismisses a stopped one; with signed commits, root only. */
+    {"POST", "/v1/system/cancel", .handle = api_post_system_cancel},
     /* Creates a cluster with this node as its first member. */
     {"POST", "/v1/init", .handle = api_post_init, .without_cluster = true},
     /* Copies this node's state database, for `agentctl backup`. */

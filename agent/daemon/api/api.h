@@ -52,6 +52,7 @@ struct api {
     struct log_retention *retention;
     const struct history_recorder *recorder;
     struct upgrade *upgrade;
+    struct updater *updater;
     struct k3s *k3s;
     struct data_machine *data;
     struct offsite_runner *offsite;

@@ -111,6 +111,7 @@ bool api_admit_to_offsite(const struct api *api, struct http_request *request);
 /* operations.c */
 api_handler api_post_sync, api_post_move, api_post_suspend, api_post_resume;
 api_handler api_get_upgrade, api_post_upgrade;
+api_handler api_get_system, api_post_system_update, api_post_system_cancel;
 /* operations.c: {"drain": true[, "node": "pi2"]}
  * restart.c: {"name": "rest-api"[, "node": "pi2"]} */
 api_handler api_post_drain, api_post_restart, api_post_run, api_post_one_off;

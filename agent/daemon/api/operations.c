@@ -1,12 +1,15 @@
-/* Operations that users request: sync, moving an address, draining a node, suspending an app, and
- * upgrading agentd. */
+/* Operations that users request: sync, moving an address, draining a node, suspending an app,
+ * upgrading agentd, and updating the system. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/core/system/view.h"
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/api/system/system_json.h"
 #include "agent/sys/os_clock.h"
+#include "agent/system/owner.h"
 
 #define FOR_MAX_S ((json_int_t)366 * 86400)
 
@@ -209,8 +212,11 @@ static json_t *set_drain(struct api *api, const char *node, const json_t *argume
         err_set(err, ERR_INVALID, "expected {\"drain\": true}");
         return NULL;
     }
-    door_drain_node(api->door, drain != 0);
+    door_drain_node(api->door, drain != 0 || api->self->is_updating);
     persist_fact(api->persist, FACT_DRAIN, &(bool){drain != 0}, 1);
+    if (drain == 0 && api->self->is_updating)
+        return api_message("Drain", "%s stays drained until it is updated: see agentctl system",
+                           node);
     if (drain == 0 && api->self->node != NULL && node_yields(api->self->node))
         return api_message("Drain",
                            "%s stays drained until its SD card works reliably: see agentctl status",
@@ -266,6 +272,61 @@ void api_post_drain(struct api *api, struct http_request *request)
     else
         api_query_nodes(api, request, "drain", json_pack("{s:b}", "drain", drain), node,
                         reply_drained);
+}
+
+/* ---- system updates ---- */
+
+void api_get_system(struct api *api, struct http_request *request)
+{
+    const struct value_system *own = &api->updater->update.value;
+    struct system_view view = {.now = os_clock_now(), .wall = os_clock_wall_ms() / 1000};
+    struct status *status = self_status(api->self);
+    bool is_filled =
+        status != NULL && system_view_fill(api->self->node, own, false, &view) == ERR_NONE;
+
+    api_reply_json(request, is_filled ? system_json(&view, own, status) : NULL);
+    system_view_free(&view);
+    status_free(status);
+}
+
+/* Without signatures, whoever can use the socket can commit a program that runs as root. */
+static bool admit_to_system(const struct api *api, struct http_request *request)
+{
+    if (request->uid == 0 || !git_is_strict(&api->repository->repo))
+        return true;
+    uv_http_text(request, 403,
+                 "this Pi accepts only signed commits, so only root may begin or cancel a system "
+                 "update: use sudo, or commit spec.systemUpdates in cluster.yaml\n");
+    return false;
+}
+
+void api_post_system_update(struct api *api, struct http_request *request)
+{
+    json_int_t limit_s = SYSTEM_LIMIT_S;
+    struct err err;
+
+    if (!admit_to_system(api, request))
+        return;
+    if (json_unpack(api->body, "{s?I}", "limitSeconds", &limit_s) != 0 || limit_s < 1 ||
+        limit_s > SYSTEM_LIMIT_MAX_S)
+        uv_http_text(request, 400, "expected {} or {\"limitSeconds\": N}, with N from 1 to %d\n",
+                     SYSTEM_LIMIT_MAX_S);
+    else if (updater_begin(api->updater, (uint32_t)limit_s, &err) != ERR_NONE)
+        api_reply_error(request, &err);
+    else
+        api_get_system(api, request);
+}
+
+void api_post_system_cancel(struct api *api, struct http_request *request)
+{
+    if (!admit_to_system(api, request))
+        return;
+    api_reply_json(request,
+                   api_message("SystemUpdate", "%s",
+                               updater_cancel(api->updater)
+                                   ? "the system update is cancelled; an installation or a reboot "
+                                     "that has begun is finished first"
+                                   : "no system update is in progress"));
 }
 
 /* ---- apps ---- */

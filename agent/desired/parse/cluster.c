@@ -115,6 +115,9 @@ int cluster_read(const struct object *object)
                               &build->desired->proxy_count);
     if (rc == 0 && spec->offsite != NULL)
         rc = read_offsite(object, spec->offsite);
+    if (rc == 0 && spec->system_updates != NULL)
+        rc = object_check_schedule(object, "spec.systemUpdates.schedule",
+                                   spec->system_updates->schedule);
     if (rc == 0 && spec->sync != NULL)
         rc = read_sync(object, spec->sync);
     return rc != 0 ? rc : read_nodes(object, spec);

@@ -99,6 +99,12 @@ static const struct access_row rows[] = {
     {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
     {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
 
+    {"system", .verb = "", .right = RIGHT_VIEW},
+    {"system", .verb = "update", .is_like_root = true, .follows = true,
+     .options = "--limit --no-wait",
+     .usage = "", .summary = "install Debian's updates, one Pi at a time"},
+    {"system", .verb = "cancel", .is_like_root = true},
+
     {"offsite", .verb = "", .is_like_root = true},
     {"offsite", .verb = "list", .is_like_root = true,
      .usage = "", .summary = "list the off-site snapshots"},

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/agentctl.h"
 
 void find_helper_program(const char *name, char *path)
 {
@@ -162,8 +162,6 @@ int others_report(const struct context *context)
 
 int others_upgrade(const struct context *context)
 {
-    if (option_given(context, "--system"))
-        data_warn_downtime(context);
     return run_on_members(context, "agent-upgrade", "--all", NULL);
 }
 

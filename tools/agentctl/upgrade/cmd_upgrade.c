@@ -243,10 +243,9 @@ const struct command upgrade_command = {
             "processes and virtual IPs before and after, and lists what has changed.\n\n"
             "--all upgrades one Pi at a time, with the given packages if any, and stops at\n"
             "the first Pi that is not healthy afterwards. SOURCE is a .tar.gz or .zip of\n"
-            "Covey's source, which is compiled first, once for each kind of system. --system\n"
-            "also upgrades Debian's packages: each Pi is drained first, and rebooted if there\n"
-            "is a new kernel. The Pis are reached over ssh, so run ssh-add on your PC and log\n"
-            "in with agent forwarding: ssh -A pi@pi1.local\n",
+            "Covey's source, which is compiled first, once for each kind of system. The Pis\n"
+            "are reached over ssh, so run ssh-add on your PC and log in with agent forwarding:\n"
+            "ssh -A pi@pi1.local. --system ends with agentctl system update, which needs no ssh.\n",
     .examples = "  agentctl upgrade\n"
                 "  agentctl upgrade ./build/release/bin/agentd\n"
                 "  agentctl upgrade --all --check covey.tar.gz\n"
