@@ -64,6 +64,7 @@ int git_run(const struct git_repo *repo, const struct git_call *call, struct chi
         .gid = repo->gid,
         .keep = call->keep,
         .context = call->context,
+        .cancel = call->cancel,
         .input = call->input,
         .input_size = call->input_size,
         .output_max = call->output_max != 0 ? call->output_max : GIT_SMALL_OUTPUT,

@@ -19,8 +19,9 @@ struct git_call {
     const void *context;
     const void *input;
     size_t input_size;
-    size_t output_max; /* 0: GIT_SMALL_OUTPUT */
-    int timeout_ms;    /* 0: GIT_TIMEOUT_MS */
+    size_t output_max;          /* 0: GIT_SMALL_OUTPUT */
+    int timeout_ms;             /* 0: GIT_TIMEOUT_MS */
+    const _Atomic bool *cancel; /* as in child_spec */
 };
 
 /* Runs git to its end; its exit code is the caller's to judge. Never ERR_NOTFOUND. */

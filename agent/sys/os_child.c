@@ -135,9 +135,11 @@ static int pump(struct child *child, int64_t deadline, struct err *err)
             return ended ? ERR_NONE
                          : err_set(err, ERR_TIMEOUT, "%s did not end within %d ms; it was stopped",
                                    child->spec->argv[0], child->spec->timeout_ms);
+        if (!ended && child->spec->cancel != NULL && *child->spec->cancel)
+            return err_set(err, ERR_TIMEOUT, "%s was cancelled", child->spec->argv[0]);
         /* Without a pidfd (Linux before 5.3) the end of a child that closed its pipes is looked for
-         * now and then. */
-        if (child->pidfd < 0 && left > 50)
+         * now and then, and so is a cancellation. */
+        if ((child->pidfd < 0 || child->spec->cancel != NULL) && left > 50)
             left = 50;
         ready = poll(fds, 4, ended ? 0 : (int)left);
         if (ready < 0 && errno != EINTR)

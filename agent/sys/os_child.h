@@ -30,6 +30,8 @@ struct child_spec {
      * do not count against @output_max. NULL: all output is kept. */
     bool (*keep)(const void *context, const char *record);
     const void *context;
+    /* Once another thread sets this, the program is stopped as if its time were up. May be NULL. */
+    const _Atomic bool *cancel;
 };
 
 #define CHILD_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
