@@ -130,8 +130,7 @@ static void request(struct commits *commits, struct fetch *fetch)
 
     effect->load.from = fetch->from;
     effect->load.even_older = fetch->needs_place;
-    effect->load.merge = merger_decide(commits->flock, fetch->delay_ms);
-    merger_list_failed(commits, &effect->load);
+    merger_plan(commits, fetch->delay_ms, &effect->load);
     memcpy(effect->load.commit, fetch->id, sizeof effect->load.commit);
     fetch->retry = MONO_NEVER;
 }

@@ -2,7 +2,7 @@
 
 #include "agent/core/commit/exchange.h"
 
-enum load_merge merger_decide(const struct flock *flock, int64_t retry_ms)
+static enum load_merge decide(const struct flock *flock, int64_t retry_ms)
 {
     if (retry_ms >= MERGER_PATIENCE_MS)
         return LOAD_MERGE_NOW;
@@ -31,8 +31,9 @@ static void add_failed(const struct app *app, struct effect_load *load)
         }
 }
 
-void merger_list_failed(const struct commits *commits, struct effect_load *load)
+void merger_plan(const struct commits *commits, int64_t retry_ms, struct effect_load *load)
 {
+    load->merge = decide(commits->flock, retry_ms);
     for (size_t i = 0; i < commits->revisions.count; i++) {
         const struct app *own = &commits->revisions.apps[i];
 
