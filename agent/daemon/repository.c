@@ -10,12 +10,8 @@
 #include "agent/git/os_git_leftovers.h"
 #include "agent/runtime/task.h"
 #include "agent/trust/trust.h"
-#include "agent/sys/os_clock.h"
-#include "proto/base/shorten.h"
 
-#define FIRST_POLL_MS 1000 /* of the remotes, after the start */
-#define TIDY_COMMITS 16    /* commits between runs of git_tidy */
-#define GRACE_POLLS 4      /* poll periods without an answer before it counts as a problem */
+#define TIDY_COMMITS 16 /* commits between runs of git_tidy */
 
 static struct git_hooks hooks_of(const struct repository *repository)
 {
@@ -119,28 +115,26 @@ static void request_bundle(void *context, node_id from, const char *have, const 
 
 /* ---- remotes ---- */
 
-static void remote_answered(void *context, const char *reason)
+static void on_offered(void *context, enum offer_result result, const char *reason)
 {
     struct repository *repository = context;
-    int64_t grace_ms = GRACE_POLLS * 1000LL * repository->self->config->repository.poll_s;
-    char what[VALUE_REASON_MAX];
 
-    if (reason == NULL)
-        repository->remote_answered_s = os_clock_wall_ms() / 1000;
-    else if (!repository->remote_silent)
-        repository->remote_silent_at = os_clock_now();
-    snprintf(repository->remote_reason, sizeof repository->remote_reason, "%s",
-             reason != NULL ? reason : "");
-    if (reason == NULL || mono_diff(os_clock_now(), repository->remote_silent_at) >= grace_ms) {
-        shorten_format(what, sizeof what, "no remote answers: %s", repository->remote_reason);
-        queue_trouble(repository->queue, "remote", reason != NULL ? what : NULL);
-    }
-    if (reason != NULL && !repository->remote_silent)
-        journal_report(repository->journal, EFFECT_WARNING, "remote",
-                       "no remote answers, but you can push to a node: %s", reason);
-    if (reason == NULL && repository->remote_silent)
-        journal_report(repository->journal, EFFECT_INFO, "remote", "the remote answers again");
-    repository->remote_silent = reason != NULL;
+    remotes_take_result(&repository->remotes, result, reason);
+}
+
+static bool pulls(void *context)
+{
+    const struct repository *repository = context;
+
+    return remotes_are_read_only(&repository->remotes);
+}
+
+static void on_remotes_idle(void *context)
+{
+    struct repository *repository = context;
+
+    if (uv_sync_idle(repository->sync))
+        repository->idle(repository->context);
 }
 
 static void list_outdated(void *context, struct outdated_members *members)
@@ -148,19 +142,6 @@ static void list_outdated(void *context, struct outdated_members *members)
     const struct repository *repository = context;
 
     self_outdated(repository->self, members);
-}
-
-static void on_poll(uv_timer_t *timer)
-{
-    struct repository *repository = timer->data;
-    uint64_t period = (uint64_t)repository->self->config->repository.poll_s * 1000;
-    uint32_t random;
-
-    if (repository->self->node != NULL)
-        uv_sync_remote(repository->sync);
-    /* Add 10% jitter, so that the nodes do not all poll at once. */
-    keys_random(&random, sizeof random);
-    uv_timer_start(timer, on_poll, period - period / 10 + random % (period / 5), 0);
 }
 
 static void run_tidy(void *value, struct store *store)
@@ -189,6 +170,7 @@ static void on_idle(void *context, bool failed)
 
     repository->failed = failed;
     count_commit(repository);
+    remotes_resume(&repository->remotes);
     repository->idle(repository->context);
 }
 
@@ -198,6 +180,8 @@ static void post_event(void *context, const struct node_event *event)
 
     if (event->type == NODE_DESIRED)
         reseal_open(repository->self, event->desired.desired);
+    if (event->type == NODE_DESIRED && !event->desired.is_older)
+        remotes_note_head(&repository->remotes, event->desired.desired);
     queue_submit(repository->queue, event);
 }
 
@@ -209,23 +193,13 @@ static int open_sync(struct repository *repository, struct err *err)
                                     .post = {.event = post_event, .context = repository},
                                     .ask = request_bundle,
                                     .idle = on_idle,
-                                    .remote = remote_answered,
+                                    .offered = on_offered,
                                     .mend = repair_repo,
                                     .mended = report_repair,
                                     .outdated = list_outdated,
-                                    .remotes = repository->remotes,
-                                    .remote_count =
-                                        repository->self->config->repository.remote_count,
+                                    .pulls = pulls,
                                     .context = repository};
 
-    for (size_t i = 0; i < config.remote_count; i++) {
-        const struct config_remote *remote = &repository->self->config->repository.remotes[i];
-        repository->remotes[i] = (struct git_remote){.url = remote->url,
-                                                     .branch = remote->branch,
-                                                     .key = remote->key,
-                                                     .known_hosts = remote->known_hosts,
-                                                     .ca_file = remote->ca_file};
-    }
     return uv_sync_create(&config, &repository->sync, err);
 }
 
@@ -233,8 +207,13 @@ int repository_open(struct repository *repository, struct err *err)
 {
     int rc;
 
-    uv_timer_init(repository->self->loop, &repository->poll);
-    repository->poll.data = repository;
+    repository->remotes = (struct remotes){.self = repository->self,
+                                           .journal = repository->journal,
+                                           .queue = repository->queue,
+                                           .trust = repository->trust,
+                                           .repo = &repository->repo,
+                                           .idle = on_remotes_idle,
+                                           .context = repository};
     rc = worker_create(repository->self->loop, NULL, &repository->git, err);
     if (rc != ERR_NONE)
         return rc;
@@ -243,15 +222,15 @@ int repository_open(struct repository *repository, struct err *err)
     rc = open_repo(repository, err);
     if (rc == ERR_NONE)
         rc = open_sync(repository, err);
-    if (rc == ERR_NONE && repository->self->config->repository.remote_count > 0)
-        uv_timer_start(&repository->poll, on_poll, FIRST_POLL_MS, 0);
+    if (rc == ERR_NONE)
+        remotes_open(&repository->remotes, repository->sync);
     return rc;
 }
 
 void repository_sync(struct repository *repository, bool remotes)
 {
     if (remotes)
-        uv_sync_remote(repository->sync);
+        remotes_poll(&repository->remotes);
     uv_sync_branch(repository->sync);
 }
 

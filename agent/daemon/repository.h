@@ -3,6 +3,7 @@
 #ifndef COVEY_DAEMON_REPOSITORY_H
 #define COVEY_DAEMON_REPOSITORY_H
 
+#include "agent/daemon/remotes/remotes.h"
 #include "agent/persist/persist.h"
 #include "agent/link/wire.h"
 #include "agent/git/os_git.h"
@@ -17,20 +18,16 @@ struct repository {
     void (*idle)(void *context); /* no sync is running or queued */
     void *context;
     const char *agentctl; /* the program, for git's hooks */
+    const struct trust *trust;
 
     struct worker *git;
     struct git_repo repo;
     char socket[4096]; /* this agent's control socket, for the hooks */
-    struct git_remote remotes[CONFIG_REMOTES_MAX];
-    struct uv_sync *sync;             /* closed before the workers end, freed after the loop */
-    uv_timer_t poll;                  /* polls the remotes */
-    char tidied[COMMIT_TEXT];         /* the last commit that was counted */
-    unsigned untidy;                  /* commits since the repository was tidied */
-    bool failed;                      /* a commit could not be stored; see repository_retry */
-    bool remote_silent;               /* no remote answers, and that was reported */
-    mono_t remote_silent_at;          /* when the remotes stopped answering */
-    int64_t remote_answered_s;        /* Unix seconds of the last answer; 0: none yet */
-    char remote_reason[ERR_TEXT_MAX]; /* why no remote answers */
+    struct remotes remotes;
+    struct uv_sync *sync;     /* closed before the workers end, freed after the loop */
+    char tidied[COMMIT_TEXT]; /* the last commit that was counted */
+    unsigned untidy;          /* commits since the repository was tidied */
+    bool failed;              /* a commit could not be stored; see repository_retry */
 };
 
 /* Opens or creates the repository. Open persist and set the borrowed members first. */

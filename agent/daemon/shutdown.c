@@ -45,11 +45,18 @@ static void stop_git(void *context)
     stop_worker(&agent->repository.git, stop_store, agent);
 }
 
+static void stop_remotes(void *context)
+{
+    struct agent *agent = context;
+
+    stop_worker(&agent->repository.remotes.worker, stop_git, agent);
+}
+
 static void stop_fetcher(void *context)
 {
     struct agent *agent = context;
 
-    stop_worker(&agent->api.fetcher, stop_git, agent);
+    stop_worker(&agent->api.fetcher, stop_remotes, agent);
 }
 
 static void stop_data(void *context)
@@ -66,6 +73,7 @@ void agent_close(struct agent *agent)
     agent->self.stopping = true;
     queue_close(&agent->queue);
     trust_join_cancel(&agent->trust);
+    remotes_close(&agent->repository.remotes);
     uv_sync_close(agent->repository.sync);
     wire_close(&agent->wire);
     uv_jobs_close(&agent->jobs);
@@ -83,7 +91,7 @@ void agent_close(struct agent *agent)
     close_timer(&agent->disk.timer);
     close_timer(&agent->retention.timer);
     close_timer(&agent->recorder.timer);
-    close_timer(&agent->repository.poll);
+    close_timer(&agent->repository.remotes.timer);
     close_timer(&agent->upgrade.timer);
     close_timer(&agent->upgrade.reap);
     close_timer(&agent->data.timer);

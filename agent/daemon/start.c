@@ -293,7 +293,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                                         &a->wire,
                                         .idle = api_synced,
                                         .context = &a->api,
-                                        .agentctl = a->agentctl};
+                                        .agentctl = a->agentctl,
+                                        .trust = &a->trust};
     a->retention = (struct log_retention){self, journal, .repository = &a->repository};
     a->disk = (struct disk_watch){self, queue, &a->executor.instances, on_damage, .context = a};
     a->hardware = (struct hardware_watch){self, .queue = queue};

@@ -120,19 +120,6 @@ bool git_is_strict(const struct git_repo *repo);
 int git_verify(const struct git_repo *repo, const char *commit, char signer[GIT_AUTHOR_MAX],
                struct err *err);
 
-struct git_remote {
-    const char *url; /* https, ssh or file */
-    const char *branch;
-    const char *key;         /* deploy key: path of a private SSH key; NULL: none */
-    const char *ca_file;     /* path of certificates for https; NULL: the system's */
-    const char *known_hosts; /* path; NULL: a host that is new is trusted once, and remembered */
-};
-
-/* Brings the objects of the remote's branch here; no branch of this repository moves. Never asks
- * anybody; bounded in time. Errors: ERR_UNREACHABLE (git's words are in @err), ERR_NOTFOUND. */
-int git_fetch_remote(const struct git_repo *repo, const struct git_remote *remote,
-                     char commit[COMMIT_TEXT], struct err *err);
-
 struct git_change {      /* with neither content nor tree, it removes the path */
     const char *path;    /* "apps/web/web.yaml" */
     const char *content; /* of a file */
@@ -154,7 +141,8 @@ struct git_addition {
 int git_add_text(const struct git_repo *repo, const struct git_addition *addition, const char *head,
                  int64_t now, char *text, size_t size, struct err *err);
 
-/* The text of a commit on top of @head that has the content of @to; unsigned. */
+/* The text of a commit on top of @head that has the content of @to; unsigned. The connection to a
+ * remote stays as @head has it. */
 int git_revert_text(const struct git_repo *repo, const char *to, const char *head, int64_t now,
                     char *text, size_t size, struct err *err);
 

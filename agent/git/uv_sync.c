@@ -29,6 +29,8 @@ static void next(struct uv_sync *sync)
     }
     if (sync->remote_waits) {
         sync->remote_waits = false;
+        sync->load = sync->offer;
+        memcpy(sync->commit, sync->offer.commit, sizeof sync->commit);
         start(sync, PHASE_REMOTE);
         return;
     }
@@ -47,10 +49,17 @@ static void next(struct uv_sync *sync)
     start(sync, PHASE_CHECK);
 }
 
+static bool is_of_connection(const struct uv_sync *sync)
+{
+    return sync->phase == PHASE_REMOTE && sync->load.merge != LOAD_MERGE_NEVER;
+}
+
 static void post_result(struct uv_sync *sync, enum node_commit_result result)
 {
     struct node_event event = {.type = NODE_COMMIT};
 
+    if (is_of_connection(sync)) /* its trouble must not become that of the node's own commits */
+        return;
     snprintf(event.commit.commit, sizeof event.commit.commit, "%s", sync->commit);
     event.commit.remote = sync->phase == PHASE_REMOTE;
     event.commit.recipe = sync->recipe != NULL ? sync->recipe->key : 0;
@@ -92,8 +101,25 @@ static void drop_work(struct uv_sync *sync)
     sync->bundle = NULL;
 }
 
+static enum offer_result judge_offer(enum outcome outcome)
+{
+    switch (outcome) {
+    case OUTCOME_UNREACHABLE:
+        return OFFER_LATER;
+    case OUTCOME_DIVERGED:
+        return OFFER_DIVERGED;
+    case OUTCOME_FAILED:
+    case OUTCOME_BLOCKED:
+        return OFFER_REFUSED;
+    default:
+        return OFFER_TAKEN;
+    }
+}
+
 static void finish(struct uv_sync *sync)
 {
+    if (is_of_connection(sync))
+        sync->config.offered(sync->config.context, judge_offer(sync->outcome), sync->err.text);
     switch (sync->outcome) {
     case OUTCOME_LOADED:
         uv_sync_report_conflicts(sync);
@@ -145,23 +171,14 @@ static void stored(struct worker_job *job)
     finish((struct uv_sync *)job);
 }
 
-/* The remote's commit that is at fault would be found so with every look. */
-static void remote_done(struct uv_sync *sync)
-{
-    bool answered = sync->outcome != OUTCOME_UNREACHABLE;
-
-    if (sync->outcome == OUTCOME_FAILED)
-        memcpy(sync->remote_failed, sync->commit, sizeof sync->remote_failed);
-    if (sync->config.remote != NULL)
-        sync->config.remote(sync->config.context, answered ? NULL : sync->err.text);
-}
-
 static void git_done(struct worker_job *job)
 {
     struct uv_sync *sync = (struct uv_sync *)job;
+    /* A connection offers its commit with every poll, and each record of that would be a write. */
+    bool records_failure = sync->outcome == OUTCOME_FAILED && !is_of_connection(sync);
 
-    if (sync->phase == PHASE_REMOTE)
-        remote_done(sync);
+    if (sync->phase == PHASE_REMOTE && records_failure)
+        memcpy(sync->remote_failed, sync->commit, sizeof sync->remote_failed);
     if (sync->mended[0] != '\0')
         sync->config.mended(sync->config.context, sync->mended);
     sync->mended[0] = '\0';
@@ -177,8 +194,7 @@ static void git_done(struct worker_job *job)
                          sync->commit);
         return;
     }
-    if (sync->phase != PHASE_MIX &&
-        (sync->outcome == OUTCOME_LOADED || sync->outcome == OUTCOME_FAILED))
+    if (sync->phase != PHASE_MIX && (sync->outcome == OUTCOME_LOADED || records_failure))
         submit(sync, true);
     else
         finish(sync);
@@ -201,8 +217,9 @@ static void start(struct uv_sync *sync, enum phase phase)
         sync->loaded_head[0] = '\0';
     sync->must_reload = false;
     memcpy(sync->since, sync->next_since, sizeof sync->since);
-    if (phase == PHASE_REMOTE && sync->config.outdated != NULL)
+    if (phase == PHASE_REMOTE)
         sync->config.outdated(sync->config.context, &sync->outdated);
+    sync->pulls = sync->config.pulls(sync->config.context);
     sync->busy = true;
     sync->phase = phase;
     submit(sync, phase == PHASE_STORE);
@@ -263,10 +280,11 @@ void uv_sync_store(struct uv_sync *sync, const struct effect_store *effect)
         next(sync);
 }
 
-void uv_sync_remote(struct uv_sync *sync)
+void uv_sync_offer(struct uv_sync *sync, const struct effect_load *offer)
 {
-    if (sync->closing || sync->config.remote_count == 0)
+    if (sync->closing)
         return;
+    sync->offer = *offer;
     sync->remote_waits = true;
     if (!sync->busy)
         next(sync);

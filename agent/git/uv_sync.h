@@ -15,6 +15,13 @@
 
 struct uv_sync;
 
+enum offer_result {
+    OFFER_TAKEN,    /* the branch has it, or a merge with it */
+    OFFER_LATER,    /* another node is to merge it, or the branch has just moved */
+    OFFER_DIVERGED, /* a person must merge it */
+    OFFER_REFUSED,  /* it is not valid, or cannot be applied now */
+};
+
 struct uv_sync_config {
     const struct git_repo *repo; /* borrowed for the life of the object, as the workers are */
     struct worker *git;
@@ -26,16 +33,16 @@ struct uv_sync_config {
     /* Nothing is under way or waits any more; @failed: the branch stands at a commit that could not
      * be applied now (the store, the disk), and uv_sync_branch is to be called again later. */
     void (*idle)(void *context, bool failed);
-    /* What became of a look at the remotes: @reason NULL: one has answered. */
-    void (*remote)(void *context, const char *reason);
+    /* What became of the commit that a connected remote has offered. */
+    void (*offered)(void *context, enum offer_result result, const char *reason);
     /* The repository is damaged: git_repair's answer; on git's thread. Then, on the loop, what
      * people are to be told. */
     int (*mend)(void *context, const char *applied, struct err *err);
     void (*mended)(void *context, const char *text);
-    /* Lists the outdated members, before each poll of the remotes. May be NULL. */
+    /* Lists the outdated members, before a remote's commit is judged. */
     void (*outdated)(void *context, struct outdated_members *members);
-    const struct git_remote *remotes; /* borrowed for the life of the object */
-    size_t remote_count;
+    /* Whether the node follows a remote that it cannot push to, which would lack any merge. */
+    bool (*pulls)(void *context);
     void *context;
 };
 
@@ -58,8 +65,10 @@ void uv_sync_mix(struct uv_sync *sync, const struct recipe *recipe);         /* 
 void uv_sync_load(struct uv_sync *sync, const struct effect_load *effect);   /* EFFECT_LOAD */
 void uv_sync_store(struct uv_sync *sync, const struct effect_store *effect); /* EFFECT_STORE */
 
-/* Looks at the remotes, in their order until one answers; what continues the branch is taken on. */
-void uv_sync_remote(struct uv_sync *sync);
+/* Takes on the fetched commit of a remote, if it continues the branch; replaces an offer that still
+ * waits. Unless .merge is LOAD_MERGE_NEVER, the remote is a connected one: its commit is merged as
+ * a peer's is, and config.offered hears of a refusal instead of the node. */
+void uv_sync_offer(struct uv_sync *sync, const struct effect_load *offer);
 
 /* The answer to config.ask; also after uv_sync_close. @bundle is the sync's from then on. */
 void uv_sync_bundle_done(struct uv_sync *sync, int code, char *bundle, size_t size,

@@ -9,7 +9,7 @@
 enum phase {
     PHASE_BRANCH, /* the head of the branch */
     PHASE_CHECK,  /* a peer's commit: is it here, older, newer, of another history? */
-    PHASE_REMOTE, /* what a remote's branch stands at */
+    PHASE_REMOTE, /* a remote's commit, whose objects are here */
     PHASE_MIX,    /* apps from several commits of the branch */
     PHASE_BUNDLE, /* take in a peer's bundle, then as PHASE_CHECK */
     PHASE_STORE,  /* record a commit as applied */
@@ -43,7 +43,9 @@ struct uv_sync {
     bool branch_waits;
     bool must_reload; /* .loaded_head is cleared once no worker reads it */
     bool remote_waits;
-    char remote_failed[COMMIT_TEXT]; /* of a remote: found at fault, not looked at again */
+    struct effect_load offer; /* that waits */
+    char
+        remote_failed[COMMIT_TEXT]; /* of a read-only remote: found at fault, not looked at again */
     char since[COMMIT_TEXT], next_since[COMMIT_TEXT]; /* the head that the node knows */
     struct recipe *recipe, *next_recipe; /* the worker's while it is busy; that of the next work */
     struct to_store store, next_store;   /* likewise */
@@ -56,6 +58,7 @@ struct uv_sync {
     enum phase phase;
     struct effect_load load;
     struct outdated_members outdated; /* for PHASE_REMOTE */
+    bool pulls;                       /* config.pulls */
     char commit[COMMIT_TEXT];
     char *bundle;
     size_t bundle_size;
@@ -75,6 +78,11 @@ void uv_sync_run_git(struct worker_job *job, struct store *store);
 /* On the store worker's thread: writes .store, or that a commit is at fault; or finds out whether
  * the loaded one is stored as applied. */
 void uv_sync_run_store(struct worker_job *job, struct store *store);
+
+/* On the git worker's thread: judges @commit, which has a remote's changes and holds @desired, as a
+ * push on top of @head. OUTCOME_LOADED: it may follow. */
+enum outcome uv_sync_judge_push(struct uv_sync *sync, const char *head, const char *commit,
+                                const struct desired *desired);
 
 /* On the git worker's thread: neither .commit nor the branch's @head descends from the other. */
 enum outcome uv_sync_merge(struct uv_sync *sync, const char *head);

@@ -70,11 +70,12 @@ static enum outcome load_own(struct uv_sync *sync)
 
 /* What a remote has is people's push. What a peer has was judged there, perhaps by an older agent.
  */
-static enum outcome judge_push(struct uv_sync *sync, const char *head)
+enum outcome uv_sync_judge_push(struct uv_sync *sync, const char *head, const char *commit,
+                                const struct desired *desired)
 {
     char *warnings = NULL;
-    int rc = git_admit(sync->config.repo, head, sync->commit, sync->loaded.desired, NULL,
-                       &sync->outdated, &warnings, NULL, &sync->err);
+    int rc = git_admit(sync->config.repo, head, commit, desired, NULL, &sync->outdated, &warnings,
+                       NULL, &sync->err);
 
     free(warnings);
     if (rc == ERR_NONE)
@@ -102,7 +103,7 @@ static enum outcome load_foreign(struct uv_sync *sync)
         if (rc != ERR_NONE)
             return OUTCOME_BLOCKED;
     }
-    if (older && (sync->phase == PHASE_REMOTE || !sync->load.even_older))
+    if (older && !sync->load.even_older)
         return OUTCOME_OLDER;
     if (!newer && !older)
         return uv_sync_merge(sync, head);
@@ -115,26 +116,21 @@ static enum outcome load_foreign(struct uv_sync *sync)
     sync->loaded.is_older = !newer;
     outcome = load(sync);
     if (outcome == OUTCOME_LOADED && sync->phase == PHASE_REMOTE)
-        outcome = judge_push(sync, head);
+        outcome = uv_sync_judge_push(sync, head, sync->commit, sync->loaded.desired);
     if (outcome != OUTCOME_LOADED || older)
         return outcome;
     rc = git_advance(repo, head, sync->commit, &sync->err);
-    if (rc == ERR_CONFLICT && sync->phase != PHASE_REMOTE && sync->load.merge != LOAD_MERGE_NEVER)
+    if (rc == ERR_CONFLICT && sync->load.merge != LOAD_MERGE_NEVER)
         return OUTCOME_UNREACHABLE; /* a push has just moved the branch; the next try merges */
     return rc == ERR_NONE ? OUTCOME_LOADED : OUTCOME_BLOCKED;
 }
 
-static enum outcome look_at_remotes(struct uv_sync *sync)
+static enum outcome load_offer(struct uv_sync *sync)
 {
-    int rc = ERR_UNREACHABLE;
+    bool is_known_fault =
+        sync->load.merge == LOAD_MERGE_NEVER && strcmp(sync->commit, sync->remote_failed) == 0;
 
-    for (size_t i = 0; i < sync->config.remote_count && rc != ERR_NONE; i++)
-        rc =
-            git_fetch_remote(sync->config.repo, &sync->config.remotes[i], sync->commit, &sync->err);
-    if (rc != ERR_NONE)
-        return OUTCOME_UNREACHABLE;
-    if (strcmp(sync->commit, sync->loaded_head) == 0 ||
-        strcmp(sync->commit, sync->remote_failed) == 0)
+    if (is_known_fault || strcmp(sync->commit, sync->loaded_head) == 0)
         return OUTCOME_NOTHING;
     return load_foreign(sync);
 }
@@ -189,7 +185,7 @@ static enum outcome look(struct uv_sync *sync)
     case PHASE_MIX:
         return load_mixture(sync);
     case PHASE_REMOTE:
-        return look_at_remotes(sync);
+        return load_offer(sync);
     case PHASE_CHECK:
         return check(sync);
     default:

@@ -6,13 +6,33 @@
 #include "agent/git/uv_sync_inside.h"
 #include "proto/base/text.h"
 
+/* No hook has judged what a remote has. OUTCOME_LOADED: @commit is valid, and may follow @head
+ * unless that is NULL. */
+static enum outcome judge_remote(struct uv_sync *sync, const char *head, const char *commit)
+{
+    struct desired *desired = NULL;
+    enum outcome outcome = OUTCOME_LOADED;
+    int rc;
+
+    if (sync->phase != PHASE_REMOTE)
+        return OUTCOME_LOADED;
+    rc = git_parse_commit(sync->config.repo, commit, &desired, &sync->err);
+    if (rc != ERR_NONE)
+        return rc == ERR_INVALID || rc == ERR_LIMIT ? OUTCOME_FAILED : OUTCOME_BLOCKED;
+    if (head != NULL)
+        outcome = uv_sync_judge_push(sync, head, commit, desired);
+    desired_free(desired);
+    return outcome;
+}
+
 enum outcome uv_sync_merge(struct uv_sync *sync, const char *head)
 {
     const struct git_repo *repo = sync->config.repo;
-    /* A remote would lack the merge, and no allowed signer has signed it. */
-    bool may_commit = sync->config.remote_count == 0 && !git_is_strict(repo);
+    /* A read-only remote would lack the merge, and no allowed signer has signed it. */
+    bool may_commit = !sync->pulls && !git_is_strict(repo);
     const struct git_failed_versions failed = {sync->load.failed, LOAD_FAILED_MAX};
     char merged[COMMIT_TEXT];
+    enum outcome outcome;
     int rc;
 
     if (!may_commit || sync->load.merge == LOAD_MERGE_NEVER) {
@@ -22,6 +42,9 @@ enum outcome uv_sync_merge(struct uv_sync *sync, const char *head)
                 head);
         return OUTCOME_DIVERGED;
     }
+    outcome = judge_remote(sync, NULL, sync->commit);
+    if (outcome != OUTCOME_LOADED)
+        return outcome;
     /* A node that waits for another one tries too, so that each reports what cannot be merged. */
     rc = git_merge(repo, head, sync->commit, failed, merged, &sync->err);
     if (rc == ERR_CONFLICT) {
@@ -30,6 +53,9 @@ enum outcome uv_sync_merge(struct uv_sync *sync, const char *head)
     }
     if (rc != ERR_NONE)
         return OUTCOME_BLOCKED;
+    outcome = judge_remote(sync, head, merged);
+    if (outcome != OUTCOME_LOADED)
+        return outcome;
     if (sync->load.merge == LOAD_MERGE_LATER)
         return OUTCOME_UNREACHABLE;
     rc = git_advance(repo, head, merged, &sync->err);

@@ -21,6 +21,9 @@ set_tests_properties(e2e.monitoring PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_T
 # The commands of docs/tutorial.md, on the demo. Its app installs a package from PyPI.
 add_test(NAME e2e.tutorial
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_tutorial.py ${CMAKE_BINARY_DIR})
-set_tests_properties(e2e.tutorial PROPERTIES LABELS "e2e;long" TIMEOUT 1800 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+add_test(NAME e2e.tutorial_connected
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_tutorial_connected.py ${CMAKE_BINARY_DIR})
+set_tests_properties(e2e.tutorial e2e.tutorial_connected PROPERTIES LABELS "e2e;long" TIMEOUT 1800
+                     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-covey_schedule(SLOTS 2 TESTS e2e.page=80 e2e.live=45 e2e.monitoring=90 e2e.tutorial=180)
+covey_schedule(SLOTS 2 TESTS e2e.page=80 e2e.live=45 e2e.monitoring=90 e2e.tutorial=180 e2e.tutorial_connected=200)

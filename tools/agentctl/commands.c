@@ -15,7 +15,7 @@ extern const struct command status_command, members_command, net_command, apps_c
     software_command, upgrade_command, validate_command, completion_command, version_command,
     hook_command, data_command, builds_command, file_command, offsite_command, k3s_data_command,
     renew_command;
-extern const struct command points_command, system_command;
+extern const struct command points_command, system_command, remote_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
 extern const struct command offsite_work_command;
@@ -45,7 +45,7 @@ static const struct {
     {"Deploy", {
         &run_command, &validate_command, &diff_command, &push_command, &sync_command,
         &builds_command, &history_command, &get_command, &explain_command, &secret_command,
-        &bootstrap_command, &import_command, &rebuild_command, &pool_command}},
+        &bootstrap_command, &import_command, &rebuild_command, &pool_command, &remote_command}},
     {"Operate workloads and data", {
         &exec_command, &suspend_command, &resume_command, &file_command, &offsite_command}},
     {"Manage nodes", {

@@ -285,6 +285,10 @@ static const struct route {
     {"POST", "/v1/releases/rollback", .handle = api_post_app_rollback},
     /* The repository's path and branch, and whether it needs signatures or pulls from a remote. */
     {"GET", "/v1/repository", .handle = api_get_repository},
+    /* The connected Git remote, and the result of this node's last exchange with it. */
+    {"GET", "/v1/remote", .handle = api_get_remote},
+    /* Internal: tries a Git remote with a deploy key, and sends no commit. Body: url, branch. */
+    {"POST", "/v1/remote/survey", .handle = api_post_remote_survey},
     /* Asks the other nodes whether this one may commit next. Query: parent. */
     {"POST", "/v1/turn", .handle = api_post_turn},
     /* Moves the branch to the Git commit object in the body, if that is valid and continues it. */

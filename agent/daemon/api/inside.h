@@ -172,6 +172,7 @@ api_handler api_get_trust, api_post_trust, api_get_rollback, api_post_commit, ap
 api_handler api_get_releases, api_get_app_rollback, api_post_app_rollback; /* releases.c */
 api_handler api_get_brief_status; /* status.c; only with a node */
 api_handler api_get_repository;
+api_handler api_get_remote, api_post_remote_survey;
 /* {"path", "content", "subject"}: returns the text of a commit that adds the file, as rollback
  * does */
 api_handler api_post_files;

@@ -201,10 +201,11 @@ static void write_troubles(struct exposition *e, const struct api *api, const st
     for (size_t i = 0; i < status->trouble_count; i++)
         if (strcmp(status->troubles[i].node_name, status->self_name) == 0)
             exposition_sample(e, 1, "subject", status->troubles[i].subject, NULL);
-    if (api->self->config->repository.remote_count > 0)
+    if (api->self->config->repository.remote_count > 0 ||
+        remotes_is_connected(&api->repository->remotes))
         write_number(e, "covey_remote_success_timestamp_seconds",
                      "Unix time of a Git remote's last response; 0: none since agentd started.",
-                     (double)api->repository->remote_answered_s);
+                     (double)api->repository->remotes.answered_s);
 }
 
 #define AT(member) offsetof(struct instance_stats, member) /* a uint64_t */

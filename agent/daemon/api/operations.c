@@ -36,8 +36,8 @@ static void reply_sync(struct api *api, struct http_request *request)
                  applied);
     document = json_pack("{s:s, s:s, s:s, s:s}", "apiVersion", API_VERSION, "kind", "Sync",
                          "commit", held != NULL ? held : applied, "message", message);
-    if (document != NULL && remotes && api->repository->remote_silent)
-        json_object_set_new(document, "remoteError", json_string(api->repository->remote_reason));
+    if (document != NULL && remotes && api->repository->remotes.is_silent)
+        json_object_set_new(document, "remoteError", json_string(api->repository->remotes.silence));
     api_reply_json(request, document);
 }
 
@@ -47,8 +47,15 @@ void api_synced(void *context)
     size_t count = api->syncing_count;
 
     api->syncing_count = 0;
-    for (size_t i = 0; i < count; i++)
-        reply_sync(api, api->syncing[i]);
+    for (size_t i = 0; i < count; i++) {
+        struct http_request *request = api->syncing[i];
+        bool wants_remotes = api_query_number(request, "remotes", 0) != 0;
+
+        if (wants_remotes && remotes_are_busy(&api->repository->remotes))
+            api->syncing[api->syncing_count++] = request;
+        else
+            reply_sync(api, request);
+    }
     if (!api->self->stopping) /* a replaced card need not wait for the periodic retry */
         trust_request_keys(api->trust);
 }

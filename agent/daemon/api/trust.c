@@ -1,5 +1,5 @@
-/* Changes to the repository: allowed signers, rollbacks and other commits, and a Git host's
- * webhook. */
+/* Changes to the repository: allowed signers, rollbacks and other commits, the connected remote,
+ * and a Git host's webhook. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/core/status_disk.h"
+#include "agent/daemon/api/deploy/remote_json.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/desired/parse/sources.h"
 #include "agent/git/branch/os_git_accept.h"
@@ -101,7 +102,7 @@ void api_get_repository(struct api *api, struct http_request *request)
                    json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:b}", "apiVersion", API_VERSION,
                              "kind", "Repository", "path", repo->path, "branch", repo->branch,
                              "mustBeSigned", (int)git_is_strict(repo), "pulls",
-                             api->self->config->repository.remote_count > 0, "diskFailed",
+                             (int)remotes_are_read_only(&api->repository->remotes), "diskFailed",
                              (int)has_failed));
 }
 
@@ -259,6 +260,36 @@ void api_post_commit(struct api *api, struct http_request *request)
     api_run(api, request, api->repository->git, run_commit, load_branch, &c, sizeof c);
 }
 
+/* ---- the connected remote ---- */
+
+void api_get_remote(struct api *api, struct http_request *request)
+{
+    api_reply_json(request, remote_json_describe(&api->repository->remotes));
+}
+
+static json_t *run_survey(struct api *api, void *task, struct store *store, struct err *err)
+{
+    (void)api;
+    (void)store;
+    return remote_json_survey(task, err);
+}
+
+void api_post_remote_survey(struct api *api, struct http_request *request)
+{
+    struct remotes *remotes = &api->repository->remotes;
+    const char *url = json_string_value(json_object_get(api->body, "url"));
+    const char *branch = json_string_value(json_object_get(api->body, "branch"));
+    struct survey_task task = {0};
+    struct err err;
+
+    if (remote_json_plan_survey(remotes, url, branch, &task, &err) == ERR_NONE &&
+        remotes_need_worker(remotes, &err) == ERR_NONE)
+        api_run(api, request, remotes->worker, run_survey, NULL, &task, sizeof task);
+    else
+        api_reply_error(request, &err);
+    keys_wipe(&task, sizeof task);
+}
+
 /* ---- webhook ---- */
 
 /* Reads the webhook secret, the file's first line. Returns its length, or 0 if there is none. */
@@ -288,6 +319,6 @@ void api_post_webhook(struct api *api, struct http_request *request)
         uv_http_text(request, 403, "the signature is not valid\n");
         return;
     }
-    uv_sync_remote(api->repository->sync);
+    remotes_poll(&api->repository->remotes);
     uv_http_text(request, 202, "fetching from the remotes\n");
 }

@@ -115,6 +115,14 @@ static const struct access_row rows[] = {
     {"offsite", .verb = "recover", .is_like_root = true, .options = "--snapshot --dry-run",
      .usage = "", .summary = "bring every app back on a new cluster"},
 
+    {"remote", .verb = "", .right = RIGHT_VIEW},
+    {"remote", .verb = "sync", .right = RIGHT_ADMIN},
+    /* It publishes every app, and lets the remote deploy any program. */
+    {"remote", .verb = "connect", .is_like_root = true, .follows = true,
+     .options = "--yes --public --with-secrets --branch --fingerprint",
+     .usage = "URL", .summary = "keep the cluster's repository on GitHub"},
+    {"remote", .verb = "disconnect", .is_like_root = true},
+
     {"describe", .right = RIGHT_VIEW,
      .usage = "NAME", .summary = "show the details of an app or a Pi"},
     {"doctor", .right = RIGHT_VIEW,

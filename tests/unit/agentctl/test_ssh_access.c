@@ -114,7 +114,8 @@ static void test_every_row_needs_its_grant(void **state)
         assert_non_null(command_named(row->command != NULL ? row->command : row->name));
         assert_int_equal(row->right == 0, row->is_like_root);
         assert_int_equal(row->is_like_root,
-                         text_equals(row->name, "offsite") ||
+                         text_equals(row->name, "offsite") || text_equals(row->verb, "connect") ||
+                             text_equals(row->verb, "disconnect") ||
                              (text_equals(row->name, "system") && row->verb[0] != '\0'));
         assert_true(row->summary == NULL || row->usage != NULL);
         assert_false(access_allows(&limited, false, row));

@@ -1,6 +1,7 @@
 /* The flock's repository, with real git: pushes, hostile trees, hooks. */
 #include "tests/unit/git/git_bench.h"
 
+#include "agent/git/remote/os_git_remote.h"
 #include "agent/git/os_git_mixed.h"
 
 #include <utime.h>
@@ -511,7 +512,7 @@ static void a_remote_of_another_user_is_read(void **state)
     if (geteuid() == 0)
         person(bench, "chown -R 65534:65534 ../one.git", NULL);
     snprintf(url, sizeof url, "file://%s", bench->one.path);
-    OK(git_fetch_remote(&bench->two, &remote, commit, &err));
+    OK(git_fetch_remote(&bench->two, &remote, commit, NULL, &err));
     OK(git_head(&bench->one, head, &err));
     assert_string_equal(commit, head);
 }

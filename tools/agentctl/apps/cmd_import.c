@@ -252,7 +252,7 @@ const struct command import_command = {
     .help = "Run it at the top of that clone, and then git push. It makes the commit that\n"
             "git push covey@PI:NAME.git makes on a Pi: the files of DIR's last commit go to\n"
             "apps/NAME/src, and its manifest is generated. Use it for an app with submodules\n"
-            "or in a subfolder, or if the cluster pulls from a remote or needs signatures.\n",
+            "or in a subfolder, or if the cluster only pulls or needs signatures.\n",
     .examples = "  agentctl import ../shop\n  git push\n",
     .options = import_options,
     .place = PLACE_HERE,

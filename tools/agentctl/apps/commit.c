@@ -29,7 +29,7 @@ int apps_get_repository(const struct context *context, bool can_sign, const char
     if (rc == ERR_NONE && member_true(*repository, "pulls"))
         return err_set(err, ERR_DENIED,
                        "this Pi pulls from a Git remote, which would lack a commit that is made "
-                       "here. %s",
+                       "here. %s To let the Pis push there instead, run: remote connect URL",
                        instead);
     if (rc == ERR_NONE && member_true(*repository, "mustBeSigned") && !can_sign)
         return err_set(err, ERR_DENIED, "this cluster accepts only signed commits. %s", instead);

@@ -1,0 +1,90 @@
+/* Finds files that look like secrets in plain text: by their names, and by the kind of a Kubernetes
+ * manifest. It searches commits, because a file that was deleted again is published too. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/git/os_git_run.h"
+#include "agent/git/remote/os_connection.h"
+
+#define PATHS_MAX ((size_t)256 << 10) /* bytes that Git may list */
+#define SEARCH_TIMEOUT_MS (5 * 60 * 1000)
+
+static void list_file(struct secret_files *files, const char *path)
+{
+    char name[DESIRED_PATH_MAX];
+
+    remote_clean_message(path, name, sizeof name);
+    files->count++;
+    if (strlen(files->names) + strlen(name) + 2 < sizeof files->names)
+        text_join(files->names, sizeof files->names, "\n", "%s", name);
+}
+
+/* A file that was changed twice is in @paths twice. */
+static bool is_repeated(const char *paths, const char *path)
+{
+    for (; paths < path; paths += strlen(paths) + 1)
+        if (strcmp(paths, path) == 0)
+            return true;
+    return false;
+}
+
+static bool is_template(const char *path)
+{
+    return text_ends_with(path, ".example") || text_ends_with(path, ".sample") ||
+           text_ends_with(path, ".dist");
+}
+
+int connection_find_secret_files(const struct connection_site *site, const char *head,
+                                 const char *published, struct secret_files *files, struct err *err)
+{
+    char range[2 * COMMIT_TEXT + 1];
+    const struct git_call calls[] = {
+        {.args = {"log",
+                  "--format=",
+                  "--name-only",
+                  "-z",
+                  "--full-history",
+                  "--no-renames",
+                  "--diff-filter=AM",
+                  range,
+                  "--",
+                  ":(glob)**/.env",
+                  ":(glob)**/.env.*",
+                  "*.env",
+                  "*.pem",
+                  "*.key",
+                  "*.p12",
+                  "*.pfx",
+                  ":(glob)**/id_rsa",
+                  ":(glob)**/id_ecdsa",
+                  ":(glob)**/id_ed25519",
+                  ":(glob)**/.netrc",
+                  ":(glob)**/.pgpass",
+                  ":(glob)**/credentials.json",
+                  ":(glob)**/secrets.json"}},
+        {.args = {"log", "--format=", "--name-only", "-z", "--full-history", "--no-renames",
+                  "--diff-filter=AM", "-G^kind: *Secret[[:space:]]*$", range, "--", "*.yaml",
+                  "*.yml"}},
+    };
+
+    *files = (struct secret_files){0};
+    snprintf(range, sizeof range, "%s%s%s", published, published[0] != '\0' ? ".." : "", head);
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        struct git_call call = calls[i];
+        struct child_result list;
+        int rc;
+
+        call.output_max = PATHS_MAX;
+        call.timeout_ms = SEARCH_TIMEOUT_MS;
+        call.cancel = site->cancel;
+        rc = git_read(site->repo, &call, &list, err, "search the history for secrets");
+        if (rc != ERR_NONE)
+            return rc;
+        for (const char *path = list.output; path < list.output + list.output_size;
+             path += strlen(path) + 1)
+            if (path[0] != '\0' && !is_template(path) && !is_repeated(list.output, path))
+                list_file(files, path);
+        child_result_free(&list);
+    }
+    return ERR_NONE;
+}
