@@ -39,6 +39,8 @@ class Connected(test_tutorial.Tutorial):
             self.edit = self.host.edit({"NOTES.md": "edited during the outage\n"})
         if command == "demo kill pi2":
             self.host.start()
+        if command.endswith(" status") and not self.host.servers:
+            quoted = "…the Git remote is unreachable…No app is down."
         super().follow(command, quoted)
 
     def test_from_the_first_push_to_the_restore(self) -> None:

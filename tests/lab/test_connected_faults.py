@@ -158,7 +158,8 @@ class Faults(flock.FlockTest):
 
     def test_09_a_rewritten_history_is_not_published_again(self):
         kept = self.host.head()
-        self.assertEqual(self.pi2.kill(signal.SIGTERM), 0)  # so it never sees the next commit on the remote
+        # pi2 never sees the next commit on the remote.
+        self.assertEqual(self.pi2.kill(signal.SIGTERM), 0)
         removed = self.change()
         eventually(lambda: self.later.json("remote").get("remoteCommit") == removed, "not pushed")
         self.host.git("update-ref", "refs/heads/main", kept)

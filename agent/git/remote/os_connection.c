@@ -120,11 +120,13 @@ static bool fetch(const struct git_repo *repo, const struct git_remote *remote,
     exchange->commit[0] = '\0';
     rc = git_fetch_remote(repo, remote, exchange->commit, said, &err);
     exchange->has_answered = rc == ERR_NONE || rc == ERR_NOTFOUND;
-    if (!exchange->has_answered) {
-        exchange->state = remote_judge_fetch(said);
-        memcpy(exchange->said, said, sizeof said);
-    }
-    return exchange->has_answered;
+    if (exchange->has_answered)
+        return true;
+    exchange->state = remote_judge_fetch(said);
+    /* For another host key, ssh advises editing a file that is written anew each time. */
+    snprintf(exchange->said, sizeof exchange->said, "%s",
+             exchange->state == REMOTE_HOST_KEY_CHANGED ? "Host key verification failed." : said);
+    return false;
 }
 
 /* An app that is pushed a year after the consent may bring its .env along. */
