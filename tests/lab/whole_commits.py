@@ -208,6 +208,9 @@ ROWS = [
 ]
 
 EXCLUDED = {
+    "remote connect": "it needs a Git server, as lab.connected has; its change is one commit",
+    "remote disconnect": "likewise",
+    "remote sync": "it only does at once what the agent's next poll does",
     "bootstrap": "it needs a cluster without a commit: test_commit_faults.py",
     "files": "put changes only the app's own files, as its programs do: test_second_week.py",
     "start": "it is settings unset",
