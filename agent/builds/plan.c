@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/kinds.h"
+#include "agent/desired/kinds_build.h"
 #include "agent/desired/placeholder.h"
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
@@ -100,6 +102,28 @@ static void put_build(struct text *words, const struct plan *plan,
         put_expanded(words, plan, result, *word);
 }
 
+/* What decides the installed dependencies, besides the sources and the other arguments. A new
+ * build.revision therefore installs them again. */
+static void put_basis(struct text *words, const struct plan *plan,
+                      const struct effect_result *needed)
+{
+    const struct desired_result *result = needed->result;
+    const struct desired_workload *owner =
+        needed->desired != NULL ? desired_workload(needed->desired, result->owner) : NULL;
+    const struct kind_build *build =
+        owner != NULL && owner->spec != NULL ? owner->spec->build : NULL;
+    uint64_t hash;
+
+    if (build == NULL)
+        return;
+    hash = hash64_string(build->revision != NULL ? build->revision : "");
+    for (size_t i = 0; i < text_list_count(result->packages); i++)
+        hash = hash64_mix(hash, hash64_string(result->packages[i]));
+    put_word(words, "--basis");
+    put_word(words, "%s-%s-%016" PRIx64, plan->platform->architecture, plan->platform->release,
+             hash);
+}
+
 /* A download belongs to the app that needs it. */
 static const char *find_app(const struct effect_result *needed)
 {
@@ -137,6 +161,7 @@ static void describe(struct plan_item *item, const struct plan *plan,
     item->arguments = (struct text){0};
     memset((void *)item->secrets, 0, sizeof item->secrets);
     if (item->job.kind == JOB_BUILD) {
+        put_basis(&item->arguments, plan, needed);
         put_build(&item->arguments, plan, result);
     } else if (file != NULL) {
         put_option(&item->arguments, "--url", file->url);

@@ -46,7 +46,7 @@ covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab
 covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data_interrupted=35
   lab.update=35 lab.state=35 lab.services=30 lab.suspend=30 lab.versions=30 lab.row=30)
 covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summary=190)
-covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=60 lab.releases=240 lab.ssh_commands=120)
+covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=120 lab.releases=240 lab.ssh_commands=120)
 covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.second_week=70 lab.app_upgrade=60)
 covey_schedule(SLOTS 1 TESTS lab.connected=90 lab.connected_faults=150 lab.connected_older=60)
 set_tests_properties(lab.connected_older PROPERTIES LABELS "lab;long" TIMEOUT 1800)
@@ -109,7 +109,7 @@ function(covey_short_form subject)
   covey_schedule(SLOTS 1 TESTS lab.${subject}.short=30)
 endfunction()
 
-covey_short_form(agent_build Builds.test_a_result_is_built_once_and_belongs_to_root
+covey_short_form(agent_build Builds.test_a_result_is_built_once_and_belongs_to_root Dependencies
   Downloads.test_only_a_wrong_url_is_the_commits_fault)
 covey_short_form(good_push GoodPush.test_a_drained_pi_keeps_its_address_for_an_open_request)
 covey_short_form(service_address ServiceAddress.test_a_drain_fails_no_call)

@@ -195,6 +195,54 @@ class Builds(Case):
         self.assertRegex(log, r"(?s)^==> sh .*\n1\n2\n.* left out here\n.*\n499999\n500000\n$")
 
 
+class Dependencies(Case):
+    SCRIPT = """if [ -z "$BUILD_REUSED" ]; then
+    mkdir -p lib/bin lib/cache && cat list >lib/code && echo 1 >lib/cache/state
+    echo "#!$PWD/lib/code" >lib/bin/tool && ln -s "$PWD/lib/code" lib/link && touch installed
+fi
+printf 'from other-%s\\n' $(seq 50) >"$TMPDIR/dependencies"
+printf 'keep lib\\nfrom list\\ncopy cache\\nmove bin\\n' >>"$TMPDIR/dependencies"
+. ./step
+"""
+
+    def installs(self, name, app="shop", basis="1", **files):
+        options = ("--app", app, "--cache", app, "--basis", basis)
+        self.assertEqual(self.build(name, self.SCRIPT, *options,
+                                    files={"list": "flask", "step": f"# {name}", **files}), "ready")
+        return (self.results / name / "installed").exists()
+
+    def test_only_a_changed_dependency_is_installed(self):
+        self.assertTrue(self.installs("a"))
+        self.assertFalse(self.installs("b", step="echo 2 >lib/cache/state"))
+        first, second = self.results / "a/lib", self.results / "b/lib"
+        self.assertTrue((first / "code").samefile(second / "code"))
+        self.assertEqual((first / "cache/state").read_text(), "1\n")
+        self.assertEqual((second / "bin/tool").read_text(), f"#!{second}/code\n")
+        self.assertEqual((second / "link").readlink(), second / "code")
+        self.assertTrue(self.installs("c", list="django"))
+        self.assertFalse(self.installs("d"))
+        self.assertEqual((self.results / "d/lib/code").read_text(), "flask")
+        self.assertTrue(self.installs("e", basis="2"))
+        self.assertTrue(self.installs("f", app="blog"))
+        self.assertEqual(self.prune("--max-bytes", "0", "--keep", "d"), ["d"])
+        self.assertFalse(self.installs("g"))
+
+    def test_a_build_that_writes_to_them_leaves_the_last_release_whole(self):
+        self.assertTrue(self.installs("a"))
+        self.assertFalse(self.installs("b", step="echo 2 >>lib/code"))
+        self.assertFalse(self.installs("c", step="echo 3 >>lib/code"))
+        self.assertEqual([(self.results / name / "lib/code").read_text() for name in "ab"],
+                         ["flask", "flask2\n"])
+        self.assertEqual(["starts again" in self.log(name) for name in "bc"], [True, False])
+
+    def test_a_pushed_link_gets_no_files(self):
+        outside = self.folder / "outside"
+        outside.mkdir()
+        self.assertTrue(self.installs("a", step="mkdir -p part/lib"))
+        self.assertFalse(self.installs("b", part=outside))
+        self.assertEqual(list(outside.iterdir()), [])
+
+
 class Faults(Case):
     def test_a_build_that_hangs(self):
         self.assertEqual(self.build("a", "trap '' TERM; sleep 600", "--timeout", 1),

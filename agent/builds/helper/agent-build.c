@@ -36,7 +36,7 @@
     "agent-build is started by agentd:\n"                                                          \
     "  build ID --state DIR --run DIR --repository DIR --tree TREE [--path PATH]\n"                \
     "           [--env NAME=VALUE]... [--visible DIR]... [--uses ID]... [LIMIT]...\n"              \
-    "           [--app APP] [--cache NAME] [--secret TEXT]... -- COMMAND...\n"                     \
+    "           [--app APP] [--cache NAME] [--basis TEXT] [--secret TEXT]... -- COMMAND...\n"      \
     "  download ID --state DIR --run DIR --url URL --sha256 HEX --name FILE\n"                     \
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
     "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]...\n"                             \
@@ -85,6 +85,7 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         {"--repository", &order->repository, NULL},
         {"--app", &order->app, NULL},
         {"--cache", &order->cache, NULL},
+        {"--basis", &order->basis, NULL},
         {"--tree", &order->tree, NULL},
         {"--path", &order->path, NULL},
         {"--url", &order->url, NULL},
@@ -210,7 +211,8 @@ static int take_locks(const struct job_order *order, bool prunes, struct err *er
 
 static int make_folders(const char *state_dir, struct err *err)
 {
-    static const char *const parts[] = {"", "results", "records", "logs", "caches", "jobs"};
+    static const char *const parts[] = {"",       "results", "records",    "logs",
+                                        "caches", "jobs",    RESULTS_NOTES};
     char path[PATH_MAX];
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {

@@ -125,6 +125,12 @@ static bool reports_lack_of_memory(const char *line)
     return false;
 }
 
+static bool reports_denial(const char *line)
+{
+    return strcasestr(line, "permission denied") != NULL || strstr(line, "EACCES") != NULL ||
+           strcasestr(line, "operation not permitted") != NULL || strstr(line, "EPERM") != NULL;
+}
+
 static void end_line(struct build_cause *cause)
 {
     int rank;
@@ -136,6 +142,7 @@ static void end_line(struct build_cause *cause)
         cause->network = find_network_error(cause->line);
     cause->lacks_memory = cause->rank < RANK_LOCATED && rank < RANK_LOCATED &&
                           (cause->lacks_memory || reports_lack_of_memory(cause->line));
+    cause->was_denied = cause->was_denied || reports_denial(cause->line);
     cause->line[utf8_prefix(cause->line, cause->len, BUILD_CAUSE_MAX - 2)] = '\0';
     cause->len = 0;
     if (rank > cause->rank || (rank == cause->rank && rank == RANK_OUTPUT)) {

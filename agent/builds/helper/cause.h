@@ -21,6 +21,7 @@ struct build_cause {
     int rank;
     const char *network;       /* the first network error, a static string; NULL: none */
     bool lacks_memory;         /* a program has said that it, or its child, ran out of memory */
+    bool was_denied;           /* a program has said that it lacks a permission */
     char line[BUILD_LINE_MAX]; /* the unfinished line */
     size_t len;
 };

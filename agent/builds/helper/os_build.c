@@ -7,6 +7,7 @@
 
 #include "agent/builds/helper/os_finish.h"
 #include "agent/builds/helper/os_job.h"
+#include "agent/builds/helper/os_reuse.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -22,21 +23,14 @@ static int copy_sources(struct job *job, struct err *err)
     const char *const git[] = {
         "git",          "--git-dir",        order->repository, "archive", "--worktree-attributes",
         "--format=tar", "--end-of-options", order->tree,       NULL};
-    const char *const git_env[] = {"GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null", "HOME=/",
-                                   NULL};
     const char *const tar[] = {"tar", "--extract", "--file", archive, NULL};
-    const struct job_command pack = {.argv = git,
-                                     .folder = "/",
-                                     .output = archive,
-                                     .env = git_env,
-                                     .owner_of = order->repository};
     const struct job_command unpack = {.argv = tar, .folder = job->result};
     int rc = os_path_format(archive, err, "%s/sources.tar", job->work);
 
     if (rc == ERR_NONE)
         rc = job_make_folder(job, job->result, err);
     if (rc == ERR_NONE)
-        rc = job_run_tool(job, &pack, ERR_IO, "read the sources from the repository", err);
+        rc = job_run_git(job, git, archive, "read the sources from the repository", err);
     if (rc == ERR_NONE)
         rc = job_run_tool(job, &unpack, ERR_IO, "copy the sources", err);
     (void)unlink(archive);
@@ -64,13 +58,14 @@ static int open_cache(const struct job *job, const char *mark, struct err *err)
     return rc;
 }
 
+/* A script is not shown, because its messages would look as if the build had printed them. */
 static void note_command(struct job *job)
 {
     struct text line = {0};
 
     for (const char *const *word = job->order->command; *word != NULL; word++)
         text_put(&line, "%s%s", word == job->order->command ? "" : " ", *word);
-    if (!line.failed)
+    if (!line.failed && strchr(line.data, '\n') == strrchr(line.data, '\n'))
         build_log_note(&job->log, "%s", line.data);
     text_free(&line);
 }
@@ -167,20 +162,61 @@ static int run_with_secrets(struct job *job, struct err *err)
     return rc;
 }
 
+/* Makes the folders as they are before a command: the sources, and what @reuse has found. */
+static int prepare_folders(struct job *job, const struct reuse *reuse, struct err *err)
+{
+    int rc = os_folder_remove(job->result, err);
+
+    job->reused = reuse->folder[0] != '\0' ? reuse->folder : NULL;
+    if (rc == ERR_NONE)
+        rc = os_folder_remove(job->work, err);
+    if (rc == ERR_NONE)
+        rc = job_make_folder(job, job->work, err);
+    if (rc == ERR_NONE)
+        rc = copy_sources(job, err);
+    return rc == ERR_NONE && job->reused != NULL ? reuse_fill(job, reuse, err) : rc;
+}
+
+/* Nobody can list all tools that write into their own package, such as generators of clients. */
+static int run_with_reuse(struct job *job, struct reuse *reuse, struct err *err)
+{
+    int rc;
+
+    if (job->reused != NULL)
+        build_log_note(&job->log, "no dependency has changed, so none is installed");
+    rc = run_with_secrets(job, err);
+    if (rc == ERR_INVALID && job->reused != NULL && !reuse->copies_all && job->cause.was_denied) {
+        build_log_note(&job->log, "the build may write to its dependencies, so it starts again "
+                                  "with a copy of them");
+        reuse->copies_all = true;
+        rc = prepare_folders(job, reuse, err);
+        if (rc == ERR_NONE)
+            rc = run_with_secrets(job, err);
+    }
+    if (rc == ERR_NONE)
+        reuse_remember(job, reuse);
+    return rc;
+}
+
 int job_build(struct job *job, struct err *err)
 {
+    struct reuse reuse = {0};
     char mark[PATH_MAX];
     int rc = os_path_format(mark, err, "%s.in-use", job->cache);
 
     if (rc == ERR_NONE)
-        rc = copy_sources(job, err);
+        rc = reuse_find(job, &reuse, err);
+    if (rc == ERR_NONE)
+        rc = prepare_folders(job, &reuse, err);
     if (rc == ERR_NONE)
         rc = open_cache(job, mark, err);
-    if (rc != ERR_NONE)
-        return rc;
-    job_report("progress", "building");
-    rc = run_with_secrets(job, err);
-    if (rc != ERR_BUSY && os_folder_sync(job->cache, NULL) == ERR_NONE)
-        (void)unlink(mark);
+    if (rc == ERR_NONE) {
+        job_report("progress", "building");
+        rc = run_with_reuse(job, &reuse, err);
+        if (rc != ERR_BUSY && os_folder_sync(job->cache, NULL) == ERR_NONE)
+            (void)unlink(mark);
+    }
+    job->reused = NULL;
+    reuse_free(&reuse);
     return rc;
 }

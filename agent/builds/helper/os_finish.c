@@ -147,8 +147,13 @@ static bool take_over(int dir, const char *name, mode_t mode)
 static int visit_result(void *context, const struct tree_entry *entry, struct err *err)
 {
     uint64_t *bytes = context;
+    mode_t mode = entry->stat.st_mode & 07777;
+    bool is_finished = entry->stat.st_uid == geteuid() && entry->stat.st_gid == getegid() &&
+                       S_ISREG(entry->stat.st_mode) && (mode == 0644 || mode == 0755);
 
     *bytes += (uint64_t)entry->stat.st_blocks * 512;
+    if (is_finished) /* as are the files that it shares with an earlier result */
+        return ERR_NONE;
     if (!take_over(entry->dir, entry->name, entry->stat.st_mode))
         return err_errno(err, ERR_IO, errno, "make %.200s read-only", entry->path);
     return ERR_NONE;

@@ -136,6 +136,7 @@ struct launch {
     char passwd[PATH_MAX + 64];
     char group[64];
     char jobs[32];
+    char reused[PATH_MAX + 16];
 };
 
 /* A later variable replaces an earlier one of the same name. */
@@ -190,6 +191,10 @@ static void set_environment(const struct job *job, const struct job_command *com
      * does not know it, and would refuse every compiled wheel that it accepts in a shell. */
     if (uname(&system) == 0 && strcmp(system.machine, "armv8l") == 0)
         set_variable(launch, "_PYTHON_HOST_PLATFORM=linux-armv7l");
+    if (command->is_build && job->reused != NULL) {
+        snprintf(launch->reused, sizeof launch->reused, "BUILD_REUSED=%s", job->reused);
+        set_variable(launch, launch->reused);
+    }
     for (size_t i = 0; command->env != NULL && command->env[i] != NULL; i++)
         set_variable(launch, command->env[i]);
 }
@@ -442,4 +447,18 @@ int job_run_tool(struct job *job, const struct job_command *command, int code, c
         rc = err_set(err, code, "%s: %s", what,
                      job->cause.best[0] != '\0' ? job->cause.best : "no message");
     return rc;
+}
+
+int job_run_git(struct job *job, const char *const *argv, const char *output, const char *what,
+                struct err *err)
+{
+    static const char *const env[] = {"GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null",
+                                      "HOME=/", NULL};
+    const struct job_command git = {.argv = argv,
+                                    .folder = "/",
+                                    .output = output,
+                                    .env = env,
+                                    .owner_of = job->order->repository};
+
+    return job_run_tool(job, &git, ERR_IO, what, err);
 }

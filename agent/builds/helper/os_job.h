@@ -38,6 +38,7 @@ struct job_order {
 
     const char *app;   /* whose user runs the job; NULL: that of downloads */
     const char *cache; /* its name */
+    const char *basis; /* what else its dependencies depend on; NULL: they are not reused */
     const char *repository;
     const char *tree;
     const char *path; /* for PATH, or NULL */
@@ -59,6 +60,7 @@ struct job {
     char result[PATH_MAX];
     char work[PATH_MAX];
     char cache[PATH_MAX];
+    const char *reused; /* the result whose dependencies the build starts with, or NULL */
     bool root;
     uid_t uid; /* of the commands, and their group */
     struct os_cgroup *cgroup;
@@ -89,6 +91,11 @@ int job_run(struct job *job, const struct job_command *command, int *status, str
  * message. */
 int job_run_tool(struct job *job, const struct job_command *command, int code, const char *what,
                  struct err *err);
+
+/* job_run_tool for @argv, which is Git and reads the order's repository. It writes the new file
+ * @output. */
+int job_run_git(struct job *job, const char *const *argv, const char *output, const char *what,
+                struct err *err);
 
 /* The name of the job's temporary folder and control group: a build's app, or a download's id. */
 const char *job_name_sandbox(const struct job_order *order);

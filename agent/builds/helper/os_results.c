@@ -142,6 +142,8 @@ int results_remove(const char *state_dir, const char *id, struct err *err)
         rc = err_errno(err, ERR_IO, errno, "remove %s", path);
     if (rc == ERR_NONE)
         rc = remove_part(state_dir, "results", id, err);
+    if (rc == ERR_NONE)
+        rc = remove_part(state_dir, RESULTS_NOTES, id, err);
     return rc == ERR_NONE ? remove_part(state_dir, "logs", id, err) : rc;
 }
 

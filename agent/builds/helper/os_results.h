@@ -2,6 +2,7 @@
  *
  *   results/ID/   the result, at the path that it was built at
  *   records/ID    how the last job ended: "ready|failed BYTES MILLISECONDS TIME [CAUSE]"
+ *   notes/ID      the dependencies that the build has declared (os_reuse.h)
  *   logs/ID       the output of the last job
  *   caches/NAME/  $HOME of the builds of one app, for compiler and module caches
  *   jobs/NAME/    temporary files of a running build or download
@@ -23,6 +24,7 @@
 #define RESULTS_COUNT_MAX                                                                          \
     500 /* results and failures that results_prune leaves, besides the kept                        \
          */
+#define RESULTS_NOTES "notes"
 #define RESULTS_CACHE_BYTES (UINT64_C(1) << 30)
 
 struct result_info {
@@ -54,7 +56,7 @@ void results_list(const char *state_dir, results_visitor *visit, void *context);
 int results_write(const char *state_dir, const char *id, const struct result_info *info,
                   struct err *err);
 
-/* Removes the record, the result and the log of @id. Errors: ERR_IO, ERR_LIMIT. */
+/* Removes the record, the result, the note and the log of @id. Errors: ERR_IO, ERR_LIMIT. */
 int results_remove(const char *state_dir, const char *id, struct err *err);
 
 /* Removes what interrupted jobs have left. Then removes the oldest results until all fit into
