@@ -18,6 +18,7 @@
 #include "agent/sys/os_folder.h"
 
 #define CAPABILITIES 64 /* more than there are: those that the kernel does not know are skipped */
+#define OVERLAY_TMP ".covey-tmp" /* in a writable build */
 #define TMP_OPTIONS "mode=1777"
 #define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
@@ -260,6 +261,21 @@ int sandbox_mount(const struct shim_sandbox *s, bool is_workload)
     if (attach_trees(&writable) != 0)
         return -1;
     return s->locked != NULL ? lock_folder(s->locked) : 0;
+}
+
+/* The link's path is short enough for sockets, and has no hidden name, which servers refuse. */
+bool sandbox_link_tmp(const struct shim_sandbox *s)
+{
+    const struct overlay_spec *overlay = &s->overlay;
+    char top[PATH_MAX], folder[PATH_MAX];
+
+    if (!s->private_tmp || !find_overlay(overlay, top) || overlay->caches == NULL ||
+        !overlay_matches(overlay->caches, OVERLAY_TMP) ||
+        os_path_format(folder, NULL, "%s/" OVERLAY_TMP, top) != ERR_NONE)
+        return false;
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+        return false;
+    return access(folder, W_OK) == 0 && symlink(folder, SANDBOX_TMP_LINK) == 0;
 }
 
 /* ---- capabilities ---- */

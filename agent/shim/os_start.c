@@ -188,6 +188,15 @@ static struct failure restrict_self(const struct shim_spec *s)
     return (struct failure){STAGE_EXECUTE, 0};
 }
 
+static bool has_tmpdir(const struct shim_spec *s)
+{
+    for (size_t i = 0; s->env[i] != NULL; i++) {
+        if (strncmp(s->env[i], "TMPDIR=", strlen("TMPDIR=")) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* The descriptors that the child is left with, and who its parent is. */
 struct birth {
     int output;
@@ -199,7 +208,7 @@ struct birth {
 static struct failure become(const struct shim_spec *s, const char *const *argv,
                              const struct birth *birth)
 {
-    const char *env[SHIM_ENV_MAX + 4];
+    const char *env[SHIM_ENV_MAX + 5];
     struct failure failure;
     char sockets[32];
     char pid[32];
@@ -227,6 +236,8 @@ static struct failure become(const struct shim_spec *s, const char *const *argv,
         if (place_sockets(s) != 0)
             return (struct failure){STAGE_SETUP, errno};
     }
+    if (!has_tmpdir(s) && sandbox_link_tmp(&s->sandbox))
+        env[n++] = "TMPDIR=" SANDBOX_TMP_LINK;
     for (size_t i = 0; s->env[i] != NULL; i++)
         env[n++] = s->env[i];
     env[n] = NULL;

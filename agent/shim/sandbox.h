@@ -8,6 +8,13 @@
  * Without @is_workload, as for HAProxy, what is read-only for agentd stays so. */
 int sandbox_mount(const struct shim_sandbox *sandbox, bool is_workload);
 
+#define SANDBOX_TMP_LINK "/tmp/app"
+
+/* rename(2) cannot leave a mount, so a program with a writable build gets its temporary folder
+ * there, if that folder is among its caches. Call it as the program's user. True: SANDBOX_TMP_LINK
+ * leads to that folder. */
+bool sandbox_link_tmp(const struct shim_sandbox *sandbox);
+
 /* Gives up capabilities for ever. Before the change of user; keeps what sandbox_keep needs. */
 int sandbox_bound(const struct shim_sandbox *sandbox);
 
