@@ -56,6 +56,12 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     char note[VALUE_REASON_MAX];     /* that the node was told last */
     int64_t probe_ms[HEALTH_PROBES]; /* −1: none answered yet */
     mono_t search_at; /* when a failed probe may next look for its other port; 0 ms: none failed */
+    struct port_search {     /* what the last such search has found */
+        uint16_t other_port; /* see struct node_event_probe */
+        bool is_other_local, is_idle;
+        uint64_t cpu_us;
+        mono_t at;
+    } search;
     struct memory_kills kills;
     struct run *next;
 };

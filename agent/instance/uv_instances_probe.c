@@ -10,7 +10,8 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_clock.h"
 
-#define SEARCH_MS 1000 /* between searches for the port that a program has opened instead */
+#define SEARCH_MS 1000    /* between searches for the port that a program has opened instead */
+#define IDLE_US_PER_MS 30 /* a program that uses less than 3 % of a core is not starting */
 
 static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason,
                        uint16_t refusal)
@@ -19,9 +20,13 @@ static void post_probe(const struct probe_ticket *ticket, bool success, const ch
 
     struct run *run = uv_instances_run(ticket->instances, ticket->name);
 
-    if (run != NULL)
+    if (run != NULL) {
         run->probe_ms[ticket->which] =
             (int64_t)(uv_now(ticket->instances->loop) - ticket->began_ms);
+        event.probe.other_port = run->search.other_port;
+        event.probe.is_other_local = run->search.is_other_local;
+        event.probe.is_idle = run->search.is_idle;
+    }
     event.probe.instance = ticket->name;
     event.probe.which = ticket->which;
     event.probe.ticket = ticket->ticket;
@@ -45,49 +50,60 @@ static void probe_done(void *context, bool success, const char *reason, uint16_t
     free(ticket);
 }
 
-/* Whether the program of @run has opened another port instead of its only one. @advice then says
- * what to do. */
-static bool explain_other_port(const struct run *run, char advice[PROBE_REASON_MAX])
+/* Looks for a port that the program of @run has opened instead of its only one. If it has opened
+ * none, its use of the processor tells whether it is still starting. */
+static void search_port(struct run *run, mono_t now)
 {
-    const struct value_port *given = &run->known.ports[0];
-    struct os_listener found = os_port_find_listener(run->pid, given->port);
+    uint16_t given = run->known.ports[0].port;
+    struct os_listener found = os_port_find_listener(run->pid, given);
+    const struct port_search before = run->search;
 
-    if (found.port == 0 || found.port == given->port || os_port_served(given->port))
-        return false;
-    if (found.is_loopback)
+    run->search = (struct port_search){.cpu_us = found.cpu_us, .at = now};
+    if (found.port == given || os_port_served(given))
+        return;
+    run->search.other_port = found.port;
+    run->search.is_other_local = found.is_loopback;
+    run->search.is_idle =
+        found.port == 0 && !found.is_busy && !mono_is_zero(before.at) &&
+        found.cpu_us - before.cpu_us < (uint64_t)mono_diff(now, before.at) * IDLE_US_PER_MS;
+}
+
+static void explain_other_port(const struct run *run, char advice[PROBE_REASON_MAX])
+{
+    unsigned port = run->search.other_port;
+
+    if (run->search.is_other_local)
         snprintf(advice, PROBE_REASON_MAX,
                  "it opened localhost:%u. Give it $HOST and $PORT in its command, Procfile or "
                  "variables",
-                 (unsigned)found.port);
+                 port);
     else
         snprintf(advice, PROBE_REASON_MAX,
                  "it opened port %u. Use $PORT, or the setting ports: [{name: %.20s, port: %u}]",
-                 (unsigned)found.port, given->name, (unsigned)found.port);
-    return true;
+                 port, run->known.ports[0].name, port);
 }
 
 /* The search reads all of /proc, and a program that starts fails many probes in quick succession.
  */
-static bool find_advice(struct run *run, char advice[PROBE_REASON_MAX])
-{
-    mono_t now = os_clock_now();
-
-    if (mono_before(now, run->search_at))
-        return false;
-    if (!mono_is_zero(run->search_at) && explain_other_port(run, advice))
-        return true;
-    run->search_at = mono_add(now, SEARCH_MS);
-    return false;
-}
-
 static void port_probe_done(void *context, bool success, const char *reason, uint16_t refusal)
 {
     const struct probe_ticket *ticket = context;
     struct run *run = uv_instances_run(ticket->instances, ticket->name);
     char advice[PROBE_REASON_MAX];
-    bool has_advice = !success && run != NULL && run->pid > 0 && find_advice(run, advice);
+    mono_t now = os_clock_now();
 
-    probe_done(context, success, has_advice ? advice : reason, refusal);
+    if (run != NULL && (success || run->pid <= 0)) {
+        run->search = (struct port_search){0};
+    } else if (run != NULL && !mono_before(now, run->search_at)) {
+        if (!mono_is_zero(run->search_at))
+            search_port(run, now);
+        run->search_at = mono_add(now, SEARCH_MS);
+    }
+    if (run != NULL && run->search.other_port != 0) {
+        explain_other_port(run, advice);
+        reason = advice;
+    }
+    probe_done(context, success, reason, refusal);
 }
 
 /* A program with several ports opens them one by one, so a missing one proves nothing. */

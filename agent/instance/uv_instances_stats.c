@@ -5,28 +5,7 @@
 #include <unistd.h>
 
 #include "agent/instance/uv_instances_inside.h"
-#include "agent/sys/os_file.h"
-
-/* Of the main process and what it has waited for, where no control group counts. */
-static void count_process(pid_t pid, struct os_cgroup_usage *usage)
-{
-    unsigned long long ticks[4] = {0};
-    char text[1024];
-    char path[32];
-    char *after;
-
-    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    if (os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) < 0)
-        return;
-    after = strrchr(text, ')');
-    if (after == NULL ||
-        sscanf(after + 1, " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu %llu %llu",
-               &ticks[0], &ticks[1], &ticks[2], &ticks[3]) != 4)
-        return;
-    usage->known[OS_CGROUP_CPU] = true;
-    usage->cpu_us = (ticks[0] + ticks[1] + ticks[2] + ticks[3]) * 1000000 /
-                    (unsigned long long)sysconf(_SC_CLK_TCK);
-}
+#include "agent/process/os_process_cpu.h"
 
 static bool is_listed(const struct instance_stats *stats, size_t count, const char *name)
 {
@@ -55,8 +34,10 @@ void uv_instances_stats(struct uv_instances *instances, struct instance_stats **
         if (is_listed(*stats, *count, s->name)) /* during a hand-over the newer one counts */
             continue;
         os_cgroup_usage(instances->keeper.cgroup, run->name, &s->usage);
-        if (!s->usage.known[OS_CGROUP_CPU] && run->pid > 0)
-            count_process(run->pid, &s->usage);
+        if (!s->usage.known[OS_CGROUP_CPU] && run->pid > 0) {
+            s->usage.cpu_us = 0;
+            s->usage.known[OS_CGROUP_CPU] = os_process_add_cpu(run->pid, &s->usage.cpu_us, NULL);
+        }
         if (run->counts.standby != 0 && s->usage.pids > 0)
             s->usage.pids--; /* kept ready by a shim up to b555b41 */
         s->memory_limit = run->memory_limit;

@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "agent/process/os_process_cpu.h"
 #include "agent/sys/os_socket.h"
 #include "proto/base/text.h"
 
@@ -153,6 +154,8 @@ bool os_port_served(uint16_t port)
 struct session_sockets {
     unsigned long inodes[SESSION_SOCKETS_MAX];
     size_t count;
+    uint64_t cpu_us;
+    bool is_busy;
 };
 
 static void add_sockets(struct session_sockets *sockets, pid_t pid)
@@ -185,8 +188,10 @@ static void list_sockets(struct session_sockets *sockets, pid_t session)
     while ((entry = readdir(proc)) != NULL) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
 
-        if (pid > 0 && getsid(pid) == session)
+        if (pid > 0 && getsid(pid) == session) {
             add_sockets(sockets, pid);
+            (void)os_process_add_cpu(pid, &sockets->cpu_us, &sockets->is_busy);
+        }
     }
     closedir(proc);
 }
@@ -223,7 +228,8 @@ static void choose_listener(const char *path, const struct session_sockets *sock
             continue;
         if (strtoul(state, NULL, 16) != TCP_LISTEN)
             break; /* the listeners come first */
-        found = (struct os_listener){(uint16_t)strtoul(port, NULL, 16), is_loopback(address)};
+        found = (struct os_listener){.port = (uint16_t)strtoul(port, NULL, 16),
+                                     .is_loopback = is_loopback(address)};
         if (has_socket(sockets, strtoul(inode, NULL, 10)) && is_preferred(found, *best, wanted))
             *best = found;
     }
@@ -238,6 +244,8 @@ struct os_listener os_port_find_listener(pid_t session, uint16_t wanted)
     list_sockets(&sockets, session);
     choose_listener("/proc/net/tcp", &sockets, wanted, &best);
     choose_listener("/proc/net/tcp6", &sockets, wanted, &best);
+    best.is_busy = sockets.is_busy;
+    best.cpu_us = sockets.cpu_us;
     return best;
 }
 

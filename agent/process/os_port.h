@@ -50,6 +50,8 @@ enum os_port_use os_port_find_use(struct os_ports *ports, uint16_t port);
 struct os_listener {
     uint16_t port; /* 0: there is none */
     bool is_loopback;
+    uint64_t cpu_us; /* that those processes and their ended children have used */
+    bool is_busy;    /* one of them runs, or waits for a core or a disk */
 };
 
 /* Where the processes of @session listen for TCP: on @wanted if they do, and otherwise on the

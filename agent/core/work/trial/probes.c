@@ -116,6 +116,8 @@ bool probes_judge_result(struct work *work, struct process *process,
 
     if (!health_awaits(&process->health, event->which, event->ticket))
         return event->success;
+    if (event->which == HEALTH_READINESS)
+        port_advice_take_probe(work, process, event);
     if (event->which == HEALTH_LIVENESS && event->success &&
         process == instance_newest(process->instance))
         process->instance->trial->restarts.has_passed = true;

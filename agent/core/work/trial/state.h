@@ -3,6 +3,7 @@
 #define COVEY_CORE_WORK_TRIAL_STATE_H
 
 #include "agent/core/work/trial/compare.h"
+#include "agent/core/work/trial/port_advice.h"
 #include "agent/core/work/work.h"
 
 struct visit {    /* the readiness probe's latest answer for the host of its Route (probes.c) */
@@ -42,8 +43,15 @@ struct request_watch { /* the answers since a new version became ready (requests
     enum compare_verdict verdict;
 };
 
+struct missed_port {     /* what a process does instead of opening its only port (port_advice.c) */
+    uint16_t other_port; /* these three as in struct node_event_probe */
+    bool is_other_local, is_idle;
+    mono_t first, last; /* of the probes in a row that have found so */
+};
+
 struct process_trial {
     struct visit visit;
+    struct missed_port missed;
     mono_t asked_at; /* when serving.c last asked where it listens */
 };
 
@@ -59,6 +67,7 @@ struct trials {
     bool reports_trouble;    /* serving.c */
     struct traffic *traffic; /* requests.c */
     size_t traffic_count;
+    char advised[PORT_ADVICE_MAX][NODE_NAME_MAX + 1]; /* the apps; "": free (port_advice.c) */
 };
 
 #endif

@@ -533,4 +533,5 @@ void work_judge(struct work *work)
         if (is_concerned(work, g))
             judge_group(work, g);
     serving_report_trouble(work);
+    port_advice_report(work);
 }
