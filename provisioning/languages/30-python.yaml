@@ -21,93 +21,117 @@ dependencies:
 build:
   # The pinned Python was compiled with clang, and would call that for extensions.
   - - when: pinned
-      value: |
-        ${download:python}/bin/python3 -m venv .venv
-        export CC=gcc CXX=g++
-    - {value: python3 -m venv .venv, packages: python3, buildPackages: python3-venv}
+      install: ${download:python}/bin/python3 -m venv .venv
+      build: export CC=gcc CXX=g++
+    - {install: python3 -m venv .venv, packages: python3, buildPackages: python3-venv}
   - - value: |
         . .venv/bin/activate
         export MAX_CONCURRENCY=${BUILD_JOBS:-1} CMAKE_BUILD_PARALLEL_LEVEL=${BUILD_JOBS:-1}
+        touch "$TMPDIR/installing"
   # An installer stays out of the app's venv, where it would change the versions of libraries.
   - - files: [uv.lock, poetry.lock, Pipfile]
       unless: [{files: [requirements.txt]}]
-      value: |
+      install: |
         python -m venv "$TMPDIR/tools"
         tools=$TMPDIR/tools/bin
-  - - {files: [requirements.txt], value: pip install -r requirements.txt}
+  - - {files: [requirements.txt], install: pip install -r requirements.txt}
     # Only pip asks piwheels, whose wheels have other hashes than those in a lock file.
     - files: [uv.lock]
       when: 32-bit
-      value: |
+      install: |
         "$tools/pip" install uv
         "$tools/uv" export --python .venv/bin/python --frozen --no-dev --no-hashes >"$TMPDIR/locked.txt"
         pip install -r "$TMPDIR/locked.txt"
     - files: [uv.lock]
-      value: |
+      install: |
         "$tools/pip" install uv
         "$tools/uv" sync --python .venv/bin/python --frozen --no-dev --inexact --compile-bytecode --link-mode copy
     - files: [poetry.lock]
       when: 32-bit
       buildPackages: gcc, libc6-dev, python3-dev, libffi-dev
-      value: |
+      install: |
         "$tools/pip" install poetry poetry-plugin-export
         "$tools/poetry" export --only main --without-hashes --output "$TMPDIR/locked.txt"
         pip install -r "$TMPDIR/locked.txt"
     - files: [poetry.lock]
-      value: |
+      install: |
         "$tools/pip" install poetry
         "$tools/poetry" install --only main --no-root --compile
     - files: [Pipfile]
-      value: |
+      install: |
         "$tools/pip" install pipenv
         [ -f Pipfile.lock ] || "$tools/pipenv" lock
         "$tools/pipenv" requirements >"$TMPDIR/locked.txt"
         pip install -r "$TMPDIR/locked.txt"
-    - {files: [pyproject.toml], pattern: '^\[(build-system|project\.scripts|tool\.setuptools)', value: pip install .}
-    - {files: [setup.py], value: pip install .}
+    # The venv has a copy of the app, so it keeps what is needed to make the next one without the internet.
+    - all: [is-package]
+      install: |
+        pip install .
+        python -c 'import os, tomllib
+        project = tomllib.load(open("pyproject.toml", "rb")) if os.path.exists("pyproject.toml") else {}
+        print(*project.get("build-system", {}).get("requires", ["setuptools"]), "wheel", sep="\n")' >"$TMPDIR/listed.txt"
+        pip wheel --quiet --wheel-dir .venv/wheels -r "$TMPDIR/listed.txt" || true
+      build: |
+        again="pip install --quiet --no-deps --force-reinstall ."
+        [ -z "$BUILD_REUSED" ] || $again --no-index --find-links .venv/wheels 2>/dev/null || $again
     # This project is no package, and pip would refuse to make one of several modules.
     - files: [pyproject.toml]
-      value: |
+      install: |
         python -c 'import sys, tomllib
         for line in tomllib.load(sys.stdin.buffer).get("project", {}).get("dependencies", []):
             print(line)' <pyproject.toml >"$TMPDIR/listed.txt"
         pip install -r "$TMPDIR/listed.txt"
+  - - value: |
+        cat >>"$TMPDIR/dependencies" <<END
+        keep .venv
+        from *requirements* *constraints* pyproject.toml setup.py setup.cfg Pipfile* *.lock uv.toml *.whl *.tar.gz
+        from $(sed -nE 's,^(-[rc]|--requirement|--constraint)[ =]*(.*/)?,,p' requirements.txt 2>/dev/null | tr '\r\n' '  ')
+        move bin pyvenv.cfg *.pth *.egg-link __editable__* direct_url.json
+        END
+  # Every change counts if the installer has copied code of the app, or has written files among it.
+  - - {all: [is-package], unless: [{files: [requirements.txt, uv.lock, poetry.lock, Pipfile]}]}
+    - install: |
+        if grep -qsE '"dir_info": *[{]("editable": *false)?[}]' .venv/lib/*/site-packages/*/direct_url.json ||
+          find . -name '.?*' -prune -o -name '*.egg-info' -prune -o -type f -cnewer "$TMPDIR/installing" \
+            ! -name '*.pyc' ! -name '*.lock' -print | grep -q .
+        then echo 'from *' >>"$TMPDIR/dependencies"; fi
   # Settings often insist on these variables, which collectstatic does not use.
-  - - files: [manage.py]
+  - - all: [django, {files: ["**/*.py"], except: not-the-app, pattern: 'STATIC_ROOT|django_(on_)?heroku|STORAGES?\b'}]
       value: |
-        SECRET_KEY=build DJANGO_SECRET_KEY=build DATABASE_URL=sqlite://:memory: python manage.py collectstatic --no-input ||
+        SECRET_KEY=build DJANGO_SECRET_KEY=build DATABASE_URL=sqlite://:memory: python \p collectstatic --no-input ||
           echo "collectstatic has failed, so static files may be missing"
+django: [{files: [manage.py, "*/manage.py"], except: not-the-app, pattern: "django|DJANGO"}]
+is-package:
+  - {files: [pyproject.toml], pattern: '^\[(build-system|project\.scripts|tool\.setuptools)'}
+  - {files: [setup.py]}
 
 web:
   - {files: [Procfile], pattern: '^wsgi: *([A-Za-z0-9_.:]+)', value: 'gunicorn \1', then: gunicorn}
-  - files: [manage.py]
-    pattern: 'DJANGO_SETTINGS_MODULE.,[[:space:]]*.([A-Za-z0-9_]+)\.settings'
-    value: python manage.py migrate --no-input && gunicorn \1.wsgi
-    then: gunicorn
+  - all: [django-project, {uses: channels|daphne}, {files: ["*/asgi.py", "*/*/asgi.py"]}]
+    value: python \p migrate --no-input && uvicorn \1.asgi:application --app-dir \d --host $HOST --port $PORT
+    then: uvicorn
+  - {all: [django-project, {files: [manage.py]}], value: 'python manage.py migrate --no-input && gunicorn \1.wsgi', then: gunicorn}
+  - {all: [django-project], value: 'cd \d && python manage.py migrate --no-input && gunicorn \1.wsgi', then: gunicorn}
+  # Flask-SocketIO chooses its server by the installed packages, as it does for its author.
+  - all: [runs-socketio, {files: [migrations/alembic.ini]}, {uses: flask.migrate}]
+    value: flask --app \m db upgrade && python .serve.py \m
+    then: main-block
+  - {all: [runs-socketio], value: 'python .serve.py \m', then: main-block}
   - all: [flask, {files: [migrations/alembic.ini]}, {uses: flask.migrate}]
     value: flask --app \m:\1 db upgrade && gunicorn --pythonpath src \m:\1
     then: gunicorn
   # gunicorn would skip the main block. So that runs, with Waitress in place of the development server.
   - all: [prepares-in-main, flask]
     unless: [drops-tables]
-    build: |
-      pip install waitress
-      cat >.serve.py <<'END'
-      import flask, os, runpy, sys, waitress
-      flask.Flask.run = lambda app, *_, **__: waitress.serve(
-          app, host=os.environ["HOST"], port=os.environ["PORT"], trusted_proxy="*",
-          trusted_proxy_headers="x-forwarded-proto", clear_untrusted_proxy_headers=False)
-      sys.path.insert(1, os.path.abspath("src"))
-      runpy.run_module(sys.argv.pop(), run_name="__main__", alter_sys=True)
-      END
     value: python .serve.py \m
+    then: main-block
   - {all: [flask], value: 'gunicorn \m:\1 --pythonpath src', then: gunicorn}
   - files: [app.py, main.py, server.py, "*.py", "*/main.py", "*/app.py"]
     except: not-the-app
     pattern: '^([A-Za-z_]+)(: *[A-Za-z]+)? *= *(fastapi\.)?(FastAPI|Starlette|Quart)\('
     unless: [other-program]
     value: uvicorn \m:\1 --host $HOST --port $PORT
-    build: pip install uvicorn
+    then: uvicorn
   - files: [streamlit_app.py, app.py, main.py]
     pattern: '^import streamlit'
     value: streamlit run \p --server.address $HOST --server.port $PORT --server.headless true
@@ -118,8 +142,81 @@ web:
     unless: [other-program]
     value: gunicorn '\m:create_app()' --pythonpath src
     then: gunicorn
-  - {files: [app.py, main.py, server.py], value: python \f.py}
-gunicorn: {build: pip install gunicorn}
+  - files: [bot.py, main.py, app.py, run.py]
+    all: [bot-library]
+    unless: [may-listen]
+    value: python \p
+    worker: true
+    note: 'it opens no port, so it runs as a worker. If it is a web server, commit a Procfile with the line "web: COMMAND"'
+  - {files: [app.py, main.py, server.py], all: [binds-localhost], value: python \f.py, proxy: true}
+  - {files: [app.py, main.py, server.py, bot.py], value: python \f.py}
+gunicorn: {install: pip install gunicorn}
+uvicorn: {install: pip install uvicorn websockets}
+django-project:
+  - files: [manage.py, "*/manage.py"]
+    except: not-the-app
+    pattern: 'DJANGO_SETTINGS_MODULE.,[[:space:]]*.([A-Za-z0-9_]+)\.settings'
+runs-socketio:
+  - files: [app.py, main.py, server.py, run.py, "*.py"]
+    except: not-the-app
+    pattern: '^[[:blank:]]*[A-Za-z_]*([Ii][Oo]|[Ss]ocket)\.run\( *[a-z_=]*app'
+    all: [{uses: flask.socketio}]
+    unless: [drops-tables]
+# Waitress has no WebSockets. An app with them keeps its own server, without the debugger.
+main-block:
+  install: pip install waitress
+  build: |
+    cat >.serve.py <<'END'
+    import importlib.util, os, runpy, sys
+    sys.path.insert(1, os.path.abspath("src"))
+    module = sys.argv.pop()
+    source = open(module + ".py", "rb").read() if os.path.exists(module + ".py") else b""
+    if b"\neventlet.monkey_patch(" in source:  # before anything else is imported
+        import eventlet; eventlet.monkey_patch()
+    if b"\nmonkey.patch_all(" in source:
+        import gevent.monkey; gevent.monkey.patch_all()
+    import flask, waitress
+    address = {"host": os.environ["HOST"], "port": int(os.environ["PORT"])}
+    plain = {**address, "debug": False, "use_reloader": False}
+    run = flask.Flask.run
+    def behind_proxy(app):  # or it would take its own https:// pages for another origin
+        from werkzeug.middleware.proxy_fix import ProxyFix
+        app.wsgi_app = ProxyFix(app.wsgi_app, x_for=0, x_proto=1)
+        return app
+    if importlib.util.find_spec("flask_socketio"):
+        import flask_socketio, inspect
+        run_io = flask_socketio.SocketIO.run
+        allow = {"allow_unsafe_werkzeug": True} if "allow_unsafe" in inspect.getsource(run_io) else {}
+        flask_socketio.SocketIO.run = lambda io, app, *_, **__: run_io(
+            io, behind_proxy(app), **plain, **(allow if io.async_mode == "threading" else {}))
+    if any(map(importlib.util.find_spec, ["flask_socketio", "simple_websocket"])):
+        flask.Flask.run = lambda app, *_, **__: run(behind_proxy(app), **plain, threaded=True)
+    else:
+        flask.Flask.run = lambda app, *_, **__: waitress.serve(
+            app, **address, threads=64, connection_limit=500, trusted_proxy="*",
+            trusted_proxy_headers="x-forwarded-proto", clear_untrusted_proxy_headers=False)
+    runpy.run_module(module, run_name="__main__", alter_sys=True)
+    END
+bot-library:
+  - uses: >-
+      discord|discord.py|py.cord|nextcord|disnake|hikari|python.telegram.bot|pytelegrambotapi|aiogram|telethon|pyrogram|twitchio|praw|tweepy|mastodon.py|matrix.nio|slack.bolt|schedule|apscheduler
+may-listen:
+  - files: ["**/*.py"]
+    except: not-the-app
+    pattern: '\bPORT\b|[( ]port *=|[Ss]erver?\(|\.listen\(|run_app\(|run_webhook|^ *(from|import) (flask|fastapi|quart|bottle|tornado|sanic|dash|gradio|streamlit|nicegui|cherrypy)\b'
+binds-localhost:
+  - files: [app.py, main.py, server.py]
+    pattern: '([Ss]erver?|run|run_app)\(.*["''](localhost|127\.0\.0\.1)["'']'
+    unless: [{files: [app.py, main.py, server.py], pattern: 'debug *= *True|0\.0\.0\.0|environ|getenv'}]
+has-streams:
+  - {uses: flask.sock|flask.socketio|flask.sse|simple.websocket}
+  - {files: ["**/*.py"], except: not-the-app, pattern: 'text/event-stream'}
+# One open request would block gunicorn's default worker. A Procfile's choice stands unless the app has streams.
+needs-threads:
+  - unless:
+      - {files: [gunicorn.conf.py], pattern: '^(threads|worker_class)'}
+      - {files: [Procfile], pattern: 'gunicorn.* (-c|--config)'}
+      - {files: [Procfile], pattern: '^web', unless: [has-streams]}
 flask:
   - files: [app.py, main.py, server.py, wsgi.py, "*.py"]
     except: not-the-app
@@ -142,6 +239,9 @@ prepares-in-main:
 drops-tables: [{files: ["*.py", "src/*/*.py", "*.sql", "*/*.sql"], except: not-the-app, pattern: 'drop_all|DROP TABLE|drop table'}]
 
 rules:
+  # gunicorn touches a temporary file every second, which would wear out the card.
+  - {all: [needs-threads], env: [GUNICORN_CMD_ARGS=--worker-tmp-dir /dev/shm --threads 64]}
+  - {unless: [needs-threads], env: [GUNICORN_CMD_ARGS=--worker-tmp-dir /dev/shm]}
   - files: [app.py, main.py, server.py]
     pattern: '^(from|import) (flask|fastapi|streamlit)([ .,]|$)'
     unless: [{when: processes}, {files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}]
@@ -195,14 +295,37 @@ rules:
   - all: [prepares-in-main, drops-tables]
     unless: [{when: processes}]
     note: 'warning: the main block of \p is not run, because it may drop tables. Create them once yourself'
-  - files: ["*/settings.py"]
+  - files: ["*/settings.py", "*/*/settings.py"]
+    except: not-the-app
     pattern: '^ALLOWED_HOSTS *= *\[[-A-Za-z0-9.,:"''[:space:]]*\] *(#.*)?$'
-    unless: [{files: ["*/settings.py"], pattern: '^ALLOWED_HOSTS.*\.local["'']|ALLOWED_HOSTS(\.| \+)'}]
+    unless: [{files: ["*/settings.py", "*/*/settings.py"], pattern: '^ALLOWED_HOSTS.*\.local["'']|ALLOWED_HOSTS(\.| \+)'}]
     build: printf '\nALLOWED_HOSTS += [".local"]\n' >>\p
     note: 'the build adds ".local" to ALLOWED_HOSTS in its copy of \p. Add any other domain to that list yourself'
-  - files: [manage.py]
-    unless: [{uses: whitenoise|servestatic|django.heroku}]
-    note: 'warning: nothing serves Django''s static files. Add WhiteNoise to the app'
+  # runserver finds static files with these handlers. Hashed names exist only in STATIC_ROOT.
+  - all: [django]
+    unless: [{files: ["**/*.py"], except: not-the-app, pattern: '^[^#]*(WhiteNoise|ServeStatic|django_(on_)?heroku|dj_static)'}]
+    build: |
+      for file in $(grep -ls '^application *=' \d/*/[aw]sgi.py); do cat >>"$file" <<'END'
+
+      def _serve_static_files(application):  # added by Covey
+          from django.conf import settings
+          from django.contrib.staticfiles import handlers
+          from django.http import Http404
+          from django.views import static
+          if not (settings.STATIC_URL or "").strip("/") or "django.contrib.staticfiles" not in settings.INSTALLED_APPS:
+              return application
+          class Handler(handlers.ASGIStaticFilesHandler if __file__.endswith("asgi.py") else handlers.StaticFilesHandler):
+              def serve(self, request):
+                  try:
+                      return super().serve(request)
+                  except Http404:
+                      if not settings.STATIC_ROOT:
+                          raise
+                      return static.serve(request, self.file_path(request.path), settings.STATIC_ROOT)
+          return Handler(application)
+      application = _serve_static_files(application)
+      END
+      done
   - files: [Procfile]
     pattern: '^[a-z]+:.* (\./)?manage\.py collectstatic'
     all: [{files: [manage.py]}]

@@ -33,30 +33,57 @@ build:
   - - files: [package.json]
       key: packageManager
       pattern: '^(pnpm@[0-9.]+|npm@[0-9.]+|yarn@1\.[0-9.]+)'
-      value: npm install --global --prefix .tools \1
+      install: npm install --global --prefix .tools \1
     - files: [package.json]
       key: packageManager
       pattern: '^yarn@([0-9.]+)'
-      value: npm install --global --prefix .tools @yarnpkg/cli-dist@\1
-    - {all: [pnpm], files: [pnpm-lock.yaml], pattern: '^lockfileVersion: .?6', value: npm install --global --prefix .tools pnpm@8}
-    - {all: [pnpm], value: npm install --global --prefix .tools pnpm@10}
-    - {all: [yarn], files: [yarn.lock], pattern: '^  version: [56]$', value: npm install --global --prefix .tools @yarnpkg/cli-dist@3}
-    - {all: [yarn, modern-yarn], value: npm install --global --prefix .tools @yarnpkg/cli-dist@4}
-    - {all: [yarn], value: npm install --global --prefix .tools yarn@1}
-  - - {all: [pnpm], value: 'CI=true pnpm install --prod=false --store-dir "$HOME/pnpm"'}
+      install: npm install --global --prefix .tools @yarnpkg/cli-dist@\1
+    - {all: [pnpm], files: [pnpm-lock.yaml], pattern: '^lockfileVersion: .?6', install: npm install --global --prefix .tools pnpm@8}
+    - {all: [pnpm], install: npm install --global --prefix .tools pnpm@10}
+    - {all: [yarn], files: [yarn.lock], pattern: '^  version: [56]$', install: npm install --global --prefix .tools @yarnpkg/cli-dist@3}
+    - {all: [yarn, modern-yarn], install: npm install --global --prefix .tools @yarnpkg/cli-dist@4}
+    - {all: [yarn], install: npm install --global --prefix .tools yarn@1}
+  - - {install: 'touch "$TMPDIR/installing"'}
+  - - {all: [pnpm], install: 'CI=true pnpm install --prod=false --store-dir "$HOME/pnpm"'}
     - all: [yarn, modern-yarn]
       env: [YARN_NODE_LINKER=node-modules]
       value: |
         export YARN_NODE_LINKER=node-modules
-        yarn install $([ ! -f yarn.lock ] || echo --immutable)
-    - {all: [yarn], value: yarn install --frozen-lockfile --production=false}
-    - {files: [package-lock.json, npm-shrinkwrap.json], value: npm ci --include=dev --no-audit --no-fund}
-    - {files: [package.json], value: npm install --include=dev --no-audit --no-fund}
+        echo 'keep yarn.lock' >>"$TMPDIR/dependencies"
+      install: yarn install $([ ! -f yarn.lock ] || echo --immutable)
+    - {all: [yarn], install: yarn install --frozen-lockfile --production=false}
+    - {files: [package-lock.json, npm-shrinkwrap.json], install: npm ci --include=dev --no-audit --no-fund}
+    - {files: [package.json], install: npm install --include=dev --no-audit --no-fund}
+  - - value: |
+        cat >>"$TMPDIR/dependencies" <<END
+        keep node_modules .tools
+        from package.json package-lock.json npm-shrinkwrap.json yarn.lock pnpm-*.yaml .npmrc .yarn* .pnpmfile.* patches *.prisma *.tgz
+        copy .cache .tmp .vite* .astro .prisma .package-lock.json .modules.yaml .yarn-* *.tsbuildinfo
+        move .bin .modules.yaml .pnpm-workspace-state*
+        END
+  # Every change counts if the installer copies or compiles code of the app, or writes files among it.
+  - - {all: [installs-own-code], value: 'echo ''from *'' >>"$TMPDIR/dependencies"'}
+    - {files: [package.json], pattern: '"(postinstall|prepare)" *:', unless: [modern-yarn], value: '[ -z "$BUILD_REUSED" ] || npm run --if-present postinstall'}
+    - {files: [package.json], key: scripts.postinstall, value: '[ -z "$BUILD_REUSED" ] || yarn run postinstall'}
+    - install: |
+        if find . -name '.?*' -prune -o -name node_modules -prune -o -type f -cnewer "$TMPDIR/installing" \
+          ! -name '*lock*' ! -name package.json -print | grep -q .
+        then echo 'from *' >>"$TMPDIR/dependencies"; fi
+  - - {files: [package.json], key: scripts.prepare, unless: [modern-yarn], value: '[ -z "$BUILD_REUSED" ] || npm run prepare'}
   - - all: [node-build]
       value: touch "$TMPDIR/start"
       inheritEnv: VITE_*, NEXT_PUBLIC_*, NUXT_PUBLIC_*, PUBLIC_*, REACT_APP_*, VUE_APP_*, GATSBY_*
   - - {files: [package.json], key: scripts.heroku-postbuild, value: npm run heroku-postbuild}
     - {files: [package.json], key: scripts.build, value: npm run build}
+installs-own-code:
+  - {files: [binding.gyp]}
+  - {files: [package.json], key: scripts.install}
+  - {files: [package.json], key: scripts.preinstall, unless: [{files: [package.json], key: scripts.preinstall, pattern: only-allow}]}
+  - {files: [package.json], pattern: '": *"file:'}
+  - files: ["*/package.json", "*/*/package.json"]
+    except: not-the-app
+    pattern: '"(install|postinstall|prepare)" *:'
+    all: [workspaces]
 pnpm:
   - {files: [package.json], key: packageManager, pattern: '^pnpm@'}
   - {files: [pnpm-lock.yaml], unless: [{files: [package.json], key: packageManager}, {files: [package-lock.json]}]}
@@ -70,6 +97,22 @@ modern-yarn:
 web:
   - {all: [declared-site], build: ln -s \1 .site, then: built-site}
   - {files: [package.json], unless: [{files: [package.json], key: ""}], refuse: package.json is not valid JSON. Correct it}
+  - all: [{when: front-end}, node-build]
+    unless: [renders-on-server]
+    build: |
+      for folder in dist dist/*/browser dist/* build out _site .output/public public; do
+        [ -f "$folder/index.html" ] && [ -n "$(find "$folder" -cnewer "$TMPDIR/start" -print -quit)" ] || continue
+        ln -s "$folder" .site
+        break
+      done
+    then: front-end
+  - files: [package.json]
+    key: scripts.start
+    pattern: '^(node|nodemon|tsx|ts-node) '
+    all: [opens-no-port]
+    value: npm start
+    worker: true
+    then: worker
   - {all: [node-start], unless: [development-server], value: npm start}
   - {uses: "@nestjs/core", all: [node-build], value: node dist/main}
   - {uses: "@sveltejs/adapter-node", value: node build}
@@ -84,6 +127,12 @@ web:
     pattern: '\.listen\('
     unless: [{all: [node-build], unless: [server-library, {files: [server.js]}]}]
     value: node \p
+  - files: [bot.js, index.js, main.js, src/bot.js, src/index.js]
+    all: [bot-library, opens-no-port]
+    unless: [node-build]
+    value: node \p
+    worker: true
+    then: worker
   - all: [server-library, node-build]
     refuse: >-
       package.json has \1, but no start script that runs it. Add one, or commit a Procfile with the line "web: COMMAND",
@@ -108,6 +157,23 @@ web:
     refuse: >-
       package.json's start script is a server for development, which would publish the source. Add a build script, or
       commit a Procfile with the line "web: COMMAND"
+worker:
+  note: 'it opens no port, so it runs as a worker. If it is a web server, commit a Procfile with the line "web: COMMAND"'
+# Any other package may start a server by itself.
+opens-no-port:
+  - {all: [bot-library], unless: [may-listen]}
+  - {files: ["*.js", "*.mjs", "src/*.js"], unless: [may-listen, {files: [package.json], pattern: '[Dd]ependencies"|"workspaces"'}]}
+bot-library:
+  - uses: discord\.js|eris|oceanic\.js|telegraf|grammy|node-telegram-bot-api|tmi\.js|mineflayer|whatsapp-web\.js|matrix-bot-sdk|node-cron|node-schedule|cron
+may-listen:
+  - server-library
+  - files: ["**/*.js", "**/*.mjs", "**/*.cjs", "**/*.ts", bin/www]
+    except: not-the-app
+    pattern: '\.listen\(|Server\(|\bserve\(|\bPORT\b'
+renders-on-server:
+  - {uses: "@sveltejs/adapter-node|@astrojs/node|@remix-run/serve|@react-router/serve"}
+  - {files: [package.json], key: scripts.build, pattern: 'nux[ti] build'}
+  - {uses: next, unless: [{files: ["next.config.*"], pattern: 'output: *.export'}]}
 development-server:
   - files: [package.json]
     key: scripts.start
@@ -153,6 +219,6 @@ rules:
     pattern: 'base: *["''](/[A-Za-z0-9_.-]+)'
     note: 'warning: \p: the site looks for its files below \1, but is served at /. Remove "base"'
 path: [.tools/bin, .node/bin, node_modules/.bin]
-env: [NODE_ENV=production, npm_config_cache=/tmp/npm, npm_config_update_notifier=false]
+env: [NODE_ENV=production, npm_config_cache=/tmp/npm, npm_config_update_notifier=false, NODE_DISABLE_COMPILE_CACHE=1]
 inheritEnv: NPM_*, PNPM_*, YARN_*
 caches: [.next/cache, .next/server, node_modules/.cache, node_modules/.vite, node_modules/.vite-temp, .yarn/install-state.gz]

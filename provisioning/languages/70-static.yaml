@@ -6,6 +6,7 @@ unless: [{when: processes, unless: [declared-site]}]
 build:
   - - value: find . -mindepth 1 -name '.*' ! -name .well-known -prune -exec rm -r {} +
 web:
+  - {when: front-end, files: [index.html, public/index.html], unless: [not-a-site], build: ln -s \d .site, then: front-end}
   - all: [declared-site]
     build: ln -s \1 .site
     note: every file in the folder "\1" is public, unless its name begins with a dot

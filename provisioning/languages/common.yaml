@@ -29,6 +29,7 @@ rules:
   - all: [node-build]
     unless: [builds-with-node]
     note: 'warning: package.json''s build script is not run, because the app has another language. Commit its result'
+  - {all: [listens-on-localhost], unless: [listens-elsewhere, {when: front-end}], proxy: true}
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     pattern: REDIS_URL
     except: not-the-app
@@ -40,6 +41,18 @@ rules:
     note: >-
       warning: the app seems to take DATABASE_URL only if it begins with postgres://.
       If it is to use PostgreSQL, run once: ssh covey@PI add postgres --for APP --scheme postgres
+listens-on-localhost:
+  - files: ["*.js", "*.mjs", "src/*.js", "src/*.ts"]
+    except: not-the-app
+    pattern: '\.listen\(([^,()]*, *(["''](localhost|127\.0\.0\.1)["'']|hostname\b)|[{] *port: *[A-Za-z0-9]+ *[}])'
+  - files: ["**/*.go", "**/*.rs"]
+    except: not-the-app
+    pattern: '(ListenAndServe|\.Run|\.Start|bind)\(+"(localhost|127\.0\.0\.1)[:"]'
+# Such an app may keep a second port to itself on purpose.
+listens-elsewhere:
+  - files: ["**/*.js", "**/*.mjs", "**/*.ts", "**/*.go", "**/*.rs"]
+    except: not-the-app
+    pattern: '0\.0\.0\.0|":[0-9]+"|(env\.|[Ee]nv\("|var\(")(PORT|HOST)|flag\.|\.listen\([A-Za-z0-9_]+(\)|, *(\(|function))'
 reads-database-url:
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     pattern: DATABASE_URL
@@ -64,7 +77,7 @@ unclear:
         run a released program from its download (docs/building.md, docs/compose.md)
         run a published image on k3s (docs/k3s.md)
   - files: ["*/package.json", "*/requirements.txt", "*/pyproject.toml", "*/go.mod", "*/Cargo.toml", "*/composer.json"]
-    note: 'If the app is in the folder \d, push that alone: git subtree push --prefix \d REMOTE main'
+    note: 'If the app is in the folder \d, push that alone: git subtree push --prefix \d covey@PI:APP.git main'
   - files: [manage.py]
     pattern: DJANGO_SETTINGS_MODULE
     unless: [{files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}]
@@ -84,6 +97,145 @@ node-start: [{files: [package.json], key: scripts.start}]
 node-build: [{files: [package.json], key: scripts.build}, {files: [package.json], key: scripts.heroku-postbuild}]
 builds-with-node: [] # the recipe for Node.js replaces this
 not-the-app: ["test*/**", "test_*", "conftest*", "example*/**", "docs/**", "*venv/**", "*node_modules/**"]
+
+# ---- an app with parts in folders at its top (recipe_parts.c) ----
+
+has-no-parts: [declared-site, {files: [config.ru, pom.xml, build.gradle, build.gradle.kts, project.clj, build.sbt, mix.exs]}]
+front-ends:
+  - built-front-ends
+  - {files: ["front*/index.html", "client*/index.html", web/index.html, ui/index.html, "front*/public/index.html"]}
+built-front-ends:
+  - files: ["[Ff]ront*/package.json", "*[-_]front*/package.json", "[Cc]lient*/package.json", "*[-_]client/package.json",
+            web/package.json, webapp/package.json, ui/package.json, "*[-_]ui/package.json"]
+    key: scripts.build
+back-ends:
+  - files: ["*/requirements.txt", "*/pyproject.toml", "*/Pipfile", "*/package.json", "*/go.mod", "*/Cargo.toml", "*/composer.json"]
+    except: not-the-app
+# Beside a site at the top, a program in any other folder is taken for a tool.
+named-back-ends:
+  - files: ["back*/requirements.txt", "back*/pyproject.toml", "back*/package.json", "back*/go.mod",
+            server/requirements.txt, server/pyproject.toml, server/package.json, server/go.mod]
+# The top has a command, but not the packages that it needs.
+only-starts-a-folder:
+  - files: [Procfile]
+    unless:
+      - files: [requirements.txt, pyproject.toml, Pipfile, setup.py, package.json, go.mod, Cargo.toml, composer.json, CMakeLists.txt, main.c, server.c]
+  - files: [package.json]
+    key: scripts.start
+    pattern: 'concurrently|npm-run-all|run-p |cd |--prefix|(back[a-z-]*|server|api)/'
+    unless: [installs-folders, {files: [package.json], pattern: '"(express|fastify|koa|hono|socket\.io)" *:'}]
+installs-folders: [workspaces, {files: [package.json], pattern: '"(build|heroku-postbuild|install|postinstall)" *:'}]
+workspaces: [{files: [package.json], key: workspaces}, {files: [pnpm-workspace.yaml]}]
+# A program at the top gets a front end only if nothing else builds it.
+unbuilt-front-end:
+  - all: [built-front-ends]
+    unless:
+      - {all: [installs-folders, node-start]}
+      - {files: ["*/dist/index.html", "*/build/index.html"]}
+serves-front-end:
+  - files: ["**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
+    except: not-the-app
+    pattern: '([Ff]ront[a-z_-]*|[Cc]lient|\bweb|webapp|\bui)["''/]["''/, ]*(dist|build)["''/[:space:]]'
+front-end-rules:
+  - {proxy: true}
+  - files: ["vite.config.*", "*/vite.config.*", "*/vue.config.js", "*/proxy.conf.json", "*/src/setupProxy.js"]
+    pattern: 'replace\(/\^\\/api/, *["'']{2}|["'']\^/api["''] *: *["'']{2}'
+    env: [FRONT_STRIPS=/api]
+# On its author's computer it calls the back end at localhost. Here both have one host name.
+front-end:
+  build: |
+    if [ -e .site ]; then
+      find .site/ -type f \( -name '*.js' -o -name '*.html' \) -exec sed -Ei 's,(http|ws)://(localhost|127\.0\.0\.1):[0-9]{4}\b,,g' {} +
+      { printf 'Status: 200 OK\nContent-Type: text/html\n\n'; cat .site/index.html; } >.site/.page
+    fi
+  scratch: true
+
+# Apache takes the visitors, sends the files of a front end, and passes all else to the web process.
+proxy:
+  value: . $CONFIG_DIR/proxy.sh;
+  packages: apache2-bin, media-types
+  spec: proxy-configuration
+proxy-configuration: |
+  files:
+    - path: proxy.sh
+      content: |
+        # Prints the sockets on which this user listens, such as "0100007F:1F90 INODE".
+        listeners() { cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v uid=$UID '$4 == "0A" && $8 == uid { print $2, $10 }'; }
+        # Apache starts when the program listens, so that the health check waits for that.
+        run_proxy() {
+          until listeners | grep -qvxFf <(echo "$1"); do sleep 0.1; done
+          listeners | grep -q ":$(printf %04X $PORT) " || sleep 1 # it may open several ports
+          sockets=$(listeners | grep -vxFf <(echo "$1") | sort)
+          read -r socket _ < <(grep ":$(printf %04X $PORT) " <<<"$sockets"; echo "$sockets")
+          [[ $socket == 00000000000000000000000001000000:* ]] && host='[::1]' || host=127.0.0.1
+          export BACKEND=http://$host:$((16#$(cut -d: -f2 <<<"$socket"))) FRONT_STRIPS=$FRONT_STRIPS
+          [ "$FRONT_SITE" ] || export FRONT_SITE=/nonexistent
+          /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/proxy.conf
+          kill $$
+        }
+        # A front end without a site has put its files where the program serves them.
+        if [ "$PORT_BACKEND" ] && { [ -z "$FRONT_SITE" ] || [ -e "$FRONT_SITE" ]; }; then
+          export HOST=127.0.0.1 PORT=$PORT_BACKEND
+          earlier=$(listeners)
+          run_proxy "$earlier" &
+        fi
+    - path: proxy.conf
+      content: |
+        ServerRoot /usr/lib/apache2
+        LoadModule mpm_event_module modules/mod_mpm_event.so
+        LoadModule asis_module modules/mod_asis.so
+        LoadModule authz_core_module modules/mod_authz_core.so
+        LoadModule headers_module modules/mod_headers.so
+        LoadModule mime_module modules/mod_mime.so
+        LoadModule proxy_module modules/mod_proxy.so
+        LoadModule proxy_http_module modules/mod_proxy_http.so
+        LoadModule rewrite_module modules/mod_rewrite.so
+        Listen ${self:host}:${port:http}
+        ServerName localhost
+        ServerTokens Prod
+        DefaultRuntimeDir /tmp
+        PidFile /tmp/apache.pid
+        ErrorLog "|/bin/cat"
+        StartServers 1
+        MinSpareThreads 1
+        MaxRequestWorkers 200
+        Timeout 86400
+        LimitRequestBody 0
+        AllowEncodedSlashes NoDecode
+        TypesConfig /etc/mime.types
+        AddCharset utf-8 .css .js .mjs
+        ProxyPreserveHost On
+        ProxyAddHeaders Off
+        <Proxy ${BACKEND}>
+          ProxySet upgrade=websocket flushpackets=on disablereuse=on retry=0
+        </Proxy>
+        <Directory ${FRONT_SITE}>
+          Header set Cache-Control no-cache
+          <Files .page>
+            SetHandler send-as-is
+          </Files>
+        </Directory>
+        # A page that the program lacks is a route of the front end.
+        <If "%{REQUEST_METHOD} == 'GET' && %{HTTP_ACCEPT} =~ m#text/html# && -f '${FRONT_SITE}/.page'">
+          ProxyErrorOverride On 404
+          ErrorDocument 404 /.page
+        </If>
+        RewriteEngine On
+        RewriteCond %{ENV:REDIRECT_STATUS} =404
+        RewriteRule ^/\.page$ ${FRONT_SITE}/.page [L]
+        RewriteCond %{REQUEST_METHOD} !^(GET|HEAD)$ [OR]
+        RewriteCond %{HTTP:Upgrade} . [OR]
+        RewriteCond %{REQUEST_URI} /\.(?!well-known/)
+        RewriteRule ^ - [S=3]
+        RewriteCond ${FRONT_SITE}$0 -f
+        RewriteRule .* ${FRONT_SITE}$0 [L]
+        RewriteCond ${FRONT_SITE}$0/index.html -f
+        RewriteRule .* ${FRONT_SITE}$0/index.html [L]
+        RewriteCond ${FRONT_SITE}$0.html -f
+        RewriteRule .* ${FRONT_SITE}$0.html [L]
+        RewriteCond %{THE_REQUEST} "^\S+ (?:https?://[^/]*)?(?:${FRONT_STRIPS}(?=/))?(/[^? ]*)"
+        RewriteRule ^ ${BACKEND}%1 [P,NE]
+        RewriteRule ^ - [R=400]
 
 # Serves the folder that the build has linked to as .site.
 site:

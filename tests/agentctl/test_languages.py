@@ -19,6 +19,7 @@ ENVIRONMENT = {**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYS
                   for what in ("NAME", "EMAIL")}}
 PAGE = {"index.html": "page"}
 FLASK = {"app.py": "app = Flask(__name__)\n"}
+DJANGO = {"manage.py": "('DJANGO_SETTINGS_MODULE', 'a.settings')", "requirements.txt": "django"}
 VITE = {"dev": "vite", "build": "vite build"}
 MAIN = 'if __name__ == "__main__":\n    init_db()\n    app.run()\n'
 
@@ -31,6 +32,10 @@ def package(scripts: dict[str, str] | None = None, **fields: object) -> Files:
 
 def python(*requirements: str) -> Files:
     return {**FLASK, "requirements.txt": "\n".join(requirements)}
+
+
+def inside(folder: str, files: Files) -> Files:
+    return {f"{folder}/{name}": text for name, text in files.items()}
 
 
 class Languages(unittest.TestCase):
@@ -94,7 +99,7 @@ class Languages(unittest.TestCase):
 
     def test_an_unclear_app_is_told_its_choices(self) -> None:
         self.refuses({"Dockerfile": ""}, "(?s)builds no images.*Procfile.*k3s")
-        self.refuses({"api/go.mod": ""}, "subtree push --prefix api")
+        self.refuses({"api/go.mod": "", "jobs/go.mod": ""}, "subtree push --prefix api .*:shop.git")
         self.refuses({**PAGE, "Procfile.txt": "web: a"}, "git mv Procfile.txt Procfile")
         self.refuses({**PAGE, "package.json": "{,}"}, "not valid JSON")
         self.refuses(package(VITE, dependencies={"express": "5"}), "has express, but no start")
@@ -127,9 +132,54 @@ class Languages(unittest.TestCase):
         self.gets({**FLASK, "a/settings.py": "ALLOWED_HOSTS = [\n  'a.org',\n]"}, 'adds ".local"')
         self.gets({"go.mod": "", "a.go": "func main() {}"}, r"(?s)-ldflags=-w.*go install \./\.\n")
 
+    def test_the_default_servers_take_open_connections(self) -> None:
+        own = {"Procfile": "web: gunicorn app:app"}
+        self.gets(python("flask"), "--threads 64")
+        self.gets({**python("flask"), **own}, "gunicorn", lacks="--threads")
+        self.gets({**python("flask-sock"), **own}, "--threads 64")
+        self.gets({**python("flask"), "gunicorn.conf.py": "threads = 2"}, "gunicorn", lacks="--threads")
+        self.gets({**python("Flask-SocketIO"), "app.py": "    socketio.run(app)"}, ".serve.py app")
+        self.gets({**DJANGO, "requirements.txt": "channels", "a/asgi.py": ""}, "uvicorn a.asgi")
+
+    def test_static_files_of_django(self) -> None:
+        self.gets(DJANGO, "StaticFilesHandler", lacks="collectstatic|warning")
+        self.gets({**DJANGO, "a/settings.py": "STATIC_ROOT = 'WhiteNoiseMiddleware'"},
+                  "collectstatic", lacks="StaticFilesHandler")
+        self.gets({**python("flask"), "manage.py": "import flask_script"}, "gunicorn", lacks="Static")
+
+    def test_a_program_without_a_port_is_a_worker(self) -> None:
+        bot = {**package(dependencies={"discord.js": "14"}), "a.js": "client.login()"}
+        self.gets(bot, "runs as a worker", lacks="Route")
+        self.gets({"requirements.txt": "aiogram", "bot.py": ""}, "python bot.py", lacks="Route")
+        self.gets({**bot, "alive.js": "server.listen(8080)"}, "Route", lacks="a worker")
+        self.gets({**bot, **package(dependencies={"unknown": "1"})}, "Route", lacks="a worker")
+
+    def test_a_server_on_localhost_gets_a_proxy(self) -> None:
+        local = {**package(), "a.js": "server.listen(3000, 'localhost')"}
+        self.gets(local, "proxy.sh; npm start")
+        self.gets({**local, "b.js": "main.listen(process.env.PORT)"}, "npm start", lacks="proxy")
+
+    def test_parts_in_folders_are_one_app(self) -> None:
+        front, back = inside("frontend", package(VITE)), inside("backend", python("flask"))
+        both = r"(?s)proxy.sh; gunicorn.*buildDir}/backend\n.*backend/.venv/bin.*cd ./frontend"
+        self.gets({**front, **back}, both, lacks="warning")
+        self.gets({**front, **back, **package({"start": "concurrently a b"})}, both)
+        self.gets({**front, **back, **package({"build": "npm run build --prefix frontend"})}, both)
+        self.gets({**front, **python("flask")}, r"(?s)proxy.sh; gunicorn.*buildDir}\n.*cd ./frontend")
+        self.gets({**package(VITE), **back}, r"(?s)proxy.sh; gunicorn.*buildDir}/./.site")
+        self.gets({**front, **back, "Procfile": "web: cd backend && gunicorn a"},
+                  r"(?s)buildDir}\n.*backend/.venv/bin")
+        self.gets({**front, **back, "backend/pages.py": "'../frontend/dist'"}, "cd ./frontend",
+                  lacks="proxy")
+        self.gets({**back, **inside("frontend", package({"build": "next build"}, dependencies={"next": "15"}))},
+                  'warning: the front end in the folder "frontend" is left out', lacks="proxy")
+        self.gets({**front, **package({"start": "node a", "build": "make"})}, "npm start",
+                  lacks="frontend")
+        self.gets({**back, "Procfile": "web: ./serve"}, "Procfile alone", lacks="backend")
+
     def test_declarations_are_honoured(self) -> None:
         self.gets(package(packageManager="yarn@4.9.1"), "(?s)cli-dist@4.9.1.*--immutable")
-        self.gets(package(packageManager="pnpm@9.1.0+sha512.1"), r"pnpm@9.1.0\n.*pnpm install")
+        self.gets(package(packageManager="pnpm@9.1.0+sha512.1"), r"(?s)pnpm@9.1.0\n.*pnpm install")
         library = {"require": {"php": "8", "ext-intl": "*"}, "require-dev": {"ext-ldap": "*"}}
         self.gets({"index.php": "", "composer.lock": json.dumps({"packages": [library]}, indent=4)},
                   "php-intl", lacks="php-ldap")

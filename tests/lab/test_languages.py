@@ -13,6 +13,16 @@ from flock import eventually
 SCRIPT = '<?php $password = "hidden"; echo "sent ", $_SERVER["HTTPS"];'
 PRINTER = '#include <stdio.h>\n#include <unistd.h>\nint main(void) { puts("from C"); pause(); }\n'
 
+# It has a fixed port on localhost, and moves a temporary file to its own folder.
+API = """const fs = require("fs"), upload = require("os").tmpdir() + "/upload"
+require("http").createServer((request, response) => {
+  if (request.url == "/events") return response.write("tick\\n")
+  if (request.url == "/upload") fs.writeFileSync(upload, ""), fs.renameSync(upload, "kept")
+  else if (!request.url.startsWith("/api/")) response.statusCode = 404
+  response.end(`VERSION ${request.method} ${request.url} ${request.headers.host}`)
+}).listen(5000, "localhost")
+"""
+
 
 class Languages(AppTest):
     def describe(self, app: str, path: str, field: str = "%{http_code}") -> str:
@@ -69,6 +79,29 @@ class Languages(AppTest):
         self.expect("spa", "/jobs/1", "page")
         self.config("spa", "set", "VITE_NAME=2")
         self.expect("spa", "/", "page2")
+
+    @unittest.skipUnless(shutil.which("npm"), "provisioning/packages.sh recipes")
+    def test_a_back_end_and_a_front_end_are_one_app(self) -> None:
+        build = "mkdir dist && printf page >dist/index.html && cp main.js dist"
+        self.push("pair", {
+            "backend/package.json": json.dumps({"scripts": {"start": "node api.js"}}),
+            "backend/api.js": API.replace("VERSION", "one"),
+            "frontend/package.json": json.dumps({"scripts": {"build": build}}),
+            "frontend/main.js": 'fetch("http://localhost:5000/api/a")'})
+        self.expect("pair", "/", "page")
+        self.assertEqual(self.get("pair", "/main.js"), 'fetch("/api/a")')
+        self.assertEqual(self.get("pair", "/jobs/1", "-H", "Accept: text/html", "-w", "%{http_code}"),
+                         "page200")
+        self.assertEqual(self.describe("pair", "/gone"), "404")
+        self.assertEqual(self.get("pair", "/api/a%2Fb%20c%3F?d=%26", "-d", "e"),
+                         "one POST /api/a%2Fb%20c%3F?d=%26 pair.local")
+        self.assertEqual(self.get("pair", "/upload"), "one GET /upload pair.local")
+        with self.assertRaisesRegex(flock.NoAnswer, "with 5 bytes received"):
+            self.get("pair", "/events", "-m", "5")
+        said = self.push("pair", {"backend/api.js": API.replace("VERSION", "two")})
+        self.expect("pair", "/api/", "two GET /api/ pair.local")
+        self.assertIn("none is installed", self.shell("builds", "pair").stdout)
+        self.assertNotRegex(said, "probe|not applied|error|covey@PI")
 
     @unittest.skipUnless(Path("/usr/share/doc/php-pgsql").exists(),
                          "provisioning/packages.sh recipes")

@@ -177,9 +177,10 @@ static void check_rules(const struct tree_node *parent, const struct tree_node *
                         const struct tree_node *common)
 {
     static const char *const keys[] = {
-        "files",  "except", "key",      "pattern",       "uses",    "when", "all",
-        "unless", "value",  "packages", "buildPackages", "build",   "env",  "inheritEnv",
-        "note",   "refuse", "needs64",  "spec",          "scratch", "then", NULL};
+        "files",   "except",     "key",     "pattern",  "uses",          "when",
+        "all",     "unless",     "value",   "packages", "buildPackages", "build",
+        "env",     "inheritEnv", "note",    "refuse",   "needs64",       "spec",
+        "scratch", "then",       "install", "worker",   "proxy",         NULL};
     static const char *const naming[] = {"detect", "all", "unless", "except", "spec", "then", NULL};
 
     for (const struct tree_node *node = parent->first; node != NULL; node = node->next) {

@@ -49,6 +49,9 @@ json_t *apps_read_platform(const struct context *context, struct recipe_platform
         if (member_string(member, "architecture")[0] != '\0' &&
             !member_is(member, "role", "witness"))
             json_array_append(architectures, json_object_get(member, "architecture"));
+        if (member_true(member, "self"))
+            snprintf(platform->host, sizeof platform->host, "%s.local",
+                     member_string(member, "name"));
     }
     json_decref(members);
     platform->debian = strtol(release, NULL, 10) >= 13 ? 13 : 12;

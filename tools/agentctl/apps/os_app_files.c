@@ -1,4 +1,5 @@
 /* import_read_app: reads the files of an app that the recipes ask for. */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,16 @@ static enum need find_need(json_t *globs, const char *path)
     return need;
 }
 
+/* A folder at the top may hold a part of the app, and so needs the files that an app does. */
+static enum need find_need_in_folder(const json_t *named, json_t *globs, const char *path)
+{
+    const char *slash = strchr(path, '/');
+
+    if (slash == NULL || path[0] == '.' || text_starts_with(path, "node_modules/"))
+        return NEED_NOTHING;
+    return json_object_get(named, slash + 1) != NULL ? NEED_CONTENT : find_need(globs, slash + 1);
+}
+
 /* A path gets into messages and shell commands. False: @path had to be changed for that. */
 static bool make_plain(char *path)
 {
@@ -36,8 +47,10 @@ static bool make_plain(char *path)
     return was_plain;
 }
 
-/* Adds each file of @listing that a glob matches to @read or to @unread. False: out of memory. */
-static bool sort_files(struct child_result *listing, json_t *globs, json_t *read, json_t *unread)
+/* Adds each file of @listing that a glob matches to @read or to @unread. With @named, it adds those
+ * that are needed in a folder instead. False: out of memory. */
+static bool sort_files(struct child_result *listing, const json_t *named, json_t *globs,
+                       json_t *read, json_t *unread)
 {
     unsigned long total = 0;
     bool is_complete = globs != NULL;
@@ -46,16 +59,19 @@ static bool sort_files(struct child_result *listing, json_t *globs, json_t *read
         char *record = listing->output + at; /* "MODE blob ID SIZE\tPATH" */
         char *path = strchr(record, '\t') + 1;
         unsigned long size = strtoul(record + strlen("100644 blob ") + COMMIT_TEXT, NULL, 10);
-        enum need need = find_need(globs, path);
+        enum need need =
+            named != NULL ? find_need_in_folder(named, globs, path) : find_need(globs, path);
         bool fits = size <= SEARCHED_FILE_MAX && total + size <= SEARCHED_TOTAL_MAX;
+        char plain[PATH_MAX];
 
         if (need == NEED_NOTHING || json_object_get(read, path) != NULL)
             continue;
-        if (make_plain(path) && need == NEED_CONTENT && fits) {
+        snprintf(plain, sizeof plain, "%s", path);
+        if (make_plain(plain) && need == NEED_CONTENT && fits) {
             total += size;
-            is_complete &= json_object_set_new(read, path, json_null()) == 0;
-        } else {
-            is_complete &= json_object_set_new(unread, path, json_string("")) == 0;
+            is_complete &= json_object_set_new(read, plain, json_null()) == 0;
+        } else if (named == NULL || strcmp(plain, path) == 0) {
+            is_complete &= json_object_set_new(unread, plain, json_string("")) == 0;
         }
     }
     return is_complete;
@@ -68,6 +84,7 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
     const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--long", "--full-tree", name},
                                   .output_max = IMPORT_LISTING_MAX};
     json_t *globs = recipe_list_globs(edition), *unread = json_object();
+    json_t *named = recipe_list_files(edition);
     struct child_result listing;
     int rc;
 
@@ -75,7 +92,10 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
     rc = import_run_git(repo, &call, "list the app's files", &listing, err);
     if (rc == ERR_IO && folder[0] != '\0') /* the owner has written a manifest, but no src yet */
         rc = ERR_NONE;
-    if (rc == ERR_NONE && !sort_files(&listing, globs, files, unread))
+    if (rc == ERR_NONE && !sort_files(&listing, NULL, globs, files, unread))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && edition != EDITION_0_4 &&
+        !sort_files(&listing, named, globs, files, unread))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = import_read_texts(repo, tree, folder, edition != EDITION_0_4, files, err);
@@ -84,5 +104,6 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
     child_result_free(&listing);
     json_decref(unread);
     json_decref(globs);
+    json_decref(named);
     return rc;
 }

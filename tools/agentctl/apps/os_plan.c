@@ -103,11 +103,14 @@ static void free_version(struct version *version)
 
 static void print_notes(const struct planner *p)
 {
-    struct text notes = {0};
+    struct text named = {0}, notes = {0};
 
-    link_advice_fill(text_of(&p->next.plan.notes), p->import->name,
+    link_advice_name_host(text_of(&p->next.plan.notes), p->platform.host, p->import->name, &named);
+    link_advice_fill(text_of(&named), p->import->name,
                      member_string(p->files, p->changes->settings_path), &notes);
-    print_prefixed(VERDICT_PREFIX, text_of(notes.failed ? &p->next.plan.notes : &notes));
+    print_prefixed(VERDICT_PREFIX,
+                   text_of(named.failed || notes.failed ? &p->next.plan.notes : &notes));
+    text_free(&named);
     text_free(&notes);
 }
 
@@ -315,8 +318,8 @@ static int plan_kept(struct planner *p, struct err *err)
     if (next[0] != '\0' && p->manifest[0] != '\0' && p->platform.edition == EDITION_CURRENT)
         fprintf(stderr,
                 VERDICT_PREFIX "note: to let %s follow the app and keep your edits, convert it: "
-                               "ssh covey@PI config %s convert, or agentctl import DIR --convert\n",
-                path, p->import->name);
+                               "ssh covey@%s config %s convert, or agentctl import DIR --convert\n",
+                path, p->platform.host[0] != '\0' ? p->platform.host : "PI", p->import->name);
     if (omits_release(p))
         return err_set(err, ERR_CONFLICT,
                        "the Procfile's release step would not run, because your own manifest of "

@@ -22,7 +22,9 @@ static void describe_copy(const struct desired_workload *w, const struct listing
     else if (json_array_size(list->nodes) < 2)
         text_put(out, "no other Pi is there to take a copy\n");
     else
-        text_put(out, "its first copy to another Pi is still to come: see agentctl data\n");
+        text_put(out,
+                 "its first copy to another Pi is still to come: see ssh covey@%s.local data\n",
+                 item->node);
 }
 
 static void describe_failover(const struct listing_item *item, const char *name, struct text *out)

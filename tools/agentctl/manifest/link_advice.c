@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define PLACEHOLDER " --for APP"
+#define LOGIN "covey@"
 #define SCHEME " --scheme "
 #define PATTERN_SIZE 192
 
@@ -47,4 +48,18 @@ void link_advice_fill(const char *notes, const char *app, const char *settings, 
                      (int)(end - options), options);
         line = end + (*end == '\n');
     }
+}
+
+void link_advice_name_host(const char *notes, const char *host, const char *app, struct text *out)
+{
+    for (const char *found; (found = strstr(notes, LOGIN "PI")) != NULL;) {
+        text_put(out, "%.*s" LOGIN "%s", (int)(found - notes), notes,
+                 host[0] != '\0' ? host : "PI");
+        notes = found + strlen(LOGIN "PI");
+        if (text_starts_with(notes, ":APP")) {
+            text_put(out, ":%s", app);
+            notes += strlen(":APP");
+        }
+    }
+    text_put(out, "%s", notes);
 }

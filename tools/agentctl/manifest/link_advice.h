@@ -9,4 +9,8 @@
  * @settings, the text of its settings.yaml, has already. */
 void link_advice_fill(const char *notes, const char *app, const char *settings, struct text *out);
 
+/* Appends @notes with @host in "covey@PI", and with @app in "covey@PI:APP". An empty @host
+ * stays a placeholder. */
+void link_advice_name_host(const char *notes, const char *host, const char *app, struct text *out);
+
 #endif

@@ -8,6 +8,7 @@
 
 #define HEAD "apiVersion: covey.dev/v1\nkind: "
 #define SYSTEM_PATH "/usr/local/bin:/usr/bin:/bin"
+#define TEMPORARY_FILES ".covey-tmp" /* with this cache, the shim sets TMPDIR */
 /* An app often has files in several languages, so all recipes share this list. */
 #define CODE_PATTERNS                                                                              \
     "'*.py', '*.js', '*.mjs', '*.cjs', '*.jsx', '*.ts', '*.tsx', '*.php', '*.rb', '*.sh',\n"       \
@@ -45,13 +46,19 @@ static void put_command(struct text *out, const struct recipe_plan *plan, const 
     text_put(out, "]");
 }
 
+/* What follows the plan's folder in a path. */
+static const char *separate(const struct recipe_plan *plan)
+{
+    return plan->folder[0] != '\0' ? "/" : "";
+}
+
 static void put_environment(struct text *out, const struct recipe_plan *plan, const char *type)
 {
     if (plan->scratch)
         return;
     text_put(out, "  env:\n    - {name: PATH, value: \"");
     for (const struct tree_node *folder = plan->path; folder != NULL; folder = folder->next)
-        text_put(out, "${self:buildDir}/%s:", folder->text);
+        text_put(out, "${self:buildDir}/%s%s%s:", plan->folder, separate(plan), folder->text);
     text_put(out, SYSTEM_PATH "\"}\n");
     text_put(out, "    - {name: DYNO, value: %s.1} # tells an app for Heroku that it is deployed\n",
              type);
@@ -73,9 +80,13 @@ static void put_writable(struct text *out, const struct recipe_plan *plan)
 {
     text_put(out, "    writable: # what it writes beside its code is data\n"
                   "      caches: [");
-    for (const struct tree_node *cache = plan->caches; cache != NULL; cache = cache->next)
-        text_put(out, "'%s'%s", cache->text, cache->next != NULL ? ", " : "");
-    text_put(out, "]\n      code: [" CODE_PATTERNS "]\n");
+    for (const struct tree_node *cache = plan->caches; cache != NULL; cache = cache->next) {
+        bool is_path = strchr(cache->text, '/') != NULL;
+
+        text_put(out, "'%s%s%s', ", is_path ? plan->folder : "", is_path ? separate(plan) : "",
+                 cache->text);
+    }
+    text_put(out, "'" TEMPORARY_FILES "']\n      code: [" CODE_PATTERNS "]\n");
 }
 
 /* A new workload with the command of a removed one waits, because it may be that one renamed
@@ -86,28 +97,58 @@ static void put_process(struct text *out, const char *app, const struct recipe_p
 {
     text_put(out, "spec:\n  command: ");
     put_command(out, plan, command, is_writable(plan) ? app : NULL);
-    text_put(out, "\n  workingDir: ${self:buildDir}%s\n", is_writable(plan) ? "" : " # read-only");
+    text_put(out, "\n  workingDir: ${self:buildDir}%s%s%s\n", plan->runs_in_folder ? "/" : "",
+             plan->runs_in_folder ? plan->folder : "", is_writable(plan) ? "" : " # read-only");
     put_environment(out, plan, type);
     if (plan->packages.size > 0)
         text_put(out, "  packages: [%s]\n", plan->packages.data);
 }
 
+/* Of two ports, one must be named. */
+static const char *name_port(const struct recipe_plan *plan)
+{
+    return plan->has_proxy ? ", port: http" : "";
+}
+
 static void put_service(struct text *out, const struct recipe_plan *plan)
 {
-    text_put(out, "  ports: [{name: http}] # it must listen on $PORT\n");
+    if (plan->has_proxy)
+        text_put(out, "  ports: [{name: http}, {name: backend}] # of proxy.sh, and behind it\n");
+    else
+        text_put(out, "  ports: [{name: http}] # it must listen on $PORT\n");
     if (plan->scratch) {
         text_put(out, "  readinessProbe: {httpGet: {path: /}}\n");
         return;
     }
-    text_put(out, "  readinessProbe: {httpGet: {path: /, acceptClientErrors: true}, "
-                  "timeoutSeconds: 10}\n");
+    text_put(out,
+             "  readinessProbe: {httpGet: {path: /%s, acceptClientErrors: true}, "
+             "timeoutSeconds: 10}\n",
+             name_port(plan));
     if (plan->edition == EDITION_0_4)
         text_put(out,
                  "  updateStrategy: {order: StartFirst} # two versions share $HOME for a moment\n");
 }
 
+/* Equal builds would share one result, which the caches of another app could then have changed. So
+ * the script names its app. A front end's script is an argument, which has a size limit of its own.
+ */
+static void put_script(struct text *out, const char *app, const struct recipe_plan *plan)
+{
+    text_put(out, "    command:\n      - sh\n      - -ec\n      - |\n");
+    if (plan->edition == EDITION_CURRENT)
+        text_put(out, "        # the build of %s\n", app);
+    if (plan->front_script.size > 0)
+        put_lines(out, 8, "sh -ec \"$1\" # the front end");
+    if (plan->folder[0] != '\0')
+        text_put(out, "        cd ./%s\n", plan->folder);
+    put_lines(out, 8, plan->script.data);
+    if (plan->front_script.size > 0)
+        text_put(out, "      - sh\n      - |\n");
+    put_lines(out, 8, plan->front_script.data);
+}
+
 /* What only the first workload has: the data, the release step and the build. */
-static void put_first(struct text *out, const struct recipe_plan *plan)
+static void put_first(struct text *out, const char *app, const struct recipe_plan *plan)
 {
     if (plan->scratch)
         text_put(out, "  data: scratch\n  replicas: 2\n");
@@ -132,12 +173,12 @@ static void put_first(struct text *out, const struct recipe_plan *plan)
         text_put(out, "    packages: [%s]\n", plan->build_packages.data);
     if (plan->inherited.size > 0) /* Only the build of a static site can read its settings. */
         text_put(out, "    inheritEnv: [%s]\n", plan->scratch ? "\"*\"" : plan->inherited.data);
-    text_put(out, "    command:\n      - sh\n      - -ec\n      - |\n");
-    put_lines(out, 8, plan->script.data);
+    put_script(out, app, plan);
     put_lines(out, 2, plan->spec);
-    if (plan->toolchain != NULL)
+    if (plan->toolchain != NULL || plan->front_toolchain != NULL)
         text_put(out, "  downloads:\n");
     put_lines(out, 4, plan->toolchain);
+    put_lines(out, 4, plan->front_toolchain);
 }
 
 static void put_documents(const char *name, const struct recipe_plan *plan, struct text *out)
@@ -150,7 +191,7 @@ static void put_documents(const char *name, const struct recipe_plan *plan, stru
     if (has_first) {
         put_process(out, name, plan, "web", plan->web.data);
         put_service(out, plan);
-        put_first(out, plan);
+        put_first(out, name, plan);
     }
     json_object_foreach(plan->workers, type, command)
     {
@@ -160,14 +201,14 @@ static void put_documents(const char *name, const struct recipe_plan *plan, stru
         if (has_first)
             text_put(out, "  buildFrom: %s\n  dataFrom: %s\n", name, name);
         else
-            put_first(out, plan);
+            put_first(out, name, plan);
         has_first = true;
     }
     if (plan->web.size > 0)
         text_put(out,
                  "---\n" HEAD "Route\nmetadata: {name: %s}\nspec:\n  hosts: [%s.local]\n"
-                 "  service: {name: %s}\n  tls: {issuer: cluster}\n",
-                 name, name, name);
+                 "  service: {name: %s%s}\n  tls: {issuer: cluster}\n",
+                 name, name, name, name_port(plan));
 }
 
 void manifest_write(const char *name, const struct recipe_plan *plan, struct text *out)

@@ -77,10 +77,10 @@ static bool has_word(const char *list, const char *word, size_t length)
     return false;
 }
 
-/* Adds those of the comma-separated @words that @list lacks. */
-static void add_words(struct text *list, const char *words)
+void recipe_add_words(struct text *list, const char *words)
 {
-    for (size_t length; *words != '\0'; words += length + strspn(words + length, ", ")) {
+    for (size_t length; words != NULL && *words != '\0';
+         words += length + strspn(words + length, ", ")) {
         length = strcspn(words, ", ");
         if (!has_word(list->data, words, length))
             text_put(list, "%s%.*s", list->size > 0 ? ", " : "", (int)length, words);
@@ -94,11 +94,25 @@ static void add_lines(struct text *text, const char *value, const struct match *
         text_put(text, "\n");
 }
 
+/* agent-build sets that variable if it has brought the dependencies of an earlier build. */
+static void add_installation(struct text *script, const char *lines, const struct match *match)
+{
+    bool is_one_line = lines != NULL && strchr(lines, '\n') == NULL;
+
+    if (lines == NULL)
+        return;
+    text_put(script, "%s",
+             is_one_line ? "[ \"$BUILD_REUSED\" ] || " : "if [ -z \"$BUILD_REUSED\" ]; then\n");
+    add_lines(script, lines, match);
+    if (!is_one_line)
+        text_put(script, "fi\n");
+}
+
 static void add_variables(struct recipe_plan *plan, const struct tree_node *map)
 {
     for (const struct tree_node *pair = rule_first(map, "env"); pair != NULL; pair = pair->next)
         text_put(&plan->env, "%s\n", pair->text);
-    add_words(&plan->inherited, tree_text(map, "inheritEnv"));
+    recipe_add_words(&plan->inherited, tree_text(map, "inheritEnv"));
 }
 
 /* Where only some Pis have 32 bits, the owner can keep the app off them. */
@@ -130,13 +144,16 @@ static int apply_rule(struct app *app, const struct tree_node *rule, const struc
     struct text reason = {0};
     int rc = ERR_NONE;
 
-    add_words(&plan->packages, tree_text(rule, "packages"));
-    add_words(&plan->build_packages, tree_text(rule, "buildPackages"));
+    recipe_add_words(&plan->packages, tree_text(rule, "packages"));
+    recipe_add_words(&plan->build_packages, tree_text(rule, "buildPackages"));
     add_variables(plan, rule);
+    add_installation(&plan->script, rule_text(rule, "install"), match);
     add_lines(&plan->script, rule_text(rule, "build"), match);
     add_lines(&plan->notes, rule_text(rule, "note"), match);
     if (spec != NULL)
         plan->spec = spec->text;
+    if (rule_text(rule, "proxy") != NULL)
+        plan->has_proxy = true;
     if (rule_text(rule, "scratch") != NULL)
         plan->scratch = json_object_size(plan->workers) == 0;
     rule_expand(refusal != NULL ? refusal : rule_text(rule, "needs64"), match, &reason);
@@ -150,7 +167,7 @@ static int apply_rule(struct app *app, const struct tree_node *rule, const struc
     return rc;
 }
 
-static int apply_matching(struct app *app, const struct tree_node *rule, struct err *err)
+int recipe_apply_matching(struct app *app, const struct tree_node *rule, struct err *err)
 {
     struct match match;
     int rc = ERR_NONE;
@@ -268,6 +285,7 @@ static const struct tree_node *choose_web(const struct app *app, struct match *m
 static int follow_web(struct app *app, const struct tree_node *rule, const struct match *match,
                       struct err *err)
 {
+    bool is_worker = rule_text(rule, "worker") != NULL;
     int rc = ERR_NONE;
 
     if (rule == NULL && app->web.size > 0)
@@ -276,7 +294,12 @@ static int follow_web(struct app *app, const struct tree_node *rule, const struc
         rule_expand(rule_text(rule, "value"), match, &app->plan->web);
         rc = apply_rule(app, rule, match, err);
     }
-    return rc;
+    if (rc != ERR_NONE || !is_worker)
+        return rc;
+    if (json_object_set_new(app->plan->workers, "worker", json_string(app->plan->web.data)) != 0)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    text_truncate(&app->plan->web, 0);
+    return ERR_NONE;
 }
 
 static int follow_steps(struct app *app, struct err *err)
@@ -320,9 +343,9 @@ static int follow_recipe(struct app *app, struct err *err)
     if (rc == ERR_NONE)
         rc = follow_web(app, web, &match, err);
     if (rc == ERR_NONE)
-        rc = apply_matching(app, rule_first(recipe, "rules"), err);
+        rc = recipe_apply_matching(app, rule_first(recipe, "rules"), err);
     if (rc == ERR_NONE)
-        rc = apply_matching(app, rule_first(app->common, "rules"), err);
+        rc = recipe_apply_matching(app, rule_first(app->common, "rules"), err);
     if (plan->script.size == 0)
         text_put(&plan->script, "true # there is nothing to compile\n");
     if (!is_known) {
@@ -342,7 +365,7 @@ static void list_files(struct text *out, const char *before, const struct tree_n
 
     for (; rule != NULL; rule = rule->next)
         for (const struct tree_node *file = rule_first(rule, "files"); file; file = file->next)
-            add_words(&paths, file->text);
+            recipe_add_words(&paths, file->text);
     if (paths.size > 0)
         text_put(out, "%s%s", before, paths.data);
     text_free(&paths);
@@ -378,7 +401,8 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
             list_files(sought, "", rule_first(recipe, "detect"));
         text_put(sought, "%s\n", is_detected && !tree_get(recipe, "web") ? "no process in it" : "");
     }
-    rc = apply_matching(app, rule_first(app->common, "unclear"), err);
+    app->plan->is_unclear = true;
+    rc = recipe_apply_matching(app, rule_first(app->common, "unclear"), err);
     if (rc != ERR_NONE)
         return rc;
     text_put(&app->plan->notes, "It looked for:\n%s", sought->failed ? "" : sought->data);
@@ -397,11 +421,19 @@ static int prepare_app(struct app *app, struct err *err)
     return app->common != NULL ? recipe_decode_files(app, err) : ERR_NOMEM;
 }
 
-int recipe_plan(const json_t *files, const struct recipe_platform *platform,
-                struct recipe_plan *plan, struct err *err)
+static bool lacks_memory(const struct recipe_plan *plan)
+{
+    return plan->workers == NULL || plan->script.failed || plan->web.failed ||
+           plan->release.failed || plan->packages.failed || plan->build_packages.failed ||
+           plan->env.failed || plan->inherited.failed || plan->front_script.failed;
+}
+
+int recipe_plan_folder(json_t *files, const struct recipe_platform *platform, bool is_front_end,
+                       struct recipe_plan *plan, struct err *err)
 {
     struct app app = {.edition = &editions[platform->edition],
-                      .files = json_copy((json_t *)files),
+                      .files = json_copy(files),
+                      .is_front_end = is_front_end,
                       .platform = platform,
                       .plan = plan};
     struct text sought = {0};
@@ -413,12 +445,10 @@ int recipe_plan(const json_t *files, const struct recipe_platform *platform,
     if (rc == ERR_NONE)
         rc = read_procfile(&app, err);
     if (rc == ERR_NONE)
-        rc = apply_matching(&app, rule_first(app.common, "mistakes"), err);
+        rc = recipe_apply_matching(&app, rule_first(app.common, "mistakes"), err);
     if (rc == ERR_NONE)
         rc = choose_recipe(&app, &sought, err);
-    if (plan->workers == NULL || app.web.failed || plan->script.failed || plan->web.failed ||
-        plan->release.failed || plan->packages.failed || plan->build_packages.failed ||
-        plan->env.failed || plan->inherited.failed)
+    if (app.web.failed || lacks_memory(plan))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     text_free(&sought);
     text_free(&app.web);
@@ -426,11 +456,58 @@ int recipe_plan(const json_t *files, const struct recipe_platform *platform,
     return rc;
 }
 
+/* The rule "proxy" has what comes before the web command. A server with a configuration of its own
+ * listens where it should. */
+static int add_proxy(struct app *app, struct err *err)
+{
+    const struct tree_node *rule;
+    const struct match none = {.glob = "", .path = "", .text = ""};
+    struct recipe_plan *plan = app->plan;
+    struct text command = {0};
+
+    plan->has_proxy = plan->has_proxy && plan->web.size > 0 && plan->spec == NULL;
+    if (!plan->has_proxy)
+        return ERR_NONE;
+    app->common = load_recipe(&plan->arena, app->edition->common, err); /* .spec borrows from it */
+    rule = tree_get(app->common, "proxy");
+    if (rule == NULL)
+        return ERR_NOMEM;
+    text_put(&command, "%s %s", tree_text(rule, "value"), plan->web.data);
+    text_free(&plan->web);
+    plan->web = command;
+    return apply_rule(app, rule, &none, err);
+}
+
+int recipe_plan(const json_t *files, const struct recipe_platform *platform,
+                struct recipe_plan *plan, struct err *err)
+{
+    struct recipe_plan search = {.edition = platform->edition}; /* outlasts a replaced @plan */
+    struct app top = {.edition = &editions[platform->edition],
+                      .originals = (json_t *)files,
+                      .platform = platform,
+                      .plan = &search};
+    int rc = recipe_plan_folder(top.originals, platform, false, plan, err);
+
+    if (platform->edition == EDITION_0_4 || rc == ERR_NOMEM)
+        return rc;
+    top.files = json_copy(top.originals);
+    if (prepare_app(&top, NULL) == ERR_NONE)
+        rc = recipe_plan_parts(&top, rc, plan, err);
+    top.plan = plan;
+    if (rc == ERR_NONE)
+        rc = add_proxy(&top, err);
+    if (rc == ERR_NOMEM || lacks_memory(plan))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_decref(top.files);
+    recipe_plan_free(&search);
+    return rc;
+}
+
 void recipe_plan_free(struct recipe_plan *plan)
 {
-    struct text *const texts[] = {&plan->script, &plan->packages, &plan->build_packages,
-                                  &plan->web,    &plan->release,  &plan->notes,
-                                  &plan->env,    &plan->inherited};
+    struct text *const texts[] = {&plan->script, &plan->packages,  &plan->build_packages,
+                                  &plan->web,    &plan->release,   &plan->notes,
+                                  &plan->env,    &plan->inherited, &plan->front_script};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         text_free(texts[i]);

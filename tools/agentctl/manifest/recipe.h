@@ -9,6 +9,9 @@
 #include "proto/base/text.h"
 
 #define RECIPE_PROCESSES_MAX 16 /* of a Procfile */
+#define RECIPE_FOLDERS_MAX 16   /* in which a back end is looked for */
+#define RECIPE_FOLDER_MAX 40    /* bytes of such a folder's name, terminating zero included */
+#define RECIPE_HOST_MAX 80
 
 /* Whose recipes and manifest are used. What EDITION_0_4 yields must never change, which
  * unit.app_manifest checks: it identifies that release's manifests, and serves its members. */
@@ -18,7 +21,8 @@ struct recipe_platform {
     int debian;                  /* the release whose toolchains are assumed: 12 or 13 */
     const json_t *architectures; /* Debian's name for that of each Pi, or NULL */
     enum recipe_edition edition;
-    bool has_0_5; /* a Pi runs that release, which knows no current copies */
+    bool has_0_5;               /* a Pi runs that release, which knows no current copies */
+    char host[RECIPE_HOST_MAX]; /* of a Pi, for suggested commands; "": none is known */
 };
 
 struct recipe_plan {
@@ -29,6 +33,12 @@ struct recipe_plan {
     const char *spec;      /* more lines for the spec of the web process, or NULL */
     const struct tree_node *path, *caches, *wrapper; /* lists of the recipe, or NULL */
     bool scratch;
+    bool is_unclear; /* after an error: no recipe can tell what to run */
+    bool has_proxy;  /* the web process runs behind a proxy of its own, on a second port */
+    char folder[RECIPE_FOLDER_MAX]; /* that .script, .path and .caches are for; "": the top */
+    bool runs_in_folder;            /* the commands are for it too */
+    struct text front_script;       /* builds a front end, before .script */
+    const char *front_toolchain;    /* as .toolchain */
     struct text script, packages, build_packages;
     struct text env;          /* lines NAME=VALUE */
     struct text inherited;    /* the entries of build.inheritEnv */
@@ -45,9 +55,10 @@ json_t *recipe_list_files(enum recipe_edition edition);
 json_t *recipe_list_globs(enum recipe_edition edition);
 bool recipe_matches_glob(const char *glob, const char *path);
 
-/* @files has the content of those that exist, in UTF-16, or with LF or CR line ends. Free @plan
- * with recipe_plan_free, also after an error. Errors: ERR_INVALID (.notes says what was looked
- * for), ERR_LIMIT, ERR_NOMEM. */
+/* Of an app's files at the top, and likewise of those in each folder there, the recipes need the
+ * ones above. @files has the content of those that exist, in UTF-16, or with LF or CR line ends.
+ * Free @plan with recipe_plan_free, also after an error. Errors: ERR_INVALID (.notes says what was
+ * looked for), ERR_LIMIT, ERR_NOMEM. */
 int recipe_plan(const json_t *files, const struct recipe_platform *platform,
                 struct recipe_plan *plan, struct err *err);
 void recipe_plan_free(struct recipe_plan *plan);

@@ -18,7 +18,9 @@ struct edition {
 
 struct app {
     const struct edition *edition;
-    json_t *files; /* in UTF-8 */
+    json_t *files;     /* in UTF-8 */
+    json_t *originals; /* the same as they were pushed */
+    bool is_front_end; /* of another program */
     const struct recipe_platform *platform;
     const struct tree_node *recipe, *common;
     struct recipe_plan *plan;
@@ -30,6 +32,24 @@ struct match {
     const char *glob, *path, *text;
     regmatch_t groups[RULE_GROUPS];
 };
+
+/* ---- recipe.c ---- */
+
+/* recipe_plan for one folder alone, without the proxy that the plan may ask for. */
+int recipe_plan_folder(json_t *files, const struct recipe_platform *platform, bool is_front_end,
+                       struct recipe_plan *plan, struct err *err);
+
+/* Carries out each of @rule and its successors that matches. Errors: ERR_INVALID, ERR_NOMEM. */
+int recipe_apply_matching(struct app *app, const struct tree_node *rule, struct err *err);
+
+/* Adds those of the comma-separated @words, which may be NULL, that @list lacks. */
+void recipe_add_words(struct text *list, const char *words);
+
+/* ---- recipe_parts.c ---- */
+
+/* Completes or replaces @plan, which recipe_plan_folder has made of the @top with the result @rc,
+ * if the app has parts in folders. Returns the new result. */
+int recipe_plan_parts(const struct app *top, int rc, struct recipe_plan *plan, struct err *err);
 
 /* ---- recipe_rules.c ---- */
 

@@ -170,6 +170,8 @@ static bool is_the_case(const struct app *app, const char *when)
 {
     if (strcmp(when, "32-bit") == 0)
         return rule_count_32_bit_nodes(app->platform) > 0;
+    if (strcmp(when, "front-end") == 0)
+        return app->is_front_end;
     if (strcmp(when, "processes") == 0)
         return app->web.size > 0 || json_object_size(app->plan->workers) > 0;
     return (strcmp(when, "pinned") == 0) == (app->plan->toolchain != NULL);
