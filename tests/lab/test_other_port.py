@@ -1,30 +1,32 @@
-"""A pushed app that ignores $PORT is told where it listens, and the advised setting works."""
+"""A pushed app that ignores $PORT is told the one command that helps, and that command works."""
 
-import json
+import re
+import shlex
 
 import flock
 from app_lab import AppTest
-from flock import eventually
-
-SETTINGS = "apiVersion: covey.dev/v1\nkind: Settings\nspec:\n  workloads:\n    fixed:\n      "
 
 
 class OtherPort(AppTest):
-    def is_told(self, app: str, command: str, advice: str) -> None:
-        def instances() -> str:
-            return json.dumps(self.pi1.instances(app))
+    def is_told(self, app: str, command: str) -> str:
+        said = self.push(app, {"Procfile": f"web: {command}\n", "page": "up"})
+        self.assertIn("no verdict yet: it has opened", said)
+        return said
 
-        self.push(app, {"Procfile": f"web: {command}\n", "page": "up"}, "-o", "no-wait", "main")
-        eventually(lambda: advice in instances(), instances, 120)
+    def obey(self, said: str) -> str:
+        """Runs the advised command as a shell and ssh would."""
+        words = shlex.split(re.findall(r"ssh covey@pi\d.local (settings .*)", said)[-1])
+        return flock.run(self.ssh, "covey@pi1", *words).stderr
 
     def test_each_app_is_told_its_own_port(self) -> None:
-        setting = "ports: [{name: http, port: 3000}]"
-        self.is_told("fixed", "python3 -m http.server 3000 & wait", setting)
-        self.pull()
-        self.flock.apply({"apps/fixed/settings.yaml": f"{SETTINGS}{setting}\n"})
+        self.obey(self.is_told("fixed", "python3 -m http.server 3000 & wait"))
         self.expect("fixed", "/page", "up")
-        self.is_told("hidden", "python3 -m http.server --bind 127.0.0.1 8080",
-                     "it opened localhost:8080. Give it $HOST and $PORT")
+        self.assertIn("localhost:8080, which no visitor can reach. Give it $HOST and $PORT",
+                      self.is_told("hidden", "python3 -m http.server --bind 127.0.0.1 8080"))
+
+    def test_an_app_without_a_port(self) -> None:
+        said = self.is_told("a-bot-with-a-name-that-is-rather-long", "sleep infinity")
+        self.assertIn("covey: ready:", self.obey(said))
 
 
 if __name__ == "__main__":

@@ -28,8 +28,9 @@
 
 /* Reads the lines "<old> <new> <reference>". Tags may accompany one of the two branches. @restore
  * gets the orders that give the references their old values. */
-static int read_references(char commit[COMMIT_TEXT], struct text *restore, struct err *err)
+static int read_references(struct import *import, struct text *restore, struct err *err)
 {
+    char *commit = import->commit;
     char line[LINE_SIZE], old[COMMIT_TEXT], id[COMMIT_TEXT], name[LINE_SIZE];
 
     while (fgets(line, sizeof line, stdin) != NULL) {
@@ -40,7 +41,8 @@ static int read_references(char commit[COMMIT_TEXT], struct text *restore, struc
         if (strncmp(name, "refs/tags/", strlen("refs/tags/")) == 0)
             continue;
         if (strcmp(id, GIT_ZERO_ID) == 0)
-            return err_set(err, ERR_DENIED, "to remove an app, run: ssh covey@PI destroy APP");
+            return err_set(err, ERR_DENIED, "to remove an app, run: ssh covey@%s destroy %s",
+                           import->platform.host, import->name);
         if (commit[0] != '\0' ||
             (strcmp(name, "refs/heads/main") != 0 && strcmp(name, "refs/heads/master") != 0))
             return err_set(err, ERR_DENIED,
@@ -282,7 +284,7 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
         }
     }
     if (follows && verdict == VERDICT_PENDING)
-        verdict = progress_follow_app(context, commit, import->name, seconds);
+        verdict = progress_follow_push(context, commit, import->name, is_first, seconds);
     print_prefixed(VERDICT_PREFIX, leftovers->data);
     print_conflicts(context, import->name, began_ms);
     if (verdict == VERDICT_GOOD) {
@@ -321,7 +323,7 @@ static int cmd_app_hook(const struct context *context, int argc, char **argv)
     if (argc > 0 || import.name == NULL || getcwd(path, sizeof path) == NULL)
         return usage("app-hook", "is run by a push over ssh, as the user covey");
     architectures = apps_read_platform(context, &import.platform);
-    rc = read_references(import.commit, &restore, &err);
+    rc = read_references(&import, &restore, &err);
     if (rc == ERR_NONE)
         rc = read_pushed(&own, &import, &err);
     if (rc == ERR_NONE)

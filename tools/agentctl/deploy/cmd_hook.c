@@ -181,6 +181,9 @@ static int check_commit(const struct context *context, const struct git_repo *re
         windows_names_warn(repo, old, commit);
         warn_of_unreachable(desired);
         warn_of_unsupported(repo, desired, commit, unsupported);
+    }
+    /* The numbers are those of the whole cluster, which say nothing about a pushed app. */
+    if (rc == ERR_NONE && getenv(APP_VARIABLE) == NULL) {
         fprintf(stderr, "covey: %zu workload%s and %zu virtual IP%s are valid%s%s\n",
                 desired->workload_count, desired->workload_count == 1 ? "" : "s",
                 desired->vip_count, desired->vip_count == 1 ? "" : "s",

@@ -18,6 +18,9 @@
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
 #define AWAY_MS 10000    /* the agent may be unreachable so long, as during its restart */
 #define AWAITED_LOOKS 10 /* a commit that waits for no node is good before so many looks */
+#define START_MS 40000   /* a longer start is unusual, also on a Pi */
+#define COPY_MS 10000    /* and so is a longer wait before it */
+#define ADVICE_MS 20000  /* an idle program may wait so long for a name server that is down */
 #define LINE_SIZE 512
 
 struct progress {
@@ -32,7 +35,12 @@ struct progress {
     json_t *seen;             /* subject: its text at the previous look */
     json_t *printed;          /* the lines that were printed, as keys */
     json_t *changed;          /* the names of the workloads that the commit has changed, as keys */
+    bool is_brief;            /* it leaves out the steps that every good commit passes */
+    bool is_first;            /* it is the first push of .app */
+    char advice[LINE_SIZE];   /* of report_port, */
+    mono_t advised_at;        /* and since when it holds; 0 ms: it does not */
     mono_t start, printed_at;
+    mono_t held_at;         /* when the commit was last seen at a gate */
     unsigned awaited_looks; /* in a row at which find_awaited had a reason */
     struct build_output *builds;
     struct package_line packages;
@@ -99,6 +107,13 @@ static void report(struct progress *p, const char *subject, const char *text)
     report_once(p, subject, text, false);
 }
 
+/* Every commit waits for its builds on all nodes. If that takes long, break_silence says why. */
+static bool is_usual_holdup(const json_t *holdup)
+{
+    return holdup == NULL || member_is(holdup, "why", "Building") ||
+           member_is(holdup, "why", "Waiting");
+}
+
 /* While the commit waits for packages, their line replaces @reason, unless @node builds. */
 static void report_node(struct progress *p, const json_t *status, const char *node,
                         const char *reason)
@@ -113,8 +128,21 @@ static void report_node(struct progress *p, const json_t *status, const char *no
             is_replaced |=
                 member_is(install, "node", node) || !member_is(holdup, "why", "Building");
     }
-    if (!is_replaced)
+    if (!is_replaced && !(p->is_brief && is_usual_holdup(holdup)))
         report_once(p, node, reason, true);
+}
+
+static bool may_be_starting(const struct progress *p)
+{
+    return mono_diff(os_clock_now(), p->held_at) < START_MS;
+}
+
+/* Every new version waits for the copy of its data, and fails its probe until it has started. */
+static bool is_usual_start(const struct progress *p, const json_t *instance)
+{
+    if (member_true(instance, "waits"))
+        return mono_diff(os_clock_now(), p->held_at) < COPY_MS;
+    return may_be_starting(p) && !member_is(instance, "state", "backoff");
 }
 
 static void report_instance(struct progress *p, const json_t *instance)
@@ -124,6 +152,8 @@ static void report_instance(struct progress *p, const json_t *instance)
     char subject[LINE_SIZE], text[LINE_SIZE];
 
     if (package_line_take(&p->packages, instance))
+        return;
+    if (p->is_brief && is_usual_start(p, instance))
         return;
     snprintf(subject, sizeof subject, "%s on %s", member_string(instance, "name"),
              member_string(instance, "node"));
@@ -320,9 +350,24 @@ static bool fetch_record(struct progress *p, const json_t *status, struct err *e
     return true;
 }
 
+/* A brief push says what goes on, and not what is missing, while the wait is of the usual kind. */
+static const char *describe_wait(const struct progress *p)
+{
+    const json_t *wait = json_object_get(p->record, "waitsFor");
+    const char *message = member_string(wait, "message"), *colon = strchr(message, ':');
+
+    if (!p->is_brief)
+        return message;
+    if (member_is(wait, "code", "NotReady") && may_be_starting(p))
+        return "it is starting";
+    if (colon != NULL && (member_is(wait, "code", "Build") || member_is(wait, "code", "Gate")))
+        return colon + 1 + strspn(colon + 1, " "); /* after the commit's id and state */
+    return message;
+}
+
 static void break_silence(struct progress *p)
 {
-    const char *why = member_string(json_object_get(p->record, "waitsFor"), "message");
+    const char *why = describe_wait(p);
 
     update_packages(p, package_line_draw);
     if (mono_diff(os_clock_now(), p->printed_at) < SILENCE_MS)
@@ -336,6 +381,33 @@ static void break_silence(struct progress *p)
             (long long)mono_diff(p->printed_at, p->start) / 1000, why[0] != '\0' ? ": " : "", why);
 }
 
+/* Prints what an app needs that opens another port than its own, or none. Returns it too if that
+ * lasts and the app has no earlier version to go back to, because waiting would show nothing more.
+ */
+static const char *report_port(struct progress *p, const json_t *status)
+{
+    const json_t *trouble;
+    const char *what, *command;
+    char subject[LINE_SIZE];
+
+    if (p->app == NULL)
+        return NULL;
+    snprintf(subject, sizeof subject, "failing/port/%s", p->app);
+    trouble = member_find(json_object_get(status, "troubles"), "subject", subject);
+    if (trouble == NULL || mono_is_zero(p->advised_at))
+        p->advised_at = trouble != NULL ? os_clock_now() : (mono_t){0};
+    if (trouble == NULL)
+        return NULL;
+    what = member_string(trouble, "what");
+    command = member_string(json_array_get(json_object_get(trouble, "commands"), 0), "command");
+    if (text_ends_with(what, command))
+        snprintf(p->advice, sizeof p->advice, "%s", what);
+    else /* long names have cut the sentence */
+        snprintf(p->advice, sizeof p->advice, "%.160s\n" VERDICT_PREFIX "  %.300s", what, command);
+    report(p, p->app, p->advice);
+    return p->is_first && mono_diff(os_clock_now(), p->advised_at) >= ADVICE_MS ? p->advice : NULL;
+}
+
 /* Reports a commit without a verdict. Returns why it may get none for a long time, or NULL. */
 static const char *report_open(struct progress *p, const json_t *status, bool *held)
 {
@@ -347,6 +419,8 @@ static const char *report_open(struct progress *p, const json_t *status, bool *h
     const char *reason = find_awaited(p, status);
 
     *held = holder != NULL || is_at_gate;
+    if (*held)
+        p->held_at = os_clock_now();
     if (holder == NULL && is_at_gate && wait != NULL)
         report_node(p, status, self, member_string(wait, "message"));
     if (member_is(wait, "code", "CanaryAway"))
@@ -359,8 +433,10 @@ static const char *report_open(struct progress *p, const json_t *status, bool *h
     /* One app of the commit may wait for another that is being checked. */
     if (member_is(p->record, "state", "checking") || strcmp(running, p->commit) == 0)
         report_apps(p, status, running);
-    break_silence(p);
-    return NULL;
+    reason = *held ? NULL : report_port(p, status); /* at a gate, it is about an earlier push */
+    if (reason == NULL)
+        break_silence(p);
+    return reason;
 }
 
 /* Reports @status. True: that was the last line. *@held: the commit waits at a gate on a node. */
@@ -372,7 +448,9 @@ static bool look(struct progress *p, const json_t *status, bool *held)
     if (verdict == VERDICT_PENDING) {
         const char *reason = report_open(p, status, held);
 
-        if (reason != NULL)
+        if (reason == p->advice) /* it has the next command */
+            fprintf(stderr, VERDICT_PREFIX VERDICT_PENDING_TEXT "%s\n", reason);
+        else if (reason != NULL)
             progress_print_pending(p->commit, reason);
         return reason != NULL;
     }
@@ -418,42 +496,51 @@ static void follow(struct progress *p, long seconds)
     progress_print_pending(p->commit, "the health check continues without this push");
 }
 
-static enum verdict follow_push(const struct context *context, const char *commit,
-                                const char *earlier, const char *app, long seconds)
+/* @p has only the context, and what is to be followed. */
+static enum verdict follow_push(struct progress *p, const char *commit, long seconds)
 {
-    mono_t now = os_clock_now();
-    struct progress p = {.context = context,
-                         .earlier = earlier,
-                         .app = app,
-                         .seen = json_object(),
-                         .printed = json_object(),
-                         .changed = json_object(),
-                         .builds = build_output_new(context),
-                         .start = now,
-                         .printed_at = now};
-
-    snprintf(p.commit, sizeof p.commit, "%s", commit);
+    p->seen = json_object();
+    p->printed = json_object();
+    p->changed = json_object();
+    p->builds = build_output_new(p->context);
+    p->start = p->printed_at = p->held_at = os_clock_now();
+    snprintf(p->commit, sizeof p->commit, "%s", commit);
     fprintf(stderr, VERDICT_PREFIX "waiting for its health check. Ctrl-C ends only the waiting\n");
-    follow(&p, seconds);
-    json_decref(p.last_status);
-    json_decref(p.record);
-    json_decref(p.passed);
-    build_output_free(p.builds);
-    json_decref(p.packages.steps);
-    json_decref(p.seen);
-    json_decref(p.printed);
-    json_decref(p.changed);
-    return p.verdict;
+    follow(p, seconds);
+    json_decref(p->last_status);
+    json_decref(p->record);
+    json_decref(p->passed);
+    build_output_free(p->builds);
+    json_decref(p->packages.steps);
+    json_decref(p->seen);
+    json_decref(p->printed);
+    json_decref(p->changed);
+    return p->verdict;
 }
 
 enum verdict progress_follow_app(const struct context *context, const char *commit, const char *app,
                                  long seconds)
 {
-    return follow_push(context, commit, "", app, seconds);
+    /* An entry of the catalogue may have many workloads, which get ready one by one. */
+    bool is_add = context->line != NULL && text_equals(context->line->name, "add");
+    struct progress p = {.context = context, .earlier = "", .app = app, .is_brief = !is_add};
+
+    return follow_push(&p, commit, seconds);
+}
+
+enum verdict progress_follow_push(const struct context *context, const char *commit,
+                                  const char *app, bool is_first, long seconds)
+{
+    struct progress p = {
+        .context = context, .earlier = "", .app = app, .is_brief = true, .is_first = is_first};
+
+    return follow_push(&p, commit, seconds);
 }
 
 void progress_follow_all(const struct context *context, const char *commit, const char *earlier,
                          long seconds)
 {
-    (void)follow_push(context, commit, earlier, NULL, seconds);
+    struct progress p = {.context = context, .earlier = earlier};
+
+    (void)follow_push(&p, commit, seconds);
 }

@@ -73,6 +73,9 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
  * back. It speaks only of @app and of the apps that the commit changes. */
 enum verdict progress_follow_app(const struct context *context, const char *commit, const char *app,
                                  long seconds);
+/* The same for a push of @app itself. */
+enum verdict progress_follow_push(const struct context *context, const char *commit,
+                                  const char *app, bool is_first, long seconds);
 /* The same for a push to the cluster's repository, which is also told what else in it does not run.
  * @earlier has the ids of its other commits, one a line. */
 void progress_follow_all(const struct context *context, const char *commit, const char *earlier,
