@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import deploy_app
+import deploy_small
 import flock as flocks
 from flock import Failed, await_true
 from report import SMOKE, Report, median, parse_options, run_main
@@ -232,10 +233,17 @@ def main():
     parser.add_argument("--json", metavar="FILE")
     parser.add_argument("--build", required=True)
     parser.add_argument("--keep", action="store_true")
+    parser.add_argument("--small", action="store_true")
     options = parse_options(parser)
     report = Report("deploy", flocks.ROOT)
     count = 1 if SMOKE else 2 if options.quick else 9
     config = "lease_min: 4s\n" if SMOKE else ""
+    if options.small:
+        with flocks.Flock("bench-deploy", options.build, options.keep, config=config) as flock:
+            app = deploy_app.App(flock)
+            app.start()
+            deploy_small.measure(report, app, count)
+        return report.end("by hand", options.json)
     with flocks.Flock("bench-deploy", options.build, options.keep, config=config) as flock:
         measure(report, flock, count)
     say("an app's own repository, on a new cluster")

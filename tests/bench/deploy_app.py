@@ -42,10 +42,10 @@ class App:
     def git(self, folder, *words):
         return self.flock.git("-C", str(folder), *words)
 
-    def get(self):
+    def get(self, name="shop"):
         return self.inside("client", "curl", "-sf", "-m", "5", "--noproxy", "*", "--cacert",
-                           self.ca, "--resolve", f"shop.local:443:{self.address}",
-                           "https://shop.local/").stdout
+                           self.ca, "--resolve", f"{name}.local:443:{self.address}",
+                           f"https://{name}.local/").stdout
 
     def start(self):
         """Returns the seconds from the first of the two commands until the app answers."""
