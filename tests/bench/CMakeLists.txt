@@ -24,6 +24,8 @@ foreach(name IN ITEMS agent data deploy edge gitops gossip house kills kube lag 
 endforeach()
 add_test(NAME bench.data_archive
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --archive --smoke --build ${CMAKE_BINARY_DIR})
+add_test(NAME bench.data_upgrade
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --upgrade --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.data_points
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --points --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.data_current
@@ -33,11 +35,11 @@ add_test(NAME bench.data_delay
 add_test(NAME bench.pair_return
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pair --return --smoke --build ${CMAKE_BINARY_DIR})
 set_tests_properties(bench.data_current bench.data_delay bench.data_points bench.data_archive bench.pair_return
-                     PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
+                     bench.data_upgrade PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME bench.json_readers COMMAND json-readers)
 set_tests_properties(bench.json_readers PROPERTIES LABELS bench TIMEOUT 120)
 covey_schedule(SLOTS 1 TESTS bench.agent=20 bench.data=20 bench.data_delay=30 bench.gitops=20 bench.gossip=40 bench.house=30 bench.vip=30 bench.lag=90 bench.logs=15)
-covey_schedule(SLOTS 2 TESTS bench.data_current=150 bench.data_archive=120 bench.data_points=90 bench.deploy=130 bench.kills=20 bench.supervise=20 bench.pipeline=30 bench.pair=70)
+covey_schedule(SLOTS 2 TESTS bench.data_current=150 bench.data_archive=120 bench.data_points=90 bench.data_upgrade=60 bench.deploy=130 bench.kills=20 bench.supervise=20 bench.pipeline=30 bench.pair=70)
 covey_schedule(SLOTS 3 TESTS bench.kube=60 bench.monitoring=60)
 # Their load generators take all the processor time that there is.
 set_tests_properties(bench.edge bench.workloads PROPERTIES RUN_SERIAL TRUE)

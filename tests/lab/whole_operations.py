@@ -270,6 +270,7 @@ ROWS = FOR_COVEY + [replace(row, as_covey=False) for row in FOR_THE_OWNER]
 REASONS = {
     "it runs the user's own program": ["one-off", "exec"],
     "it replaces the programs under test; see lab.upgrade and lab.row": ["upgrade"],
+    "it needs Pis with different systems; lab.newer_debian interrupts it": ["data upgrade"],
     "apt or a vendor's installer changes the machine itself": ["software install"],
     "it needs Kubernetes; the tests in tests/k3s interrupt adopt and hand-over": [
         "k3s adopt", "k3s hand-over", "k3s remove"],
