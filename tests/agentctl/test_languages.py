@@ -137,7 +137,8 @@ class Languages(unittest.TestCase):
         self.gets(python("flask"), "--threads 64")
         self.gets({**python("flask"), **own}, "gunicorn", lacks="--threads")
         self.gets({**python("flask-sock"), **own}, "--threads 64")
-        self.gets({**python("flask"), "gunicorn.conf.py": "threads = 2"}, "gunicorn", lacks="--threads")
+        self.gets({**python("flask"), "gunicorn.conf.py": "threads = 2"}, "gunicorn",
+                  lacks="--threads")
         self.gets({**python("Flask-SocketIO"), "app.py": "    socketio.run(app)"}, ".serve.py app")
         self.gets({**DJANGO, "requirements.txt": "channels", "a/asgi.py": ""}, "uvicorn a.asgi")
 
@@ -145,7 +146,8 @@ class Languages(unittest.TestCase):
         self.gets(DJANGO, "StaticFilesHandler", lacks="collectstatic|warning")
         self.gets({**DJANGO, "a/settings.py": "STATIC_ROOT = 'WhiteNoiseMiddleware'"},
                   "collectstatic", lacks="StaticFilesHandler")
-        self.gets({**python("flask"), "manage.py": "import flask_script"}, "gunicorn", lacks="Static")
+        self.gets({**python("flask"), "manage.py": "import flask_script"}, "gunicorn",
+                  lacks="Static")
 
     def test_a_program_without_a_port_is_a_worker(self) -> None:
         bot = {**package(dependencies={"discord.js": "14"}), "a.js": "client.login()"}
@@ -165,13 +167,15 @@ class Languages(unittest.TestCase):
         self.gets({**front, **back}, both, lacks="warning")
         self.gets({**front, **back, **package({"start": "concurrently a b"})}, both)
         self.gets({**front, **back, **package({"build": "npm run build --prefix frontend"})}, both)
-        self.gets({**front, **python("flask")}, r"(?s)proxy.sh; gunicorn.*buildDir}\n.*cd ./frontend")
+        self.gets({**front, **python("flask")},
+                  r"(?s)proxy.sh; gunicorn.*buildDir}\n.*cd ./frontend")
         self.gets({**package(VITE), **back}, r"(?s)proxy.sh; gunicorn.*buildDir}/./.site")
         self.gets({**front, **back, "Procfile": "web: cd backend && gunicorn a"},
                   r"(?s)buildDir}\n.*backend/.venv/bin")
         self.gets({**front, **back, "backend/pages.py": "'../frontend/dist'"}, "cd ./frontend",
                   lacks="proxy")
-        self.gets({**back, **inside("frontend", package({"build": "next build"}, dependencies={"next": "15"}))},
+        rendered = package({"build": "next build"}, dependencies={"next": "15"})
+        self.gets({**back, **inside("frontend", rendered)},
                   'warning: the front end in the folder "frontend" is left out', lacks="proxy")
         self.gets({**front, **package({"start": "node a", "build": "make"})}, "npm start",
                   lacks="frontend")

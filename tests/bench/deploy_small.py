@@ -41,7 +41,8 @@ def prepare_flask(folder: Path, mirror: Path, url: str) -> list[str]:
     venv = folder.with_name("venv")
     call(mirror, "/usr/bin/python3", "-m", "venv", venv)
     call(mirror, venv / "bin/pip", "download", "--quiet", "flask", "gunicorn")
-    call(mirror, venv / "bin/pip", "install", "--quiet", "--no-index", "-f", ".", "flask", "gunicorn")
+    call(mirror, venv / "bin/pip", "install", "--quiet", "--no-index", "-f", ".",
+         "flask", "gunicorn")
     (folder / "requirements.txt").write_text(
         f"--no-index\n--trusted-host {urlparse(url).netloc}\n--find-links {url}\nflask\ngunicorn\n")
     return [str(venv / "bin/gunicorn"), "--threads", "64", "app:app"]
@@ -57,7 +58,8 @@ def prepare_express(folder: Path, mirror: Path, url: str) -> list[str]:
         if path:
             name = path.rpartition("node_modules/")[2]
             wanted.add(f"{name}@{package['version']}")
-            package["resolved"] = f"{url}{name.lstrip('@').replace('/', '-')}-{package['version']}.tgz"
+            file = name.lstrip("@").replace("/", "-")
+            package["resolved"] = f"{url}{file}-{package['version']}.tgz"
     call(mirror, "npm", "pack", "--silent", "--prefer-offline", *sorted(wanted))
     (folder / "package-lock.json").write_text(json.dumps(lock))
     (folder / "node_modules").rename(folder.with_name("node_modules"))  # for the clone by hand

@@ -90,8 +90,8 @@ class Languages(AppTest):
             "frontend/main.js": 'fetch("http://localhost:5000/api/a")'})
         self.expect("pair", "/", "page")
         self.assertEqual(self.get("pair", "/main.js"), 'fetch("/api/a")')
-        self.assertEqual(self.get("pair", "/jobs/1", "-H", "Accept: text/html", "-w", "%{http_code}"),
-                         "page200")
+        self.assertEqual(
+            self.get("pair", "/jobs/1", "-H", "Accept: text/html", "-w", "%{http_code}"), "page200")
         self.assertEqual(self.describe("pair", "/gone"), "404")
         self.assertEqual(self.get("pair", "/api/a%2Fb%20c%3F?d=%26", "-d", "e"),
                          "one POST /api/a%2Fb%20c%3F?d=%26 pair.local")

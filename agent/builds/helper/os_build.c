@@ -65,7 +65,7 @@ static void note_command(struct job *job)
 
     for (const char *const *word = job->order->command; *word != NULL; word++)
         text_put(&line, "%s%s", word == job->order->command ? "" : " ", *word);
-    if (!line.failed && strchr(line.data, '\n') == strrchr(line.data, '\n'))
+    if (!line.failed && line.data != NULL && strchr(line.data, '\n') == strrchr(line.data, '\n'))
         build_log_note(&job->log, "%s", line.data);
     text_free(&line);
 }
