@@ -182,7 +182,7 @@ class Upgrade(flock.FlockTest):
 
     def test_8_a_pi_that_was_upgraded_in_place_has_the_other_one_export(self):
         self.flock.apply({"apps/plain/plain.yaml": None})
-        self.assertRegex(self.pi1.text("status"), "No data is left on pi1.*node replace pi1")
+        self.assertRegex(self.pi1.text("status"), "No app has its data on pi1.*node replace pi1")
         self.pi2.upgrade_in_place(14)
         eventually(lambda: re.search("(?s)books.0 does not start.*Next: .*data upgrade",
                                      self.pi1.text("status")), self.pi1.headline)

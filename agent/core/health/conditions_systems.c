@@ -61,7 +61,7 @@ static void advise(const struct status *status, const struct status_node *newest
         return;
     }
     advice_set(
-        next, "No data is left on %s. Switch it off, give it a new card with %s, and run on %s: {}",
+        next, "No app has its data on %s. Switch it off, give it a new card with %s, and run on %s: {}",
         oldest->name, system, newest->name);
     advice_add_command(next, "sudo agentctl node replace %s", oldest->name);
 }

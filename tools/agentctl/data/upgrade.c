@@ -118,6 +118,8 @@ static int back_up(const struct context *context, const char *name, struct err *
     fflush(stdout);
     if (item != NULL && item->backup == LISTING_BACKUP_DUMP && !item->off)
         rc = data_back_up(context, item, &operation, err);
+    if (rc == ERR_NONE && operation != NULL && !context->quiet)
+        printf("%s has a new backup.\n", name);
     json_decref(operation);
     listing_free(&list);
     if (rc == ERR_NONE)
