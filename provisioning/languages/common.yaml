@@ -168,7 +168,16 @@ proxy-configuration: |
           sockets=$(listeners | grep -vxFf <(echo "$1") | sort)
           read -r socket _ < <(grep ":$(printf %04X $PORT) " <<<"$sockets"; echo "$sockets")
           [[ $socket == 00000000000000000000000001000000:* ]] && host='[::1]' || host=127.0.0.1
-          export BACKEND=http://$host:$((16#$(cut -d: -f2 <<<"$socket"))) FRONT_STRIPS=$FRONT_STRIPS
+          port=$((16#$(cut -d: -f2 <<<"$socket")))
+          # A Route's password protects only the ports that the app's settings name.
+          if [[ $port != "$PORT" && $host != '[::1]' && $socket != *7F:* ]]; then
+            echo "The back end has opened port $port to the network instead of \$PORT. Run:" \
+              "ssh covey@${node:name}.local settings $(cut -d. -f1 <<<"$INSTANCE")" \
+              "set \"ports='[{name: http}, {name: backend, port: $port}]'\"" >&2
+            kill $$
+            return
+          fi
+          export BACKEND=http://$host:$port FRONT_STRIPS=$FRONT_STRIPS
           [ "$FRONT_SITE" ] || export FRONT_SITE=/nonexistent
           /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/proxy.conf
           kill $$

@@ -102,6 +102,14 @@ class Languages(AppTest):
         self.expect("pair", "/api/", "two GET /api/ pair.local")
         self.assertIn("none is installed", self.shell("builds", "pair").stdout)
         self.assertNotRegex(said, "probe|not applied|error|covey@PI")
+        # A fixed port that the network can reach must be named, or no password would protect it.
+        public = API.replace("VERSION", "three").replace(', "localhost"', "")
+        ports = "ports='[{name: http}, {name: backend, port: 5000}]'"
+        self.assertIn(f'settings pair set "{ports}"',
+                      self.push("pair", {"backend/api.js": public}, succeeds=False))
+        self.shell("settings", "pair", "set", ports.replace("'", ""))
+        self.push("pair", {"backend/api.js": public + "// again"})
+        self.expect("pair", "/api/", "three GET /api/ pair.local")
 
     @unittest.skipUnless(Path("/usr/share/doc/php-pgsql").exists(),
                          "provisioning/packages.sh recipes")
