@@ -195,9 +195,9 @@ static int refuse_verb(const char *name, struct err *err)
             text_join(verbs, sizeof verbs, ", ", "%s", row->verb);
     if (verbs[0] == '\0')
         return err_set(err, ERR_DENIED,
-                       "the user covey has no such command. For a list: ssh covey@PI help");
+                       "the user covey has no such command. \"help\" lists the commands");
     return err_set(err, ERR_DENIED,
-                   "after %s, the user covey can write: %s. See: ssh covey@PI help %s", name, verbs,
+                   "after %s, the user covey can write: %s. \"help %s\" explains them", name, verbs,
                    name);
 }
 

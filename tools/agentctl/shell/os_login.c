@@ -44,24 +44,29 @@ static void print_row(const struct access_row *row, struct text *others)
     printf("%*s  %s\n", width < USAGE_WIDTH ? USAGE_WIDTH - width : 0, "", row->summary);
 }
 
-static int list_commands(const struct access_key *key, bool needs_signatures)
+static int list_commands(const struct context *context, const struct access_key *key,
+                         bool needs_signatures)
 {
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const char *name = member_string(json_object_get(status, "self"), "name");
+    const char *pi = name[0] != '\0' ? name : "PI";
     const struct access_row *row;
     struct text others = {0};
 
-    printf("usage: ssh covey@PI COMMAND\n\n");
+    printf("usage: ssh covey@%s.local COMMAND\n\n", pi);
     for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
         if (access_allows(key, needs_signatures, row))
             print_row(row, &others);
     if (others.size > 0)
         printf("\nAlso: %s\n", others.data);
     text_free(&others);
-    printf("\nMore about one command: ssh covey@PI help COMMAND\n"
-           "To deploy: git push covey@PI:%s.git main\n",
-           key->app[0] != '\0' ? key->app : "APP");
+    printf("\nMore about one command: ssh covey@%s.local help COMMAND\n"
+           "To deploy: git push covey@%s.local:%s.git main\n",
+           pi, pi, key->app[0] != '\0' ? key->app : "APP");
     if (needs_signatures)
         printf("This cluster accepts only signed commits, so other commands need a grant: "
                "agentctl help ssh-key\n");
+    json_decref(status);
     return 0;
 }
 
@@ -82,8 +87,7 @@ static int refuse_unknown(const char *name)
     if (closest != NULL)
         return fail_with(ERR_USAGE, "there is no command \"%.60s\"; did you mean \"%s\"?", name,
                          closest);
-    return fail_with(ERR_USAGE, "there is no command \"%.60s\". For a list: ssh covey@PI help",
-                     name);
+    return fail_with(ERR_USAGE, "there is no command \"%.60s\". \"help\" lists the commands", name);
 }
 
 /* ---- a command ---- */
@@ -184,7 +188,7 @@ int login_serve(const struct context *context, const struct access_key *key, int
         return fail(&err);
     wants_help = count == 0 || text_list_has(help_words, words[0]);
     if (wants_help && count <= 1)
-        return list_commands(key, request.needs_signatures);
+        return list_commands(context, key, request.needs_signatures);
     request.name = words[wants_help ? 1 : 0];
     row = access_first_row(request.name);
     if (row == NULL)
