@@ -32,7 +32,8 @@ trap 'pg_ctl -s -D data -m immediate stop; rm -rf "$PWD"' EXIT
 initdb -D data --data-checksums >/dev/null
 pg_ctl -s -D data -l log -o "-c listen_addresses= -k $PWD" start
 echo begins
-old="-h /proc/$(head -n 1 "$1/data/postmaster.pid")/root/tmp -p $(sed -n 4p "$1/data/postmaster.pid")"
+pid_file="$1/data/postmaster.pid"
+old="-h /proc/$(head -n 1 "$pid_file")/root/tmp -p $(sed -n 4p "$pid_file")"
 pg_dumpall $old --roles-only | psql -qX -h "$PWD" postgres >/dev/null 2>&1
 pg_dump $old -Fc app_shop >shop.dump
 pg_restore -h "$PWD" -C -d postgres shop.dump

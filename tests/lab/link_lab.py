@@ -51,8 +51,10 @@ class LinkTest(AppTest):
         self.assertEqual(self.in_cluster("rev-parse", "main"), before)
 
     def await_pair(self) -> None:
-        eventually(lambda: all([pair["state"] for pair in pi.status().get("pairs", [])] == ["paired"]
-                               for pi in self.flock.pis), self.pi1.headline, 180)
+        def is_paired(pi):
+            return [pair["state"] for pair in pi.status().get("pairs", [])] == ["paired"]
+
+        eventually(lambda: all(map(is_paired, self.flock.pis)), self.pi1.headline, 180)
 
     def pids(self, *workloads: str) -> set[int]:
         return {instance["pid"] for pi in self.flock.pis for name in workloads

@@ -131,7 +131,8 @@ class NewerDebian(TwoPis):
         self.stop.set()
         self.writer.join()
         stored = {store: await_answer(*store) for store in STORES}
-        stored["shop"] = await_answer("smartbiz", "/api/export/customers.csv", self.logins["smartbiz"])
+        stored["shop"] = await_answer("smartbiz", "/api/export/customers.csv",
+                                      self.logins["smartbiz"])
         stored["queue"] = self.call_broker(
             f"{QUEUE}/get", {"count": 100000, "ackmode": "ack_requeue_true", "encoding": "auto"})
         for store, notes in self.acknowledged.items():
