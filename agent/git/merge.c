@@ -37,6 +37,8 @@ struct merge_choice merge_choose(const struct merge_part *part)
         return (struct merge_choice){MERGE_CLEAN, 0};
     if (replaces(second, first))
         return (struct merge_choice){MERGE_CLEAN, 1};
+    if (first->is_as_base != second->is_as_base) /* M6 */
+        return (struct merge_choice){MERGE_CLEAN, first->is_as_base ? 1 : 0};
     if (!part->is_app || each_loses_protection) /* M4 */
         return (struct merge_choice){MERGE_REFUSED, 0};
     return (struct merge_choice){MERGE_SETS_ASIDE, is_preferred(first, second) ? 0 : 1};

@@ -11,7 +11,8 @@
  *     the later one.
  * M4. If both sides have changed another part, or each version of an app has protection that the
  *     other lacks, a person must merge.
- * M5. The order of the sides does not matter, so equal facts give the same commit. */
+ * M5. The order of the sides does not matter, so equal facts give the same commit.
+ * M6. A side that has undone its changes of a part does not count as having changed it. */
 #ifndef COVEY_GIT_MERGE_H
 #define COVEY_GIT_MERGE_H
 
@@ -29,6 +30,7 @@ struct merge_version {
     bool has_failed;         /* as far as this node knows */
     bool is_unseen;          /* .commit is not in the other side's history */
     bool has_unseen_changes; /* nor is some change of the part, which may have been undone since */
+    bool is_as_base;         /* its content is that of the sides' only merge base */
     bool protects_more;      /* the other version lacks a password or a network limit of this one */
 };
 

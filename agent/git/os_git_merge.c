@@ -21,6 +21,7 @@ struct merging {
     const struct git_repo *repo;
     const char *heads[MERGE_SIDES]; /* sorted, for M5 */
     struct desired *desired[MERGE_SIDES];
+    char base[COMMIT_TEXT]; /* "": there are several */
     int64_t time;           /* of the later head */
     char tree[COMMIT_TEXT]; /* begins as that of the first head */
     struct text trailers;
@@ -54,6 +55,23 @@ int git_find_version(const struct git_repo *repo, const char *head, const char *
     return ERR_NONE;
 }
 
+static int compare_with_base(const struct merging *m, const struct difference *entry, unsigned side,
+                             bool *is_same, struct err *err)
+{
+    const struct git_call call = {
+        .args = {"--literal-pathspecs", "ls-tree", m->base, "--", entry->path}};
+    char mode[MODE_TEXT] = MODE_ABSENT, id[COMMIT_TEXT] = GIT_ZERO_ID;
+    struct child_result result;
+    int rc = git_read(m->repo, &call, &result, err, "read the merge base");
+
+    if (rc != ERR_NONE)
+        return rc;
+    (void)sscanf(result.output, "%6s %*s %40s", mode, id); /* no line: the base lacks the part */
+    *is_same = strcmp(mode, entry->modes[side]) == 0 && strcmp(id, entry->ids[side]) == 0;
+    child_result_free(&result);
+    return ERR_NONE;
+}
+
 static int read_version(const struct merging *m, const struct difference *entry, unsigned side,
                         struct merge_version *version, struct err *err)
 {
@@ -73,6 +91,8 @@ static int read_version(const struct merging *m, const struct difference *entry,
     version->is_unseen = version->has_unseen_changes = !is_seen;
     if (rc == ERR_NONE && is_seen)
         rc = git_finds_any(m->repo, &changes, &version->has_unseen_changes, err);
+    if (rc == ERR_NONE && !is_seen && m->base[0] != '\0')
+        rc = compare_with_base(m, entry, side, &version->is_as_base, err);
     return rc;
 }
 
@@ -190,20 +210,32 @@ static int merge_top_entry(struct merging *m, const struct difference *entry, st
 
 /* ---- the commit ---- */
 
+static int read_base(struct merging *m, struct err *err)
+{
+    const struct git_call call = {.args = {"merge-base", "--all", m->heads[0], m->heads[1]},
+                                  .commits = {m->heads[0], m->heads[1]},
+                                  .may_deny = true};
+    struct child_result bases;
+    int rc = git_read(m->repo, &call, &bases, err, "find the merge base");
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (bases.output_size == 0)
+        rc = err_set(err, ERR_CONFLICT, "they have no commit in common");
+    else if (bases.output_size == COMMIT_TEXT) /* one id, and its line's end */
+        snprintf(m->base, sizeof m->base, "%.40s", bases.output);
+    child_result_free(&bases);
+    return rc;
+}
+
 static int read_heads(struct merging *m, struct err *err)
 {
     char name[COMMIT_TEXT + sizeof "^{tree}"];
     const struct git_call tree = {.args = {"rev-parse", "--verify", name}};
-    const struct git_call base = {.args = {"merge-base", m->heads[0], m->heads[1]},
-                                  .commits = {m->heads[0], m->heads[1]},
-                                  .may_deny = true};
-    bool are_related = false;
-    int rc = git_finds_any(m->repo, &base, &are_related, err);
+    int rc = read_base(m, err);
 
     if (rc != ERR_NONE)
         return rc;
-    if (!are_related)
-        return err_set(err, ERR_CONFLICT, "they have no commit in common");
     for (unsigned side = 0; side < MERGE_SIDES; side++) {
         struct git_commit info;
 

@@ -79,9 +79,9 @@ static void report_app(const struct uv_sync *sync, const char *app)
             continue;
         text_join(set_aside, sizeof set_aside, " and ", "%.10s", conflict->set_aside);
         problem_describe(&problem,
-                         "%.63s was pushed to different Pis: %.10s was taken, and %s set aside",
-                         app, conflict->taken, set_aside);
-        advice_set(&problem.next, "Its next push settles that; see {}");
+                         "%.63s was changed in two places: %.10s was taken, and %s set aside", app,
+                         conflict->taken, set_aside);
+        advice_set(&problem.next, "If you miss that change, make it again; see {}");
         advice_add_command(&problem.next, "agentctl releases %s", app);
     }
     event.trouble = trouble_of(subject, &problem);

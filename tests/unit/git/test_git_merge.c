@@ -121,6 +121,15 @@ static void a_third_pi_does_not_revive_an_undone_change(void **state)
     assert_false(git_has_conflict(&repo, "shop"));
 }
 
+static void a_change_that_was_undone_sets_nothing_aside(void **state)
+{
+    on(*state, "-B main base", "app shop v2; at 1");
+    on(*state, "-B reverted base", "app shop v3; at 2; app shop v1; at 3");
+    OK(merge(*state, "main", "reverted"));
+    on(*state, "main", "has shop v2");
+    assert_false(git_has_conflict(&repo, "shop"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +139,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_a_push_on_top_of_both_versions_settles, set_up_base,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_third_pi_does_not_revive_an_undone_change, set_up_base,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_change_that_was_undone_sets_nothing_aside, set_up_base,
                                         tear_down),
     };
 
