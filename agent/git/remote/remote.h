@@ -14,16 +14,13 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "agent/desired/remote_name.h"
 #include "proto/base/advice.h"
 #include "proto/base/err.h"
 
-#define REMOTE_NAME "covey-git-remote" /* of the connection's SealedSecret, and of its app */
-#define REMOTE_FOLDER "apps/" REMOTE_NAME
 #define REMOTE_URL_MAX 256 /* bytes, terminating zero included */
 #define REMOTE_WEB_URL_MAX (REMOTE_URL_MAX + 16)
-#define REMOTE_SAID_MAX                                                                            \
-    4096 /* bytes that are kept of what Git, ssh and the server have printed                       \
-          */
+#define REMOTE_SAID_MAX 4096 /* bytes that are kept of what Git, ssh and the server print */
 
 enum remote_state {
     REMOTE_SYNCING,

@@ -12,6 +12,7 @@
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
+#include "tools/agentctl/manifest/manifest.h"
 
 #define PATH_SIZE 256
 #define INSTEAD "Revert the app's change in a clone of the cluster's repository, and push that."
@@ -332,6 +333,8 @@ int apps_rollback(const struct context *context, int argc, char **argv)
 
     if (argc < 1 || argc > 2 || !name_valid(argv[0]))
         return usage("rollback", "needs an app, and at most one of its releases");
+    if (manifest_check_reserved(argv[0], &err) != ERR_NONE)
+        return fail(&err);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)
         rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, &done, &err);

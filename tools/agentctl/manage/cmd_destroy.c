@@ -5,6 +5,7 @@
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/catalog/link.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/manifest/yaml_text.h"
 
 #define INSTEAD "Delete the app's folder in a clone of the cluster's repository, and push that."
@@ -245,6 +246,8 @@ static int cmd_destroy(const struct context *context, int argc, char **argv)
 
     if (argc != 1 || !name_valid(argv[0]))
         return usage("destroy", "needs the name of one app");
+    if (manifest_check_reserved(r.app, &err) != ERR_NONE)
+        return fail(&err);
     snprintf(r.folder, sizeof r.folder, "apps/%s", r.app);
     if (plan_removal(context, &r, &err) != ERR_NONE ||
         print_consequences(context, &r, &err) != ERR_NONE)

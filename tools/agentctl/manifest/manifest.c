@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/desired/remote_name.h"
 #include "agent/desired/settings/settings.h"
 #include "proto/base/id.h"
 #include "tools/agentctl/manifest/yaml_text.h"
@@ -14,10 +15,20 @@
     "'*.py', '*.js', '*.mjs', '*.cjs', '*.jsx', '*.ts', '*.tsx', '*.php', '*.rb', '*.sh',\n"       \
     "        '*.html', '*.css', 'package.json', 'package-lock.json', node_modules, .next, .venv"
 
+int manifest_check_reserved(const char *name, struct err *err)
+{
+    if (strcmp(name, REMOTE_NAME) != 0)
+        return ERR_NONE;
+    return err_set(err, ERR_INVALID,
+                   "%s is no app, but the connection to the Git remote. To end that, use: "
+                   "remote disconnect",
+                   name);
+}
+
 int manifest_check_name(const char *name, struct err *err)
 {
     if (name_valid(name) && strlen(name) <= APP_NAME_MAX && strcmp(name, "flock") != 0)
-        return ERR_NONE;
+        return manifest_check_reserved(name, err);
     return err_set(err, ERR_INVALID,
                    "\"%.80s\" is not a valid name for an app: use at most %d of a-z, 0-9 and -, "
                    "but not flock",

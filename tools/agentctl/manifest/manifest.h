@@ -9,6 +9,9 @@
 /* Errors: ERR_INVALID (@name cannot be that of an app that is pushed). */
 int manifest_check_name(const char *name, struct err *err);
 
+/* ERR_INVALID if the folder apps/@name is Covey's own. */
+int manifest_check_reserved(const char *name, struct err *err);
+
 /* Appends the manifest of the app @name to @out, in the edition of @plan. */
 void manifest_write(const char *name, const struct recipe_plan *plan, struct text *out);
 
