@@ -116,6 +116,8 @@ class SecondWeek(AppTest):
 
     def test_3_a_job_runs_while_the_other_pi_is_off(self) -> None:
         self.push("clock", {"Procfile": "web: python3 serve\n", **server("v1")})
+        self.assertIn(b"jobs.tick.command=",
+                      self.piped("settings clock set jobs.tick.schedule=@yearly", status=2))
         self.shell("settings", "clock", "set", "jobs.tick.schedule=@yearly",
                    "jobs.tick.command=echo ran >> ticks")
         self.shell("cron", "run", "clock-tick", "--wait")

@@ -517,7 +517,7 @@ static const char *refuse_request(const struct work *work, const struct job *job
         return "the workload is moving between nodes. Try again";
     if (!first->cron_valid || first->unprovided ||
         (w->apart_from != NULL && !work_ready(work, w->apart_from)))
-        return "something that the workload needs is not ready. See agentctl apps";
+        return "its app is stopped, or something that it needs is not ready. See agentctl apps";
     if (w->apart_from != NULL && lacks_majority(work, view) && !may_dump_alone(work, w, view))
         return "without backup.restore, a dump needs a majority of the nodes. See agentctl members";
     if (job->own.count > 0 && job->own.runs[0].state == VALUE_RUN_CLAIMED)

@@ -266,7 +266,9 @@ static int refuse_name(const struct restart *r)
     if (exists)
         return fail_with(
             ERR_NOTFOUND,
-            "%s runs on no Pi now, so there is nothing to restart. See agentctl status", r->name);
+            "%s runs on no Pi now, so there is nothing to restart. If it is stopped, use "
+            "\"start\". Otherwise see agentctl status",
+            r->name);
     err_set(&err, ERR_NOTFOUND, "there is no workload or instance %s to restart. See agentctl apps",
             r->name);
     app_workloads_suggest(r->context, r->name, &err);

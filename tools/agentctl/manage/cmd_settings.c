@@ -93,6 +93,30 @@ static int apply_assignment(const struct request *r, const struct assignment *a,
                           : rc;
 }
 
+/* The parser would name the fields of the CronWorkload, which the user has never seen. */
+static int check_job(const struct request *r, const struct setting *setting, const char *file,
+                     struct err *err)
+{
+    const char *name = setting->keys[SETTING_OBJECT];
+    const struct tree_document *document = NULL;
+    const struct tree_node *job = NULL;
+    struct arena arena = {0};
+    int rc = ERR_NONE;
+
+    if (name == NULL || strcmp(setting->keys[SETTING_SECTION], "jobs") != 0)
+        return ERR_NONE;
+    if (tree_parse(&arena, r->path, file, strlen(file), &document, NULL) == ERR_NONE &&
+        document != NULL)
+        job = tree_get(tree_get(tree_get(document->root, "spec"), "jobs"), name);
+    if (job != NULL && (tree_get(job, "schedule") == NULL || tree_get(job, "command") == NULL))
+        rc = err_set(err, ERR_USAGE,
+                     "a job needs both a schedule and a command. Set them together: settings %s "
+                     "set jobs.%s.schedule=@daily jobs.%s.command=./job",
+                     r->app, name, name);
+    arena_free(&arena);
+    return rc;
+}
+
 /* Fills the files of the struct request @editor, on top of @base. */
 static int edit_settings(void *editor, json_t *base, struct err *err)
 {
@@ -106,6 +130,8 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
         rc = apps_prepare_settings(base, r->app, generated, &file, err);
     for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
         rc = apply_assignment(r, &r->assignments[i], generated, &file, err);
+    for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
+        rc = check_job(r, &r->assignments[i].setting, file.data, err);
     if (rc == ERR_NONE && json_object_set_new(r->files, r->path, json_string(file.data)) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     text_free(&file);
