@@ -1,6 +1,6 @@
 name: Go
 detect: [{files: [go.mod]}]
-unless: [declared-site]
+unless: [declared-site, {when: front-end}]
 toolchain: go
 debian12: "1.19.8"
 debian13: "1.24.4"

@@ -2,7 +2,7 @@ name: Python
 detect:
   - {files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}
   - {files: [app.py, main.py, server.py], unless: [{all: [node-start], unless: [{when: processes}]}]}
-unless: [declared-site, node-process, {files: [Procfile], pattern: '^web: *(vendor/bin/)?heroku-php-'}]
+unless: [declared-site, node-process, {when: front-end}, {files: [Procfile], pattern: '^web: *(vendor/bin/)?heroku-php-'}]
 toolchain: python
 debian12: "3.11.2"
 debian13: "3.13.5"
@@ -126,11 +126,13 @@ web:
     value: python .serve.py \m
     then: main-block
   - {all: [flask], value: 'gunicorn \m:\1 --pythonpath src', then: gunicorn}
+  # The app may import the modules beside it by their bare names. They come last, and so hide no library.
   - files: [app.py, main.py, server.py, "*.py", "*/main.py", "*/app.py"]
     except: not-the-app
     pattern: '^([A-Za-z_]+)(: *[A-Za-z]+)? *= *(fastapi\.)?(FastAPI|Starlette|Quart)\('
     unless: [other-program]
     value: uvicorn \m:\1 --host $HOST --port $PORT
+    build: echo ../../../../\d >"$(echo .venv/lib/python3*/site-packages)/beside-app.pth"
     then: uvicorn
   - files: [streamlit_app.py, app.py, main.py]
     pattern: '^import streamlit'
@@ -150,6 +152,12 @@ web:
     note: 'it opens no port, so it runs as a worker. If it is a web server, commit a Procfile with the line "web: COMMAND"'
   - {files: [app.py, main.py, server.py], all: [binds-localhost], value: python \f.py, proxy: true}
   - {files: [app.py, main.py, server.py, bot.py], value: python \f.py}
+  - {files: [gunicorn.conf.py], pattern: '^wsgi_app *=', value: 'gunicorn --bind $HOST:$PORT', then: gunicorn}
+  - files: [wsgi.py, "*/wsgi.py", "src/*/wsgi.py"]
+    except: not-the-app
+    pattern: '^(application|app) *='
+    value: gunicorn \m:\1 --pythonpath src --bind $HOST:$PORT
+    then: gunicorn
 gunicorn: {install: pip install gunicorn}
 uvicorn: {install: pip install uvicorn websockets}
 django-project:
@@ -200,10 +208,11 @@ main-block:
 bot-library:
   - uses: >-
       discord|discord.py|py.cord|nextcord|disnake|hikari|python.telegram.bot|pytelegrambotapi|aiogram|telethon|pyrogram|twitchio|praw|tweepy|mastodon.py|matrix.nio|slack.bolt|schedule|apscheduler
+# A call such as HTTPServer() counts, but "def server()", a bot's command, does not.
 may-listen:
   - files: ["**/*.py"]
     except: not-the-app
-    pattern: '\bPORT\b|[( ]port *=|[Ss]erver?\(|\.listen\(|run_app\(|run_webhook|^ *(from|import) (flask|fastapi|quart|bottle|tornado|sanic|dash|gradio|streamlit|nicegui|cherrypy)\b'
+    pattern: '\bPORT\b|[( ]port *=|(^|[^ A-Za-z_]|[^f] )[A-Za-z_]*[Ss]erver?\(|\.listen\(|run_app\(|run_webhook|^ *(from|import) (flask|fastapi|quart|bottle|tornado|sanic|dash|gradio|streamlit|nicegui|cherrypy)\b'
 binds-localhost:
   - files: [app.py, main.py, server.py]
     pattern: '([Ss]erver?|run|run_app)\(.*["''](localhost|127\.0\.0\.1)["'']'

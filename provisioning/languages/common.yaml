@@ -27,7 +27,7 @@ rules:
     all: [web-process]
     note: 'warning: Procfile: "static" has no effect beside a web process, which must serve those files itself'
   - all: [node-build]
-    unless: [builds-with-node]
+    unless: [builds-with-node, front-end-at-top]
     note: 'warning: package.json''s build script is not run, because the app has another language. Commit its result'
   - {all: [listens-on-localhost], unless: [listens-elsewhere, {when: front-end}], proxy: true}
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
@@ -132,6 +132,11 @@ unbuilt-front-end:
     unless:
       - {all: [installs-folders, node-start]}
       - {files: ["*/dist/index.html", "*/build/index.html"]}
+# The package.json at the top builds the files that a program of another language serves.
+front-end-at-top:
+  - files: [requirements.txt, pyproject.toml, Pipfile, go.mod]
+    all: [node-build, serves-front-end]
+    unless: [node-start, node-process, {files: [server.js, "*/dist/index.html", "*/build/index.html"]}]
 serves-front-end:
   - files: ["**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     except: not-the-app

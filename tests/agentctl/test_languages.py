@@ -125,6 +125,9 @@ class Languages(unittest.TestCase):
         self.gets({"setup.py": "", "src/a/b.py": FLASK["app.py"]}, "gunicorn a.b:app")
         self.gets({"requirements.txt": "Flask", "a/__init__.py": "def create_app():"},
                   r"'a:create_app\(\)'")
+        self.gets({"setup.py": "", "a/wsgi.py": "application = make()"}, "a.wsgi:application")
+        self.gets({"setup.py": "", "gunicorn.conf.py": 'wsgi_app = "a:b"'}, "gunicorn --bind")
+        self.gets({"setup.py": "", "a/main.py": "app = FastAPI()"}, r"\.\./a >.*beside-app.pth")
         self.gets({"main.py": "", "alive.py": FLASK["app.py"]}, "python main.py")
         self.gets({"app.py": FLASK["app.py"] + MAIN}, ".serve.py app")
         self.gets({"app.py": FLASK["app.py"] + MAIN, "schema.sql": "DROP TABLE a"},
@@ -153,6 +156,9 @@ class Languages(unittest.TestCase):
         bot = {**package(dependencies={"discord.js": "14"}), "a.js": "client.login()"}
         self.gets(bot, "runs as a worker", lacks="Route")
         self.gets({"requirements.txt": "aiogram", "bot.py": ""}, "python bot.py", lacks="Route")
+        python_bot = {"requirements.txt": "discord.py", "bot.py": ""}
+        self.gets({**python_bot, "a.py": "async def server(self):"}, "a worker", lacks="Route")
+        self.gets({**python_bot, "a.py": "a = HTTPServer(b)"}, "Route", lacks="a worker")
         self.gets({**bot, "alive.js": "server.listen(8080)"}, "Route", lacks="a worker")
         self.gets({**bot, **package(dependencies={"unknown": "1"})}, "Route", lacks="a worker")
 
@@ -174,6 +180,8 @@ class Languages(unittest.TestCase):
                   r"(?s)buildDir}\n.*backend/.venv/bin")
         self.gets({**front, **back, "backend/pages.py": "'../frontend/dist'"}, "cd ./frontend",
                   lacks="proxy")
+        self.gets({**package(VITE), **python("flask"), "pages.py": "'client/dist'"},
+                  r"(?s)gunicorn.*cd \./\.\n.*npm run build", lacks="proxy|warning")
         rendered = package({"build": "next build"}, dependencies={"next": "15"})
         self.gets({**back, **inside("frontend", rendered)},
                   'warning: the front end in the folder "frontend" is left out', lacks="proxy")

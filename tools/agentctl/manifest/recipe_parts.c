@@ -171,10 +171,13 @@ int recipe_plan_parts(const struct app *top, int rc, struct recipe_plan *plan, s
         if (!has_front)
             snprintf(front, sizeof front, TOP);
     } else if (is_site || !lacks_program || !choose_back_end(top, "back-ends", front, &back)) {
-        bool adds_front = rc == ERR_NONE && !is_site && has_front && plan->web.size > 0 &&
-                          holds(top, "unbuilt-front-end");
+        bool is_server = rc == ERR_NONE && !is_site && plan->web.size > 0;
 
-        return adds_front ? add_front_end(top, front, plan, err) : rc;
+        if (is_server && has_front && holds(top, "unbuilt-front-end"))
+            return add_front_end(top, front, plan, err);
+        if (is_server && holds(top, "front-end-at-top"))
+            return add_front_end(top, TOP, plan, err);
+        return rc;
     }
     recipe_plan_free(plan);
     *plan = back;
