@@ -255,6 +255,10 @@ rules:
     pattern: '^(from|import) (flask|fastapi|streamlit)([ .,]|$)'
     unless: [{when: processes}, {files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}]
     refuse: '\p needs \2, but no file lists the app''s packages. Where the app works, run "pip freeze > requirements.txt", and commit that file'
+  - files: [Procfile]
+    pattern: '^[a-z]+:(.*[ &;])?(gunicorn|uvicorn) '
+    unless: [{uses: gunicorn|uvicorn}]
+    install: '[ -e .venv/bin/\2 ] || pip install \2'
   - {uses: psycopg2, packages: libpq5, buildPackages: "gcc, libc6-dev, python3-dev, libpq-dev"}
   - {uses: psycopg, packages: libpq5}
   - uses: asyncpg|psycopg

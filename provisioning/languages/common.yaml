@@ -29,6 +29,12 @@ rules:
   - all: [node-build]
     unless: [builds-with-node, front-end-at-top]
     note: 'warning: package.json''s build script is not run, because the app has another language. Commit its result'
+  - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
+    pattern: '["''](sqlite3?:/*)?(/tmp/[A-Za-z0-9_./-]+\.(db|sqlite3?))["'']'
+    except: not-the-app
+    note: >-
+      warning: \p names the database \2, but /tmp is emptied at each restart, and has no backup. If the app uses
+      that file, set its option for another path, in ${self:home}
   - {all: [listens-on-localhost], unless: [listens-elsewhere, {when: front-end}], proxy: true}
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     pattern: REDIS_URL

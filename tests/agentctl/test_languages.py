@@ -145,6 +145,16 @@ class Languages(unittest.TestCase):
         self.gets({**python("Flask-SocketIO"), "app.py": "    socketio.run(app)"}, ".serve.py app")
         self.gets({**DJANGO, "requirements.txt": "channels", "a/asgi.py": ""}, "uvicorn a.asgi")
 
+    def test_a_procfile_gets_the_server_that_it_names(self) -> None:
+        own = {"Procfile": "web: gunicorn app:app"}
+        self.gets({**python("flask"), **own}, "pip install gunicorn")
+        self.gets({**python("gunicorn"), **own}, "gunicorn", lacks="pip install gunicorn")
+
+    def test_a_database_in_tmp_gets_a_warning(self) -> None:
+        self.gets({**python("flask"), "a/b.py": 'URI = "sqlite:////tmp/a.db"'},
+                  "warning: a/b.py names the database /tmp/a.db")
+        self.gets({**python("flask"), "tests/b.py": '"/tmp/a.db"'}, "gunicorn", lacks="warning")
+
     def test_static_files_of_django(self) -> None:
         self.gets(DJANGO, "StaticFilesHandler", lacks="collectstatic|warning")
         self.gets({**DJANGO, "a/settings.py": "STATIC_ROOT = 'WhiteNoiseMiddleware'"},

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "agent/desired/remote_name.h"
+#include "agent/desired/settings/remote_name.h"
 #include "proto/base/advice.h"
 #include "proto/base/err.h"
 

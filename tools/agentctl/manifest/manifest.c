@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "agent/desired/remote_name.h"
+#include "agent/desired/settings/remote_name.h"
 #include "agent/desired/settings/settings.h"
 #include "proto/base/id.h"
 #include "tools/agentctl/manifest/yaml_text.h"
