@@ -253,8 +253,10 @@ static void print_outcome(const struct context *context, const json_t *status, c
     const json_t *own =
         verdict_find_state(status, member_string(json_object_get(status, "self"), "name"));
     const char *commit = member_string(record, "commit"), *app = member_string(record, "app");
-    const char *runs =
-        name_valid(app) ? member_string(record, "runs") : member_string(own, "commit");
+    /* The revision before an app's first push has only its settings. */
+    bool has_workloads = member_find(json_object_get(status, "apps"), "app", app) != NULL;
+    const char *previous = has_workloads ? member_string(record, "runs") : "";
+    const char *runs = name_valid(app) ? previous : member_string(own, "commit");
     bool was_applied = member_true(record, "applied");
     /* While a commit waits at a gate, the reason is about that one. */
     bool has_note = was_applied && verdict_names(own, "givenUp", commit) &&
