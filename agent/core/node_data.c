@@ -13,10 +13,8 @@
 #include "agent/core/work/update/update_copy.h"
 #include "agent/desired/versions.h"
 
-#define START_FAILURES_MAX 3 /* in a row, after which a program counts as not starting */
-#define START_UNPROBED_MS                                                                          \
-    10000 /* a program without a probe has started when it has run so long                         \
-           */
+#define START_FAILURES_MAX 3    /* in a row, after which a program counts as not starting */
+#define START_UNPROBED_MS 10000 /* without a probe, a program has started after so long */
 
 const struct data_claim *node_claim(const struct node *node, const char *instance)
 {

@@ -45,6 +45,9 @@ class Pi(flock.Pi):
         self.set_release(release)
         self.flock.power_on(self)
         self.await_release(release)
+        other = self.flock.other(self)
+        eventually(lambda: self.member(other.name).get("state") == "alive" and
+                   "debian" in self.member(other.name), self.headline)
 
     def await_release(self, release):
         other = self.flock.other(self)
@@ -129,6 +132,7 @@ class Upgrade(flock.FlockTest):
     def test_2_files_do_not_move_to_a_system_that_cannot_open_them(self):
         pid = self.pi1.instances("books")["books.0"]["pid"]
         self.fails("is from Debian 12.*data upgrade books --node pi2", "move", "books", "pi2")
+        self.fails("nothing was moved.*data upgrade", "move", "--all", "pi2")
         self.assertEqual(self.pi1.instances("books")["books.0"]["pid"], pid)
 
     def test_3_a_move_whose_program_does_not_start_is_undone(self):
@@ -179,10 +183,16 @@ class Upgrade(flock.FlockTest):
                       self.flock.must(self.pi1, "data", "upgrade", "books").stdout)
         self.fails("is from Debian 13.*Write Debian 13 to a new card", "move", "books", "pi1")
         self.fails("is from Debian 13", "upgrade", "books", "--node", "pi1")
+        folder = re.findall(r"aside-\d+", self.pi1.text("data", "list", "books"))[0]
+        self.fails(f"is from Debian 12.*{folder} --node pi1", "restore", "books", folder)
 
     def test_8_a_pi_that_was_upgraded_in_place_has_the_other_one_export(self):
         self.flock.apply({"apps/plain/plain.yaml": None})
         self.assertRegex(self.pi1.text("status"), "No app has its data on pi1.*node replace pi1")
+        self.flock.power_off(self.pi1)
+        eventually(lambda: re.search("(?s)pi1 is not responding.*node replace pi1",
+                                     self.pi2.text("status")), self.pi2.headline)
+        self.flock.power_on(self.pi1)
         self.pi2.upgrade_in_place(14)
         eventually(lambda: re.search("(?s)books.0 does not start.*Next: .*data upgrade",
                                      self.pi1.text("status")), self.pi1.headline)

@@ -92,7 +92,7 @@ static bool check_node_dead(const struct status *status, size_t i, struct findin
             "Log in to %s with your own user, and run systemctl status agentd. If you cannot "
             "log in, switch it off and on.",
             n->name);
-    } else {
+    } else if (!advise_new_card(status, n, &out->next)) {
         advice_set(&out->next, "Check the power and the WiFi of %s.", n->name);
     }
     return describe_finding(out, n->name, "%s is not responding", n->name);

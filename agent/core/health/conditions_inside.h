@@ -22,6 +22,9 @@ bool check_systems_differ(const struct status *status, size_t i, struct finding 
 /* Describes @pair if it has no standby because that node has another system. */
 bool explain_pair_by_systems(const struct status *status, const struct status_pair *pair,
                              struct finding *out);
+/* Sets @next if the node @dead has an older release, and so may be off to get a new card. */
+bool advise_new_card(const struct status *status, const struct status_node *dead,
+                     struct advice *next);
 
 /* ---- conditions_commits.c ---- */
 bool check_commit_refused(const struct status *status, size_t i, struct finding *out);

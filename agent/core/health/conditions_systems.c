@@ -48,6 +48,14 @@ static const struct status_data *find_older_data(const struct status *status, st
     return NULL;
 }
 
+static bool is_any_held(const struct status *status)
+{
+    for (size_t i = 0; i < status->data_count; i++)
+        if (status->data[i].problem == STATUS_DATA_HELD)
+            return true;
+    return false;
+}
+
 /* Data goes first, because a card is replaced only when nothing is left on it. */
 static void advise(const struct status *status, const struct status_node *newest,
                    const struct status_node *oldest, struct advice *next)
@@ -55,13 +63,19 @@ static void advise(const struct status *status, const struct status_node *newest
     char system[DEBIAN_TEXT];
 
     debian_describe(newest->system, oldest->system, system);
+    if (is_any_held(status)) {
+        advice_set(next, "Wait, because data is being copied or converted. See {}");
+        advice_add_command(next, "agentctl data");
+        return;
+    }
     if (find_older_data(status, newest->system) != NULL) {
         advice_set(next, "To take all data to %s, run: {}", system);
         advice_add_command(next, "agentctl data upgrade");
         return;
     }
     advice_set(
-        next, "No app has its data on %s. Switch it off, give it a new card with %s, and run on %s: {}",
+        next,
+        "No app has its data on %s. Switch it off, give it a new card with %s, and run on %s: {}",
         oldest->name, system, newest->name);
     advice_add_command(next, "sudo agentctl node replace %s", oldest->name);
 }
@@ -139,13 +153,15 @@ bool explain_pair_by_systems(const struct status *status, const struct status_pa
     const struct status_node *primary = find_node(status, pair->primary);
     const struct status_node *standby = find_node(status, pair->standby);
     char what[FINDING_SUMMARY_MAX], needed[DEBIAN_TEXT], other[DEBIAN_TEXT], instance[INSTANCE_MAX];
+    bool has_no_copy =
+        pair->state == PAIR_ALONE || (pair->state == PAIR_COPYING && pair->copied_percent <= 0);
     struct debian system = {0};
 
     snprintf(instance, sizeof instance, "%s.0", pair->name);
     for (size_t i = 0; i < status->data_count; i++)
         if (strcmp(status->data[i].claim->instance, instance) == 0)
             system = status->data[i].system;
-    if (pair->state != PAIR_ALONE || primary == NULL || standby == NULL ||
+    if (!has_no_copy || primary == NULL || standby == NULL ||
         !debian_differs(system, standby->system))
         return false;
     snprintf(what, sizeof what, "%s has no standby, because its data is from %s, and %s has %s",
@@ -154,4 +170,19 @@ bool explain_pair_by_systems(const struct status *status, const struct status_pa
     if (debian_is_older(system, standby->system))
         return describe(status, standby, primary, pair->name, what, out);
     return describe(status, primary, standby, pair->name, what, out);
+}
+
+bool advise_new_card(const struct status *status, const struct status_node *dead,
+                     struct advice *next)
+{
+    const struct status_node *newest = find_extreme(status, true);
+    char system[DEBIAN_TEXT];
+
+    if (newest == NULL || dead->system.release == 0 ||
+        dead->system.release >= newest->system.release)
+        return false;
+    advice_set(next, "Check its power and WiFi. Or give it a new card with %s, and run on %s: {}",
+               debian_describe(newest->system, dead->system, system), newest->name);
+    advice_add_command(next, "sudo agentctl node replace %s", dead->name);
+    return true;
 }

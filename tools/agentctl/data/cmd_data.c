@@ -63,6 +63,9 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
     if (call->argument == NULL && !option_given(call->context, "--from") &&
         data_refuse_as_upgrade(call->context, call->item, node, err))
         return err->code;
+    if (!option_given(call->context, "--node") &&
+        data_refuse_other_system(call->context, call->item, source, node, err))
+        return err->code;
     if (option_given(call->context, "--from"))
         snprintf(outcome, sizeof outcome, "was restored from the export");
     else

@@ -76,6 +76,12 @@ int data_move_all(const struct context *context, const char *node);
 bool data_refuse_as_upgrade(const struct context *context, const struct listing_item *item,
                             const char *node, struct err *err);
 
+/* Whether @source is a folder that was set aside on another system than that of @node, which could
+ * not open it. @err then says so. */
+bool data_refuse_other_system(const struct context *context, const struct listing_item *item,
+                              const struct listing_entry *source, const char *node,
+                              struct err *err);
+
 /* Says on standard error what follows if this node has another system than the others. */
 void data_warn_of_system(const struct context *context);
 

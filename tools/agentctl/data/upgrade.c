@@ -269,6 +269,20 @@ static int visit_all(const struct tour *tour, const struct listing *list, const 
     return status;
 }
 
+/* Moving only the rest would be half an upgrade, of which a part cannot be taken back. */
+static int check_all_can_move(const struct tour *tour, const struct listing *list, struct err *err)
+{
+    for (const struct listing_item *item = list->items; item < list->items + list->count; item++)
+        if (item->claim.exists && strcmp(item->node, tour->wanted) != 0 &&
+            needs_conversion(tour->members, item, tour->wanted))
+            return err_set(err, ERR_CONFLICT,
+                           "nothing was moved, because %s has another system, which cannot open "
+                           "the data of %s. To take all data to the newer system, run: agentctl "
+                           "data upgrade",
+                           tour->wanted, item->workload);
+    return ERR_NONE;
+}
+
 static int run_tour(const struct context *context, const char *only, const char *node,
                     bool converts)
 {
@@ -287,6 +301,8 @@ static int run_tour(const struct context *context, const char *only, const char 
         rc = client_request(context, "GET", "/v1/members", NULL, &tour.members, NULL, &err);
     if (rc == ERR_NONE && node != NULL && find_member(tour.members, node) == NULL)
         rc = err_set(&err, ERR_NOTFOUND, "there is no node %.64s. See agentctl members", node);
+    if (rc == ERR_NONE && node != NULL && !converts)
+        rc = check_all_can_move(&tour, &list, &err);
     if (rc == ERR_NONE) {
         os_hangup_ignore();
         tour.done = json_array();
@@ -329,6 +345,26 @@ bool data_refuse_as_upgrade(const struct context *context, const struct listing_
                 "nothing was changed. %s still takes writes on %s, which its copy lacks. To take "
                 "all of them to %s, run: agentctl data upgrade %s. To go back to a copy, name it",
                 item->workload, item->node, node, item->workload);
+    return refuses;
+}
+
+bool data_refuse_other_system(const struct context *context, const struct listing_item *item,
+                              const struct listing_entry *source, const char *node, struct err *err)
+{
+    bool may_refuse = member_true(item->data_format, "converts") && source->kind == LISTING_ASIDE;
+    json_t *members = may_refuse ? client_get(context, "/v1/members", NULL) : NULL;
+    struct debian written = system_of_node(members, source->node);
+    struct debian own = system_of_node(members, node);
+    bool refuses = debian_differs(written, own);
+    char written_text[DEBIAN_TEXT], own_text[DEBIAN_TEXT];
+
+    json_decref(members);
+    if (refuses)
+        err_set(err, ERR_CONFLICT,
+                "nothing was changed. That folder is from %s, and %s has %s. To go back to it, "
+                "without the later writes, run: agentctl data restore %s %s --node %s",
+                debian_describe(written, own, written_text), node,
+                debian_describe(own, written, own_text), item->workload, source->id, source->node);
     return refuses;
 }
 
