@@ -132,14 +132,14 @@ class Releases(AppTest):
         self.assertEqual(self.config("desk", "set", "BAD=1", check=False).returncode, 3)
         eventually(lambda: f"{good['commit'][:10]} keeps running" in self.pi1.headline(),
                    self.pi1.headline)
-        for command in ("domain desk add late.local", "password desk set ann"):
+        for command in ("domain desk add office.local", "password desk set ann"):
             done = self.shell(*command.split(), check=False, input="a long password\n")
             self.assertIn("take it back: rollback desk", done.stderr)
         self.assertEqual(self.results(self.pi1, "desk"), ["failed", "ready*"])
         self.assertEqual(self.shell("domain", "desk").stderr, "")
         self.shell("rollback", "desk")
-        self.shell("domain", "desk", "add", "late.local")
-        self.expect("late", "/BAD", "v1 None")
+        self.shell("domain", "desk", "add", "office.local")
+        self.expect("office", "/BAD", "v1 None")
         done = self.shell("wait", "healthy", f"commit={good['commit']}", check=False)
         self.assertIn("a later release has replaced it", done.stderr)
 
