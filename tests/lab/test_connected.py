@@ -98,7 +98,7 @@ class Connected(AppTest):
         self.shell("destroy", "shop", "--yes", "--no-wait", pi="pi2")
         for command in ("destroy", "rollback"):
             self.assertIn("remote disconnect",
-                          self.shell(command, "covey-git-remote", check=False).stderr)
+                          self.shell(command, "covey-git-remote", pi="pi2", check=False).stderr)
         eventually(lambda: "shop" not in self.host.git("ls-tree", "main", "apps/"), "not pushed")
         self.flock.power_on(self.pi1)
         head = self.host.await_same_commit()
