@@ -120,6 +120,7 @@ class Dumps(WithServers):
             finally:
                 other.kill()
         with self.source.begin("run", "postgres.sh") as second:
+            second.wait(WAIT_S)  # the archive's recorder keeps the output open until then
             self.assertIn('"postmaster.pid" already exists', second.communicate(timeout=WAIT_S)[0])
 
 
