@@ -47,13 +47,15 @@ class House(LinkTest):
 
 
 def time_between(first: str, last: str, *command: object) -> float:
-    """The seconds between two lines of the command's output."""
+    """The seconds between two lines of the command's output. It shows when each line came."""
     seen: dict[str, float] = {}
+    start = time.monotonic()
     with subprocess.Popen([str(word) for word in command], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True) as process:
         lines = []
         for line in process.stdout or ():
             lines.append(line)
+            print(f"{time.monotonic() - start:6.1f} s  {line}", end="", file=sys.stderr)
             for word in (first, last):
                 if word in line:
                     seen.setdefault(word, time.monotonic())
