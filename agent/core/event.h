@@ -83,7 +83,7 @@ struct node_zones {
     int (*find)(void *context, const char *name, struct cron_zone *zone, struct err *err);
 };
 
-struct node_config {
+struct node_config { /* NOLINT(clang-analyzer-optin.performance.Padding): there is only one */
     node_id self;
     struct value_head head;   /* own name, key, admission, address, version */
     struct value_facts facts; /* labels come from the desired state */

@@ -133,10 +133,10 @@ static void push(const char *cluster, const char *app)
 
 static void answer_check(uint32_t ticket, const char *refusal)
 {
-    step(
-        (struct node_event){.type = NODE_PROBE,
-                            .probe = {"web.0", HEALTH_PROBES, ticket, refusal == NULL, refusal, 0}},
-        0);
+    step((struct node_event){.type = NODE_PROBE,
+                             .probe = {"web.0", HEALTH_PROBES, ticket, refusal == NULL,
+                                       .reason = refusal}},
+         0);
 }
 
 static bool says(const char *text)
