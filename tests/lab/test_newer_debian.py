@@ -14,7 +14,7 @@ RELEASE = 'release=$(sed -n "s/^VERSION_ID=//p" /etc/os-release)\n'
 # A server that opens only the files of its own release, and writes a line as it stops.
 SERVER = RELEASE + """[ -e format ] || echo $release >format
 [ "$(cat format)" = $release ] || { echo "error: the files are of another version" >&2; exit 1; }
-echo "$release 64" >.covey-debian
+echo "$release $(getconf LONG_BIT)" >.covey-debian
 trap 'echo stopped >>rows; exit' TERM
 touch rows /tmp/ready
 sleep infinity & wait
