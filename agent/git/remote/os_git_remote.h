@@ -8,7 +8,7 @@
 #include "agent/git/os_git.h"
 #include "agent/git/remote/remote.h"
 
-#define GIT_TRANSFER_TIMEOUT_MS (10 * 60 * 1000) /* a silent server is given up much earlier */
+#define GIT_TRANSFER_TIMEOUT_MS (10 * 60 * 1000) /* a silent server times out much earlier */
 
 struct git_remote {
     const char *url; /* https, ssh or file */

@@ -1,4 +1,4 @@
-/* What people are told about each state of a connection. */
+/* The report and the next step for each state of a connection. */
 #include <assert.h>
 #include <string.h>
 
