@@ -57,7 +57,7 @@ settings; later cards reuse the most recent ones:
 
 Two passphrases are asked for, or read from files (- is a line of standard input): the WiFi's, then
 one for your copy of the cluster key. The card gets Covey's source, which the Pi compiles unless
-build/packages has packages for its system. docs/installation.md has more."""
+build/packages has packages for its system. docs/reference/installation.md has more."""
 # Run on a Pi, with the public key as $1 and the key's file on standard input.
 TAKE_KEY = """set -e; umask 077; cd /var/lib/covey
 grep -qs "$1" cluster.pub || { echo "$(hostname) is not in this cluster" >&2; exit 1; }
@@ -208,7 +208,7 @@ def recognise(card: Path) -> str:
     raise Refused("this SD card is not recognised: expected Raspberry Pi OS Bookworm, or "
                   "Trixie from 24 November 2025 on, that has not been started yet. Flash it again "
                   "with Raspberry Pi Imager, without settings. If the image is newer than this "
-                  "Covey, see \"Install on a running Pi\" in docs/installation.md")
+                  "Covey, see \"Install on a running Pi\" in docs/reference/installation.md")
 
 
 def check_not_taken(card: Path, name: str) -> None:
@@ -374,7 +374,7 @@ def write_card(options: argparse.Namespace) -> str:
     if options.name in names and not (options.again or options.bare):
         raise Refused(f"{options.name} has a card already, and two Pis of one name do not go "
                       "together. Another name; --again if that card never joined the cluster; "
-                      "--bare if it has died (docs/nodes.md)")
+                      "--bare if it has died (docs/reference/nodes.md)")
     choose_settings(flock, options)
     does, entry = choose_entry(flock, options)
     wifi = flock["wifi"]

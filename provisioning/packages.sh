@@ -35,7 +35,7 @@ packages_of() {
         sed -n 's/^  packages: \[\(.*\)\].*/\1/p' "$(dirname "${BASH_SOURCE[0]}")"/recipes/*/*.yaml | tr -d ,
         echo mosquitto-clients gcc libc6-dev golang-go "npm|nodejs" python3-pip python3-venv
         echo libapache2-mod-php php-cli php-pgsql php-sqlite3 # provisioning/languages/40-php.yaml
-        echo redis-server python3-redis # docs/compose.md
+        echo redis-server python3-redis # docs/reference/compose.md
         ;;
     lint) echo git clang-tidy shellcheck mypy python3-venv ;;
     k3s) packages_of test && echo "containerd|containerd.io" "runc|containerd.io" busybox-static ;;

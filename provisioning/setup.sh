@@ -54,7 +54,7 @@ check_system() {
     release=$(. /etc/os-release && echo "${VERSION_ID:-}")
     architecture=$(dpkg --print-architecture 2>/dev/null) || die "this is not Debian"
     [[ $release =~ ^1[23]$ ]] || die "this system is Debian ${release:-of no release}, and Covey runs on 12 and 13.
-An in-place upgrade is not safe: docs/reinstalling.md moves one Pi at a time to a new SD card, and takes
+An in-place upgrade is not safe: docs/reference/k3s/migrating.md moves one Pi at a time to a new SD card, and takes
 PostgreSQL's and k3s' data along"
     [[ $(uname -m) != armv6* ]] || die "this Pi's CPU (ARMv6: Zero, 1) cannot run Covey: it needs a Pi 2 or newer"
 }

@@ -1,4 +1,4 @@
-"""Compares each number in docs/limits.md with the constant that a comment beside it names.
+"""Compares each number in docs/reference/limits.md with the constant that a comment beside it names.
 
 A row begins with "| 64 <!-- NAME --> |", or with "| 4 MiB <!-- FILE NAME --> |" if several files
 define that name."""
@@ -31,7 +31,7 @@ def main() -> int:
         for path in (ROOT / folder).rglob("*.[ch]")
     ]
     wrong = []
-    for line in (ROOT / "docs/limits.md").read_text().splitlines():
+    for line in (ROOT / "docs/reference/limits.md").read_text().splitlines():
         if row := ROW.match(line):
             number, unit, file, name = row.groups()
             value = value_of(name, [(ROOT / file).read_text()] if file else sources)
@@ -39,7 +39,7 @@ def main() -> int:
                 wrong.append(f"the page says {number}{unit or ''}, and {name} is {value}")
         elif re.match(r"\| \d", line):
             wrong.append(f"this row names no constant: {line}")
-    print("\n".join(wrong) or "docs/limits.md agrees with the code")
+    print("\n".join(wrong) or "docs/reference/limits.md agrees with the code")
     return 1 if wrong else 0
 
 

@@ -29,7 +29,7 @@ MANIFESTS = """\
 These are the kinds that Covey reads from `cluster.yaml` and from the YAML files in `apps/`.
 `agentctl explain KIND.FIELD` prints the same descriptions, and `agentctl validate` checks a
 repository. `[]` marks the entries of a list. A required field of an optional object is required
-only if the object is present. See also the [limits](../limits.md)."""
+only if the object is present. See also the [limits](limits.md)."""
 
 CONFIG = """\
 `/etc/covey/agent.yaml` configures one node, and is not part of the Git repository. Every top-level
@@ -51,7 +51,7 @@ an IP of the node, or be listed in `web.hosts`."""
 
 METRICS = """\
 Every node exports these at `http://NODE:8800/metrics`. A metric is absent while the node has no
-value for it. `covey_door_*` describes the reverse proxy. [Monitoring](../monitoring.md) shows how
+value for it. `covey_door_*` describes the reverse proxy. [Monitoring](../guides/monitoring.md) shows how
 to collect the metrics."""
 
 

@@ -1,4 +1,4 @@
-# Publishes an apt repository on GitHub Pages for each tag v*. See docs/releasing.md.
+# Publishes an apt repository on GitHub Pages for each tag v*. See provisioning/PUBLISHING.md.
 name: release
 
 on:

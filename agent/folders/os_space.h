@@ -21,7 +21,7 @@ bool os_space_read(const char *state_dir, struct os_space_disk *disk); /* false:
 
 /* Calls space_begin, and space_add for each data folder, with its deleted files that are still
  * open. A workload that @space has as exempt is a server, and the databases that it lists
- * (docs/shortages.md) are added too. It blocks until then, or until another thread sets
+ * (docs/reference/shortages.md) are added too. It blocks until then, or until another thread sets
  * @cancelled. False: the sizes are incomplete. */
 bool os_space_measure(const char *state_dir, const atomic_bool *cancelled, struct space *space);
 

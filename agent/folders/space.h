@@ -1,5 +1,5 @@
 /* Decides which workload is filling the disk, from the free space and the sizes of the data
- * folders. Pure. docs/shortages.md has the rules for users.
+ * folders. Pure. docs/reference/shortages.md has the rules for users.
  *
  * Growth counts, not size: a large folder that stays as it is harms nobody. It is counted from the
  * last measurement at which the reserve was still free. */

@@ -10,4 +10,4 @@ spec:
     prometheus: {auth: {secret: prometheus-login}, tls: {issuer: cluster}}
     alertmanager: {auth: {secret: prometheus-login}, tls: {issuer: cluster}}
 notes: |
-  alertmanager has the login of prometheus. To get alerts on your phone or by mail, see docs/monitoring.md
+  alertmanager has the login of prometheus. To get alerts on your phone or by mail, see docs/guides/monitoring.md

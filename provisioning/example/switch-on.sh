@@ -3,8 +3,8 @@
 #
 #   ./switch-on.sh postgres smartbiz     a shop on PostgreSQL
 #   ./switch-on.sh rabbitmq orders       the order pipeline on RabbitMQ
-#   ./switch-on.sh postgres --pair       PostgreSQL on two Pis, either of which may fail (docs/postgresql-failover.md)
-#   ./switch-on.sh rest-api --source     copies its C source to src/rest-api; a push then builds it (docs/building.md)
+#   ./switch-on.sh postgres --pair       PostgreSQL on two Pis, either of which may fail (docs/reference/databases.md)
+#   ./switch-on.sh rest-api --source     copies its C source to src/rest-api; a push then builds it (docs/reference/building.md)
 #   ./switch-on.sh rest-api --packaged   runs the packaged program again
 #
 # It prints each new password once: write it down. For another password, remove the file that has
@@ -138,7 +138,7 @@ check_gateway() {
     kept) echo "checked: the router has passed its test, so failover is automatic" ;;
     lost | none)
         refuse "the gateway cannot decide between two Pis, so the pair would fail over only by command." \
-            "Add a witness or a third Pi (docs/postgresql-failover.md)."
+            "Add a witness or a third Pi (docs/reference/databases.md)."
         ;;
     *)
         if [ "$(echo "$members" | fields name | wc -l)" -gt 2 ]; then

@@ -203,7 +203,7 @@ rules:
     needs64: the compiler of Astro does not exist for 32 bits; you can build the site on your PC and push the result
   - when: 32-bit
     uses: next|prisma|@prisma/client
-    note: 'warning: \1 has no binaries for a 32-bit Pi. If it fails there, use a 64-bit OS (docs/languages.md)'
+    note: 'warning: \1 has no binaries for a 32-bit Pi. If it fails there, use a 64-bit OS (docs/reference/languages.md)'
   - {all: [other-language], unless: [{when: front-end}], note: 'warning: the packages of \p are not installed, because this is a Node.js app'}
   - {files: [yarn.lock], unless: [yarn], note: 'warning: \p is not used. To choose Yarn, set packageManager in package.json'}
   - {files: [pnpm-lock.yaml], unless: [pnpm], note: 'warning: \p is not used. To choose pnpm, set packageManager in package.json'}

@@ -16,12 +16,12 @@ rules:
   - files: [Dockerfile, Containerfile, heroku.yml]
     note: '\p is not read. Variables and Debian packages that it names belong in the app''s settings'
   - files: [Aptfile]
-    note: 'warning: Aptfile is not read. List its packages in the app''s settings (docs/app-settings.md)'
+    note: 'warning: Aptfile is not read. List its packages in the app''s settings (docs/reference/settings.md)'
   - files: [app.json]
     pattern: '"(env|addons|scripts|buildpacks|formation|cron)" *:'
-    note: 'warning: app.json is not read, so its "\1" has no effect. Use the app''s settings (docs/app-settings.md)'
+    note: 'warning: app.json is not read, so its "\1" has no effect. Use the app''s settings (docs/reference/settings.md)'
   - files: [ENV, .profile, .buildpacks, static.json, _redirects, _headers, public/_redirects, public/_headers]
-    note: 'warning: \p is not read. Use the app''s settings (docs/app-settings.md)'
+    note: 'warning: \p is not read. Use the app''s settings (docs/reference/settings.md)'
   - files: [Procfile]
     pattern: '^static:'
     all: [web-process]
@@ -79,9 +79,9 @@ unclear:
     note: |
       Covey builds no images, and does not read \p. You can:
         run the program without a container: put its command (CMD) into a Procfile, and its
-          Debian packages into the app's settings (docs/languages.md)
-        run a released program from its download (docs/building.md, docs/compose.md)
-        run a published image on k3s (docs/k3s.md)
+          Debian packages into the app's settings (docs/reference/languages.md)
+        run a released program from its download (docs/reference/building.md, docs/reference/compose.md)
+        run a published image on k3s (docs/reference/k3s/running.md)
   - files: ["*/package.json", "*/requirements.txt", "*/pyproject.toml", "*/go.mod", "*/Cargo.toml", "*/composer.json"]
     note: 'If the app is in the folder \d, push that alone: git subtree push --prefix \d covey@PI:APP.git main'
   - files: [manage.py]

@@ -162,7 +162,7 @@ class Settings(unittest.TestCase):
         self.edit(self.settings, "# hosts", "hosts")
         self.edit(self.settings, "# resources", "resources")
         self.push(WEB + "worker: work\n")
-        page = (ROOT / "docs/app-settings.md").read_text()
+        page = (ROOT / "docs/reference/settings.md").read_text()
         self.settings.write_text(page.partition("```yaml")[2].partition("```")[0])
         self.assertNotIn("no effect", self.validate())
 

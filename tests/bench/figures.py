@@ -1,4 +1,4 @@
-"""Runs the benchmarks of docs/figures.md one after the other, and rewrites their tables.
+"""Runs the benchmarks of docs/reference/figures.md one after the other, and rewrites their tables.
 
     python3 tests/bench/figures.py FOLDER [--build DIR]
 
@@ -21,7 +21,7 @@ from typing import Any
 from report import Report
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/figures.md"
+PAGE = ROOT / "docs/reference/figures.md"
 TABLE = re.compile(r"^\| `(tests/bench/[^`]+)` \|.*\n\|-.*\n((?:\|.*\n)*)", re.M)
 RUN = re.compile(r"^\*\*The run:\*\* .*", re.M)
 TOTAL = re.compile(r" of [\d,]+$")  # as in "failed requests of 3963", which each run changes

@@ -1,7 +1,7 @@
 /* The two JSON readers of the workloads on what the programs read: processor time and memory of
  * one message, by workloads/lib/scan and by jansson.
  *
- *     json-readers        prints a table; docs/figures-other.md has one */
+ *     json-readers        prints a table; docs/reference/figures.md has one */
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>

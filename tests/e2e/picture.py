@@ -3,7 +3,7 @@
     /usr/bin/python3 tests/e2e/picture.py
 
 starts the demo with the programs of build/release, lets it collect four minutes of history, writes
-docs/status-page.png for the README and stops the demo. Like the demo, it needs root or sudo.
+docs/guides/status-page.png for the README and stops the demo. Like the demo, it needs root or sudo.
 
     /usr/bin/python3 tests/e2e/picture.py URL FOLDER
 
@@ -38,7 +38,7 @@ def all_sizes(browser, url, folder):
 
 
 def readme(browser):
-    path = ROOT / "docs/status-page.png"
+    path = ROOT / "docs/guides/status-page.png"
     demo = subprocess.Popen([*DEMO, "--build", "build/release", "--port", str(PORT)], cwd=ROOT)
     try:
         try:

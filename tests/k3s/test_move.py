@@ -1,4 +1,4 @@
-"""Runs docs/reinstalling.md for k3s: an agent with a volume and its server get new cards. The
+"""Runs docs/reference/k3s/migrating.md for k3s: an agent with a volume and its server get new cards. The
 steps that need PostgreSQL are in home/run."""
 
 import json
@@ -13,7 +13,7 @@ from test_volumes import DIRECTORY, OBJECTS
 import flock
 from flock import ROOT, FlockTest, eventually, main
 
-PAGE = (ROOT / "docs/reinstalling.md").read_text()
+PAGE = (ROOT / "docs/reference/k3s/migrating.md").read_text()
 SUDO = '#!/bin/sh\nexec "$@"\n'  # the tests are root already
 
 

@@ -10,11 +10,11 @@ import flock
 from flock import ROOT, eventually
 from test_secret import Flock
 
-MANUAL = (ROOT / "docs/data-and-backups.md").read_text()
+MANUAL = (ROOT / "docs/reference/data.md").read_text()
 
 
 def block(heading: str) -> str:
-    """The first code block of docs/data-and-backups.md after this heading."""
+    """The first code block of docs/reference/data.md after this heading."""
     return MANUAL.partition(f"\n## {heading}\n")[2].split("```")[1].partition("\n")[2]
 
 

@@ -20,7 +20,7 @@ PASSWORD = "Zwölf Boxkämpfer 'jagen' $Viktor"
 BACKUP_S = 300  # for the pause before a retry, and for restic at a low priority
 
 
-def block(heading: str, number: int = 0, page: str = "offsite-manual") -> str:
+def block(heading: str, number: int = 0, page: str = "reference/offsite") -> str:
     """A code block of the manual after this heading."""
     manual = (ROOT / f"docs/{page}.md").read_text()
     return manual.partition(f"\n## {heading}\n")[2].split("```")[1 + 2 * number].partition("\n")[2]

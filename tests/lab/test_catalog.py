@@ -23,7 +23,7 @@ class Catalog(AppTest):
 
     def test_1_alerts_as_the_manual_adds_them(self) -> None:
         serve(self.flock, HTTP, http.server.ThreadingHTTPServer, People)
-        line = next(b for b in blocks("monitoring") if "add alerts" in b).splitlines()[0]
+        line = next(b for b in blocks("guides/monitoring") if "add alerts" in b).splitlines()[0]
         line = re.sub(r"https://\S+", f"http://{ADDRESS['client']}:{HTTP}/topic", line)
         run("sh", "-c", line.replace("ssh", str(self.ssh)))
         self.assertRegex(self.add(""), "alerts +added")

@@ -1,4 +1,4 @@
-"""A cluster with a connected Git remote has every daily command: docs/pulling-from-github.md."""
+"""A cluster with a connected Git remote has every daily command: docs/reference/git-remotes.md."""
 
 import os
 import subprocess

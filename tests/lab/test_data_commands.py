@@ -1,4 +1,4 @@
-"""Each verb of agentctl data, on the small workload of docs/data-and-backups.md."""
+"""Each verb of agentctl data, on the small workload of docs/reference/data.md."""
 
 import os
 import time
@@ -118,7 +118,7 @@ class Commands(data_lab.DataTest):
     def test_6_export(self):
         usb = self.flock.folder / "usb"
         usb.mkdir()
-        export, restore = offsite_lab.block("Export one folder", page="offsite-backups").replace(
+        export, restore = offsite_lab.block("Export one folder", 0, "guides/offsite-backups").replace(
             "/media/usb", str(usb)).replace("pi1$", "pi2$").splitlines()
         os.symlink("/etc/passwd", self.file().with_name("link"))
         self.type(export)

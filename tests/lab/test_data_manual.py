@@ -1,4 +1,4 @@
-"""Destroys the card of the shop's database, and follows docs/data-and-backups.md word for word."""
+"""Destroys the card of the shop's database, and follows docs/reference/data.md word for word."""
 
 import shutil
 

@@ -1,5 +1,5 @@
 """A real DHCP server gives the Pis new addresses, and is then replaced by other routers. The tests
-follow docs/new-network.md, and build on each other."""
+follow docs/guides/new-network.md, and build on each other."""
 
 import json
 import re

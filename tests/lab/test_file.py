@@ -10,7 +10,7 @@ import data_lab
 import flock
 from flock import ROOT, eventually, fixture
 
-MANUAL = (ROOT / "docs/backups.md").read_text()
+MANUAL = (ROOT / "docs/reference/backups.md").read_text()
 ODD = "a [b]*/c\\ ä"
 
 

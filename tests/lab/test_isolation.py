@@ -1,4 +1,4 @@
-"""The claims of docs/isolation.md. "diary" is the owner's app, and "guest" has a limited key."""
+"""The claims of docs/reference/isolation.md. "diary" is the owner's app, and "guest" has a limited key."""
 
 import os
 import re

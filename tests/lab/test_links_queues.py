@@ -1,4 +1,4 @@
-"""docs/databases.md with Redis and RabbitMQ."""
+"""docs/reference/databases.md with Redis and RabbitMQ."""
 
 import flock
 from link_lab import PLAIN, LinkTest

@@ -1,5 +1,5 @@
 """A linked app on a single PostgreSQL, which becomes a pair and a single server again, as
-docs/postgresql-failover.md says."""
+docs/reference/databases.md says."""
 
 import flock
 from flock import eventually

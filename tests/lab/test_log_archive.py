@@ -1,4 +1,4 @@
-"""docs/postgresql-archive.md on the README's path: the sandbox, a move, a pair and the status."""
+"""docs/reference/databases.md on the README's path: the sandbox, a move, a pair and the status."""
 
 import time
 

@@ -45,7 +45,7 @@ class Manual(flock.FlockTest):
 
     def test_1_run(self) -> None:
         files = {"cluster.yaml": flock.CLUSTER, "apps/lab/front.yaml": flock.VIP,
-                 **documents("running-programs")}
+                 **documents("reference/workloads")}
         self.assertIn("apps/hello/files/hello.py", files)
         self.flock.apply(files)
         self.flock.hand_to(self.pi1)
@@ -62,7 +62,7 @@ class Manual(flock.FlockTest):
         sealed = self.flock.must(self.pi1, "secret", "seal", "hello", "password",
                                  input="open sesame\n").stdout
         document = (self.flock.desired / "apps/hello/hello.yaml").read_text()
-        env = next(b for b in blocks("running-programs") if "secret:hello/password" in b).strip()
+        env = next(b for b in blocks("reference/workloads") if "secret:hello/password" in b).strip()
         self.flock.apply({"apps/hello/secret.yaml": sealed, "apps/hello/hello.yaml": re.sub(
             r"env: \[.*\]", env.replace("PASSWORD", "GREETING"), document)})
         eventually(lambda: self.get() == "open sesame\n", "the secret")
@@ -70,7 +70,7 @@ class Manual(flock.FlockTest):
     def test_3_trouble(self) -> None:
         """Each command is one, and has something to say of a flock that is well."""
         seen = 0
-        for block in blocks("troubleshooting"):
+        for block in blocks("guides/troubleshooting"):
             for line in block.splitlines():
                 command = line.partition("#")[0].replace("ssh covey@pi1.local", "agentctl")
                 words = re.sub(r"^(ssh -t \S+ )?sudo ", "", command).split()
@@ -82,7 +82,7 @@ class Manual(flock.FlockTest):
         self.assertGreater(seen, 6)
 
     def test_4_reach(self) -> None:
-        self.flock.push({"apps/lab/front.yaml": None, **documents("networking")})
+        self.flock.push({"apps/lab/front.yaml": None, **documents("reference/networking")})
         address = eventually(lambda: self.pi1.vip().get("owner") and self.pi1.vip()["address"],
                              self.pi1.headline)
 
@@ -95,17 +95,17 @@ class Manual(flock.FlockTest):
         for url in (f"http://{address}:5000/ready", f"http://{address}:8080/ready",
                     "http://api.local/ready"):
             eventually(lambda u=url: status(u) == "200", lambda u=url: f"{u}: {status(u)}")
-        typed = [block for block in blocks("networking") if re.match("agentctl|curl", block)]
+        typed = [block for block in blocks("reference/networking") if re.match("agentctl|curl", block)]
         self.assertEqual(len(typed), 2)
         for block in typed:
             self.type(block.replace("192.168.1.210", address))
 
         # Who may come.
-        self.type(next(b for b in blocks("access-control") if b.startswith("htpasswd")))
-        seal = next(b for b in blocks("access-control") if " secret seal " in b)
+        self.type(next(b for b in blocks("reference/access") if b.startswith("htpasswd")))
+        seal = next(b for b in blocks("reference/access") if " secret seal " in b)
         self.type(f"mkdir apps/shop\n{seal.removeprefix('ssh pi@pi1.local ')}rm users")
         self.flock.push({"apps/shop/shop.yaml": flock.http_workload("shop", port=8090),
-                         **documents("access-control")})
+                         **documents("reference/access")})
         eventually(lambda: status("https://shop.local/ready", "-u", "ann:open sesame") == "200",
                    self.pi1.headline)
         self.assertEqual(status("https://shop.local/ready"), "401")

@@ -1,4 +1,4 @@
-"""Destroys both cards of the shop, and follows docs/offsite-manual.md word for word."""
+"""Destroys both cards of the shop, and follows docs/reference/offsite.md word for word."""
 
 import os
 

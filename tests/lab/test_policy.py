@@ -1,4 +1,4 @@
-"""The kernel's verdicts on the rules of docs/network-policies.md, in a new cluster."""
+"""The kernel's verdicts on the rules of docs/reference/isolation.md, in a new cluster."""
 
 import os
 import socket

@@ -100,7 +100,7 @@ class Recipes(data_lab.DataTest):
         return ["curl", "-sS", "-m", "100", "--noproxy", "*", f"http://{self.address}:{port}/"]
 
     def test_the_compose_page(self):
-        page = (ROOT / "docs/compose.md").read_text()
+        page = (ROOT / "docs/reference/compose.md").read_text()
         *_, manifest, seal = re.findall(r"^```\w*\n(.*?)^```", page, re.S | re.M)
         self.flock.write({"apps/visits/src/app.py": VISITS,
                           "apps/visits/src/requirements.txt": "flask\ngunicorn\nredis\n"})

@@ -153,7 +153,7 @@ class Remote(flock.FlockTest):
         eventually(lambda: tunnels() <= before, "a tunnel is left")
 
     def test_as_the_manual_types_it(self) -> None:
-        """docs/remote-access.md, but for what wants root there."""
+        """docs/reference/logins.md, but for what wants root there."""
         own = self.flock.folder / "own"
         own.mkdir()
         (own / "ssh").write_text(f'#!/bin/sh\nexec /usr/bin/ssh -F {self.folder}/config "$@"\n')
@@ -168,7 +168,7 @@ class Remote(flock.FlockTest):
             "PATH": f"{own}:{flock.programs}:/usr/bin:/bin",
             "HOME": str(self.flock.folder),
         }
-        page = (flock.ROOT / "docs/remote-access.md").read_text().replace("rest-api", "web")
+        page = (flock.ROOT / "docs/reference/remote-access.md").read_text().replace("rest-api", "web")
         typed = 0
         for block in re.findall(r"^```(?:sh)?\n(.*?)^```", page, re.S | re.M):
             lines = [line for line in block.splitlines() if re.match("ssh|agentctl|export", line)]

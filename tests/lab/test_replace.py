@@ -13,16 +13,16 @@ import flock
 from flock import CLUSTER, ROOT, VIP, Flock, Pi, eventually, fixture, lab, main
 
 PASSPHRASE = "three small words\n"
-PAGE = (ROOT / "docs/nodes.md").read_text()
+PAGE = (ROOT / "docs/reference/nodes.md").read_text()
 
 
 class Page(unittest.TestCase):
-    """Types what docs/nodes.md says."""
+    """Types what docs/reference/nodes.md says."""
 
     flock: Flock
 
     def follow(self, words: str) -> None:
-        """Types the block of docs/nodes.md that comes after these words."""
+        """Types the block of docs/reference/nodes.md that comes after these words."""
         for line in PAGE.partition(words)[2].partition("```\n")[2].partition("```")[0].splitlines():
             name, command = line.replace("sudo ", "").split("$ ")
             self.type(next(pi for pi in self.flock.pis if pi.name == name), command)

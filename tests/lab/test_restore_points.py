@@ -1,4 +1,4 @@
-"""docs/restore-points.md, with two apps on one PostgreSQL. The tests run in the order of their
+"""docs/guides/restore.md, with two apps on one PostgreSQL. The tests run in the order of their
 names, and only the last two leave the cluster changed."""
 
 import contextlib

@@ -1,4 +1,4 @@
-"""docs/service-addresses.md: clients of ${service:...} while the service moves, and visitors of an
+"""docs/reference/networking.md: clients of ${service:...} while the service moves, and visitors of an
 app that is down."""
 
 import contextlib

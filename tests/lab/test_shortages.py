@@ -1,4 +1,4 @@
-"""docs/shortages.md: pushed apps that use up the memory or the card."""
+"""docs/reference/shortages.md: pushed apps that use up the memory or the card."""
 
 import os
 import re
@@ -99,7 +99,7 @@ class Processor(Shortage):
 class Card(CardTest):
     def look(self, option):
         """Runs the manual's du command that has this option."""
-        page = (flock.ROOT / "docs/shortages.md").read_text()
+        page = (flock.ROOT / "docs/reference/shortages.md").read_text()
         words = re.search(rf"run shop (du {option} .*)", page)[1].split()
         return self.shell("run", "guest", *words, input="").stdout
 

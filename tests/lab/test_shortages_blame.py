@@ -1,4 +1,4 @@
-"""docs/shortages.md: who is stopped for space that is not in an app's own named files."""
+"""docs/reference/shortages.md: who is stopped for space that is not in an app's own named files."""
 
 import contextlib
 import os

@@ -1,4 +1,4 @@
-"""Daily work with only "ssh covey@PI": docs/ssh-commands.md."""
+"""Daily work with only "ssh covey@PI": docs/reference/logins.md."""
 
 import json
 import os

@@ -56,7 +56,7 @@ class Stateful(flock.FlockTest):
         self.assertEqual(self.psql("SELECT a FROM t"), "42\n")
 
     def test_postgres_comes_from_elsewhere(self):
-        """docs/reinstalling.md: all of an old machine's databases, with their roles."""
+        """docs/reference/k3s/migrating.md: all of an old machine's databases, with their roles."""
         server = self.ready("postgres")["pid"]
         old = ("CREATE ROLE covey;\nCREATE ROLE ann;\nALTER ROLE ann WITH LOGIN;\n"
                "CREATE DATABASE shop OWNER ann;\n\\connect shop\nCREATE TABLE t (a int);\n"

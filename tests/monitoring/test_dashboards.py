@@ -42,7 +42,7 @@ class Dashboards(unittest.TestCase):
         self.assertEqual(found, KNOWN)
         self.assertEqual(len({board["uid"] for board in self.boards.values()}), len(KNOWN))
         document = (APPS / "grafana/grafana.yaml").read_text()
-        of_k3s = (ROOT / "docs/k3s.md").read_text()
+        of_k3s = (ROOT / "docs/reference/k3s/running.md").read_text()
         for name in self.boards:
             self.assertIn(f"path: dashboards/{name}, source: {name}", document)
             self.assertIn(name, of_k3s)

@@ -56,7 +56,7 @@ class Cluster(test_secret.Flock):
         shutil.rmtree(pi.state)
 
     def replace_card(self) -> None:
-        """Of pi2, which is off; as docs/nodes.md says. pi1 holds the cluster key."""
+        """Of pi2, which is off; as docs/reference/nodes.md says. pi1 holds the cluster key."""
         self.erase_card(self.pi2)
         self.power_on(self.pi2)
         self.must(

@@ -15,10 +15,10 @@ from powershell import UNQUOTED, WHOLE, find_problems  # noqa: E402
 # Each page with its sections; none means all.
 PAGES = {
     "README.md": ["Install on Raspberry Pis"],
-    "docs/windows.md": [],
-    "docs/installation.md": [],
-    "docs/upgrading.md": ["Upgrade all nodes", "Start an SSH agent"],
-    "docs/remote-access.md": ["Windows, macOS or any SSH client"],
+    "docs/guides/install.md": [],
+    "docs/reference/installation.md": [],
+    "docs/reference/upgrading.md": ["Upgrade all nodes", "Start an SSH agent"],
+    "docs/reference/remote-access.md": ["Windows, macOS or any SSH client"],
 }
 
 

@@ -1,4 +1,4 @@
-"""Runs the installation of README.md, and docs/upgrading.md: two machines that run already
+"""Runs the installation of README.md, and docs/reference/upgrading.md: two machines that run already
 become a flock, are pushed to and upgraded. They share a copy of this machine's files but for what
 makes a Pi a Pi, and are reached by a real ssh."""
 
@@ -97,7 +97,7 @@ class Readme(unittest.TestCase):
 
     def check_a_key_for_one_app(self, app: Path) -> None:
         self.type("ssh-keygen -q -t ed25519 -N '' -C carl -f carl; cp carl.pub bob.pub")
-        add = blocks("docs/heroku.md", "Let somebody push one app")[0]
+        add = blocks("docs/guides/deploy.md", "Let somebody push one app")[0]
         self.type("ssh-add\n" + add.replace("pi@pi1.local", "pi1"), agent=True)
         self.assertRegex(self.type("ssh pi2 agentctl ssh-key list"), "carl .* only shop")
         self.assertIn("remove it first",
@@ -109,7 +109,7 @@ class Readme(unittest.TestCase):
                           self.type(f"{as_carl} ! git {command} 2>&1", app))
         run_as_carl = as_carl + "echo hello | $GIT_SSH_COMMAND covey@pi2.local run shop cat 2>&1"
         self.assertIn("may only push", self.type(run_as_carl + " || true"))
-        grant = blocks("docs/ssh-commands.md", "What a key may do")[0]
+        grant = blocks("docs/reference/logins.md", "What a key may do")[0]
         self.type("ssh-add\n" + grant.replace("pi@pi1.local", "pi1"), agent=True)
         keys = self.type("ssh pi2 agentctl ssh-key list")
         self.assertRegex(keys, "carl .* only shop  allow view,logs,run")
@@ -148,7 +148,7 @@ class Readme(unittest.TestCase):
     def test_2_a_key_for_all(self) -> None:
         """As PowerShell's pipe delivers it."""
         (CLONE / "bob.pub").write_bytes(f"\ufeff{BOB} bob\r\n".encode())
-        self.type(blocks("docs/installation.md", "Let another key push")[0]
+        self.type(blocks("docs/reference/installation.md", "Let another key push")[0]
                   .replace("pi@pi1.local", "pi1"), agent=True)
         keys = "ssh {} cat /var/lib/covey/.ssh/authorized_keys"
         for name in ADDRESS:
@@ -163,12 +163,12 @@ class Readme(unittest.TestCase):
         folder = Path("/root/new")
         folder.mkdir()
         make_package(BUILD, folder, "9.0.3", started=STARTED)
-        one = blocks("docs/upgrading.md", "Upgrade one node")[0]
+        one = blocks("docs/reference/upgrading.md", "Upgrade one node")[0]
         self.type(f"ssh pi1 'cd {folder}; {one}'")
         self.assertIn("9.0.3", self.type("ssh pi1 dpkg-query -W covey"))
         page = "curl -s http://pi1:8800/apps"
         self.assertNotIn("Last lines", self.type(page))
-        logs = blocks("docs/troubleshooting.md", "Show logs on the status page")[0]
+        logs = blocks("docs/guides/troubleshooting.md", "Show logs on the status page")[0]
         self.type("ssh pi1 'cat >> /etc/covey/agent.yaml; sudo agentctl upgrade' "
                   f"<<'YAML'\n{logs}YAML")
         self.assertIn("Last lines", self.type(page))

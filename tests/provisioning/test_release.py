@@ -1,5 +1,5 @@
 """provisioning/release.sh: its repository is served on loopback, and a copy of this machine
-installs and upgrades from it with the commands of docs/releasing.md."""
+installs and upgrades from it with the commands of provisioning/PUBLISHING.md."""
 
 import functools
 import os
@@ -23,7 +23,7 @@ SOURCES = Path("/etc/apt/sources.list.d/covey.sources")
 RELEASE = re.search(r'VERSION_ID="(\d+)"', Path("/etc/os-release").read_text())[1]
 OTHER_RELEASE = {"12": "13", "13": "12"}[RELEASE]
 ARCHITECTURE = run("dpkg", "--print-architecture").stdout.strip()
-_, INSTALL, UPGRADE = re.findall(r"^```\w*\n(.*?)^```", (ROOT / "docs/releasing.md").read_text(),
+_, INSTALL, UPGRADE = re.findall(r"^```\w*\n(.*?)^```", (ROOT / "provisioning/PUBLISHING.md").read_text(),
                                  re.S | re.M)
 
 

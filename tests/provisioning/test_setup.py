@@ -39,8 +39,8 @@ class Setup(unittest.TestCase):
         self.addCleanup(Path("/etc/os-release").write_text, known)
         said = setup("--dry-run", check=False)
         self.assertEqual(said.returncode, 1)
-        self.assertIn("docs/reinstalling.md", said.stderr)
-        self.assertTrue((ROOT / "docs/reinstalling.md").exists())
+        self.assertIn("docs/reference/k3s/migrating.md", said.stderr)
+        self.assertTrue((ROOT / "docs/reference/k3s/migrating.md").exists())
 
     def test_refuses(self) -> None:
         for options, word in ((("--address", "10.0.0.1"), "192.168.1.11/24"),

@@ -50,7 +50,7 @@ program() {
     # shellcheck disable=SC2016,SC1003 # this is text for make
     printf '%s\n' "PROGRAM = $1" "${@:3}" '' \
         'include $(or $(shell pkg-config --print-errors --variable=rules covey-workloads), \' \
-        '    $(error Install the package covey-workloads-dev: see docs/building.md))' >"$folder/Makefile"
+        '    $(error Install the package covey-workloads-dev: see docs/reference/building.md))' >"$folder/Makefile"
     echo "gcc make libc6-dev pkgconf ccache libjansson-dev libmicrohttpd-dev${2:+ $2}" >"$folder.packages"
 }
 

@@ -12,7 +12,7 @@
  * comes twice is the caller's to see. Pure.
  *
  * Messages are read by this and not by jansson, whose tree costs five to eight times the processor
- * time and ten times the message's size in memory (docs/figures-other.md), and keeps no exact
+ * time and ten times the message's size in memory (docs/reference/figures.md), and keeps no exact
  * decimals.
  */
 #ifndef COVEY_WORKLOADS_SCAN_H

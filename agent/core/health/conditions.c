@@ -207,7 +207,7 @@ static bool check_node_drift(const struct status *status, size_t i, struct findi
                             slash != NULL ? slash + 1 : d->subject, d->value.what, d->node_name);
 }
 
-/* ---- the list; docs/alerts.md describes each alert ---- */
+/* ---- the list; docs/reference/alerts.md describes each alert ---- */
 
 /* clang-format off */
 static const struct condition conditions[] = {

@@ -1,6 +1,6 @@
 /* Pending work: what a node has begun or awaits, and will finish without its owner. It says nothing
  * about health: a rolled back commit is not pending, and a healthy node may be reloading its proxy.
- * docs/waiting.md lists the codes. Pure. */
+ * docs/reference/logins.md lists the codes. Pure. */
 #ifndef COVEY_CORE_HEALTH_PENDING_H
 #define COVEY_CORE_HEALTH_PENDING_H
 

@@ -115,7 +115,7 @@ bool api_admit_to_offsite(const struct api *api, struct http_request *request)
         return true;
     uv_http_text(request, 403,
                  "this Pi accepts only signed commits, so only root may use the off-site backups: "
-                 "use sudo, and see docs/offsite-manual.md\n");
+                 "use sudo, and see docs/reference/offsite.md\n");
     return false;
 }
 

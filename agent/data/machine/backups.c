@@ -341,7 +341,7 @@ int backups_start(struct data_machine *machine, const char *instance, bool may_s
 
     if (w == NULL || w->backup.schedule == NULL)
         return err_set(err, ERR_NOTFOUND,
-                       "%.100s has no backup. See agentctl protect, or docs/data-and-backups.md",
+                       "%.100s has no backup. See agentctl protect, or docs/reference/data.md",
                        instance);
     return w->backup.folder ? request_copy(machine, w, instance, may_stay_here, watcher, err)
                             : dumps_request(machine, w, watcher, err);

@@ -104,7 +104,7 @@ bool earlier_steps_concern(const struct desired *desired, const char *app)
 void earlier_steps_put_header(struct text *file)
 {
     text_put(file, "# Covey lists earlier release steps here, so that it does not repeat one.\n"
-                   "# See docs/releases.md.\n");
+                   "# See docs/reference/releases.md.\n");
 }
 
 /* A generated command ends with the Procfile's line, whatever its recipe puts before that. */

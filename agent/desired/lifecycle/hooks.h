@@ -9,7 +9,7 @@ struct desired_hook {
     uint32_t timeout_s;
 };
 
-struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */
+struct desired_pair_hooks { /* spec.pair: docs/reference/databases.md */
     struct desired_hook follow, pair, alone, keeps_up;
 };
 

@@ -50,7 +50,7 @@ struct app_settings app_settings_load(struct build *build, const struct desired_
     if (state == GENERATED_EDITED)
         note_add(build, true, file->path, NULL, "",
                  "this file was edited, but Covey generates it. Undo the edit and make it in %s "
-                 "(docs/app-settings.md). To maintain the whole file yourself, delete its first "
+                 "(docs/reference/settings.md). To maintain the whole file yourself, delete its first "
                  "line",
                  path);
     return (struct app_settings){.file = build_text(build, build->arena, "%s", path),

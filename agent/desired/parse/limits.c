@@ -1,4 +1,4 @@
-/* Limits on what a commit asks of the cluster as a whole (docs/limits.md). Parsing does not check
+/* Limits on what a commit asks of the cluster as a whole (docs/reference/limits.md). Parsing does not check
  * them, so that a stored commit loads; a push is refused if it goes further beyond one. */
 
 #include "agent/desired/parse/build.h"

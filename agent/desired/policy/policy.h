@@ -1,4 +1,4 @@
-/* Network policies: which app may connect to which workload (docs/network-policies.md). Pure. */
+/* Network policies: which app may connect to which workload (docs/reference/isolation.md). Pure. */
 #ifndef COVEY_DESIRED_POLICY_H
 #define COVEY_DESIRED_POLICY_H
 

@@ -1,5 +1,5 @@
 /* A generated manifest, apps/APP/APP.yaml, and its owner's settings, apps/APP/settings.yaml, which
- * are merged into it whenever a commit is read (docs/app-settings.md). Nothing here knows what the
+ * are merged into it whenever a commit is read (docs/reference/settings.md). Nothing here knows what the
  * manifest was generated from. Pure. */
 #ifndef COVEY_DESIRED_SETTINGS_H
 #define COVEY_DESIRED_SETTINGS_H

@@ -1,5 +1,5 @@
 # Redis from Debian's package, on one Pi. "agentctl add redis" installs it with its passwords. By hand, give
-# it two sealed ones as REDIS_PASSWORD and ADMIN_PASSWORD. See docs/databases.md.
+# it two sealed ones as REDIS_PASSWORD and ADMIN_PASSWORD. See docs/reference/databases.md.
 apiVersion: covey.dev/v1
 kind: Workload
 metadata: {name: redis}

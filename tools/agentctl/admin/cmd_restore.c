@@ -289,7 +289,7 @@ static int restore_from_file(const struct context *context, struct restore_job *
                          "systemctl restart agentd"
                        : "Restored. Next: sudo systemctl start agentd. Never boot the old SD card "
                          "again: it has the same identity.\nIf this node was revoked or replaced "
-                         "after the backup, the cluster will refuse it: see docs/sd-cards.md");
+                         "after the backup, the cluster will refuse it: see docs/reference/nodes.md");
     return rc;
 }
 

@@ -193,7 +193,7 @@ bool confirm_revocation(const struct context *context, const char *wanted, bool 
         fprintf(stderr,
                 "agentctl: this card was replaced, and only for that reason does %s not answer it. "
                 "Going on makes it a second cluster with the same virtual IPs. To bring it back "
-                "instead, see docs/sd-cards.md\n",
+                "instead, see docs/reference/nodes.md\n",
                 name);
         goes_on = is_overruled(context, "Go on anyway?");
     } else if (evidence == EVIDENCE_CUT_OFF) {

@@ -48,7 +48,7 @@ static int copy_objects(const struct git_repo *from, const struct git_repo *to,
     if (rc == ERR_LIMIT)
         err_set(err, rc,
                 "the app's files exceed the %d MiB of one push. Take the large ones out of Git, "
-                "and list them in downloads (docs/building.md)",
+                "and list them in downloads (docs/reference/building.md)",
                 GIT_PUSH_MAX >> 20);
     if (rc == ERR_NONE)
         rc = git_do(to, &unpack, ERR_IO, err, "copy the app's files");

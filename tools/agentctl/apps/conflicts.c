@@ -9,12 +9,12 @@ static const struct {
 } remedies[] = {
     {OVERLAY_KEPT_TEXT,
      "The pushed versions stay in Git. If a file is data, run git rm --cached FILE and add it to "
-     ".gitignore.\n  To use the pushed version instead, see docs/app-files.md"},
+     ".gitignore.\n  To use the pushed version instead, see docs/reference/app-files.md"},
     {OVERLAY_REPLACED_TEXT,
-     "If you need the app's changes, copy them from there: see docs/app-files.md"},
+     "If you need the app's changes, copy them from there: see docs/reference/app-files.md"},
     {OVERLAY_RETURNED_TEXT, "To delete a file for good, run git rm FILE, commit, and push"},
     {OVERLAY_EDITED_TEXT, "Commit the app's version, or push a change of that file to replace it: "
-                          "see docs/app-files.md"},
+                          "see docs/reference/app-files.md"},
 };
 
 static bool is_folder_of(const char *subject, const char *app)

@@ -323,7 +323,7 @@ static int plan_kept(struct planner *p, struct err *err)
     if (omits_release(p))
         return err_set(err, ERR_CONFLICT,
                        "the Procfile's release step would not run, because your own manifest of "
-                       "%s lacks it. Convert the manifest (docs/app-settings.md), or put the "
+                       "%s lacks it. Convert the manifest (docs/reference/settings.md), or put the "
                        "command into its spec.lifecycle.preUpdate, and push again",
                        p->import->name);
     return ERR_NONE;
@@ -397,7 +397,7 @@ static int plan_update(struct planner *p, struct err *err)
     if (state == GENERATED_EDITED)
         return err_set(err, ERR_CONFLICT,
                        "%s was edited, and generating it again would lose that. Undo the edit and "
-                       "make it in %s (docs/app-settings.md)",
+                       "make it in %s (docs/reference/settings.md)",
                        p->changes->manifest_path, p->changes->settings_path);
     return state == GENERATED_INTACT ? plan_generated(p, err) : plan_without_checksum(p, err);
 }

@@ -124,7 +124,7 @@ void summary_describe_leftovers(const char *app, const struct listing *list, str
             text_put(
                 out,
                 "warning: a removed app named %s has left its data on %s, and this app gets "
-                "that folder. To start without it, see docs/ssh-commands.md, \"Remove an app\"\n",
+                "that folder. To start without it, see docs/reference/logins.md, \"Remove an app\"\n",
                 app, item->node);
     }
 }

@@ -159,7 +159,7 @@ static int run_backup(const struct call *call, struct err *err)
 
     if (call->item->backup == LISTING_BACKUP_NONE)
         return err_set(err, ERR_CONFLICT,
-                       "%s has no backup. See agentctl protect, or docs/data-and-backups.md",
+                       "%s has no backup. See agentctl protect, or docs/reference/data.md",
                        call->name);
     if (listing_lacks(call->list, call->item->node))
         return err_set(err, ERR_CONFLICT,

@@ -7,7 +7,7 @@
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/deploy/verdict.h"
 
-#define INSTEAD "Remove the link's files in a clone (docs/databases.md), and push that."
+#define INSTEAD "Remove the link's files in a clone (docs/reference/databases.md), and push that."
 #define SUBJECT_SIZE 192
 
 struct unlinking {

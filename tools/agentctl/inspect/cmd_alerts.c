@@ -216,7 +216,7 @@ const struct command alerts_command = {
     .help = "Lists the problems that the agents detect, and the alerts of the cluster's\n"
             "alertmanager if there is one. A \"pending\" alert has not lasted long enough to\n"
             "send a notification. test sends a test message, to check that notifications\n"
-            "reach you. See docs/monitoring.md for how to set them up.\n",
+            "reach you. See docs/guides/monitoring.md for how to set them up.\n",
     .examples = "  agentctl alerts\n"
                 "  agentctl alerts test\n",
     .place = PLACE_PI, /* only members may connect to Alertmanager */

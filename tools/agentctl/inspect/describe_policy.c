@@ -99,7 +99,7 @@ static void print_refusals(const struct context *context, const json_t *refused)
     static const char *const columns[] = {"FROM", "NODE", "TO", "COUNT", "LAST", "NEEDS", NULL};
     struct table *table = table_new(context, columns);
 
-    printf("\nRefused connections (see docs/network-policies.md):\n");
+    printf("\nRefused connections (see docs/reference/isolation.md):\n");
     for (size_t i = 0; i < json_array_size(refused); i++) {
         const json_t *refusal = json_array_get(refused, i);
 

@@ -42,7 +42,7 @@ static _Noreturn void run_child(int to_git)
                 "  If an app's history is large, push only its last commit: git clone --depth 1 "
                 "--no-local . ../small, and push from there.\n"
                 "  If files are large, take them out of the commits, and list them in downloads "
-                "(docs/building.md).\n",
+                "(docs/reference/building.md).\n",
                 GIT_PUSH_MAX >> 20);
     _exit(0);
 }

@@ -125,11 +125,11 @@ static int require_64_bits(struct app *app, const char *reason, struct err *err)
     if (count == json_array_size(app->platform->architectures))
         return err_set(err, ERR_INVALID,
                        "these Pis have a 32-bit OS, and %s. It runs on the 64-bit Raspberry Pi OS "
-                       "(docs/languages.md)",
+                       "(docs/reference/languages.md)",
                        reason);
     text_put(&app->plan->notes,
              "warning: the build fails on a Pi with a 32-bit OS, because %s. A nodeSelector in the "
-             "app's settings keeps it off such a Pi (docs/languages.md)\n",
+             "app's settings keeps it off such a Pi (docs/reference/languages.md)\n",
              reason);
     return ERR_NONE;
 }

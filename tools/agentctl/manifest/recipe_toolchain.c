@@ -113,7 +113,7 @@ static void note_choice(struct recipe_plan *plan, const struct wishes *wishes, c
     if (has_better)
         text_put(&plan->notes, ". The version that it asks for needs a 64-bit OS on every Pi");
     else if (grade != GRADE_IN_RANGE)
-        text_put(&plan->notes, ", the closest that Covey has (docs/languages.md)");
+        text_put(&plan->notes, ", the closest that Covey has (docs/reference/languages.md)");
     text_put(&plan->notes, "\n");
 }
 
@@ -200,7 +200,7 @@ static void choose_as_0_4(struct app *app, const char *debian)
                  (int)(asked % MINORS), plan->toolchain != NULL ? "the pinned" : "Debian's",
                  (int)(chosen / MINORS), (int)(chosen % MINORS),
                  chosen < asked ? ", the newest that Covey knows for these Pis. For another, "
-                                  "set downloads (docs/app-settings.md)"
+                                  "set downloads (docs/reference/settings.md)"
                                 : "");
 }
 

@@ -44,7 +44,7 @@ void settings_file_write(struct text *file, const char *app, const char *generat
         documents = NULL; /* the check of the commit reports it */
     text_put(file,
              "%s# Your settings of %s. They are merged into %s.yaml, and no push changes them.\n"
-             "# Below a name, write any fields of that object's spec: see docs/app-settings.md.\n"
+             "# Below a name, write any fields of that object's spec: see docs/reference/settings.md.\n"
              "apiVersion: covey.dev/v1\nkind: " SETTINGS_KIND "\nspec:\n",
              file->size > 0 ? "\n---\n" : "", app, app);
     if (tree_get(spec, "env") != NULL)

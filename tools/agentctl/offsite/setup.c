@@ -257,7 +257,7 @@ int offsite_check_may_commit(const struct offsite *offsite, json_t **repository,
                        "the Pi with the cluster key makes the off-site backups. Run this on %s",
                        holder[0] != '\0' ? holder : "that Pi: agentctl node list");
     return apps_get_repository(offsite->context, false,
-                               "docs/offsite-manual.md has the steps for such a cluster.",
+                               "docs/reference/offsite.md has the steps for such a cluster.",
                                repository, err);
 }
 

@@ -222,7 +222,7 @@ static const struct change changes[] = {
     {SCHEMA_0_5, is_closed_to_some,
      .text = "a Route with auth or allow closes the workload's ports to apps that are not linked. "
              "This check cannot see an address in an app's code or sealed values, so link such "
-             "an app first (docs/network-policies.md)"},
+             "an app first (docs/reference/isolation.md)"},
     {SCHEMA_0_5, is_held_back,
      .text = "what is held back takes its whole app back with it, and \"wait healthy commit=REV\" "
              "and \"sync --wait\" exit with 3. Push a fix first"},
@@ -248,10 +248,10 @@ static const struct change changes[] = {
 
     {SCHEMA_0_6, is_unconfined,
      .text = "once agentd and the workload have restarted, an Unconfined workload can create "
-             "setuid files, which the systemd unit has forbidden so far (docs/isolation.md)"},
+             "setuid files, which the systemd unit has forbidden so far (docs/reference/isolation.md)"},
     {SCHEMA_0_6, has_old_broker_script,
      .text = "on Debian 13, this rabbitmq.sh cannot change the users of a running broker. After "
-             "the upgrade, update it from the catalogue, or as in docs/example.md"},
+             "the upgrade, update it from the catalogue, or as in docs/reference/upgrading.md"},
 
     {SCHEMA_CURRENT, .list = list_outdated},
 };

@@ -88,7 +88,7 @@ static int report(const struct context *context, const json_t *update)
         if (!member_true(node, "takesPart"))
             return fail_with(ERR_DEGRADED,
                              "%s was left out, because its Covey is older than 0.6. Upgrade Covey "
-                             "there (docs/upgrading.md), and run this command again",
+                             "there (docs/reference/upgrading.md), and run this command again",
                              member_string(node, "name"));
     }
     if (!context->json && !context->quiet)

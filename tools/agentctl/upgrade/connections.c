@@ -170,7 +170,7 @@ static void judge_undeclared(const struct search *search, enum host host, uint16
     if (port == TUNNEL_PORT && !caller->links->is_tunnel)
         text_put(&line,
                  "%s can no longer connect to port %d, which is only for tunnels. Let it use a "
-                 "virtual IP, or see egress.tunnel in docs/network-policies.md",
+                 "virtual IP, or see egress.tunnel in docs/reference/isolation.md",
                  caller->name, TUNNEL_PORT);
     else if (may_be_assigned && !caller->links->to_all)
         text_put(&line,

@@ -54,7 +54,7 @@ static void list_possible_clients(const struct desired *next, const struct desir
     if (count > 0)
         text_put(lines,
                  " would be closed to %s, whose sealed values may have such an address. Link what "
-                 "it uses (docs/network-policies.md), then run: protect networkPolicy\n",
+                 "it uses (docs/reference/isolation.md), then run: protect networkPolicy\n",
                  w->name);
 }
 
@@ -68,7 +68,7 @@ static void list_cut_connections(const struct protections *plan, const struct de
     }
 }
 
-/* The limits are those of docs/shortages.md. */
+/* The limits are those of docs/reference/shortages.md. */
 static void list_large_instances(const struct desired *next, const json_t *node, struct text *lines)
 {
     const json_t *instance;
@@ -88,7 +88,7 @@ static void list_large_instances(const struct desired *next, const json_t *node,
         if (is_large && w != NULL && w->memory_limit == 0 && used > (double)w->memory_request)
             text_put(lines,
                      "%s uses %.0f MiB, which is above that limit. Give it a limit of its own "
-                     "first (docs/shortages.md)\n",
+                     "first (docs/reference/shortages.md)\n",
                      name, used / MIB);
     }
 }
@@ -294,10 +294,10 @@ static void plan_backup(struct protections *plan, const struct desired_workload 
         add_backup(plan, &attempt, w, value);
     end_attempt(plan, &attempt, w->app, json_sprintf("%s: backup: %s", w->name, value),
                 must_stop ? "this database is stopped each night while its folder is copied. For a "
-                            "dump instead, or for no backup, see docs/data-and-backups.md"
+                            "dump instead, or for no backup, see docs/reference/data.md"
                           : "its folder is copied each hour while it runs, which suits plain files "
                             "and SQLite. For another database, or for no backup, see "
-                            "docs/data-and-backups.md");
+                            "docs/reference/data.md");
 }
 
 /* ---- the plan ---- */

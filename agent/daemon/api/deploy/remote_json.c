@@ -93,7 +93,7 @@ int remote_json_plan_survey(const struct remotes *remotes, const char *url, cons
         return err_set(
             err, ERR_DENIED,
             "this cluster accepts only signed commits, and a Pi cannot sign a merge. Let "
-            "the Pis only pull: docs/pulling-from-github.md");
+            "the Pis only pull: docs/reference/git-remotes.md");
     if (url == NULL && !is_open)
         return err_set(err, ERR_INVALID,
                        "name the repository, as in: remote connect git@github.com:ann/home.git");

@@ -58,4 +58,4 @@ spec:
   hosts: [grafana.local]
   service: {name: grafana}
   # auth: {secret: grafana-login} # with tunnels
-  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/https.md
+  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/guides/domains.md

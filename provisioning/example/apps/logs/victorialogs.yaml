@@ -38,4 +38,4 @@ spec:
   hosts: [logs.local]
   service: {name: victorialogs}
   # auth: {secret: logs-login} # with logs
-  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/https.md
+  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/guides/domains.md

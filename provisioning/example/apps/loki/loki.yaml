@@ -43,4 +43,4 @@ spec:
   hosts: [loki.local]
   service: {name: loki}
   # auth: {secret: loki-login} # with loki
-  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/https.md
+  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/guides/domains.md

@@ -48,4 +48,4 @@ spec:
   hosts: [alertmanager.local]
   service: {name: alertmanager}
   # auth: {secret: monitoring-login} # with monitoring
-  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/https.md
+  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/guides/domains.md

@@ -52,4 +52,4 @@ spec:
   hosts: [prometheus.local]
   service: {name: prometheus}
   # auth: {secret: monitoring-login} # with monitoring
-  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/https.md
+  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/guides/domains.md

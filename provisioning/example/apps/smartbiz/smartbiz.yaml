@@ -66,4 +66,4 @@ spec:
   hosts: [smartbiz.local]
   service: {name: smartbiz-ui}
   # auth: {secret: smartbiz-login} # with smartbiz
-  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/https.md
+  # tls: {issuer: cluster} # HTTPS, so that the password is encrypted: docs/guides/domains.md

@@ -287,7 +287,7 @@ static int list_contents(const struct planning *p, const json_t *snapshot,
     if (lost->k3s_count > 0)
         return err_set(err, ERR_CONFLICT,
                        "the lost cluster ran k3s, whose pods would start without their volumes. "
-                       "Recover its first Pi instead: docs/offsite-manual.md");
+                       "Recover its first Pi instead: docs/reference/offsite.md");
     return is_whole ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 }
 

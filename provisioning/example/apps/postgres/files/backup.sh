@@ -13,7 +13,7 @@
 #   server/*.conf              the configuration files of the data folder
 set -eu
 umask 077
-PARTLY_RESTORED=65 # the exit status that tells Covey so (docs/backups.md)
+PARTLY_RESTORED=65 # the exit status that tells Covey so (docs/reference/data.md)
 LOAD_S=300         # for the load of one database, unless $LOAD_SECONDS is set
 LOAD_S_PER_MB=60   # more, for each MB of its dump
 TIMED_OUT=124      # the exit status of timeout
