@@ -1,4 +1,5 @@
-"""Compares each number in docs/reference/limits.md with the constant that a comment beside it names.
+"""Compares each number in docs/reference/limits.md with the constant that a comment beside it
+names.
 
 A row begins with "| 64 <!-- NAME --> |", or with "| 4 MiB <!-- FILE NAME --> |" if several files
 define that name."""

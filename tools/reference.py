@@ -51,8 +51,8 @@ an IP of the node, or be listed in `web.hosts`."""
 
 METRICS = """\
 Every node exports these at `http://NODE:8800/metrics`. A metric is absent while the node has no
-value for it. `covey_door_*` describes the reverse proxy. [Monitoring](../guides/monitoring.md) shows how
-to collect the metrics."""
+value for it. `covey_door_*` describes the reverse proxy. [Monitoring](../guides/monitoring.md)
+shows how to collect the metrics."""
 
 
 def run(program: Path, *arguments: str) -> str:

@@ -1,5 +1,5 @@
-/* The files in its $HOME by which a database server informs agentd (docs/reference/shortages.md). Each line
- * is an app's name, a space and a word. */
+/* The files in its $HOME by which a database server informs agentd (docs/reference/shortages.md).
+ * Each line is an app's name, a space and a word. */
 #ifndef COVEY_QUERY_LIMITS_SERVER_FILES_H
 #define COVEY_QUERY_LIMITS_SERVER_FILES_H
 

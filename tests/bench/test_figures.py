@@ -1,4 +1,5 @@
-"""docs/reference/figures.md gets what the benchmarks have measured, and the README agrees with it."""
+"""docs/reference/figures.md gets what the benchmarks have measured, and the README agrees with
+it."""
 
 import contextlib
 import io

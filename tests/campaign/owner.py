@@ -172,7 +172,8 @@ class Owner:
         return said
 
     def replace_card(self, pi, copied):
-        """As docs/reference/nodes.md says: one command, one join, and the restores that Covey names."""
+        """As docs/reference/nodes.md says: one command, one join, and the restores that Covey
+        names."""
         if pi is self.key_holder:
             self.key_holder = self.house.other(pi)
         survivor = self.key_holder

@@ -1,5 +1,5 @@
-"""Runs docs/reference/k3s/migrating.md for k3s: an agent with a volume and its server get new cards. The
-steps that need PostgreSQL are in home/run."""
+"""Runs docs/reference/k3s/migrating.md for k3s: an agent with a volume and its server get new
+cards. The steps that need PostgreSQL are in home/run."""
 
 import json
 import os

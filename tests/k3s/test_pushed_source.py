@@ -1,4 +1,5 @@
-"""docs/reference/isolation.md: pushed source is a manifest of Kubernetes only if the owner names it."""
+"""docs/reference/isolation.md: pushed source is a manifest of Kubernetes only if the owner names
+it."""
 
 from pi import flock
 

@@ -118,7 +118,8 @@ class Commands(data_lab.DataTest):
     def test_6_export(self):
         usb = self.flock.folder / "usb"
         usb.mkdir()
-        export, restore = offsite_lab.block("Export one folder", 0, "guides/offsite-backups").replace(
+        export, restore = offsite_lab.block(
+            "Export one folder", page="guides/offsite-backups").replace(
             "/media/usb", str(usb)).replace("pi1$", "pi2$").splitlines()
         os.symlink("/etc/passwd", self.file().with_name("link"))
         self.type(export)

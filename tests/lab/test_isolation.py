@@ -1,4 +1,5 @@
-"""The claims of docs/reference/isolation.md. "diary" is the owner's app, and "guest" has a limited key."""
+"""The claims of docs/reference/isolation.md. "diary" is the owner's app, and "guest" has a limited
+key."""
 
 import os
 import re

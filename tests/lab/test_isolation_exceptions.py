@@ -1,4 +1,4 @@
-"""What lifts the rules of docs/reference/isolation.md and docs/reference/isolation.md, and what they omit."""
+"""What lifts the rules of docs/reference/isolation.md, and what they omit."""
 
 import socket
 from pathlib import Path

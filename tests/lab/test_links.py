@@ -1,4 +1,5 @@
-"""docs/reference/databases.md with PostgreSQL as a pair. The tests run in the order of their names."""
+"""docs/reference/databases.md with PostgreSQL as a pair. The tests run in the order of their
+names."""
 
 import gzip
 import json

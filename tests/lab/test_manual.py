@@ -95,7 +95,7 @@ class Manual(flock.FlockTest):
         for url in (f"http://{address}:5000/ready", f"http://{address}:8080/ready",
                     "http://api.local/ready"):
             eventually(lambda u=url: status(u) == "200", lambda u=url: f"{u}: {status(u)}")
-        typed = [block for block in blocks("reference/networking") if re.match("agentctl|curl", block)]
+        typed = [b for b in blocks("reference/networking") if re.match("agentctl|curl", b)]
         self.assertEqual(len(typed), 2)
         for block in typed:
             self.type(block.replace("192.168.1.210", address))

@@ -1,5 +1,5 @@
-"""Pis with different Debian releases (docs/guides/newer-debian.md). Each Pi has an /etc/os-release of its
-own here. package.newer_debian has the real systems and servers."""
+"""Pis with different Debian releases (docs/guides/newer-debian.md). Each Pi has an /etc/os-release
+of its own here. package.newer_debian has the real systems and servers."""
 
 import re
 import subprocess

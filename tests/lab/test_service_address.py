@@ -1,5 +1,5 @@
-"""docs/reference/networking.md: clients of ${service:...} while the service moves, and visitors of an
-app that is down."""
+"""docs/reference/networking.md: clients of ${service:...} while the service moves, and visitors of
+an app that is down."""
 
 import contextlib
 import signal

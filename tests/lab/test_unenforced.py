@@ -1,4 +1,5 @@
-"""docs/reference/isolation.md: a Pi that lacks a means runs its workloads, and says what is not enforced."""
+"""docs/reference/isolation.md: a Pi that lacks a means runs its workloads, and says what is not
+enforced."""
 
 from unittest import mock
 

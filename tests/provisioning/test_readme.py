@@ -1,6 +1,6 @@
-"""Runs the installation of README.md, and docs/reference/upgrading.md: two machines that run already
-become a flock, are pushed to and upgraded. They share a copy of this machine's files but for what
-makes a Pi a Pi, and are reached by a real ssh."""
+"""Runs the installation of README.md, and docs/reference/upgrading.md: two machines that run
+already become a flock, are pushed to and upgraded. They share a copy of this machine's files but
+for what makes a Pi a Pi, and are reached by a real ssh."""
 
 import os
 import re

@@ -23,8 +23,8 @@ SOURCES = Path("/etc/apt/sources.list.d/covey.sources")
 RELEASE = re.search(r'VERSION_ID="(\d+)"', Path("/etc/os-release").read_text())[1]
 OTHER_RELEASE = {"12": "13", "13": "12"}[RELEASE]
 ARCHITECTURE = run("dpkg", "--print-architecture").stdout.strip()
-_, INSTALL, UPGRADE = re.findall(r"^```\w*\n(.*?)^```", (ROOT / "provisioning/PUBLISHING.md").read_text(),
-                                 re.S | re.M)
+PAGE = (ROOT / "provisioning/PUBLISHING.md").read_text()
+_, INSTALL, UPGRADE = re.findall(r"^```\w*\n(.*?)^```", PAGE, re.S | re.M)
 
 
 class Quiet(SimpleHTTPRequestHandler):

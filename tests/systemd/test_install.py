@@ -146,7 +146,7 @@ class TwoPis(unittest.TestCase):
         make_repository("covey")
 
     def install(self):
-        if TwoPis.source != "--compile":  # as docs/reference/installation.md says for prebuilt packages
+        if TwoPis.source != "--compile":  # as the manual says for prebuilt packages
             (HOME / "packages").mkdir()
             for package in packages():
                 shutil.copy(package, HOME / "packages")

@@ -1,5 +1,5 @@
-"""docs/guides/newer-debian.md under writes: pi1's card dies, and the status leads from two Pis with Debian
-12 to two with Debian 13.
+"""docs/guides/newer-debian.md under writes: pi1's card dies, and the status leads from two Pis with
+Debian 12 to two with Debian 13.
 
     test_newer_debian.py PACKAGES/12 12     with the packages for Debian 13 in PACKAGES/13
 """

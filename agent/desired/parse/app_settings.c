@@ -48,11 +48,12 @@ struct app_settings app_settings_load(struct build *build, const struct desired_
         return (struct app_settings){0};
     settings_path(app, path);
     if (state == GENERATED_EDITED)
-        note_add(build, true, file->path, NULL, "",
-                 "this file was edited, but Covey generates it. Undo the edit and make it in %s "
-                 "(docs/reference/settings.md). To maintain the whole file yourself, delete its first "
-                 "line",
-                 path);
+        note_add(
+            build, true, file->path, NULL, "",
+            "this file was edited, but Covey generates it. Undo the edit and make it in %s "
+            "(docs/reference/settings.md). To maintain the whole file yourself, delete its first "
+            "line",
+            path);
     return (struct app_settings){.file = build_text(build, build->arena, "%s", path),
                                  .root = app_settings_find(build, app, trees)};
 }

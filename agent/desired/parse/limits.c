@@ -1,5 +1,6 @@
-/* Limits on what a commit asks of the cluster as a whole (docs/reference/limits.md). Parsing does not check
- * them, so that a stored commit loads; a push is refused if it goes further beyond one. */
+/* Limits on what a commit asks of the cluster as a whole (docs/reference/limits.md). Parsing does
+ * not check them, so that a stored commit loads; a push is refused if it goes further beyond one.
+ */
 
 #include "agent/desired/parse/build.h"
 #include "proto/base/text.h"

@@ -1,6 +1,6 @@
 /* A generated manifest, apps/APP/APP.yaml, and its owner's settings, apps/APP/settings.yaml, which
- * are merged into it whenever a commit is read (docs/reference/settings.md). Nothing here knows what the
- * manifest was generated from. Pure. */
+ * are merged into it whenever a commit is read (docs/reference/settings.md). Nothing here knows
+ * what the manifest was generated from. Pure. */
 #ifndef COVEY_DESIRED_SETTINGS_H
 #define COVEY_DESIRED_SETTINGS_H
 

@@ -285,11 +285,12 @@ static int restore_from_file(const struct context *context, struct restore_job *
     if (in != stdin)
         fclose(in);
     if (rc == ERR_NONE && !context->quiet)
-        puts(r->member ? "This node has the cluster key as soon as agentd has restarted: sudo "
-                         "systemctl restart agentd"
-                       : "Restored. Next: sudo systemctl start agentd. Never boot the old SD card "
-                         "again: it has the same identity.\nIf this node was revoked or replaced "
-                         "after the backup, the cluster will refuse it: see docs/reference/nodes.md");
+        puts(r->member
+                 ? "This node has the cluster key as soon as agentd has restarted: sudo "
+                   "systemctl restart agentd"
+                 : "Restored. Next: sudo systemctl start agentd. Never boot the old SD card "
+                   "again: it has the same identity.\nIf this node was revoked or replaced "
+                   "after the backup, the cluster will refuse it: see docs/reference/nodes.md");
     return rc;
 }
 

@@ -121,10 +121,10 @@ void summary_describe_leftovers(const char *app, const struct listing *list, str
             text_starts_with(item->name, app) && strcmp(item->name + strlen(app), ".0") == 0;
 
         if (has_name && item->state == LISTING_ORPHANED && item->claim.exists)
-            text_put(
-                out,
-                "warning: a removed app named %s has left its data on %s, and this app gets "
-                "that folder. To start without it, see docs/reference/logins.md, \"Remove an app\"\n",
-                app, item->node);
+            text_put(out,
+                     "warning: a removed app named %s has left its data on %s, and this app gets "
+                     "that folder. To start without it, see docs/reference/logins.md, \"Remove an "
+                     "app\"\n",
+                     app, item->node);
     }
 }

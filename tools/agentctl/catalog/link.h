@@ -1,6 +1,7 @@
-/* A link gives an app a login of its own to a server of the catalogue (docs/reference/databases.md). It is
- * made of ordinary files: a sealed password and a file that refers to it in the server's folder,
- * and a variable of the app. The entry's key "link" says the rest. Pure. */
+/* A link gives an app a login of its own to a server of the catalogue
+ * (docs/reference/databases.md). It is made of ordinary files: a sealed password and a file that
+ * refers to it in the server's folder, and a variable of the app. The entry's key "link" says the
+ * rest. Pure. */
 #ifndef COVEY_AGENTCTL_CATALOG_LINK_H
 #define COVEY_AGENTCTL_CATALOG_LINK_H
 

@@ -99,9 +99,10 @@ static void warn_of_folders(const struct context *context, const struct desired 
 /* A VirtualIP without a pool is refused by the parser. This is the case of neither. */
 static void warn_of_unreachable(const struct desired *desired)
 {
-    const char *remedy = desired->pool_first.family != 0
-                             ? "Add a VirtualIP, as in docs/reference/networking.md"
-                             : "Add a VirtualIP and spec.pool in cluster.yaml: docs/reference/networking.md";
+    const char *remedy =
+        desired->pool_first.family != 0
+            ? "Add a VirtualIP, as in docs/reference/networking.md"
+            : "Add a VirtualIP and spec.pool in cluster.yaml: docs/reference/networking.md";
 
     for (size_t i = 0; i < desired->route_count && desired->vip_count == 0; i++)
         fprintf(stderr,

@@ -39,9 +39,10 @@ static int check_no_sign_in(const struct route_edit *edit, struct err *err)
 {
     for (const struct desired_route *r = edit->first; r != NULL; r = route_edit_next(edit, r))
         if (r->forward != NULL)
-            return err_set(err, ERR_CONFLICT,
-                           "%s asks for a sign-in in place of a password: see docs/reference/access.md",
-                           edit->app);
+            return err_set(
+                err, ERR_CONFLICT,
+                "%s asks for a sign-in in place of a password: see docs/reference/access.md",
+                edit->app);
     return ERR_NONE;
 }
 

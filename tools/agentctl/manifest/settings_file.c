@@ -42,11 +42,12 @@ void settings_file_write(struct text *file, const char *app, const char *generat
 
     if (tree_parse(&arena, app, generated, strlen(generated), &documents, NULL) != ERR_NONE)
         documents = NULL; /* the check of the commit reports it */
-    text_put(file,
-             "%s# Your settings of %s. They are merged into %s.yaml, and no push changes them.\n"
-             "# Below a name, write any fields of that object's spec: see docs/reference/settings.md.\n"
-             "apiVersion: covey.dev/v1\nkind: " SETTINGS_KIND "\nspec:\n",
-             file->size > 0 ? "\n---\n" : "", app, app);
+    text_put(
+        file,
+        "%s# Your settings of %s. They are merged into %s.yaml, and no push changes them.\n"
+        "# Below a name, write any fields of that object's spec: see docs/reference/settings.md.\n"
+        "apiVersion: covey.dev/v1\nkind: " SETTINGS_KIND "\nspec:\n",
+        file->size > 0 ? "\n---\n" : "", app, app);
     if (tree_get(spec, "env") != NULL)
         yaml_put_entry(file, 2, "env", tree_get(spec, "env"));
     put_section(file, app, "workloads", documents, tree_get(spec, "workloads"));

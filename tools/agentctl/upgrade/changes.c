@@ -247,8 +247,9 @@ static const struct change changes[] = {
     {SCHEMA_0_5, .list = list_lone_secrets},
 
     {SCHEMA_0_6, is_unconfined,
-     .text = "once agentd and the workload have restarted, an Unconfined workload can create "
-             "setuid files, which the systemd unit has forbidden so far (docs/reference/isolation.md)"},
+     .text =
+         "once agentd and the workload have restarted, an Unconfined workload can create "
+         "setuid files, which the systemd unit has forbidden so far (docs/reference/isolation.md)"},
     {SCHEMA_0_6, has_old_broker_script,
      .text = "on Debian 13, this rabbitmq.sh cannot change the users of a running broker. After "
              "the upgrade, update it from the catalogue, or as in docs/reference/upgrading.md"},

@@ -1,5 +1,6 @@
 /* What each release does differently, as far as it concerns one cluster. A release adds a row to
- * the table in changes.c for each row of docs/reference/upgrading.md that these facts decide. Pure. */
+ * the table in changes.c for each row of docs/reference/upgrading.md that these facts decide. Pure.
+ */
 #ifndef COVEY_AGENTCTL_UPGRADE_CHANGES_H
 #define COVEY_AGENTCTL_UPGRADE_CHANGES_H
 

@@ -54,7 +54,8 @@ static void add_changes(const struct context *context, json_t *files, struct des
     for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL && rest != NULL;)
         add_step(steps, line);
     if (status == NULL || lines.failed)
-        add_step(steps, "this check is incomplete, so read all steps in docs/reference/upgrading.md");
+        add_step(steps,
+                 "this check is incomplete, so read all steps in docs/reference/upgrading.md");
     text_free(&lines);
     json_decref(outdated);
     json_decref(status);
