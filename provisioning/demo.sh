@@ -22,6 +22,10 @@ root=$(dirname "$here")
 . "$here/demo_example.sh"
 # shellcheck source-path=SCRIPTDIR source=demo_shell.sh
 . "$here/demo_shell.sh"
+# shellcheck source-path=SCRIPTDIR source=demo_cards.sh
+. "$here/demo_cards.sh"
+# shellcheck source-path=SCRIPTDIR source=demo_remote.sh
+. "$here/demo_remote.sh"
 
 # shellcheck source-path=SCRIPTDIR source=demo_checks.sh
 . "$here/demo_checks.sh"
@@ -47,6 +51,9 @@ While it runs, from another terminal:
   ssh covey@PI ...  ssh to a Pi from outside that shell; for git, set GIT_SSH_COMMAND to this
   kill PI           a power cut: kills all its processes and its link
   start PI          switches it on again
+  fail-card PI      turns its SD card read-only
+  new-card PI       gives a Pi that is off an empty SD card, and switches it on
+  deploy-key KEY    lets that key write to the demo's Git remote, git@git.test:home.git
   kill-agent PI     kill -9 of agentd alone: its workloads keep running
   start-agent PI    starts agentd again
   shell HOST        a root shell in the network of pi1, pi2, client or ap
@@ -91,7 +98,8 @@ parse() {
             printf -v "${1#--}" '%s' "$2"
             shift
             ;;
-        ctl | push | ssh | kill | start | kill-agent | start-agent | shell | kubectl | dashboards | orders | down)
+        ctl | push | ssh | kill | start | kill-agent | start-agent | shell | kubectl | dashboards | orders | down | \
+            fail-card | new-card | deploy-key)
             command=$1
             shift
             arguments=("$@")
@@ -202,7 +210,7 @@ remove_all() {
         left=$(. "$record" && echo "$dir")
         rm -f "$record"
         [[ $left != */covey-"$name".* ]] || { end_forwards "$left" && remove_groups "$left"; }
-        [[ $left != */covey-"$name".* ]] || umount -lq "$left"/pi*/{run,usb} 2>/dev/null || :
+        [[ $left != */covey-"$name".* ]] || umount -lq "$left"/pi*/{run,usb,state} 2>/dev/null || :
     fi
     if [[ $left == */covey-"$name".* && -d $left ]] && ! $keep; then
         rm -rf "$left"
@@ -225,6 +233,7 @@ finish() {
     rm -f "$record.lock"
     if $keep && [[ -n ${dir:-} ]]; then
         echo "Logs and states are kept: $dir (agentd.log, state/logs below pi1 and pi2)"
+        [[ ! -e $dir/pi1/card ]] || echo "To read the state of pi1: mount -o loop $dir/pi1/card $dir/pi1/state"
     fi
     exit "$status"
 }
@@ -249,6 +258,7 @@ make_folders() {
     prepare_recipes
     for pi in "${LAB_PIS[@]}"; do
         mkdir "$dir/$pi"
+        [[ $command == check ]] || $example || insert_card "$pi"
         [[ $pi != pi1 ]] || make_disk "$dir/$pi/usb"
         cat >"$dir/$pi/agent.yaml" <<YAML
 node: $pi
@@ -365,7 +375,7 @@ form_flock() {
     step "Two Pis, a client and their access point (network namespaces $prefix-*)"
     lab_up "$prefix"
     forward_pages
-    [[ $command != check ]] || helper capture_gossip
+    if [[ $command == check ]]; then helper capture_gossip; else start_git_host; fi
     for pi in "${LAB_PIS[@]}"; do
         boot_pi "$pi" && start_names "$pi"
         ! has_servers || start_sshd "$pi"
@@ -503,6 +513,9 @@ start)
     [[ ! -e /run/netns/$prefix-$1 ]] || die 6 "$1 is on already (start-agent starts its agent)"
     start_pi "$1" && await_agent "$1" && echo "$1 is on"
     ;;
+fail-card) need_pi "${1:-}" && read_record && fail_card "$1" ;;
+new-card) need_pi "${1:-}" && read_record && replace_card "$1" ;;
+deploy-key) read_record && add_deploy_key "$@" ;;
 kill-agent)
     need_pi "${1:-}"
     read_record

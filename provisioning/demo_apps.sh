@@ -86,7 +86,8 @@ ${bold}In another terminal, run $again shell${plain} and try these there:
   give it a database     ssh covey@pi1.local add postgres --for shop
   cut the power          demo kill pi2      and back: demo start pi2
 
-docs/tutorial.md goes through these steps. Packages that an app needs are installed on this machine.
+docs/tutorial.md goes through these steps, and docs/README.md has a guide for each further task.
+Packages that an app needs are installed on this machine.
 Ctrl-C ends the demo and removes the Pis.
 TEXT
 }

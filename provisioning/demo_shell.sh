@@ -4,6 +4,7 @@
 
 SSHD=/usr/sbin/sshd
 DNSMASQ=/usr/sbin/dnsmasq
+GIT_HOST=git.test
 SYSTEM_PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 # Lays $1/etc over /etc. A bind mount of one file would vanish when apt replaces that file.
@@ -36,6 +37,7 @@ list_hosts() {
     local pi
     echo "127.0.0.1 localhost $HOSTNAME"
     for pi in "${LAB_PIS[@]}"; do echo "$(lab_address "$pi") $pi.local $pi"; done
+    echo "$LAB_GATEWAY $GIT_HOST"
 }
 
 # write_names FOLDER: the files of /etc by which a host finds the Pis and the apps.
@@ -59,12 +61,18 @@ prepare_logins() {
         echo "pi:*:0:0::$own/home:/bin/bash"
         echo "covey:*:0:0:Covey:$own/state:$bin/agent-shell"
     } >"$own/etc/passwd"
+    prepare_sshd "$1" "$1,$1.local" "pi covey"
+}
+
+# prepare_sshd HOST NAMES USERS: the PC knows its host key, and may log in.
+prepare_sshd() {
+    local own=$dir/$1
     : >"$own/etc/shadow" # this machine may have locked users of those names
     ssh-keygen -q -t ed25519 -N '' -f "$own/host_key"
-    echo "$1,$1.local,$(lab_address "$1") $(<"$own/host_key.pub")" >>"$dir/pc/known_hosts"
+    echo "$2,$(lab_address "$1") $(<"$own/host_key.pub")" >>"$dir/pc/known_hosts"
     cat >"$own/sshd_config" <<TEXT
 HostKey $own/host_key
-AllowUsers pi covey
+AllowUsers $3
 AuthenticationMethods publickey
 AuthorizedKeysFile .ssh/authorized_keys $dir/pc/key.pub
 StrictModes no
@@ -119,7 +127,7 @@ TEXT
     all_pis prepare_logins
 }
 
-# start_sshd PI. Its own /run and the missing capability keep "ssh pi1 sudo reboot" from this machine.
+# start_sshd HOST. Its own /run and the missing capability keep "ssh pi1 sudo reboot" from this machine.
 start_sshd() {
     (
         close_lock

@@ -21,13 +21,13 @@ packages_of() {
         ;;
     run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
-        dnsmasq-base python3-venv ;; # demo.sh adds openssh-server, without starting its service
+        dnsmasq-base python3-venv e2fsprogs ;; # demo.sh adds openssh-server, without starting its service
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && echo sudo
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
             python3-aiosmtpd python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
-            man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server e2fsprogs systemd restic \
+            man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
             lego pebble busybox-static nginx redis-server util-linux-extra
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
