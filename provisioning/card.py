@@ -97,7 +97,7 @@ def unlock_key(flock: dict, source: str | None) -> str:
     locked: dict = {**UNVERSIONED_KEY, **flock["key"]}
     if locked["version"] != KEY_VERSION:
         raise Refused(f"the key in flock.json has format version {locked['version']}, and this "
-                      f"card.py reads version {KEY_VERSION}: use the release that wrote it")
+                      f"card.py reads version {KEY_VERSION}: use the Covey that wrote it")
     password = read_password(source, "Passphrase of the cluster key")
     try:
         public, salt, masked, check = (

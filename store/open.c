@@ -109,7 +109,7 @@ static int read_version(struct store *store, int *version, struct err *err)
         leave_log_alone(store);
         return err_set(err, ERR_VERSION,
                        "%s has schema version %lld, this agentd knows up to %d: it was written by "
-                       "a newer release; install that one again, or move the file away",
+                       "a newer Covey; install that one again, or move the file away",
                        store->path, (long long)found, db_migration_count);
     }
     *version = (int)found;

@@ -84,7 +84,7 @@ class Manual:
             if text is None:
                 found.append(f"agentctl has no command {match[1]}")
                 continue
-            known = set(OPTION.findall(text + (self.help("help") or "")))
+            known = set(OPTION.findall(text + (self.help("--all") or "")))
             found += [f"agentctl {match[1]} has no option {option}"
                       for option in options(line, match.end()) - known]
         for match in SCRIPT.finditer(line):

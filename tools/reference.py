@@ -162,7 +162,7 @@ def command(text: str) -> list[str]:
 
 
 def commands(agentctl: Path) -> list[str]:
-    groups, found, rest = run(agentctl, "help").partition("\noptions:\n")
+    groups, found, rest = run(agentctl, "help", "--all").partition("\noptions:\n")
     parts, index = [], []
     for heading, body in re.findall(r"^(\S.*):\n((?:  .*\n)+)", groups, re.M):
         parts.append(f"## {heading}")
@@ -174,7 +174,7 @@ def commands(agentctl: Path) -> list[str]:
             parts += [title, *text]
         index.append(f"- {heading}: {', '.join(links)}")
     if not any("[status]" in line for line in index):
-        sys.exit("the list of commands was not found in the output of agentctl help")
+        sys.exit("the list of commands was not found in the output of agentctl help --all")
     return ["`agentctl help COMMAND` prints the same texts. These options work with every command:",
             block(found + rest), "\n".join(index), *parts]
 

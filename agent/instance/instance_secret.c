@@ -25,7 +25,7 @@ static int open_key(const struct keys_identity *identity, const struct desired_s
                    first_rc == ERR_DENIED
                        ? "the secret %s (%s:%d) was not sealed to this node's identity: run "
                          "agentctl secret rotate FILE on a node that can open it"
-                       : "the secret %s (%s:%d) is damaged, or from a newer release: seal it again",
+                       : "the secret %s (%s:%d) is damaged, or from a newer Covey: seal it again",
                    secret->name, secret->file, secret->line);
 }
 

@@ -178,7 +178,7 @@ int keyfile_load(const struct keyfile_dir *d, const struct keyfile_kind *kind, s
          strncmp(line + title_len, ", version ", 10) != 0))
         rc = damaged(d, kind, err);
     else if (rc == ERR_NONE && strcmp(line + title_len, ", version 1") != 0)
-        rc = err_set(err, ERR_VERSION, "%s/%s was written by a newer release: install that, or %s",
+        rc = err_set(err, ERR_VERSION, "%s/%s was written by a newer Covey: install that, or %s",
                      d->path, name, kind->remedy);
     if (rc == ERR_NONE && (!check_sum(t) || !next_line(t, line, sizeof line)))
         rc = damaged(d, kind, err);

@@ -211,7 +211,7 @@ static void report_version_mismatch(struct trust *trust, const struct channel_in
     channel_versions(trust->wire->channel, &lowest, &highest);
     journal_report(trust->journal, EFFECT_WARNING, "wire",
                    "%s speaks protocol versions %u to %u, this agent %u to %u: they are "
-                   "incompatible. Bring both to releases that are at most one apart",
+                   "incompatible. Bring both to versions that are at most one apart",
                    head != NULL ? head->name : "a node", (unsigned)in->version_min,
                    (unsigned)in->version_max, (unsigned)lowest, (unsigned)highest);
 }

@@ -128,7 +128,7 @@ int token_parse(const char *text, struct token *token, struct err *err)
     if (len > 0 && bytes[0] != VERSION)
         return err_set(err, ERR_VERSION,
                        "the join token is of version %u, this agent knows version %d: install the "
-                       "release that the cluster runs",
+                       "Covey that the cluster runs",
                        bytes[0], VERSION);
     good = len > 0 && read_bytes(bytes, len, token);
     keys_wipe(bytes, sizeof bytes);

@@ -80,7 +80,7 @@ static int check_header(const uint8_t header[BACKUP_HEADER], struct err *err)
     if (memcmp(header, magic, VERSION_AT) != 0)
         return err_set(err, ERR_INVALID, "this file was not written by agentctl backup");
     if (memcmp(header, magic, SALT_AT) != 0)
-        return err_set(err, ERR_VERSION, "this backup is from a newer release: install that");
+        return err_set(err, ERR_VERSION, "this backup is from a newer Covey: install that");
     if (operations < crypto_pwhash_OPSLIMIT_MIN || operations > BACKUP_OPERATIONS_MAX ||
         kib < crypto_pwhash_MEMLIMIT_MIN / 1024 || kib > BACKUP_KIB_MAX)
         return err_set(err, ERR_LIMIT, "this backup is damaged: it asks for %u MiB of memory",

@@ -100,7 +100,7 @@ check_release() {
     case $status in
     0) ;;
     2) echo "$1: this package cannot check the cluster before it is installed" ;;
-    *) die "$1 is not ready for the new release (see above), so nothing was begun" ;;
+    *) die "$1 is not ready for the new version (see above), so nothing was begun" ;;
     esac
 }
 

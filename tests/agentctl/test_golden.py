@@ -331,6 +331,10 @@ class Golden(unittest.TestCase):
         page = subprocess.run([program, "__manual"], capture_output=True, text=True, check=True).stdout
         self.compare("../../../provisioning/man/agentctl.1", page)
 
+    def test_all_commands_are_one_step_further(self):
+        self.assertNotIn("kubeconfig", self.run_program("--help").stdout)
+        self.compare("help-all.txt", self.run_program("help", "--all").stdout)
+
     def test_the_manual_page_is_one(self):
         """No line of it is taken for a request of the formatter, and nothing is lost."""
         page = subprocess.run(["man", "-l", HERE.parent.parent / "provisioning/man/agentctl.1"], text=True,

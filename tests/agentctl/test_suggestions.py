@@ -86,7 +86,7 @@ class Suggestions(unittest.TestCase):
     def judge(self, prefix, words, is_whole):
         """What is wrong with a command, or None."""
         if words[0] == "help" or "--help" in words:
-            words, is_whole = [word for word in words if word != "help"][:1], False
+            words, is_whole = [word for word in words if word not in ("help", "--all")][:1], False
         if not words or words[0] in (ANY, "COMMAND", "__manual", "lists"):
             return None
         if prefix.startswith("ssh") and words[0] == "run":

@@ -103,7 +103,7 @@ class Row(flock.FlockTest):
         result = self.pi1.ctl("upgrade", "--all", str(package), env={
             **self.environment, "PATH": f"{stand_in.parent}:{self.environment['PATH']}"})
         self.assertRegex(result.stdout, "pi2: Covey .* can run.*\npi1: .*unknown_key")
-        self.assertIn("pi1 is not ready for the new release", result.stderr)
+        self.assertIn("pi1 is not ready for the new version", result.stderr)
         self.assertNotIn("==>", result.stdout)
 
     def test_5_software_where_an_app_is(self) -> None:

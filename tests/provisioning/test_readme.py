@@ -179,7 +179,7 @@ class Readme(unittest.TestCase):
         self.assertIn("next start runs the one that has failed",
                       self.type("ssh pi2 'dpkg -i /root/new/*.deb' 2>&1"))
         back = "ssh-add; ssh -A pi1 agentctl upgrade --all covey.tar.gz 2>&1 || true"
-        self.assertIn("pi2 is not ready for the new release", self.type(back, agent=True))
+        self.assertIn("pi2 is not ready for the new version", self.type(back, agent=True))
         self.assertIn("9.0.3", self.type("ssh pi2 dpkg-query -W covey"))
         self.type("ssh pi2 sed -i /^unknown/d /etc/covey/agent.yaml")
         self.assertIn("all 2 are upgraded", self.type(back, agent=True))

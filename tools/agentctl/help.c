@@ -9,6 +9,10 @@
 #define COMMANDS_MAX 80
 #define OPTION_TEXT 64
 
+static const char introduction[] =
+    "agentctl inspects and controls a Covey cluster through a local or remote agent.\n\n"
+    "usage: agentctl [options] COMMAND [arguments]\n";
+
 static const char exit_statuses[] =
     "0 good, 1 failed, 2 usage, 3 degraded, 4 unreachable, 5 denied, "
     "6 conflict, 7 timeout\n";
@@ -55,22 +59,47 @@ static void put_details(struct text *out, const struct command *command)
         text_put(out, "\nexamples:\n%s", command->examples);
 }
 
+static void print_command(FILE *out, const struct command *command)
+{
+    if (command_heading(command) != NULL)
+        fprintf(out, "\n%s:\n", command_heading(command));
+    fprintf(out, "  %-10s %s\n", command->name, command->summary);
+}
+
+/* The daily commands are the first group of the command table. */
 static void print_overview(FILE *out)
+{
+    const struct command *c;
+
+    fprintf(out,
+            "%s\n"
+            "To deploy an app, push its repository from your PC:\n"
+            "  git push covey@pi1.local:shop.git main\n",
+            introduction);
+    for (size_t i = 0; (c = command_at(i)) != NULL; i++) {
+        if (i > 0 && command_heading(c) != NULL)
+            break;
+        print_command(out, c);
+    }
+    fputs("\nThese also work from your PC, where one-off is called run:\n"
+          "  ssh covey@pi1.local logs shop\n\n"
+          "More:\n"
+          "  agentctl help logs    describes one command, with examples\n"
+          "  agentctl help --all   lists all commands, options and exit statuses\n",
+          out);
+}
+
+static void print_all(FILE *out)
 {
     const struct command *c;
     struct text options = {0};
 
     put_options(&options, global_options);
+    fputs(introduction, out);
+    for (size_t i = 0; (c = command_at(i)) != NULL; i++)
+        print_command(out, c);
     fprintf(out,
-            "agentctl inspects and controls a Covey cluster through a local or remote agent.\n\n"
-            "usage: agentctl [options] COMMAND [arguments]\n");
-    for (size_t i = 0; (c = command_at(i)) != NULL; i++) {
-        if (command_heading(c) != NULL)
-            fprintf(out, "\n%s:\n", command_heading(c));
-        fprintf(out, "  %-10s %s\n", c->name, c->summary);
-    }
-    fprintf(out,
-            "  help       this text, or more about one command: agentctl help status\n\n"
+            "  help       the daily commands, or more about one: agentctl help status\n\n"
             "options:\n%s\n"
             "examples:\n"
             "  agentctl status\n"
@@ -132,7 +161,7 @@ int help_unknown(const char *name)
         }
     if (closest != NULL)
         fprintf(stderr, "; did you mean \"%s\"?", closest);
-    fprintf(stderr, "\nSee agentctl help\n");
+    fprintf(stderr, "\nSee agentctl help --all\n");
     return 2;
 }
 
@@ -143,6 +172,10 @@ int help(const char *name)
 
     if (name == NULL || strcmp(name, "help") == 0) {
         print_overview(stdout);
+        return 0;
+    }
+    if (strcmp(name, "--all") == 0) {
+        print_all(stdout);
         return 0;
     }
     command = command_named(name);

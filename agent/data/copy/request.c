@@ -275,7 +275,7 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
     memset(order, 0, sizeof *order);
     if (!has_history && !has_only && !has_claim &&
         strncmp(line, LINE_PREFIX, strlen(LINE_PREFIX)) != 0)
-        return err_set(err, ERR_INVALID, "the nodes run different releases: upgrade the older one");
+        return err_set(err, ERR_INVALID, "the nodes run different versions: upgrade the older one");
     line += strlen(LINE_PREFIX);
     if ((has_only && !read_only(&line, r->only)) || (has_claim && !read_claim(&line, r)) ||
         (has_pinned && !read_pinned(&line, r->pinned)) ||

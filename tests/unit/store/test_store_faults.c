@@ -246,7 +246,7 @@ static void file_of_a_newer_release_is_left_alone(void **state)
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
     read_whole(path, &before, &before_size);
     assert_int_equal(store_open(dir->path, &store, NULL, &err), ERR_VERSION);
-    assert_non_null(strstr(err.text, "newer release"));
+    assert_non_null(strstr(err.text, "newer Covey"));
     assert_null(store);
     read_whole(path, &after, &after_size);
     assert_int_equal(before_size, after_size);

@@ -210,7 +210,7 @@ const struct command software_command = {
     .summary = "install programs that Debian lacks, from their vendors",
     .help = "grafana, loki and cloudflared are installed from the vendor's signed packages;\n"
             "upgrade them with this command or with apt. k3s, victoria-logs and 32-bit loki\n"
-            "are installed as binaries, verified against the release's checksums or HASH.\n",
+            "are installed as binaries, verified against the vendor's checksums or HASH.\n",
     .examples = "  agentctl software install grafana --app grafana\n",
     .options = software_options,
     .place = PLACE_PI,

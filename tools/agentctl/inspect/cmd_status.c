@@ -274,7 +274,7 @@ static void print_protections(const json_t *document)
     advice_append(&advice, getenv(LOGIN_VARIABLE) != NULL ? self : NULL, " ", line, sizeof line);
     printf("\n%s\n", line);
     print_names("  cluster.yaml does not set ", settings, ".");
-    print_names("  Release 0.4 wrote the manifest of ", apps,
+    print_names("  Covey 0.4 wrote the manifest of ", apps,
                 ". Run that command before you change a field: an edited one no longer follows "
                 "its app.");
 }

@@ -212,7 +212,7 @@ static int cmd_upgrade(const struct context *context, int argc, char **argv)
     struct err err;
 
     if (checks && (option_given(context, "--system") || is_for_all != (argc > 0)))
-        return usage("upgrade", "--check stands alone, or with --all and the new release");
+        return usage("upgrade", "--check stands alone, or with --all and the new version");
     if (checks && !is_for_all)
         return check_release(context);
     if (is_for_all)
@@ -228,7 +228,7 @@ static int cmd_upgrade(const struct context *context, int argc, char **argv)
 static const struct command_option upgrade_options[] = {
     {"--all", .help = "upgrade every Pi, one after the other"},
     {"--system", .help = "with --all: upgrade Debian's packages too"},
-    {"--check", .help = "only say what the new release refuses or does differently here"},
+    {"--check", .help = "only say what the new version refuses or does differently here"},
     {0},
 };
 

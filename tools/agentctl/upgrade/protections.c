@@ -217,7 +217,7 @@ static void plan_conversion(struct protections *plan, const char *app)
     if (begin_attempt(plan, app, &attempt) &&
         plan->convert(plan->context, plan->before, app, attempt.files, &attempt.err) == ERR_NONE)
         attempt.err.code = ERR_NONE;
-    end_attempt(plan, &attempt, app, json_sprintf("%s: convert its manifest of release 0.4", app),
+    end_attempt(plan, &attempt, app, json_sprintf("%s: convert its manifest of Covey 0.4", app),
                 "its data gets backups and is never shared by two versions, and your edits move to "
                 "settings.yaml. The app restarts, and may be built again");
 }
