@@ -267,7 +267,6 @@ state_dir: $dir/$pi/state
 run_dir: $dir/$pi/run
 workload_path: $bin:/usr/bin:/bin
 kubeconfig: $kubeconfig
-web: {logs: true}
 YAML
     done
     prepare_shell

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # demo.sh sets dir, bin, build, here, name and prefix
+# shellcheck shell=bash disable=SC2154 # demo.sh sets dir, bin, build, here, name, port and prefix
 # What makes the manual's commands work on the demo: an sshd on each Pi, and the shell of a PC in
 # their network. Users, host names and keys exist only in the demo's folder and mount namespaces.
 
@@ -51,7 +51,7 @@ write_names() {
 
 # The logins pi and covey are other names for root, because agentd knows only this machine's users.
 prepare_logins() {
-    local own=$dir/$1
+    local own=$dir/$1 page_port=$port
     write_names "$own/etc"
     mkdir "$own/home" "$own/etc/covey"
     ln -s "$own/agent.yaml" "$own/etc/covey/"
@@ -61,10 +61,11 @@ prepare_logins() {
         echo "pi:*:0:0::$own/home:/bin/bash"
         echo "covey:*:0:0:Covey:$own/state:$bin/agent-shell"
     } >"$own/etc/passwd"
-    prepare_sshd "$1" "$1,$1.local" "pi covey"
+    [[ $1 == pi1 ]] || page_port=$((port + 2))
+    prepare_sshd "$1" "$1,$1.local" "pi covey" "COVEY_PAGE_URL=http://127.0.0.1:$page_port"
 }
 
-# prepare_sshd HOST NAMES USERS: the PC knows its host key, and may log in.
+# prepare_sshd HOST NAMES USERS [VARIABLE=VALUE]: the PC knows its host key, and may log in.
 prepare_sshd() {
     local own=$dir/$1
     : >"$own/etc/shadow" # this machine may have locked users of those names
@@ -77,7 +78,7 @@ AuthenticationMethods publickey
 AuthorizedKeysFile .ssh/authorized_keys $dir/pc/key.pub
 StrictModes no
 PrintLastLog no
-SetEnv PATH=$dir/commands:$bin:$SYSTEM_PATH
+SetEnv PATH=$dir/commands:$bin:$SYSTEM_PATH ${4:-}
 Subsystem sftp internal-sftp
 TEXT
 }

@@ -31,7 +31,8 @@ UNQUOTED = (
 )
 # For the text with its quotes.
 WHOLE = (
-    (r"'[^']*\"[^']*'", "inner double quotes are lost", "ssh pi1 'echo \"a  b\"'"),
+    (rf"""^([^'"]|{QUOTED})*'[^']*"[^']*'""", "inner double quotes are lost",
+     "ssh pi1 'echo \"a  b\"'"),
     (r'"[^"]*[$`][^"]*"', "PowerShell expands this", 'ssh pi1 "echo $HOME"'),
     (r"""\\['"]( |$)""", "a final backslash escapes the quote", 'py card.py "E:\\a b\\" --bare'),
 )

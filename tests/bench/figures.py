@@ -1,4 +1,5 @@
-"""Runs the benchmarks of docs/reference/figures.md one after the other, and rewrites their tables.
+"""Runs the benchmarks of docs/reference/figures.md one after the other, and rewrites their tables
+and the README's.
 
     python3 tests/bench/figures.py FOLDER [--build DIR]
 
@@ -25,6 +26,25 @@ PAGE = ROOT / "docs/reference/figures.md"
 TABLE = re.compile(r"^\| `(tests/bench/[^`]+)` \|.*\n\|-.*\n((?:\|.*\n)*)", re.M)
 RUN = re.compile(r"^\*\*The run:\*\* .*", re.M)
 TOTAL = re.compile(r" of [\d,]+$")  # as in "failed requests of 3963", which each run changes
+README = ROOT / "README.md"
+README_TABLE = re.compile(r"^\| \| measured \|\n(?:\|.*\n)*", re.M)
+# {ROW} stands for Covey's value in that row of the page, and {ROW#2} for its second column.
+QUOTE = re.compile(r"\{([^}#]+)(?:#(\d))?\}")
+OUTAGE = "the owner's power fails: outage, median, s"
+FAILOVER = "primary loses power, until the next order, median, s"
+README_ROWS = {
+    "from an accepted push to the new process on the other Pi, median":
+        "{push accepted to process on the other Pi, median, s} s",
+    "outage of a virtual IP after a power cut, median":
+        f"{{{OUTAGE}}} s (keepalived: {{{OUTAGE}#2}} s, or {{{OUTAGE}#3}} s if tuned)",
+    "PostgreSQL takes orders again after a power cut, median":
+        f"{{{FAILOVER}}} s (Patroni: {{{FAILOVER}#2}} s)",
+    "memory of all of Covey on a Pi, with HAProxy (PSS)":
+        "{all of Covey's processes on a Pi (PSS), MiB} MiB",
+    "private memory of the agent": "{private memory of agentd (RssAnon), MiB} MiB",
+    "CPU use of the agent, idle":
+        "{processor, % of a core} % of a core (serf: {processor, % of a core#2} %)",
+}
 
 Result = dict[str, Any]
 Rows = list[list[str]]  # of cells; the last is the goal
@@ -87,6 +107,19 @@ def put(page: str, results: dict[str, Result]) -> str:
     return RUN.sub(f"**The run:** {day}, {runs.pop()}.", TABLE.sub(replace, page))
 
 
+def quote_in_readme(readme: str, page: str) -> str:
+    """The README with the page's values in its table."""
+    def look_up(quote: re.Match[str]) -> str:
+        rows = [line.split("|")[1:] for line in page.splitlines()
+                if line.startswith(f"| {quote[1]} |")]
+        if len(rows) != 1:
+            sys.exit(f'figures.py: the README needs one row "{quote[1]}", not {len(rows)}')
+        return rows[0][int(quote[2] or 1)].split()[0]
+
+    lines = [f"| {what} | {QUOTE.sub(look_up, value)} |\n" for what, value in README_ROWS.items()]
+    return README_TABLE.sub("| | measured |\n|---|---|\n" + "".join(lines), readme)
+
+
 def measure(command: str, folder: Path, build: str | None) -> Result | None:
     """None: the benchmark has failed. Its exit status does not tell that from a missed goal."""
     program, *options = command.split()
@@ -119,6 +152,7 @@ def main() -> None:
     if failed := [command for command in commands if command not in results]:
         sys.exit(f"figures.py: the page is unchanged, because these have failed: {failed}")
     PAGE.write_text(put(PAGE.read_text(), results))
+    README.write_text(quote_in_readme(README.read_text(), PAGE.read_text()))
 
 
 if __name__ == "__main__":

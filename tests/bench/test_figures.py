@@ -15,7 +15,6 @@ from report import Report
 
 COMMAND = "tests/bench/agent --quick"
 OTHER = "| `tests/bench/agent`, on WiFi | Covey |\n|---|---|\n| memory, MiB | 1 |\n"
-NUMBER = re.compile(r"\d+(?:\.\d+)?")
 
 
 def result(**changes: Any) -> dict[str, Any]:
@@ -71,15 +70,17 @@ Text.
             with self.assertRaisesRegex(SystemExit, "several runs"):
                 figures.put(page(""), {COMMAND: result(), "tests/bench/vip": other})
 
-    def test_every_table_of_the_page_is_measured(self) -> None:
-        self.assertNotIn("\n|", figures.TABLE.sub("", figures.PAGE.read_text()))
+    def test_every_table_of_the_run_is_measured_and_no_text_amends_it(self) -> None:
+        run = figures.PAGE.read_text().partition("\n## Separate measurements\n")[0]
+        text = figures.RUN.sub("", figures.TABLE.sub("", run))
+        self.assertNotIn("\n|", text)
+        self.assertNotRegex(text, r"\b[0-9a-f]{7,10}\b")
 
-    def test_the_readme_has_only_measured_figures(self) -> None:
-        section = (figures.ROOT / "README.md").read_text().split("## Figures")[1].split("\n## ")[0]
-        said = set(NUMBER.findall(" ".join(re.findall(r"\|([^|]*)\|$", section, re.M))))
-        measured = set(NUMBER.findall(figures.PAGE.read_text()))
-        self.assertTrue(said)
-        self.assertEqual(said - measured, set())
+    def test_the_readme_quotes_the_page(self) -> None:
+        readme, measured = figures.README.read_text(), figures.PAGE.read_text()
+        self.assertEqual(figures.quote_in_readme(readme, measured), readme)
+        changed = re.sub(r"(\| processor, % of a core \|)[^|]*", r"\1 77 (n = 2) ", measured)
+        self.assertIn("| 77 % of a core", figures.quote_in_readme(readme, changed))
 
 
 if __name__ == "__main__":

@@ -23,7 +23,10 @@ add_test(NAME e2e.tutorial
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_tutorial.py ${CMAKE_BINARY_DIR})
 add_test(NAME e2e.tutorial_connected
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_tutorial_connected.py ${CMAKE_BINARY_DIR})
-set_tests_properties(e2e.tutorial e2e.tutorial_connected PROPERTIES LABELS "e2e;long" TIMEOUT 1800
+add_test(NAME e2e.guides
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_guides.py ${CMAKE_BINARY_DIR})
+set_tests_properties(e2e.guides e2e.tutorial e2e.tutorial_connected PROPERTIES LABELS "e2e;long" TIMEOUT 1800
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-covey_schedule(SLOTS 2 TESTS e2e.page=80 e2e.live=45 e2e.monitoring=90 e2e.tutorial=180 e2e.tutorial_connected=200)
+covey_schedule(SLOTS 2 TESTS e2e.page=80 e2e.live=45 e2e.monitoring=90 e2e.tutorial=180 e2e.tutorial_connected=200
+               e2e.guides=240)

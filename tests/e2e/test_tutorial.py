@@ -53,7 +53,7 @@ def read_until(process: "subprocess.Popen[str]", mark: str) -> str:
     raise AssertionError(f"it has ended before saying {mark!r}:\n{text}")
 
 
-class Tutorial(unittest.TestCase):
+class DemoTest(unittest.TestCase):
     def start(self, *words: str) -> "subprocess.Popen[str]":
         # With SUDO_USER, the shell's own "demo" would ask for a password.
         return self.enterContext(subprocess.Popen(
@@ -90,6 +90,8 @@ class Tutorial(unittest.TestCase):
         self.assertTrue(matches(command, quoted, output), complaint)
         self.assertEqual(status != 0, "[remote rejected]" in quoted, command)
 
+
+class Tutorial(DemoTest):
     def test_from_the_first_push_to_the_restore(self) -> None:
         for command, quoted in read_steps((ROOT / "docs/tutorial.md").read_text("utf-8")):
             self.follow(command, quoted)

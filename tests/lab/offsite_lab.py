@@ -20,9 +20,9 @@ PASSWORD = "Zwölf Boxkämpfer 'jagen' $Viktor"
 BACKUP_S = 300  # for the pause before a retry, and for restic at a low priority
 
 
-def block(heading: str, number: int = 0, page: str = "reference/offsite") -> str:
+def block(heading: str, number: int = 0) -> str:
     """A code block of the manual after this heading."""
-    manual = (ROOT / f"docs/{page}.md").read_text()
+    manual = (ROOT / "docs/reference/offsite.md").read_text()
     return manual.partition(f"\n## {heading}\n")[2].split("```")[1 + 2 * number].partition("\n")[2]
 
 
@@ -74,10 +74,11 @@ class OffsiteTest(data_lab.DataTest):
     def settings(cls, cluster: str, *options: str, repository: str = "",
                  password: str = PASSWORD) -> dict[str, str]:
         """The files of the manual's setup."""
-        command, _, path = block("Set it up").splitlines()[1].partition(" > ")
+        command, _, path = block("Set it up in a clone").splitlines()[1].partition(" > ")
         words = command.partition(" agentctl ")[2].split()
         secret = cls.flock.must(cls.pi1, *words, *options, input=password + "\r\n")
-        spec = block("Set it up", 1).replace("/media/usb/covey", repository or f"{cls.disk}/covey")
+        spec = block("Set it up in a clone", 1).replace(
+            "/media/usb/covey", repository or f"{cls.disk}/covey")
         spec += "    schedule: '0 0 29 2 *'\n"  # the time of day must not matter
         return {path: secret.stdout, "cluster.yaml": cluster.replace("spec:\n", spec)}
 

@@ -34,7 +34,7 @@ class AppOffsite(SafeTest, OffsiteTest):
         self.refused("its path is app/static/photo", "file", "list", "diary", "static/photo")
 
         self.burn()
-        *rebuild, restore, wait = block("After a fire").splitlines()
+        *rebuild, restore, wait = block("Recover the first Pi itself").splitlines()
         self.follow("\n".join(rebuild))
         self.see_each_other()
         self.waits("diary", "agentctl offsite restore")

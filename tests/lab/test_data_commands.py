@@ -8,7 +8,6 @@ from pathlib import Path
 
 import data_lab
 import flock
-import offsite_lab
 from data_lab import block
 from flock import eventually
 
@@ -118,8 +117,7 @@ class Commands(data_lab.DataTest):
     def test_6_export(self):
         usb = self.flock.folder / "usb"
         usb.mkdir()
-        export, restore = offsite_lab.block(
-            "Export one folder", page="guides/offsite-backups").replace(
+        export, restore = block("Export one folder").replace(
             "/media/usb", str(usb)).replace("pi1$", "pi2$").splitlines()
         os.symlink("/etc/passwd", self.file().with_name("link"))
         self.type(export)

@@ -8,9 +8,8 @@ import sqlite3
 
 import data_lab
 import flock
-from flock import ROOT, eventually, fixture
+from flock import eventually, fixture
 
-MANUAL = (ROOT / "docs/reference/backups.md").read_text()
 ODD = "a [b]*/c\\ ä"
 
 
@@ -47,7 +46,7 @@ class File(data_lab.DataTest):
         processes = self.pi1.processes()
 
         with contextlib.chdir(here):
-            printed = self.type(MANUAL.split("```")[1].strip())
+            printed = self.type(data_lab.block("Read an old version of a file").strip())
         self.assertEqual(printed.count(" pi2 "), 2 + printed.count("from pi2 "), printed)
         self.assertEqual((here / "started.txt").read_text(), "the second")
         self.refused("exists already", "file", "get", "notes", "started.txt", "--to", str(here))

@@ -102,7 +102,7 @@ class Manual(flock.FlockTest):
 
         # Who may come.
         self.type(next(b for b in blocks("reference/access") if b.startswith("htpasswd")))
-        seal = next(b for b in blocks("reference/access") if " secret seal " in b)
+        seal = next(b for b in blocks("reference/access") if " secret seal users " in b)
         self.type(f"mkdir apps/shop\n{seal.removeprefix('ssh pi@pi1.local ')}rm users")
         self.flock.push({"apps/shop/shop.yaml": flock.http_workload("shop", port=8090),
                          **documents("reference/access")})

@@ -33,10 +33,11 @@ class Fire(offsite_lab.OffsiteTest, data_lab.ShopTest):
         commit = self.flock.push(self.settings(data_lab.cluster(*self.labelled)))
         self.backed_up()
         self.order(2)
-        self.assertRegex(self.follow(block("Set it up", 2)), r"notes\.0 postgres\.0 unused\.0\n")
+        self.assertRegex(self.follow(block("Set it up in a clone", 2)),
+                         r"notes\.0 postgres\.0 unused\.0\n")
 
         self.burn()
-        *rebuild, restore, wait = block("After a fire").splitlines()
+        *rebuild, restore, wait = block("Recover the first Pi itself").splitlines()
         self.assertNotIn("data new", self.follow("\n".join(rebuild)))
         self.see_each_other()
         eventually(lambda: "agentctl offsite restore" in self.pi1.headline(), self.pi1.headline)

@@ -168,8 +168,8 @@ class Remote(flock.FlockTest):
             "PATH": f"{own}:{flock.programs}:/usr/bin:/bin",
             "HOME": str(self.flock.folder),
         }
-        page = (flock.ROOT / "docs/reference/remote-access.md").read_text()
-        page = page.replace("rest-api", "web")
+        page = (flock.ROOT / "docs/reference/logins.md").read_text()
+        page = page.partition("\n## Your own login\n")[2].replace("rest-api", "web")
         typed = 0
         for block in re.findall(r"^```(?:sh)?\n(.*?)^```", page, re.S | re.M):
             lines = [line for line in block.splitlines() if re.match("ssh|agentctl|export", line)]

@@ -17,8 +17,8 @@ PAGES = {
     "README.md": ["Install on Raspberry Pis"],
     "docs/guides/install.md": [],
     "docs/reference/installation.md": [],
-    "docs/reference/upgrading.md": ["Upgrade all nodes", "Start an SSH agent"],
-    "docs/reference/remote-access.md": ["Windows, macOS or any SSH client"],
+    "docs/guides/upgrade.md": [],
+    "docs/reference/logins.md": ["Let another key push", "Your own login"],
 }
 
 

@@ -97,7 +97,7 @@ class Readme(unittest.TestCase):
 
     def check_a_key_for_one_app(self, app: Path) -> None:
         self.type("ssh-keygen -q -t ed25519 -N '' -C carl -f carl; cp carl.pub bob.pub")
-        add = blocks("docs/guides/deploy.md", "Let somebody push one app")[0]
+        add = blocks("docs/reference/logins.md", "Let somebody push one app")[0]
         self.type("ssh-add\n" + add.replace("pi@pi1.local", "pi1"), agent=True)
         self.assertRegex(self.type("ssh pi2 agentctl ssh-key list"), "carl .* only shop")
         self.assertIn("remove it first",
@@ -148,7 +148,7 @@ class Readme(unittest.TestCase):
     def test_2_a_key_for_all(self) -> None:
         """As PowerShell's pipe delivers it."""
         (CLONE / "bob.pub").write_bytes(f"\ufeff{BOB} bob\r\n".encode())
-        self.type(blocks("docs/reference/installation.md", "Let another key push")[0]
+        self.type(blocks("docs/reference/logins.md", "Let another key push")[0]
                   .replace("pi@pi1.local", "pi1"), agent=True)
         keys = "ssh {} cat /var/lib/covey/.ssh/authorized_keys"
         for name in ADDRESS:
@@ -168,7 +168,7 @@ class Readme(unittest.TestCase):
         self.assertIn("9.0.3", self.type("ssh pi1 dpkg-query -W covey"))
         page = "curl -s http://pi1:8800/apps"
         self.assertNotIn("Last lines", self.type(page))
-        logs = blocks("docs/guides/troubleshooting.md", "Show logs on the status page")[0]
+        logs = blocks("docs/reference/monitoring.md", "Show logs on the status page")[0]
         self.type("ssh pi1 'cat >> /etc/covey/agent.yaml; sudo agentctl upgrade' "
                   f"<<'YAML'\n{logs}YAML")
         self.assertIn("Last lines", self.type(page))

@@ -103,7 +103,7 @@ static int check_takes_links(const struct addition *a, const struct app_link *li
             return ERR_NONE;
     return err_set(err, ERR_CONFLICT,
                    "%s does not read apps/%s/files/links, so it would make no login for %s. See "
-                   "\"A server from an older example\" in docs/reference/databases.md",
+                   "\"A server from an older example\" in docs/reference/upgrading.md",
                    server->file, link->server, link->app);
 }
 

@@ -23,7 +23,7 @@ int app_link_describe(const struct tree_node *entry, const char *app, struct app
     if (link->spec == NULL)
         return err_set(
             err, ERR_INVALID,
-            "%s has no databases or logins for apps: docs/reference/databases.md lists the "
+            "%s has no databases or logins for apps: docs/guides/databases.md lists the "
             "entries that do",
             entry->key);
     if (link->has_own_server) {
