@@ -73,7 +73,7 @@ class Manual(flock.FlockTest):
         for block in blocks("guides/troubleshooting"):
             for line in block.splitlines():
                 command = line.partition("#")[0].replace("ssh covey@pi1.local", "agentctl")
-                words = re.sub(r"^(ssh -t \S+ )?sudo ", "", command).split()
+                words = re.sub(r"^(ssh pi@\S+|sudo) ", "", command).split()
                 if words[0] != "agentctl" or words[1] == "bugreport" or "--report" in words:
                     continue
                 result = self.pi1.ctl(*words[1:])

@@ -16,7 +16,7 @@ from powershell import UNQUOTED, WHOLE, find_problems  # noqa: E402
 PAGES = {
     "README.md": ["Install on Raspberry Pis"],
     "docs/guides/install.md": [],
-    "docs/reference/installation.md": [],
+    "docs/reference/installation.md": ["SD cards", "Use prebuilt packages", "Windows"],
     "docs/guides/upgrade.md": [],
     "docs/reference/logins.md": ["Let another key push", "Your own login"],
 }
