@@ -23,7 +23,7 @@ QUESTION = re.compile(r"curl https:\S+|ssh \S+ (status|data list \w+)")
 VARYING = re.compile(r"\b([0-9a-f]{10}|\d{8}T\d{6}Z|\d+ ?(s|min))\b")
 POINT = re.compile(r"\d{8}T\d{6}Z")
 STATE_S = 300
-END = "the command has ended with "
+END = "end of the typed line: "
 
 
 def read_steps(page: str) -> list[tuple[str, str]]:
