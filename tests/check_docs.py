@@ -109,7 +109,8 @@ def check_paths() -> list[str]:
              if file.is_file() and not {"corpus", "__pycache__"} & set(file.parts)]
     for file in [*ROOT.glob("*.md"), *files]:
         name = str(file.relative_to(ROOT))
-        for path in {match.decode() for match in PAGE_PATH.findall(URL.sub(b"", file.read_bytes()))}:
+        content = URL.sub(b"", file.read_bytes())
+        for path in {match.decode() for match in PAGE_PATH.findall(content)}:
             if not (ROOT / path).exists():
                 wrong.append(f"{name}: {path} is not there")
             elif path in EARLIER_PATHS and not STORED_TEXT.match(name):

@@ -21,11 +21,10 @@ int app_link_describe(const struct tree_node *entry, const char *app, struct app
                               .app = app,
                               .has_own_server = has_own_servers(entry)};
     if (link->spec == NULL)
-        return err_set(
-            err, ERR_INVALID,
-            "%s has no databases or logins for apps: docs/guides/databases.md lists the "
-            "entries that do",
-            entry->key);
+        return err_set(err, ERR_INVALID,
+                       "%s has no databases or logins for apps: docs/guides/databases.md lists the "
+                       "entries that do",
+                       entry->key);
     if (link->has_own_server) {
         snprintf(link->server, sizeof link->server, "%.16s-%.40s", entry->key, app);
         memcpy(link->secret, link->server, sizeof link->secret);
