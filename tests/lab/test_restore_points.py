@@ -66,6 +66,7 @@ class Points(PointsTest):
                 self.assertIn(" ".join(advice(said)), shown)
             said = self.shell(*advice(said)).stdout
         self.assertNotIn("points restore", self.shell("status", check=False).stdout)
+        eventually(lambda: self.shell("status", check=False).returncode == 0, self.pi1.headline)
         self.assertEqual(self.state(), ["b"] * 3)
         self.assertEqual(set(answers), {"1"})
         for part in ("files", "postgres", "redis"):

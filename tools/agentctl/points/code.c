@@ -110,6 +110,22 @@ static int await_commit(const struct job *job, const json_t *journal, const char
                    job->app);
 }
 
+void code_withdraw_failed(const struct job *job, const json_t *journal)
+{
+    const struct timeline *timeline = &job->survey.timeline;
+    const json_t *head = timeline_flagged_release(timeline, "inBranch");
+    const char *running = member_string(timeline_flagged_release(timeline, "running"), "commit");
+    json_t *done = NULL;
+    struct err err;
+
+    if (!json_equal(json_object_get(head, "commit"), json_object_get(journal, "withdrawn")))
+        return;
+    if (apps_roll_back_to(job->context, job->app, running, &done, &err) != ERR_NONE)
+        job_say("The failed push is not withdrawn: %s. Push a fix, or run: agentctl rollback %s",
+                err.text, job->app);
+    json_decref(done);
+}
+
 int code_roll_back(struct job *job, const json_t *journal, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;

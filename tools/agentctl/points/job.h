@@ -90,6 +90,9 @@ int restore_resume(struct job *job, struct err *err);
 /* ---- code.c: each may be repeated ---- */
 
 int code_roll_back(struct job *job, const json_t *journal, struct err *err);
+/* Takes the failed push that @journal names out of the branch, unless another has followed it. The
+ * running code stays, so the restore neither waits for this nor fails with it. */
+void code_withdraw_failed(const struct job *job, const json_t *journal);
 /* Makes the nodes forget the release steps after @commit, which may be "". */
 int code_forget_steps(const struct job *job, const char *commit, struct err *err);
 

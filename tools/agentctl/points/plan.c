@@ -214,6 +214,24 @@ static int keep_newer_code(const struct plan *plan, const char *commit, struct e
     return ERR_NONE;
 }
 
+/* The status reports a failed push for as long as the branch has its code. Where commands cannot
+ * commit, the owner has to revert it. */
+static void plan_withdrawal(const struct plan *plan, const json_t *running)
+{
+    const json_t *head = timeline_flagged_release(&plan->from->timeline, "inBranch");
+    const struct job *job = plan->job;
+    struct err err;
+
+    if (!member_is(head, "result", "failed") ||
+        member_is(head, "code", member_string(running, "code")))
+        return;
+    if (apps_roll_back_to(job->context, job->app, member_string(running, "commit"), NULL, &err) !=
+        ERR_NONE)
+        return;
+    job_say(ROW "The failed push %.10s is withdrawn", "", member_string(head, "commit"));
+    json_object_set(plan->journal, "withdrawn", json_object_get(head, "commit"));
+}
+
 static int choose_code(const struct plan *plan, struct err *err)
 {
     const struct timeline *timeline = &plan->from->timeline;
@@ -237,6 +255,8 @@ static int choose_code(const struct plan *plan, struct err *err)
         job_say(ROW "the same as now (%s)", "code", subject);
         if (plan->file == NULL) /* a push may have failed after its release step */
             json_object_set_new(plan->journal, "ran", json_string(commit));
+        if (!is_left_out && !member_true(job->order, "keepCode"))
+            plan_withdrawal(plan, now);
     } else if (is_left_out || member_true(job->order, "keepCode")) {
         return keep_newer_code(plan, commit, err);
     } else {

@@ -281,6 +281,7 @@ static int go_forward(struct job *job, json_t *journal, struct err *err)
         rc = let_app_run(job, err);
     if (rc != ERR_NONE)
         return rc;
+    code_withdraw_failed(job, journal);
     say_how_to_undo(job, json_object_get(journal, "label"));
     make_store_elsewhere(job, json_object_get(journal, "label"));
     copy_restored_folders(job, folders);
