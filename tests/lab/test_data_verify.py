@@ -154,6 +154,17 @@ class Verify(CopyTest, DataTest):
             pi.start()
         self.reports("the backup of db is overdue: the newest is 9 hours old", "BackupOverdue")
 
+    def test_5_then_an_overdue_dump_does_not_wait_for_its_next_tick(self):
+        self.deploy("yearly", **hook("echo rows > dump"), schedule="@yearly",
+                    restore=hook("touch rows"))
+        self.flock.settle()
+        self.must("data", "backup", "yearly")
+        self.pi2.kill()
+        old = [backdate(copy, 800 * DAY_S + number)
+               for number, copy in enumerate(self.copies("yearly"))]
+        self.pi2.start()
+        eventually(lambda: set(self.copies("yearly")) - set(old), self.pi1.headline, VERIFY_S)
+
     def test_6_a_verification_waits_for_the_copy_that_is_arriving(self):
         def is_receiving() -> bool:
             pids = flock.run("ip", "netns", "pids", f"{self.flock.prefix}-pi2").stdout.split()

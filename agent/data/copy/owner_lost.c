@@ -1,5 +1,5 @@
 /* Asks for a dump at once when all dumps of a folder on this node were lost, as with a dead card,
- * or when the newest one is on this node too, because the others were off.
+ * or when the newest one is on this node too, because the others were off, or is overdue.
  * The backup job makes the scheduled dumps by itself, as a CronWorkload. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,6 +84,21 @@ static void ignore_older(struct backup_holder *holders, size_t count, int64_t ow
         }
 }
 
+/* A job that has used up its tries would wait for its next tick, however soon the cause ends. */
+static bool is_overdue(const struct backup_plan *plan, const struct backup_holder *holders,
+                       size_t count, int64_t wall)
+{
+    for (size_t i = 0; i < count; i++) {
+        bool is_unknown = holders[i].partial && holders[i].newest == 0;
+        bool is_recent =
+            holders[i].newest != 0 && wall < backup_overdue_at(plan, holders[i].newest);
+
+        if (is_unknown || is_recent)
+            return false;
+    }
+    return true;
+}
+
 /* Each request counts as a failed attempt: only the new copy ends the retries. */
 static void request_if_lost(struct copier *copier, const struct desired_workload *w,
                             const struct data_claim *claim, struct backup *schedule)
@@ -105,7 +120,8 @@ static void request_if_lost(struct copier *copier, const struct desired_workload
     if (holders != NULL && own <= wall + BACKUP_SKEW_S)
         ignore_older(holders, count, is_sent ? own - SENT_BEFORE_S : own);
     snprintf(job, sizeof job, "%.100s-backup", w->name);
-    if (holders != NULL && backup_has_copy(holders, count))
+    if (holders != NULL && backup_has_copy(holders, count) &&
+        !is_overdue(&plan, holders, count, wall))
         *schedule = (struct backup){.had_copy = true};
     else if (holders != NULL &&
              backup_step(schedule, &plan, holders, count, now, wall - SETTLE_S) >= 0)
