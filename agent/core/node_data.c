@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/data/systems.h"
+#include "agent/core/flock/obstacles.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/current/current.h"
@@ -93,6 +94,7 @@ struct backup_plan node_backup_plan(const struct node *node, const char *schedul
     struct backup_plan plan = status_backup_plan(&node->work, schedule, time_zone);
 
     plan.folder = folder;
+    plan.obstacles = obstacles_measure(&node->flock);
     return plan;
 }
 

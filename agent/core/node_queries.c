@@ -1,4 +1,5 @@
 /* The queries of node.h, except those about data folders and runs. */
+#include "agent/core/flock/obstacles.h"
 #include "agent/core/node_secrets.h"
 #include "agent/desired/kinds.h"
 #include "agent/core/node_parts.h"
@@ -236,6 +237,11 @@ bool node_compares_requests(const struct node *node)
 bool node_has_trouble(const struct node *node, const char *subject)
 {
     return flock_troubled(&node->flock, flock_self(&node->flock), subject);
+}
+
+unsigned node_obstacles(const struct node *node)
+{
+    return obstacles_measure(&node->flock);
 }
 
 struct records_walk node_walk_database_fillers(const struct node *node)

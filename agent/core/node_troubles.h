@@ -7,6 +7,8 @@
 
 bool node_has_trouble(const struct node *node, const char *subject); /* this node */
 
+unsigned node_obstacles(const struct node *node); /* see flock/obstacles.h */
+
 /* Goes through the databases that other present nodes report as fillers (proto/base/filler.h).
  * Each step returns the filler's name, or NULL at the end. The node must not change meanwhile. */
 struct records_walk node_walk_database_fillers(const struct node *node);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/core/node_troubles.h"
 #include "agent/daemon/agent.h"
 #include "agent/sys/os_backup_age.h"
 #include "agent/sys/os_clock.h"
@@ -97,8 +98,11 @@ static void on_periodic(uv_timer_t *timer)
     os_backup_format_warning(agent->self.config->state_dir, os_clock_wall_ms() / 1000,
                              agent->self.name, agent->self.backup, sizeof agent->self.backup);
     copier_check(&agent->copier);
-    if (agent->self.node != NULL)
+    if (agent->self.node != NULL) {
+        job_queue_set_obstacles(&agent->jobs.queue, node_obstacles(agent->self.node),
+                                os_clock_now());
         data_machine_check(&agent->data.machine);
+    }
     offsite_runner_check(&agent->offsite);
     point_runner_wake(&agent->executor.points);
     return_free_memory(agent);

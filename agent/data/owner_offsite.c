@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/core/node_troubles.h"
 #include "agent/data/os_offsite.h"
 #include "agent/desired/offsite.h"
 #include "agent/desired/yaml/formats.h"
@@ -236,6 +237,7 @@ static void follow_schedule(struct offsite_runner *runner)
     bool is_due;
 
     report_repository(runner, wall > backup_overdue_at(&schedule->plan, schedule->last));
+    schedule->plan.obstacles = node_obstacles(runner->self->node);
     is_due = offsite_schedule_step(schedule, os_clock_now(), wall) &&
              !runner->requests.job.is_running &&
              access(OFFSITE_RESTIC, X_OK) == 0; /* else it is being installed */

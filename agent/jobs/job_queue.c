@@ -186,6 +186,7 @@ void job_queue_begin(struct job_queue *queue, struct queued_job *job, enum job_k
     job->slot = find_slot(queue, job);
     assert(job->slot != NO_SLOT);
     job->is_running = true;
+    job->obstacles = queue->obstacles;
     job->turn_ends = mono_add(now, JOB_TURN_MS);
 }
 
@@ -247,6 +248,19 @@ static void end_job(struct queued_job *job, enum job_word word, mono_t now)
         job->retry_ms = backoff_next(job->retry_ms, is_slow ? JOB_RETRY_BUILD_MS : JOB_RETRY_MS,
                                      word == JOB_FAILED ? JOB_FAILED_MAX_MS : JOB_BLOCKED_MAX_MS);
         job->due = mono_add(now, job->retry_ms);
+    }
+}
+
+void job_queue_set_obstacles(struct job_queue *queue, unsigned obstacles, mono_t now)
+{
+    queue->obstacles = obstacles;
+    for (struct queued_job *job = queue->first; job != NULL; job = job->next) {
+        bool awaits_retry = job->retry_ms > 0 && mono_before(now, job->due);
+
+        if (awaits_retry && obstacles < job->obstacles) {
+            job->due = now;
+            note_change(queue);
+        }
     }
 }
 

@@ -46,13 +46,14 @@ struct job_memory { /* of this node, in bytes; all 0: unknown */
 struct queued_job { /* starts as {0}; the first member of an item of which there are several */
     struct queued_job *next;
     enum job_kind kind;
-    bool is_pending;  /* it is to run, now or again */
-    bool is_running;  /* from its start until its result */
-    mono_t due;       /* the earliest goes first, and first tries are due at MONO_ZERO */
-    mono_t turn_ends; /* JOB_TURN_MS after its start */
-    int64_t retry_ms; /* the last delay; 0: it has not failed */
-    size_t slot;      /* while it is running */
-    uint64_t app;     /* of a download or a build: a hash of the app's name */
+    bool is_pending;    /* it is to run, now or again */
+    bool is_running;    /* from its start until its result */
+    mono_t due;         /* the earliest goes first, and first tries are due at MONO_ZERO */
+    mono_t turn_ends;   /* JOB_TURN_MS after its start */
+    int64_t retry_ms;   /* the last delay; 0: it has not failed */
+    size_t slot;        /* while it is running */
+    uint64_t app;       /* of a download or a build: a hash of the app's name */
+    unsigned obstacles; /* their level at its last start */
 };
 
 struct job_queue { /* starts as {0} */
@@ -60,6 +61,7 @@ struct job_queue { /* starts as {0} */
     bool has_process[JOB_SLOTS]; /* the caller clears it when the process has exited */
     uint64_t apps[JOB_SLOTS];    /* of those processes */
     struct job_memory memory;    /* the caller measures it while job_queue_has_rival_builds */
+    unsigned obstacles;          /* from job_queue_set_obstacles */
     /* Another job may be able to start, after job_queue_set_due or job_queue_end. May be NULL. */
     void (*changed)(struct job_queue *queue);
 };
@@ -93,6 +95,10 @@ struct queued_job *job_queue_find_running(const struct job_queue *queue, size_t 
 /* Takes a line that the process in @slot has printed. */
 struct job_report job_queue_take_line(struct job_queue *queue, size_t slot, mono_t now,
                                       const char *line);
+
+/* Takes the present level of agent/core/flock/obstacles.h. A job that has failed at a higher one is
+ * due now. */
+void job_queue_set_obstacles(struct job_queue *queue, unsigned obstacles, mono_t now);
 
 /* ---- builds that share the memory ---- */
 

@@ -12,6 +12,12 @@ static bool is_large_change(uint8_t before, uint8_t now)
     return abs(before - now) >= LARGE_CHANGE;
 }
 
+/* Retries wait for room (obstacles.h). A rise of one per cent may only be the rounding. */
+static bool is_disk_change(uint8_t before, uint8_t now)
+{
+    return now < before || now > before + 1;
+}
+
 void flock_load_of(const struct flock *flock, const struct peer *peer, struct value_load *load)
 {
     if (!flock_read(flock, peer->id, "load", &value_load_codec, load))
@@ -28,7 +34,7 @@ void flock_load(struct flock *flock, const struct value_load *load)
         (mono_diff(now, flock->load_published) < SMALL_CHANGE_MS &&
          !is_large_change(before.cpu_pct, load->cpu_pct) &&
          !is_large_change(before.memory_pct, load->memory_pct) &&
-         !is_large_change(before.disk_pct, load->disk_pct) &&
+         !is_disk_change(before.disk_pct, load->disk_pct) &&
          !is_large_change(before.temperature, load->temperature)))
         return;
     if (flock_publish_value(flock, "load", &value_load_codec, load))

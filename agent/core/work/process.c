@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/flock/obstacles.h"
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/probes.h"
@@ -280,6 +281,7 @@ static void run_supervise_effect(struct work *work, struct process *process,
         process->endpoints = process->rendering.endpoints;
         stranded_note_start(work, process);
         work->starts++;
+        process->obstacles = obstacles_measure(work->flock);
         process->shared_folder = kept_shared_folder(process->instance->workload);
         process->data_epoch = kept_epoch(work, process->instance);
         copy_before_note_start(work, work->core->desired, process->instance->workload,

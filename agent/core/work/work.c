@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/flock/obstacles.h"
 #include "agent/core/work/current/current.h"
 #include "agent/core/work/fillers.h"
 #include "agent/core/work/update/copy_before.h"
@@ -241,12 +242,28 @@ void work_begin_tick(struct work *work)
     jobs_clock(work);
 }
 
+/* All failures are forgotten, because a database that it needs may still be starting. A job's tries
+ * are counted, a trial is judged by them, and a pair has short delays anyway. */
+static void review_backoff(const struct work *work, struct process *process)
+{
+    const struct desired_workload *w = process->instance->workload;
+    struct supervise *m = &process->machine;
+    bool waits = m->state == SUPERVISE_BACKOFF || m->state == SUPERVISE_FAILED;
+
+    if (!waits || w == NULL || w->cron || w->pair != NULL)
+        return;
+    if (obstacles_measure(work->flock) < process->obstacles &&
+        commits_find_trial(work->commits, w) == NULL)
+        supervise_clear_backoff(m, work->core->now);
+}
+
 void work_tick(struct work *work)
 {
     if (mono_reached(work->core->now, jobs_deadline(work)))
         work->dirty = true;
     for (size_t i = 0; i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];
+        review_backoff(work, instance->process);
         process_tick(work, instance->process);
         if (instance->next != NULL)
             process_tick(work, instance->next);

@@ -90,6 +90,7 @@ struct process {
     uint64_t document;      /* generation of the desired run's document; 0: unknown */
     uint64_t shared_folder; /* kept_shared_folder, as of its start */
     uint32_t data_epoch;    /* of its folder's claim or tombstone, as of its start or adoption */
+    unsigned obstacles;     /* obstacles_measure, as of its start */
     uint8_t verdict;        /* the enum health_verdict that is kept for the next agent */
     bool dismissed;         /* being stopped permanently */
     bool spare;             /* replaced, but kept running in case its successor fails */

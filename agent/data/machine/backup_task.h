@@ -27,6 +27,7 @@ struct backup_task {
     struct copy_watcher watcher; /* of backups_start */
     int64_t requested;           /* when that asked for a dump, in Unix seconds */
     int64_t answered;            /* the node_wanted_copy for which the last copy was begun */
+    uint64_t digest;             /* of its workload at the last check */
     struct backup_plan plan;     /* of the present or the last attempt */
     struct backup schedule;
 };

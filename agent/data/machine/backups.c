@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/core/node.h"
+#include "agent/core/node_troubles.h"
 #include "agent/data/machine/backup_task.h"
 #include "proto/base/shorten.h"
 
@@ -275,14 +276,23 @@ static void queue_if_due(struct backup_task *b, const struct desired_backup *set
         data_wake(b->machine, STOP_POLL_MS);
 }
 
+/* A workload that is switched off never becomes ready, so its failed backup would stay so. */
+static bool may_copy(const struct backup_task *b)
+{
+    bool is_off = node_workload_of(b->machine->node, b->instance)->replicas == 0;
+
+    return (is_off && b->schedule.failures > 0) ||
+           data_is_ready(b->machine, b->instance, b->machine->id);
+}
+
 void data_machine_start_copy(void *machine, struct queued_job *job)
 {
     struct backup_task *b = (struct backup_task *)job;
     const struct desired_backup *settings = find_settings(b);
     node_id target = settings != NULL ? choose_target(b, settings, true) : NODE_NONE;
 
-    if (settings != NULL && !node_id_none(target) &&
-        data_is_ready(machine, b->instance, b->machine->id))
+    (void)machine;
+    if (settings != NULL && !node_id_none(target) && may_copy(b))
         begin_attempt(b, JOB_COPY, target, settings->stop);
     else
         job_queue_end(b->machine->queue, job);
@@ -294,10 +304,11 @@ static struct backup_task *track_folder(struct data_machine *machine, const char
     uint64_t folder = find_own_folder(machine, instance);
     struct backup_task *b = folder != 0 ? backups_add(machine, instance) : NULL;
 
-    /* After a restore or data new, the history of the previous folder does not count. */
+    /* After a restore or data new, the history of the previous folder does not count. Only an
+     * attempt ends a reported failure, so that is made at once. */
     if (b != NULL && b->folder != folder && b->state == BACKUP_IDLE) {
         b->folder = folder;
-        b->schedule = (struct backup){0};
+        b->schedule = (struct backup){.failures = b->schedule.failures};
     }
     return b;
 }
@@ -401,6 +412,16 @@ static node_id choose_dump_target(struct backup_task *b, const struct desired_ba
     return node_id_none(other) ? machine->id : other;
 }
 
+/* A changed manifest may be the remedy, such as a larger backup.maxSize. */
+static void follow_manifest(struct backup_task *b)
+{
+    uint64_t digest = node_workload_of(b->machine->node, b->instance)->digest;
+
+    if (digest != b->digest && b->schedule.failures > 0)
+        b->schedule.retry_at = mono_min(b->schedule.retry_at, data_now(b->machine));
+    b->digest = digest;
+}
+
 /* False: @b is no longer needed. */
 static bool advance_backup(struct backup_task *b)
 {
@@ -409,6 +430,8 @@ static bool advance_backup(struct backup_task *b)
     if (b->is_dump && b->folder == 0) /* an earlier agent has started the job */
         b->folder = backups_find_folder(b->machine, b->instance);
     settings = find_settings(b);
+    if (settings != NULL && !b->schedule.running)
+        follow_manifest(b);
     dumps_expire_request(b, settings != NULL);
     if (b->state == BACKUP_STOPPING) {
         if (!b->stops || node_is_stopped(b->machine->node, b->instance))
@@ -421,7 +444,8 @@ static bool advance_backup(struct backup_task *b)
     } else if (settings == NULL) {
         return b->state == BACKUP_DUMPING;
     } else if (b->state == BACKUP_DUMPED &&
-               mono_reached(data_now(b->machine), b->schedule.retry_at)) {
+               backup_may_begin(&b->schedule, node_obstacles(b->machine->node),
+                                data_now(b->machine))) {
         begin_attempt(b, JOB_COPY_NOW, choose_dump_target(b, settings), false);
     } else if (!b->is_dump) {
         queue_if_due(b, settings);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/node_troubles.h"
 #include "agent/data/machine/current_task.h"
 #include "proto/base/shorten.h"
 
@@ -154,6 +155,7 @@ static void start_round(struct current_task *task, node_id holder)
     memcpy(request.name, task->instance, sizeof task->instance);
     data_folder_format(claim->folder, request.folder);
     task->work = CURRENT_COPYING;
+    task->obstacles = node_obstacles(machine->node);
     task->began = data_now(machine);
     if (machine->io->copy(machine->context, machine->id, holder, &request, &watcher,
                           &task->transfer, &failure.err) != ERR_NONE)
@@ -221,14 +223,32 @@ static void scan_if_due(struct current_task *task)
         task->work = CURRENT_SCANNING;
 }
 
+static void hurry(struct current_task *task)
+{
+    task->scan_at = MONO_ZERO;
+    pace_hurry(&task->pace);
+}
+
+/* Without a holder no round could end the failures, and the status names why there is none. */
+static void review_failures(struct current_task *task)
+{
+    const struct node *node = task->machine->node;
+    unsigned obstacles = node_obstacles(node);
+
+    if (node_id_none(node_choose_holder(node, task->instance))) {
+        end_failures(task);
+        hurry(task);
+    } else if (obstacles < task->obstacles) {
+        task->obstacles = obstacles;
+        hurry(task);
+    }
+}
+
 void currents_note_backup(struct data_machine *machine, const char *instance)
 {
-    for (struct current_task *task = machine->currents; task != NULL; task = task->next) {
-        if (strcmp(task->instance, instance) != 0)
-            continue;
-        task->scan_at = MONO_ZERO;
-        pace_hurry(&task->pace);
-    }
+    for (struct current_task *task = machine->currents; task != NULL; task = task->next)
+        if (strcmp(task->instance, instance) == 0)
+            hurry(task);
 }
 
 /* ---- all tasks ---- */
@@ -278,6 +298,8 @@ static void advance(struct current_task *task)
         return;
     if (is_outdated)
         restart_watch(task, is_own);
+    if (task->pace.failures > 0 && !node_is_folder_busy(node, task->instance))
+        review_failures(task);
     if (is_own && current_leave(task))
         return;
     current_tidy(task);

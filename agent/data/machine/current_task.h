@@ -37,6 +37,7 @@ struct current_task {
     int64_t scanned_at,
         changed_at; /* Unix seconds: of that, and of the first one with its result */
     mono_t scan_at;
+    unsigned obstacles; /* node_obstacles at the start of the last round */
     struct pace pace;
     struct copy_job *transfer;
     struct current_move move;

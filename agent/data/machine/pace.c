@@ -38,8 +38,7 @@ void pace_end_round(struct pace *pace, mono_t now, const struct round_cost *cost
 
 void pace_hurry(struct pace *pace)
 {
-    if (pace->failures == 0)
-        pace->next_at = mono_add(pace->counted_at, larger(pace->spent_ms - PACE_DAY_MS, 0));
+    pace->next_at = mono_add(pace->counted_at, larger(pace->spent_ms - PACE_DAY_MS, 0));
 }
 
 int64_t pace_scan_interval(int64_t scan_ms)

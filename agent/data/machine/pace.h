@@ -32,7 +32,7 @@ struct round_cost {
 
 void pace_end_round(struct pace *pace, mono_t now, const struct round_cost *cost);
 
-/* Lets the next round begin as soon as the budget allows. */
+/* Lets the next round begin as soon as the budget allows, also after a failure. */
 void pace_hurry(struct pace *pace);
 
 /* The time until the next look at a folder that took @scan_ms; a multiple of PACE_SCAN_MS. */

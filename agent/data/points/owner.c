@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/node_troubles.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/points/owner_inside.h"
 #include "agent/runtime/task.h"
@@ -22,6 +23,8 @@ static bool may_start(const struct point_runner *runner, const char *app, unsign
 
     if (last == NULL || point_job_is_running(last))
         return last == NULL;
+    if (node_obstacles(runner->self->node) < last->obstacles)
+        return true;
     doublings = last->repeats < doublings_max ? last->repeats : doublings_max;
     return mono_diff(os_clock_now(), last->ended) >= (int64_t)RETRY_MS << doublings;
 }

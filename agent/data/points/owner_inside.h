@@ -18,7 +18,8 @@ struct point_job {
     struct text output;
     json_t *result;
     struct err err;
-    unsigned repeats; /* the jobs of this type that the app has had right before it */
+    unsigned repeats;   /* the jobs of this type that the app has had right before it */
+    unsigned obstacles; /* node_obstacles at its start */
     mono_t ended;
     bool is_testing, is_displaced; /* POINTS_TESTING; another job has ended that test */
     uint64_t request; /* the number of the release step's request, until that step begins; or 0 */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/node_troubles.h"
 #include "agent/data/points/owner_inside.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
@@ -188,6 +189,7 @@ struct point_job *point_job_start(struct point_runner *runner, json_t *order, ui
     *job = (struct point_job){runner->jobs, runner, order, app, type, .request = request};
     if (last != NULL && text_equals(last->type, type))
         job->repeats = last->repeats + 1;
+    job->obstacles = node_obstacles(runner->self->node);
     keys_random(&id, sizeof id);
     node_id_format(id, job->id);
     runner->jobs = job;

@@ -81,6 +81,16 @@ static int64_t read_holders(struct backup *backup, const struct backup_holder *h
     return last;
 }
 
+bool backup_may_begin(struct backup *backup, unsigned obstacles, mono_t now)
+{
+    if (backup->failures > 0 && obstacles < backup->obstacles)
+        backup->retry_at = mono_min(backup->retry_at, now);
+    if (!mono_reached(now, backup->retry_at))
+        return false;
+    backup->obstacles = obstacles;
+    return true;
+}
+
 int backup_step(struct backup *backup, const struct backup_plan *plan,
                 const struct backup_holder *holders, size_t count, mono_t now, int64_t wall)
 {
@@ -94,7 +104,7 @@ int backup_step(struct backup *backup, const struct backup_plan *plan,
         last = plan->since;
     is_due = last == 0 || cron_next(&plan->schedule, &plan->zone, last) <= wall;
     /* A failure is reported until an attempt succeeds, so one between two ticks is repeated too. */
-    if (!mono_reached(now, backup->retry_at) || (!is_due && backup->failures == 0))
+    if (!backup_may_begin(backup, plan->obstacles, now) || (!is_due && backup->failures == 0))
         return -1;
     return backup_choose(backup, plan, holders, count);
 }
@@ -107,7 +117,8 @@ void backup_begin(struct backup *backup, node_id target, int64_t wall)
                               .began = wall,
                               .had_copy = backup->had_copy,
                               .failures = backup->failures,
-                              .delays = backup->delays};
+                              .delays = backup->delays,
+                              .obstacles = backup->obstacles};
 }
 
 static int64_t find_retry_ms(unsigned delays, bool stops)

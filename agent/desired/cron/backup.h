@@ -19,10 +19,11 @@
 struct backup_plan {
     struct cron_schedule schedule;
     struct cron_zone zone;
-    uint64_t folder; /* spreads the first copies of different folders over the holders */
-    int64_t since;   /* when the data began to need backups; 0: unknown */
-    bool stops;      /* each attempt stops the workload, so attempts are rare */
-    bool waits;      /* the first backup waits for the first tick after .since */
+    uint64_t folder;    /* spreads the first copies of different folders over the holders */
+    int64_t since;      /* when the data began to need backups; 0: unknown */
+    bool stops;         /* each attempt stops the workload, so attempts are rare */
+    bool waits;         /* the first backup waits for the first tick after .since */
+    unsigned obstacles; /* their present level (agent/core/flock/obstacles.h) */
 };
 
 /* A node, or another place, that can store copies. */
@@ -37,13 +38,14 @@ struct backup_holder {
 /* The backups of one piece of data. All zero is the state after a start. */
 struct backup {
     bool running;
-    node_id target;    /* of the present or the last attempt */
-    int64_t began;     /* that attempt */
-    int64_t copied;    /* when it began, if it has succeeded; else 0 */
-    bool is_published; /* the target's .newest has shown that copy, and is trusted from then on */
-    bool had_copy;     /* so the next backup is not the first, even if that copy is lost */
-    unsigned failures; /* in a row */
-    unsigned delays;   /* the failures since a user last asked for an attempt */
+    node_id target;     /* of the present or the last attempt */
+    int64_t began;      /* that attempt */
+    int64_t copied;     /* when it began, if it has succeeded; else 0 */
+    bool is_published;  /* the target's .newest has shown that copy, and is trusted from then on */
+    bool had_copy;      /* so the next backup is not the first, even if that copy is lost */
+    unsigned failures;  /* in a row */
+    unsigned delays;    /* the failures since a user last asked for an attempt */
+    unsigned obstacles; /* their level when the last attempt was allowed */
     mono_t retry_at;
 };
 
@@ -51,6 +53,10 @@ struct backup {
  * holder is present, so no workload is stopped in vain. Call it periodically. */
 int backup_step(struct backup *backup, const struct backup_plan *plan,
                 const struct backup_holder *holders, size_t count, mono_t now, int64_t wall);
+
+/* Whether the pause after the last attempt is over. That after a failure ends early when the level
+ * of @obstacles has fallen. backup_step calls it. */
+bool backup_may_begin(struct backup *backup, unsigned obstacles, mono_t now);
 
 /* Chooses among the present holders, whether or not a backup is due: the one with the newest copy,
  * which needs only the changes. Every second failure moves on to the next. -1: none is present. */

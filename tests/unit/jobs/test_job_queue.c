@@ -424,6 +424,23 @@ static void the_rules_hold_in_random_histories(void **state)
     }
 }
 
+static void a_failed_job_is_repeated_once_for_each_lower_level_of_obstacles(void **state)
+{
+    struct queued_job job = {.kind = JOB_BUILD, .is_pending = true};
+    struct job_queue queue = {0};
+
+    (void)state;
+    job_queue_add(&queue, &job);
+    for (unsigned level = 90; level > 87; level--) {
+        job_queue_set_obstacles(&queue, level, NOW);
+        assert_ptr_equal(start_next(&queue, NOW), &job);
+        job_queue_set_obstacles(&queue, 200, NOW); /* the build itself fills the disk */
+        finish(&queue, JOB_BUILD, NOW, "blocked the disk is full");
+        job_queue_set_obstacles(&queue, level, NOW);
+        assert_null(start_next(&queue, NOW));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +450,7 @@ int main(void)
         cmocka_unit_test(builds_share_the_memory_and_the_first_goes_on),
         cmocka_unit_test(the_first_result_counts),
         cmocka_unit_test(delays_double_up_to_their_limit),
+        cmocka_unit_test(a_failed_job_is_repeated_once_for_each_lower_level_of_obstacles),
         cmocka_unit_test(each_kind_waits_only_for_what_the_manual_says),
         cmocka_unit_test(a_renewal_goes_before_all_that_have_waited),
         cmocka_unit_test(backups_take_turns_in_the_order_in_which_they_became_due),

@@ -1,0 +1,252 @@
+/* A failed backup or current copy leaves the status when its cause ends. The workload is switched
+ * off, and the clock stands still once the copies have failed, so no delay runs out by itself. */
+#include <stdio.h>
+
+#include "agent/core/node_parts.h"
+#include "agent/core/node_troubles.h"
+#include "agent/data/machine/inside.h"
+#include "tests/unit/desired_fixture.h"
+
+#define BACKUP "backup/notes.0"
+#define CURRENT "backup/current/notes.0"
+#define NOTES(size)                                                                                \
+    WORKLOAD_HEAD("notes")                                                                         \
+    "  command: [x]\n  data: keep\n  replicas: 0\n"                                                \
+    "  backup: {schedule: '@yearly', currentCopy: always, maxSize: " size "}\n"
+
+static const node_id pi1 = {11}, pi2 = {12};
+static const struct copy_watcher nobody;
+static struct node *node;
+static struct {
+    struct data_machine machine;
+    struct job_queue queue;
+    struct copy_watcher copies[2]; /* those that run: a backup, and a round of the current copy */
+    data_scanned *scanned;
+    void *scan_context;
+    unsigned attempts, commits;
+    bool has_room;
+} bench;
+
+static mono_t read_now(void *io)
+{
+    (void)io;
+    return node->core.now;
+}
+
+static int64_t read_wall(void *io)
+{
+    return 1770000000 + read_now(io).ms / 1000;
+}
+
+static void submit(void *io, const struct node_event *event)
+{
+    struct node_event stamped = *event;
+    struct node_out out;
+
+    stamped.wall = read_wall(io);
+    assert_int_equal(node_step(node, node->core.now, &stamped, &out), ERR_NONE);
+}
+
+static void wake(void *io, int64_t ms)
+{
+    (void)io;
+    (void)ms;
+}
+
+static void report(void *io, enum effect_severity severity, const char *subject, const char *text)
+{
+    (void)io;
+    (void)severity;
+    print_message("%s: %s\n", subject, text);
+}
+
+static int scan(void *io, const char *instance, data_scanned *done, void *context, struct err *err)
+{
+    (void)io;
+    (void)instance;
+    (void)err;
+    bench.scanned = done;
+    bench.scan_context = context;
+    return ERR_NONE;
+}
+
+static int copy(void *io, node_id from, node_id to, const struct copy_request *request,
+                const struct copy_watcher *watcher, struct copy_job **job, struct err *err)
+{
+    (void)io;
+    (void)from;
+    (void)to;
+    (void)job;
+    bench.attempts++;
+    if (!bench.has_room)
+        return err_set(err, ERR_NOSPACE, "the disk is full");
+    bench.copies[request->kind == COPY_CURRENT] = *watcher;
+    return ERR_NONE;
+}
+
+/* A backup is queued in one turn and made in the next, and a round may follow it. */
+static void do_what_is_due(void)
+{
+    for (int turn = 0; turn < 3; turn++) {
+        struct queued_job *job;
+        mono_t deadline;
+
+        data_machine_check(&bench.machine);
+        job = job_queue_next(&bench.queue, node->core.now, &deadline);
+        if (job != NULL)
+            data_machine_start_copy(&bench.machine, job);
+        if (bench.scanned != NULL)
+            bench.scanned(bench.scan_context, 1);
+        bench.scanned = NULL;
+        for (struct copy_watcher *one = bench.copies; one < bench.copies + 2; one++) {
+            if (one->done != NULL)
+                one->done(one->context, &(struct copy_result){0});
+            *one = nobody;
+        }
+    }
+}
+
+static void push(const char *manifest)
+{
+    struct desired *desired = accepted(FILES(FILE_OF("apps/a/a.yaml", manifest)));
+
+    snprintf(desired->commit, sizeof desired->commit, "%040u", ++bench.commits);
+    submit(NULL, &(struct node_event){.type = NODE_DESIRED, .desired.desired = desired});
+}
+
+static void use_disk(uint8_t percent)
+{
+    submit(NULL, &(struct node_event){.type = NODE_LOAD, .load.disk_pct = percent});
+    do_what_is_due();
+}
+
+static void show_folder(uint64_t id)
+{
+    data_folder_seen(&node->data,
+                     &(struct data_folder){"notes.0", id, .exists = true, .has_files = true});
+}
+
+static void boot(void)
+{
+    struct data_claim claim = {"notes.0", "pi1", .node = pi1, .folder = 5, .state = DATA_KEPT};
+    const struct node_config config = {.self = pi1,
+                                       .head = {.name = "pi1", .role = VALUE_ROLE_AGENT},
+                                       .boot = 1,
+                                       .claims = &(struct claims){&claim, 1}};
+    const struct value_head head = {.name = "pi2",
+                                    .role = VALUE_ROLE_AGENT,
+                                    .version = "0.6.0",
+                                    .addr = {.family = 4, .ip = {10, 0, 0, 2}}};
+
+    assert_int_equal(node_create(&config, &node, NULL), ERR_NONE);
+    push(NOTES("1Mi"));
+    submit(NULL, &(struct node_event){.type = NODE_ADMIT, .peer = {.id = pi2, .head = head}});
+    flock_find(&node->flock, pi2)->state = MEMBER_ALIVE;
+    show_folder(claim.folder);
+}
+
+static int set_up(void **state)
+{
+    static const struct data_io io = {.now = read_now,
+                                      .wall = read_wall,
+                                      .wake = wake,
+                                      .report = report,
+                                      .submit = submit,
+                                      .scan = scan,
+                                      .copy = copy};
+    static const bool stopping = false;
+
+    (void)state;
+    memset(&bench, 0, sizeof bench);
+    boot();
+    bench.machine = (struct data_machine){.io = &io,
+                                          .node = node,
+                                          .id = pi1,
+                                          .name = "pi1",
+                                          .stopping = &stopping,
+                                          .queue = &bench.queue};
+    use_disk(90);
+    assert_int_equal(backups_start(&bench.machine, "notes.0", false, &nobody, NULL), ERR_NONE);
+    for (int hour = 0; hour < 12; hour++) {
+        node->core.now.ms += 3600000;
+        do_what_is_due();
+    }
+    assert_true(node_has_trouble(node, BACKUP));
+    assert_true(node_has_trouble(node, CURRENT));
+    bench.attempts = 0;
+    bench.has_room = true;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    data_machine_free(&bench.machine);
+    node_free(node);
+    return 0;
+}
+
+static void expect_no_trouble(void)
+{
+    do_what_is_due();
+    assert_false(node_has_trouble(node, BACKUP));
+    assert_false(node_has_trouble(node, CURRENT));
+}
+
+static void more_room_gives_each_copy_one_attempt(void **state)
+{
+    (void)state;
+    bench.has_room = false;
+    use_disk(100);
+    use_disk(90);
+    assert_int_equal(bench.attempts, 0);
+    use_disk(89);
+    assert_int_equal(bench.attempts, 2);
+    assert_true(node_has_trouble(node, BACKUP) && node_has_trouble(node, CURRENT));
+    bench.has_room = true;
+    use_disk(88);
+    expect_no_trouble();
+}
+
+static void a_changed_manifest_is_tried_at_once(void **state)
+{
+    (void)state;
+    push(NOTES("1Gi"));
+    expect_no_trouble();
+}
+
+static void a_manual_backup_ends_both_failures(void **state)
+{
+    (void)state;
+    assert_int_equal(backups_start(&bench.machine, "notes.0", false, &nobody, NULL), ERR_NONE);
+    expect_no_trouble();
+}
+
+static void the_failures_end_with_a_revoked_holder(void **state)
+{
+    (void)state;
+    submit(NULL, &(struct node_event){.type = NODE_REVOKE, .peer.id = pi2});
+    expect_no_trouble();
+}
+
+static void a_restored_folder_is_tried_at_once(void **state)
+{
+    struct data_claim *claim = (struct data_claim *)node_claim(node, "notes.0");
+
+    (void)state;
+    show_folder(++claim->folder);
+    expect_no_trouble();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(more_room_gives_each_copy_one_attempt, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_changed_manifest_is_tried_at_once, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_manual_backup_ends_both_failures, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_failures_end_with_a_revoked_holder, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_restored_folder_is_tried_at_once, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
