@@ -102,6 +102,7 @@ static void on_periodic(uv_timer_t *timer)
         job_queue_set_obstacles(&agent->jobs.queue, node_obstacles(agent->self.node),
                                 os_clock_now());
         data_machine_check(&agent->data.machine);
+        remotes_check(&agent->repository.remotes);
     }
     offsite_runner_check(&agent->offsite);
     point_runner_wake(&agent->executor.points);

@@ -129,6 +129,23 @@ class Faults(flock.FlockTest):
         self.host.add_key(printed)
         self.await_recovery()
 
+    def test_05_then_a_repaired_key_needs_no_command_and_one_poll(self):
+        def restart_pi2(config):
+            self.pi2.kill(signal.SIGTERM)
+            self.pi2.write_config(config)
+            self.pi2.start()
+
+        printed = self.connect()
+        self.host.add_key(printed, "read")
+        self.change()
+        self.await_report("may only read", "add it again with write access")
+        restart_pi2(CONFIG.replace("poll_seconds: 5", "poll_seconds: 3600"))
+        self.await_report("may only read", "add it again with write access")
+        self.host.add_key(printed)
+        eventually(lambda: self.pi2.json("remote").get("state") == "InSync", self.pi2.headline)
+        restart_pi2(CONFIG)
+        self.await_recovery()
+
     def test_06_refused_pushes(self):
         for message, words in REFUSALS.items():
             self.host.refuse(message)

@@ -293,7 +293,8 @@ void remotes_take_result(struct remotes *remotes, enum offer_result result, cons
 
 static void take_exchange(struct remotes *remotes, const struct exchange *exchange)
 {
-    bool is_refusal = remote_is_push_refusal(exchange->state);
+    /* A key that may only read is refused before any file is sent, so that retry costs nothing. */
+    bool is_costly = remote_is_push_refusal(exchange->state) && exchange->state != REMOTE_READ_ONLY;
     bool is_outdated = strcmp(exchange->head, remotes->head) != 0;
 
     if (exchange->has_pushed)
@@ -302,7 +303,7 @@ static void take_exchange(struct remotes *remotes, const struct exchange *exchan
     remotes->has_left_merge = false;
     if (exchange->state == REMOTE_BEHIND) /* the last refusal stands */
         return;
-    remotes->polls_until_push = is_refusal && !remotes->is_wanted ? REFUSED_POLLS : 0;
+    remotes->polls_until_push = is_costly && !remotes->is_wanted ? REFUSED_POLLS : 0;
     set_state(remotes,
               exchange->state == REMOTE_IN_SYNC && is_outdated ? REMOTE_SYNCING : exchange->state,
               exchange->said);
@@ -331,13 +332,13 @@ static void on_exchanged(void *value)
     end_poll(remotes);
 }
 
-static bool is_rewritten_elsewhere(const struct self *self)
+static bool is_reported_elsewhere(const struct self *self, const char *subject)
 {
     struct status *status = self_status(self);
     bool is_found = status == NULL;
 
     for (size_t i = 0; !is_found && i < status->trouble_count; i++)
-        is_found = strcmp(status->troubles[i].subject, REMOTE_TROUBLE_REWRITTEN) == 0 &&
+        is_found = strcmp(status->troubles[i].subject, subject) == 0 &&
                    strcmp(status->troubles[i].node_name, self->name) != 0;
     status_free(status);
     return is_found;
@@ -377,7 +378,8 @@ static bool start_exchange(struct remotes *remotes)
 
     if (is_open) {
         memcpy(task.exchange.head, remotes->head, COMMIT_TEXT);
-        task.exchange.is_rewritten_elsewhere = is_rewritten_elsewhere(remotes->self);
+        task.exchange.is_rewritten_elsewhere =
+            is_reported_elsewhere(remotes->self, REMOTE_TROUBLE_REWRITTEN);
         task.exchange.may_push = remotes->polls_until_push == 0;
         if (remotes->polls_until_push > 0)
             remotes->polls_until_push--;
@@ -423,6 +425,18 @@ void remotes_poll(struct remotes *remotes)
     remotes->is_wanted = true;
     remotes->polls_until_push = 0;
     remotes_resume(remotes);
+}
+
+void remotes_check(struct remotes *remotes)
+{
+    bool was_alone = remotes->is_alone_in_trouble;
+
+    if (remotes->is_polling || remotes->is_closing)
+        return;
+    remotes->is_alone_in_trouble =
+        remotes->trouble != NULL && !is_reported_elsewhere(remotes->self, remotes->trouble);
+    if (remotes->is_alone_in_trouble && !was_alone)
+        start_poll(remotes);
 }
 
 void remotes_note_head(struct remotes *remotes, const struct desired *head)

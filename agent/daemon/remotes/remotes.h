@@ -42,6 +42,7 @@ struct remotes {
     char commit[COMMIT_TEXT];      /* of the remote, at its last answer */
     unsigned polls_until_push;     /* after a refusal, because each push sends all files again */
     unsigned polls_unopened;       /* since the head has got its connection */
+    bool is_alone_in_trouble;      /* at the last remotes_check */
     bool has_left_merge;           /* to another node, at the last poll */
 };
 
@@ -53,6 +54,9 @@ void remotes_close(struct remotes *remotes);
 
 /* Polls now, or after the poll that is under way. A refused push is tried again. */
 void remotes_poll(struct remotes *remotes);
+
+/* Call it periodically. Polls once when no other node has this node's trouble any more. */
+void remotes_check(struct remotes *remotes);
 
 /* The branch has a new @head. remotes_resume sends it, once the sync is idle. */
 void remotes_note_head(struct remotes *remotes, const struct desired *head);
