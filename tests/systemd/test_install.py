@@ -185,6 +185,9 @@ class Install(TwoPis):
         self.wait_for("healthy")
         print(f"{address} answers.", on_pc("ssh pi1 agentctl status").stdout)
         self.check_units()
+        # Messages and stored files name these paths.
+        pages = {f"/usr/share/doc/covey/{p.relative_to(ROOT)}" for p in ROOT.glob("docs/**/*.md")}
+        self.assertEqual(pages - set(on_pc("ssh pi1 dpkg -L covey").stdout.split()), set())
 
 
 def main():
