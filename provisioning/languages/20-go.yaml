@@ -5,6 +5,7 @@ toolchain: go
 debian12: "1.19.8"
 debian13: "1.24.4"
 version:
+  - {setting: version, value: '\1'}
   - {files: [go.mod], pattern: '^go +([0-9.]+)', value: '>=\1'}
   - {files: [go.mod], pattern: '^toolchain +go([0-9.]+)', value: '>=\1'}
 build:
@@ -19,13 +20,15 @@ build:
   # -trimpath lets the next build use the cache, but these find their files by the path of their source.
   - - {files: [go.mod, "*.go"], pattern: 'go\.rice|gobuffalo/packr|runtime\.Caller\(0\)'}
     - {value: 'export GOFLAGS="-trimpath $GOFLAGS"'}
-  - - {files: [go.mod], pattern: '^// *\+heroku install +([A-Za-z0-9_./ -]+)', value: 'go install \1'}
+  - - {setting: build, value: '( \1 )', buildPackages: make}
+    - {files: [go.mod], pattern: '^// *\+heroku install +([A-Za-z0-9_./ -]+)', value: 'go install \1'}
     # Other programs beside this one are its tools.
     - files: ["*.go", "cmd/server/*.go", "cmd/web/*.go"]
       pattern: '^func main\('
-      unless: [{when: processes}, {files: ["*.go"], pattern: '^//go:build (ignore|tools|mage)'}]
+      unless: [names-programs, {files: ["*.go"], pattern: '^//go:build (ignore|tools|mage)'}]
       value: go install ./\d
     - {value: go install ./...}
-programs: find bin -type f -newer "$TMPDIR/start"
+names-programs: [{when: processes, unless: [{files: [Procfile], pattern: '\./\.web'}]}]
+programs: find . -name node_modules -prune -o -type f -executable -newer "$TMPDIR/start" -print
 path: [bin]
 inheritEnv: GOFLAGS, GOPROXY, GOPRIVATE, GOSUMDB, GONOSUMDB, GOEXPERIMENT

@@ -5,6 +5,7 @@ toolchain: rust
 debian12: "1.63.0"
 debian13: "1.85.0"
 version:
+  - {setting: version, value: '\1'}
   - {files: [rust-toolchain.toml, rust-toolchain], pattern: '^(channel *= *")?([0-9]+\.[0-9]+)', value: '\2'}
   - {files: [rust-toolchain.toml, rust-toolchain], pattern: '^(channel *= *")?(stable|beta|nightly)', value: ">=1.95"}
   - {files: [Cargo.toml], pattern: '^rust-version *= *"([0-9.]+)', value: '>=\1'}
@@ -22,7 +23,8 @@ build:
   - - {files: [Cargo.lock], pattern: '^name = "openssl-sys"', buildPackages: "pkg-config, libssl-dev"}
   - - {files: [Cargo.lock], pattern: '^name = "libsqlite3-sys"', buildPackages: "pkg-config, libsqlite3-dev"}
   - - {files: [Cargo.lock], pattern: '^name = "pq-sys"', buildPackages: libpq-dev}
-  - - value: |
+  - - {setting: build, value: '( \1 )'}
+    - value: |
         rm -f "$HOME"/target/release/* 2>/dev/null || true
         cargo build --release --jobs "${BUILD_JOBS:-1}" --target-dir "$HOME/target"
         mkdir -p target/release

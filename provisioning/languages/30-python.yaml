@@ -1,12 +1,15 @@
 name: Python
 detect:
-  - {files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}
+  - {files: [requirements.txt, pyproject.toml, Pipfile, setup.py, "requirements/*.txt"]}
+  - {files: [Procfile], pattern: '^[a-z]+: *python ', unless: [{files: [package.json, composer.json]}]}
+  - {setting: install, all: [{files: ["**/*.py"]}], unless: [{files: [package.json]}]}
   - {files: [app.py, main.py, server.py], unless: [{all: [node-start], unless: [{when: processes}]}]}
 unless: [declared-site, node-process, {when: front-end}, {files: [Procfile], pattern: '^web: *(vendor/bin/)?heroku-php-'}]
 toolchain: python
 debian12: "3.11.2"
 debian13: "3.13.5"
 version:
+  - {setting: version, value: '\1'}
   - {files: [.python-version, runtime.txt], pattern: '^ *(python-)?([[:alnum:]][[:graph:]]*)', value: '\2'}
   - {files: [.tool-versions], pattern: '^python +([[:graph:]]+)', value: '\1'}
   - {files: [pyproject.toml], pattern: '^(requires-)?python *= *["'']([^"''[:cntrl:]]+)', value: '\2'}
@@ -34,7 +37,8 @@ build:
       install: |
         python -m venv "$TMPDIR/tools"
         tools=$TMPDIR/tools/bin
-  - - {files: [requirements.txt], install: pip install -r requirements.txt}
+  - - {setting: install, install: '( \1 )'}
+    - {files: [requirements.txt], install: pip install -r requirements.txt}
     # Only pip asks piwheels, whose wheels have other hashes than those in a lock file.
     - files: [uv.lock]
       when: 32-bit
@@ -63,6 +67,9 @@ build:
         [ -f Pipfile.lock ] || "$tools/pipenv" lock
         "$tools/pipenv" requirements >"$TMPDIR/locked.txt"
         pip install -r "$TMPDIR/locked.txt"
+    - files: ["requirements/prod*.txt", requirements/base.txt, requirements/common.txt, "requirements/*.txt"]
+      unless: [{files: [pyproject.toml], pattern: '^dependencies'}, is-package]
+      install: pip install -r \p
     # The venv has a copy of the app, so it keeps what is needed to make the next one without the internet.
     - all: [is-package]
       install: |
@@ -89,12 +96,13 @@ build:
         move bin pyvenv.cfg *.pth *.egg-link __editable__* direct_url.json
         END
   # Every change counts if the installer has copied code of the app, or has written files among it.
-  - - {all: [is-package], unless: [{files: [requirements.txt, uv.lock, poetry.lock, Pipfile]}]}
+  - - {all: [is-package], unless: [{setting: install}, {files: [requirements.txt, uv.lock, poetry.lock, Pipfile]}]}
     - install: |
         if grep -qsE '"dir_info": *[{]("editable": *false)?[}]' .venv/lib/*/site-packages/*/direct_url.json ||
           find . -name '.?*' -prune -o -name '*.egg-info' -prune -o -type f -cnewer "$TMPDIR/installing" \
             ! -name '*.pyc' ! -name '*.lock' -print | grep -q .
         then echo 'from *' >>"$TMPDIR/dependencies"; fi
+  - - {setting: build, value: '( \1 )'}
   # Settings often insist on these variables, which collectstatic does not use.
   - - all: [django, {files: ["**/*.py"], except: not-the-app, pattern: 'STATIC_ROOT|django_(on_)?heroku|STORAGES?\b'}]
       value: |
@@ -149,7 +157,7 @@ web:
     unless: [may-listen]
     value: python \p
     worker: true
-    note: 'it opens no port, so it runs as a worker. If it is a web server, commit a Procfile with the line "web: COMMAND"'
+    then: worker
   - {files: [app.py, main.py, server.py], all: [binds-localhost], value: python \f.py, proxy: true}
   - {files: [app.py, main.py, server.py, bot.py], value: python \f.py}
   - {files: [gunicorn.conf.py], pattern: '^wsgi_app *=', value: 'gunicorn --bind $HOST:$PORT', then: gunicorn}
@@ -158,6 +166,28 @@ web:
     pattern: '^(application|app) *='
     value: gunicorn \m:\1 --pythonpath src --bind $HOST:$PORT
     then: gunicorn
+  # What follows is the last resort: the author's own instructions, and then a script with a usual name.
+  - {all: [started-script, bot-library], unless: [may-listen], value: 'python \4', worker: true, then: worker}
+  - {all: [started-script], value: 'python \4'}
+  - files: ["Dockerfile*"]
+    pattern: '^(CMD|ENTRYPOINT) .*uvicorn.*[" ]([A-Za-z_][A-Za-z0-9_.]*:[A-Za-z_]+)([" ]|$)'
+    unless: [{files: ["Dockerfile*"], pattern: --factory}]
+    value: uvicorn \2 --app-dir . --host $HOST --port $PORT
+    then: uvicorn
+  - files: ["Dockerfile*"]
+    pattern: '^(CMD|ENTRYPOINT) .*gunicorn.*[" ]([A-Za-z_][A-Za-z0-9_.]*:[A-Za-z_]+)([" ]|$)'
+    unless: [{files: ["Dockerfile*"], pattern: 'uvicorn|eventlet|gevent'}]
+    value: gunicorn \2 --pythonpath src --bind $HOST:$PORT
+    then: gunicorn
+  - {all: [usual-script, bot-library], unless: [may-listen], value: python \p, worker: true, then: worker}
+  - {all: [usual-script], value: python \p}
+started-script:
+  - files: ["Dockerfile*"]
+    pattern: '^(CMD|ENTRYPOINT) .*python[0-9.]*[", ]+(-u[", ]+)?(\./|/app/|/usr/src/app/)?([A-Za-z0-9_][A-Za-z0-9_/-]*\.py)[]" ]*$'
+usual-script:
+  - files: [run.py, src/main.py, src/bot.py, app/main.py, bot/main.py]
+    pattern: '^if __name__'
+    unless: [node-start]
 gunicorn: {install: pip install gunicorn}
 uvicorn: {install: pip install uvicorn websockets}
 django-project:
@@ -253,12 +283,32 @@ rules:
   - {unless: [needs-threads], env: [GUNICORN_CMD_ARGS=--worker-tmp-dir /dev/shm]}
   - files: [app.py, main.py, server.py]
     pattern: '^(from|import) (flask|fastapi|streamlit)([ .,]|$)'
-    unless: [{when: processes}, {files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}]
+    unless: [{when: processes}, {setting: install}, {files: [requirements.txt, pyproject.toml, Pipfile, setup.py, "requirements/*.txt"]}]
     refuse: '\p needs \2, but no file lists the app''s packages. Where the app works, run "pip freeze > requirements.txt", and commit that file'
   - files: [Procfile]
     pattern: '^[a-z]+:(.*[ &;])?(gunicorn|uvicorn) '
-    unless: [{uses: gunicorn|uvicorn}]
+    unless: [{files: [requirements.txt], pattern: '^(gunicorn|uvicorn)', unless: [{setting: install}]}]
     install: '[ -e .venv/bin/\2 ] || pip install \2'
+  - uses: celery|rq|huey|dramatiq|arq|django.q2?|django.rq
+    unless: [has-worker]
+    note: >-
+      it uses \1, but no worker runs. To add one, run: ssh covey@PI settings APP set "processes.worker='COMMAND'"
+  - files: ["**/*.py"]
+    pattern: '\b(CELERY_BROKER_URL|BROKER_URL)\b'
+    except: not-the-app
+    note: '\p reads \1. If the app has no broker yet, run: ssh covey@PI add redis --for APP --as \1'
+  - files: [alembic.ini]
+    unless: [{files: [Procfile], pattern: '^release|alembic'}]
+    note: >-
+      to run its migrations before each new version: ssh covey@PI settings APP set "processes.release='alembic upgrade head'"
+  - {files: [requirements.txt, pyproject.toml, Pipfile], pattern: '^[^#]*(git\+|\bgit *= *")', buildPackages: git}
+  - {uses: gitpython, packages: git}
+  - {uses: pydub|ffmpeg.python, packages: ffmpeg}
+  - {uses: pytesseract, packages: tesseract-ocr}
+  - {uses: pdf2image, packages: poppler-utils}
+  - {uses: pyzbar, packages: libzbar0}
+  - {uses: cairosvg|cairocffi, packages: libcairo2}
+  - {uses: opencv.python, packages: libgl1}
   - {uses: psycopg2, packages: libpq5, buildPackages: "gcc, libc6-dev, python3-dev, libpq-dev"}
   - {uses: psycopg, packages: libpq5}
   - uses: asyncpg|psycopg
@@ -308,7 +358,7 @@ rules:
   - all: [prepares-in-main, drops-tables]
     unless: [{when: processes}]
     note: 'warning: the main block of \p is not run, because it may drop tables. Create them once yourself'
-  - files: ["*/settings.py", "*/*/settings.py"]
+  - files: ["*/settings.py", "*/*/settings.py", "*/settings/*.py"]
     except: not-the-app
     pattern: '^ALLOWED_HOSTS *= *\[[-A-Za-z0-9.,:"''[:space:]]*\] *(#.*)?$'
     unless: [{files: ["*/settings.py", "*/*/settings.py"], pattern: '^ALLOWED_HOSTS.*\.local["'']|ALLOWED_HOSTS(\.| \+)'}]

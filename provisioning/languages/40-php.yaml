@@ -20,6 +20,7 @@ build:
       inheritEnv: COMPOSER_*
       value: composer install --no-dev --no-interaction --optimize-autoloader
     - {packages: php-gd} # such an app cannot ask for it
+  - - {setting: build, value: '( \1 )'}
 
 web:
   - files: [Procfile]
@@ -41,9 +42,14 @@ web:
 folder:
   value: ROOT=$PWD/\d /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/apache.conf
   spec: apache
-  note: 'Apache serves the folder "\d". For another, commit a Procfile with the line "php: FOLDER"'
+  note: 'Apache serves the folder "\d". For another, run: ssh covey@PI settings APP set processes.php=FOLDER'
 
 rules:
+  - files: [artisan]
+    unless: [{files: [Procfile], pattern: '^release'}]
+    note: >-
+      Laravel needs the variable APP_KEY, and its migrations:
+      ssh covey@PI settings APP set "processes.release='php artisan migrate --force'"
   - {uses: amqp, packages: php-amqp}
   - {uses: apcu, packages: php-apcu}
   - {uses: bcmath, packages: php-bcmath}

@@ -7,17 +7,27 @@ series: major
 debian12: "18.20.4"
 debian13: "20.19.2"
 version:
+  - {setting: version, value: '\1'}
   - {files: [package.json], key: engines.node, pattern: '([[:print:]]+)', value: '\1'}
   - {files: [package.json], key: volta.node, pattern: '([[:print:]]+)', value: '\1'}
   - {files: [.nvmrc, .node-version], pattern: '^ *([[:alnum:]][[:graph:]]*)', unless: [latest], value: '\1'}
   - {files: [.tool-versions], pattern: '^node(js)? +([[:graph:]]+)', value: '\2'}
   - {all: [latest], value: ">=22"}
-  - {uses: vite|next|nuxt|@angular/core, value: ">=20.19", note: '\1'}
+  - {all: [needs-node-20], value: ">=20.19", note: '\1'}
   - {uses: astro, value: ">=22.12", note: astro}
   - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?12', value: ">=20", note: better-sqlite3}
   - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?1[3-9]', value: ">=22.13", note: better-sqlite3}
   - {files: [package.json], pattern: '"pnpm@1[1-9]', value: ">=22.13", note: pnpm}
   - {files: ["*.js", "*.mjs", "src/*.js", "server/*.js"], pattern: '["'']node:sqlite["'']', value: ">=22.13", note: "node:sqlite"}
+# Older releases of these tools run on Node.js 18, but their newest plugins often do not.
+needs-node-20:
+  - {files: [package.json], pattern: '"(vite)" *: *"[~^>=]*([7-9]|[1-9][0-9]|latest)'}
+  - {uses: vite|next|nuxt|@angular/core, unless: [names-version]}
+names-version:
+  - {files: [.nvmrc, .node-version]}
+  - {files: [.tool-versions], pattern: '^node'}
+  - {files: [package.json], key: volta.node}
+  - {files: [package.json], key: engines.node, pattern: '^[~^v]?[0-9][^|]*$'}
 latest: [{files: [.nvmrc, .node-version], pattern: '^(lts/|node|stable|latest)'}]
 dependencies: [{files: [package.json], pattern: '"(\1)" *: *"([~^<>=*0-9]|latest)'}]
 
@@ -27,7 +37,9 @@ build:
       value: |
         mkdir .node && ln -s ${download:node}/bin .node/bin
         export PATH=$PWD/.node/bin:$PATH npm_config_nodedir=${download:node}
-    - {packages: "nodejs, npm"}
+    # Only Debian's own node-gyp finds the installed headers, and any other would download them.
+    - packages: nodejs, npm
+      value: '[ -e /usr/bin/node-gyp ] || [ ! -d /usr/include/node ] || export npm_config_nodedir=/usr'
   - - {value: 'export PATH=$PWD/.tools/bin:$PATH JOBS=${BUILD_JOBS:-1}'}
   # The package manager stays in the result, because scripts and the Procfile may call it.
   - - files: [package.json]
@@ -44,7 +56,8 @@ build:
     - {all: [yarn, modern-yarn], install: npm install --global --prefix .tools @yarnpkg/cli-dist@4}
     - {all: [yarn], install: npm install --global --prefix .tools yarn@1}
   - - {install: 'touch "$TMPDIR/installing"'}
-  - - {all: [pnpm], install: 'CI=true pnpm install --prod=false --store-dir "$HOME/pnpm"'}
+  - - {setting: install, install: '( \1 )'}
+    - {all: [pnpm], install: 'CI=true pnpm install --prod=false --store-dir "$HOME/pnpm"'}
     - all: [yarn, modern-yarn]
       env: [YARN_NODE_LINKER=node-modules]
       value: |
@@ -54,6 +67,12 @@ build:
     - {all: [yarn], install: yarn install --frozen-lockfile --production=false}
     - {files: [package-lock.json, npm-shrinkwrap.json], install: npm ci --include=dev --no-audit --no-fund}
     - {files: [package.json], install: npm install --include=dev --no-audit --no-fund}
+  # The build script enters a folder whose packages its author has installed by hand.
+  - - files: [package.json]
+      key: scripts.build
+      pattern: '(^cd +|--prefix[ =])([A-Za-z0-9_./-]+)'
+      unless: [workspaces, {setting: install}, {files: [package.json], key: scripts.build, pattern: 'install| ci\b| i\b'}]
+      install: '[ -d \2/node_modules ] || [ ! -f \2/package.json ] || npm install --prefix \2 --include=dev --legacy-peer-deps --no-audit --no-fund'
   - - value: |
         cat >>"$TMPDIR/dependencies" <<END
         keep node_modules .tools
@@ -73,7 +92,12 @@ build:
   - - all: [node-build]
       value: touch "$TMPDIR/start"
       inheritEnv: VITE_*, NEXT_PUBLIC_*, NUXT_PUBLIC_*, PUBLIC_*, REACT_APP_*, VUE_APP_*, GATSBY_*
-  - - {files: [package.json], key: scripts.heroku-postbuild, value: npm run heroku-postbuild}
+  # webpack 4 hashes with MD4, which OpenSSL 3 has moved to its legacy provider.
+  - - files: [package.json, "*/package.json"]
+      pattern: '"(webpack|react-scripts|@vue/cli-service)" *: *"[~^]?[2-4]\.'
+      value: export NODE_OPTIONS="--openssl-legacy-provider $NODE_OPTIONS"
+  - - {setting: build, value: '( \1 )'}
+    - {files: [package.json], key: scripts.heroku-postbuild, value: npm run heroku-postbuild}
     - {files: [package.json], key: scripts.build, value: npm run build}
 installs-own-code:
   - {files: [binding.gyp]}
@@ -133,6 +157,11 @@ web:
     value: node \p
     worker: true
     then: worker
+  - {files: [package.json], key: "scripts.start:prod", all: [server-library], value: "npm run start:prod"}
+  - {all: [started-script, opens-no-port], value: 'node \3', worker: true, then: worker}
+  - {all: [started-script], value: 'node \3'}
+  - {all: [main-script, bot-library, opens-no-port], value: node ., worker: true, then: worker}
+  - {all: [main-script, server-library], value: node .}
   - all: [server-library, node-build]
     refuse: >-
       package.json has \1, but no start script that runs it. Add one, or commit a Procfile with the line "web: COMMAND",
@@ -157,8 +186,15 @@ web:
     refuse: >-
       package.json's start script is a server for development, which would publish the source. Add a build script, or
       commit a Procfile with the line "web: COMMAND"
-worker:
-  note: 'it opens no port, so it runs as a worker. If it is a web server, commit a Procfile with the line "web: COMMAND"'
+started-script:
+  - files: ["Dockerfile*"]
+    pattern: '^(CMD|ENTRYPOINT) +[[" ]*node[", ]+(\./|/app/|/usr/src/app/)?([A-Za-z0-9_.][A-Za-z0-9_./-]*)[]" ]*$'
+# "npm init" writes index.js there, whether or not that exists.
+main-script:
+  - files: [package.json]
+    key: main
+    pattern: '\.[cm]?js$'
+    unless: [other-language, {files: [package.json], key: main, pattern: '^index\.js$', unless: [{files: [index.js]}]}]
 # Any other package may start a server by itself.
 opens-no-port:
   - {all: [bot-library], unless: [may-listen]}
@@ -191,6 +227,21 @@ built-site:
   then: site
 
 rules:
+  - files: [package.json]
+    key: scripts.start
+    pattern: '^(nodemon) '
+    unless: [{uses: nodemon}]
+    install: npm install --global --prefix .tools nodemon
+  - files: [package.json]
+    pattern: '"((start:)?worker)" *: *"(node|tsx|ts-node) '
+    unless: [has-worker]
+    note: >-
+      its script \1 does not run. To add it, run: ssh covey@PI settings APP set "processes.worker='npm run \1'"
+  - files: [package.json]
+    pattern: '"((db:)?migrate(:deploy|:latest|:up)?)" *: *"[a-z]'
+    unless: [{files: [Procfile], pattern: '^release|migrate'}]
+    note: >-
+      to run its migrations before each new version: ssh covey@PI settings APP set "processes.release='npm run \1'"
   # These compile themselves where they find no binary to download.
   - {uses: better-sqlite3|sqlite3|bcrypt|argon2|node-pty, buildPackages: "python3, python3-setuptools, make, g++"}
   - {when: 32-bit, uses: canvas, buildPackages: "python3, make, g++, pkg-config, libcairo2-dev, libpango1.0-dev"}

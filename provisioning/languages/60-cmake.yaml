@@ -3,7 +3,8 @@ detect: [{files: [CMakeLists.txt]}]
 unless: [declared-site]
 build:
   - - buildPackages: cmake, make, gcc, g++, pkg-config, ccache
-      value: |
+  - - {setting: build, value: '( \1 )'}
+    - value: |
         cmake -S . -B build -DCMAKE_BUILD_TYPE=Release
         cmake --build build -j "${BUILD_JOBS:-1}"
 programs: find . -name CMakeFiles -prune -o -type f -executable -newer "$TMPDIR/start" ! -name '*.so*' -print

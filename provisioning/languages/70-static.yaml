@@ -4,6 +4,7 @@ detect:
   - declared-site
 unless: [{when: processes, unless: [declared-site]}]
 build:
+  - - {setting: build, value: '( \1 )'}
   - - value: find . -mindepth 1 -name '.*' ! -name .well-known -prune -exec rm -r {} +
 web:
   - {when: front-end, files: [index.html, public/index.html], unless: [not-a-site], build: ln -s \d .site, then: front-end}

@@ -1,6 +1,7 @@
 # Scripts and committed programs, which need no build.
 name: a Procfile alone
 detect: [{files: [Procfile]}]
+build: [[{setting: build, value: '( \1 )'}]]
 path: [bin]
 # Each language buffers output that does not go to a terminal in its own way.
 wrapper: [stdbuf, -oL]

@@ -14,7 +14,8 @@ mistakes:
 # These apply after the recipe's own.
 rules:
   - files: [Dockerfile, Containerfile, heroku.yml]
-    note: '\p is not read. Variables and Debian packages that it names belong in the app''s settings'
+    unless: [{when: front-end}]
+    note: '\p is not built. If the app needs its commands, variables or packages, see: ssh covey@PI help settings'
   - files: [Aptfile]
     note: 'warning: Aptfile is not read. List its packages in the app''s settings (docs/reference/settings.md)'
   - files: [app.json]
@@ -27,8 +28,29 @@ rules:
     all: [web-process]
     note: 'warning: Procfile: "static" has no effect beside a web process, which must serve those files itself'
   - all: [node-build]
-    unless: [builds-with-node, front-end-at-top]
-    note: 'warning: package.json''s build script is not run, because the app has another language. Commit its result'
+    unless: [builds-with-node, front-end-at-top, {setting: frontEnd}, {setting: build}]
+    note: >-
+      warning: package.json's build script is not run, because the app has another language. If the app needs its result,
+      run: ssh covey@PI settings APP set source.frontEnd=.
+  - files: ["*/package.json"]
+    key: scripts.build
+    pattern: 'vite|webpack|react-scripts|vue-cli|ng build|rollup|parcel|esbuild|tailwind'
+    except: not-the-app
+    unless: [built-front-ends, node-build, {setting: frontEnd}, {when: front-end}]
+    note: '\p is not built. If it is the app''s front end, run: ssh covey@PI settings APP set source.frontEnd=\d'
+  # An example has public passwords, so it is never copied unasked.
+  - files: [.env.example, .env.sample, .env.template, .env.dist, example.env, sample.env, env.example]
+    unless: [{when: front-end}]
+    note: '\p lists its variables. To set them, fill in a copy and run: cat .env | ssh covey@PI config APP import'
+  - all: [example-configuration]
+    unless: [{when: front-end}]
+    note: '\p is an example. If the app needs such a file, run after this push: ssh covey@PI files APP put PATH < FILE'
+  - all: [mentions-cron]
+    unless: [{when: front-end}]
+    note: >-
+      \p mentions cron. For a scheduled job, run:
+      ssh covey@PI settings APP set jobs.NAME.schedule=@hourly "jobs.NAME.command='COMMAND'"
+  - {setting: proxy, proxy: true}
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     pattern: '["''](sqlite3?:/*)?(/tmp/[A-Za-z0-9_./-]+\.(db|sqlite3?))["'']'
     except: not-the-app
@@ -47,6 +69,10 @@ rules:
     note: >-
       warning: the app seems to take DATABASE_URL only if it begins with postgres://.
       If it is to use PostgreSQL, run once: ssh covey@PI add postgres --for APP --scheme postgres
+example-configuration:
+  - files: ["*config*example*", "*config*sample*", "example*config*", "sample*config*", "*settings*example*", "*settings*sample*",
+            "config*.dist*", "config*template*", "config/*example*", "config/*sample*"]
+mentions-cron: [{files: ["README*", "readme*"], pattern: '[Cc]ron ?(tab|job)|\* \* \* +[a-z/]'}]
 listens-on-localhost:
   - files: ["*.js", "*.mjs", "src/*.js", "src/*.ts"]
     except: not-the-app
@@ -77,13 +103,16 @@ needs-short-scheme:
 unclear:
   - files: [Dockerfile, Containerfile, compose.yaml, compose.yml, docker-compose.yaml, docker-compose.yml]
     note: |
-      Covey builds no images, and does not read \p. You can:
-        run the program without a container: put its command (CMD) into a Procfile, and its
-          Debian packages into the app's settings (docs/reference/languages.md)
-        run a released program from its download (docs/reference/building.md, docs/reference/compose.md)
+      Covey builds no images, and finds no command in \p that it can use. You can:
+        run the program without a container, with a Procfile or the settings below
+        run a published program as a download (docs/reference/building.md, docs/reference/compose.md)
         run a published image on k3s (docs/reference/k3s/running.md)
-  - files: ["*/package.json", "*/requirements.txt", "*/pyproject.toml", "*/go.mod", "*/Cargo.toml", "*/composer.json"]
-    note: 'If the app is in the folder \d, push that alone: git subtree push --prefix \d covey@PI:APP.git main'
+  - files: ["*/requirements.txt", "*/pyproject.toml", "*/go.mod", "*/Cargo.toml", "*/composer.json", "*/package.json"]
+    except: not-the-app
+    note: 'If the app is in the folder \d, run: ssh covey@PI settings APP set source.folder=\d'
+  - files: ["Dockerfile*", "docker/Dockerfile*"]
+    pattern: '^((CMD|ENTRYPOINT) [[:print:]]*)'
+    note: '\p has: \1'
   - files: [manage.py]
     pattern: DJANGO_SETTINGS_MODULE
     unless: [{files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}]
@@ -93,6 +122,21 @@ unclear:
       the app has no index.php. Give its first page that name. Or commit a Procfile with the line "php: .", which serves
       this whole folder, and open /\p
 
+# These apply after any refusal.
+refused:
+  - note: |
+      Settings can say what the app's files do not. Set what applies, and push again:
+        a web server   ssh covey@PI settings APP set "processes.web='COMMAND'"
+        a bot          ssh covey@PI settings APP set processes.web=null "processes.worker='COMMAND'"
+        a site         ssh covey@PI settings APP set processes.static=FOLDER (or processes.php=FOLDER)
+        its folder     ssh covey@PI settings APP set source.folder=FOLDER
+        its packages   ssh covey@PI settings APP set "source.install='pip install NAME'"
+
+worker:
+  note: >-
+    it opens no port, so it runs as a worker. If it is a web server, run:
+    ssh covey@PI settings APP set "processes.web='COMMAND'"
+has-worker: [{files: [Procfile], pattern: 'worker *:|celery|\brq|huey|dramatiq|\barq|qcluster'}]
 web-process: [{files: [Procfile], pattern: '^(web|wsgi|php) *:'}]
 declared-site:
   - files: [Procfile]
@@ -143,7 +187,14 @@ front-end-at-top:
   - files: [requirements.txt, pyproject.toml, Pipfile, go.mod]
     all: [node-build, serves-front-end]
     unless: [node-start, node-process, {files: [server.js, "*/dist/index.html", "*/build/index.html"]}]
+  - all: [only-assets, node-build, {files: [.gitignore], pattern: '(static|assets|public)/.*(build|dist|bundle|css|js)'}]
+    unless: [node-start, node-process, {files: [server.js]}]
+# That package.json makes scripts and styles for the program's own pages, and no site.
+only-assets:
+  - files: [requirements.txt, pyproject.toml, Pipfile, go.mod, composer.json]
+    unless: [{files: [index.html, public/index.html, src/index.html]}]
 serves-front-end:
+  - {files: ["**/*.go"], except: not-the-app, pattern: '^//go:embed .*\b(dist|build)\b'}
   - files: ["**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     except: not-the-app
     pattern: '([Ff]ront[a-z_-]*|[Cc]lient|\bweb|webapp|\bui)["''/]["''/, ]*(dist|build)["''/[:space:]]'

@@ -21,6 +21,7 @@ PAGE = {"index.html": "page"}
 FLASK = {"app.py": "app = Flask(__name__)\n"}
 DJANGO = {"manage.py": "('DJANGO_SETTINGS_MODULE', 'a.settings')", "requirements.txt": "django"}
 VITE = {"dev": "vite", "build": "vite build"}
+SETTINGS = "apps/shop/settings.yaml"
 MAIN = 'if __name__ == "__main__":\n    init_db()\n    app.run()\n'
 
 Files = dict[str, str | bytes]
@@ -32,6 +33,11 @@ def package(scripts: dict[str, str] | None = None, **fields: object) -> Files:
 
 def python(*requirements: str) -> Files:
     return {**FLASK, "requirements.txt": "\n".join(requirements)}
+
+
+def settings(**spec: object) -> Files:
+    """Unlike the other files, this one goes to the cluster's repository."""
+    return {SETTINGS: yaml.dump({"apiVersion": "covey.dev/v1", "kind": "Settings", "spec": spec})}
 
 
 def inside(folder: str, files: Files) -> Files:
@@ -61,7 +67,9 @@ class Languages(unittest.TestCase):
     def start(self, files: Files) -> None:
         shutil.rmtree(self.top / "case", ignore_errors=True)
         shutil.copytree(self.top / "empty", self.clone)
-        self.commit(self.app, files)
+        if SETTINGS in files:
+            self.commit(self.clone, {SETTINGS: files[SETTINGS]})
+        self.commit(self.app, {name: text for name, text in files.items() if name != SETTINGS})
 
     def gets(self, files: Files, pattern: str, *options: str, lacks: str = r"\0") -> str:
         """Both patterns are for the messages, followed by the manifest. Returns the build."""
@@ -99,7 +107,7 @@ class Languages(unittest.TestCase):
 
     def test_an_unclear_app_is_told_its_choices(self) -> None:
         self.refuses({"Dockerfile": ""}, "(?s)builds no images.*Procfile.*k3s")
-        self.refuses({"api/go.mod": "", "jobs/go.mod": ""}, "subtree push --prefix api .*:shop.git")
+        self.refuses({"api/go.mod": "", "jobs/go.mod": ""}, "settings shop set source.folder=api")
         self.refuses({**PAGE, "Procfile.txt": "web: a"}, "git mv Procfile.txt Procfile")
         self.refuses({**PAGE, "package.json": "{,}"}, "not valid JSON")
         self.refuses(package(VITE, dependencies={"express": "5"}), "has express, but no start")
@@ -198,6 +206,58 @@ class Languages(unittest.TestCase):
         self.gets({**front, **package({"start": "node a", "build": "make"})}, "npm start",
                   lacks="frontend")
         self.gets({**back, "Procfile": "web: ./serve"}, "Procfile alone", lacks="backend")
+
+    def test_settings_name_the_processes(self) -> None:
+        worker = settings(processes={"worker": "celery"})
+        self.gets({**python("celery"), **worker}, '(?s)gunicorn app:app.*shop-worker.*"celery"',
+                  lacks="no worker runs")
+        self.gets({"go.mod": "", **worker}, r'(?s)"\./\.web".*shop-worker')
+        self.gets({"go.mod": "", **settings(processes={"web": "./.web -a"})}, r'ln -s "\$1" .web')
+        self.gets({**python("flask"), **settings(processes={"web": None, "bot": "chat"})}, '"chat"',
+                  lacks="Route")
+        self.gets({"Procfile": "static: .\nA_b: old\nc: kept",
+                   **settings(processes={"web": "new", "a-b": None})}, '(?s)"new".*"kept"',
+                  lacks='"old"|warning')
+        parts = {**inside("frontend", package(VITE)), **inside("backend", python("flask"))}
+        self.gets({**parts, "tool/setup.py": "", "tool/Pipfile": "",
+                   **settings(processes={"web": "serve"})},
+                  r"(?s)proxy.sh; serve.*buildDir}/backend\n.*cd ./frontend")
+        self.gets({"api/requirements.txt": "", **settings(processes={"web": "python a"})},
+                  r"buildDir}/api\n")
+
+    def test_settings_describe_the_source(self) -> None:
+        parts = {**inside("apps/page", package(VITE)), **inside("apps/api", python("flask"))}
+        self.gets({**parts, **settings(source={"folder": "apps/api", "frontEnd": "apps/page"})},
+                  r"(?s)proxy.sh; gunicorn.*buildDir}/apps/api\n.*cd ./apps/page")
+        self.refuses({**parts, **settings(source={"folder": "api"})}, "has no folder api")
+        self.gets({**python("flask"), **inside("ui", package(VITE)),
+                   **settings(source={"frontEnd": None})}, "gunicorn", lacks="npm")
+        own = settings(source={"version": 22, "install": "get", "build": "a: b", "proxy": True})
+        self.gets({**package({**VITE, "start": "node a"}), ".nvmrc": "18", **own},
+                  r"(?s)pinned 22.*proxy.sh; npm start.*\( get \).*\( a: b \)",
+                  lacks="npm install|run build|warning")
+
+    def test_the_command_of_a_dockerfile_or_an_entry_point(self) -> None:
+        self.gets({"requirements.txt": "aiogram", "Dockerfile": 'CMD ["python3", "-u", "/app/a/b.py"]'},
+                  "python a/b.py", lacks="Route")
+        self.gets({"requirements/base.txt": "", "Dockerfile": "CMD gunicorn -b 0.0.0.0:80 a.b:c"},
+                  "(?s)gunicorn a.b:c.*-r requirements/base.txt")
+        self.refuses({"setup.py": "", "Dockerfile": "CMD python a.py /data"},
+                     "(?s)has: CMD python a.py /data.*settings shop set .processes.web=")
+        self.gets({**package({"a": "b"}), "Dockerfile": 'CMD ["node", "lib"]'}, '"node lib"')
+        self.gets(package({"a": "b"}, main="lib/a.js", dependencies={"koa": "2"}), r'"node \."')
+
+    def test_what_the_app_may_need_comes_with_its_command(self) -> None:
+        for name, text, command in ((".env.example", "", "config shop import"),
+                                    ("config.json.example", "", "files shop put"),
+                                    ("alembic.ini", "", "settings shop set .processes.release="),
+                                    ("requirements.txt", "rq", "settings shop set .processes.worker="),
+                                    ("README.md", "a cron job", "settings shop set jobs")):
+            self.gets({**python("flask"), name: text}, f"ssh covey@pi1.local {command}")
+
+    def test_a_declared_version_stands_if_vite_runs_on_it(self) -> None:
+        self.gets({**package(dependencies={"vite": "^5"}), ".nvmrc": "18"}, "Debian's 18")
+        self.gets({**package(dependencies={"vite": "^7"}), ".nvmrc": "18"}, "warning: .*pinned 22")
 
     def test_declarations_are_honoured(self) -> None:
         self.gets(package(packageManager="yarn@4.9.1"), "(?s)cli-dist@4.9.1.*--immutable")

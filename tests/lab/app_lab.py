@@ -10,6 +10,7 @@ A script takes the place of sshd. lab.readme goes the same way over a real ssh."
 
 import os
 import shlex
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -72,6 +73,12 @@ class AppTest(flock.FlockTest):
         return run(*cls.pi1.inside(flock.programs / "agentctl", "--socket",
                                    cls.pi1.run / "agent.sock", "bootstrap", *words),
                    check=check, stdin=subprocess.DEVNULL)
+
+    @classmethod
+    def let_sandbox_see_agentctl(cls) -> None:
+        # "files" runs agentctl in the app's sandbox, which hides a build below /tmp.
+        agentctl = shutil.copy(flock.programs / "agentctl", cls.flock.folder)
+        cls.ssh.write_text(cls.ssh.read_text().replace(f"{flock.programs}/agentctl", agentctl))
 
     @classmethod
     def trust_ca(cls) -> None:

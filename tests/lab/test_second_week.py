@@ -4,7 +4,6 @@ import contextlib
 import io
 import os
 import shlex
-import shutil
 import sqlite3
 import subprocess
 import tarfile
@@ -33,9 +32,7 @@ DOTENV = '# shop\r\nTOKEN=abc\r\nexport GREETING="grüß ${secret:a/b}"\r\nEMPTY
 class SecondWeek(AppTest):
     @classmethod
     def prepare(cls) -> None:
-        # "files" runs agentctl in the app's sandbox, which hides a build below /tmp.
-        agentctl = shutil.copy(flock.programs / "agentctl", cls.flock.folder)
-        cls.ssh.write_text(cls.ssh.read_text().replace(f"{flock.programs}/agentctl", agentctl))
+        cls.let_sandbox_see_agentctl()
 
     def piped(self, command: str, data: bytes = b"", pi: str = "pi1", status: int = 0) -> bytes:
         """The output of the command, or its errors if it is to fail."""

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/files.h"
+#include "agent/desired/settings/recipe_keys.h"
 #include "agent/desired/settings/settings.h"
 
 /* An error in the YAML is reported when the file's own turn comes. */
@@ -176,6 +177,23 @@ static void check_stopped(const struct object *object)
         object_error(object, "spec.stopped", "expected true or false");
 }
 
+static void check_recipe_section(const struct object *object, const char *section)
+{
+    const struct tree_node *entries = tree_get(tree_get(object->root, "spec"), section);
+    struct err why;
+
+    if (entries == NULL)
+        return;
+    object_uses(object, "spec.processes or spec.source", SCHEMA_0_6);
+    if (!check_map(object, entries))
+        return;
+    for (const struct tree_node *entry = entries->first; entry != NULL; entry = entry->next)
+        if (recipe_keys_check_name(section, entry->key, &why) != ERR_NONE ||
+            recipe_keys_check_value(section, entry->key, entry, &why) != ERR_NONE)
+            report_add(&object->build->report, ERR_INVALID, object->file, entry->key_line, "%s",
+                       why.text);
+}
+
 static bool has_entries(const struct tree_node *spec, const char *section)
 {
     const struct tree_node *entry = patch_first(tree_get(spec, section));
@@ -214,7 +232,7 @@ static bool awaits_first_push(const struct object *object)
 static void check_document(const struct object *object, struct arena *trees)
 {
     static const char *const top[] = {"apiVersion", "kind", "metadata", "spec", NULL};
-    static const char *const sections[] = {"env", "workloads", "routes", "jobs", "stopped", NULL};
+    static const char *const sections[] = {"env", "workloads", "routes", "jobs", "processes", "source", "stopped", NULL};
     struct build *build = object->build;
     const struct desired_file *manifest = find_generated(build, object->app);
     const struct tree_node *first;
@@ -239,12 +257,14 @@ static void check_document(const struct object *object, struct arena *trees)
     check_keys(object, object->root, top, "settings belong below spec");
     check_keys(
         object, tree_get(object->root, "spec"), sections,
-        "expected env, workloads, routes, jobs or stopped. The fields of a Workload belong below "
+        "expected env, workloads, routes, jobs, processes, source or stopped. The fields of a Workload belong below "
         "workloads.NAME, and those of a Route below routes.NAME");
     check_section(object, "workloads", manifest, trees);
     check_section(object, "routes", manifest, trees);
     check_jobs(object, manifest, trees);
     check_stopped(object);
+    for (size_t i = 0; recipe_sections[i] != NULL; i++)
+        check_recipe_section(object, recipe_sections[i]);
 }
 
 int app_settings_check(const struct object *object)

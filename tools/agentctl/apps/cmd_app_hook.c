@@ -63,7 +63,6 @@ static int read_pushed(const struct git_repo *repo, struct import *import, struc
     char name[COMMIT_TEXT + 8];
     const struct git_call find = {.args = {"rev-parse", "--verify", name}};
     const struct git_call walk = {.args = {"rev-list", "--objects", "--quiet", import->tree}};
-    struct child_result modules = {0};
     int rc = git_describe(repo, import->commit, &import->info, err);
 
     snprintf(name, sizeof name, "%s^{tree}", import->commit);
@@ -71,15 +70,6 @@ static int read_pushed(const struct git_repo *repo, struct import *import, struc
         rc = import_read_id(repo, &find, "find the pushed files", import->tree, err);
     if (rc == ERR_NONE)
         rc = git_do(repo, &walk, ERR_INVALID, err, "read the pushed files");
-    if (rc == ERR_NONE)
-        rc = import_list_submodules(repo, import->tree, &modules, err);
-    if (rc == ERR_NONE && modules.output_size > 0)
-        rc =
-            err_set(err, ERR_INVALID,
-                    "%.200s is a submodule, whose files a push does not bring. Run agentctl import "
-                    "DIR in a clone of the cluster's repository, and push that",
-                    strchr(modules.output, '\t') + 1);
-    child_result_free(&modules);
     return rc;
 }
 

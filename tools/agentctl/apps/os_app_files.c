@@ -80,7 +80,7 @@ static bool sort_files(struct child_result *listing, const json_t *named, json_t
 int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,
                     enum recipe_edition edition, json_t *files, struct err *err)
 {
-    char name[COMMIT_TEXT + IMPORT_PATH_SIZE];
+    char name[COMMIT_TEXT + IMPORT_PATH_SIZE + RECIPE_FOLDER_MAX];
     const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--long", "--full-tree", name},
                                   .output_max = IMPORT_LISTING_MAX};
     json_t *globs = recipe_list_globs(edition), *unread = json_object();
@@ -88,7 +88,7 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
     struct child_result listing;
     int rc;
 
-    snprintf(name, sizeof name, "%s:%s", tree, folder);
+    snprintf(name, sizeof name, "%.40s:%.*s", tree, IMPORT_PATH_SIZE + RECIPE_FOLDER_MAX - 1, folder);
     rc = import_run_git(repo, &call, "list the app's files", &listing, err);
     if (rc == ERR_IO && folder[0] != '\0') /* the owner has written a manifest, but no src yet */
         rc = ERR_NONE;
@@ -105,5 +105,74 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
     json_decref(unread);
     json_decref(globs);
     json_decref(named);
+    return rc;
+}
+
+static int read_part(const struct git_repo *repo, const char *tree, const char *folder,
+                     const char *part, json_t *files, struct err *err)
+{
+    json_t *inner = recipe_list_files(EDITION_CURRENT), *content;
+    char path[PATH_MAX];
+    const char *name;
+    int rc;
+
+    snprintf(path, sizeof path, "%s%s%s", folder, folder[0] != '\0' ? "/" : "", part);
+    json_object_set_new(inner, IMPORT_TOP, json_null());
+    rc = import_read_app(repo, tree, path, EDITION_CURRENT, inner, err);
+    if (rc == ERR_NONE && folder[0] == '\0' && !json_is_string(json_object_get(inner, IMPORT_TOP)))
+        rc = err_set(err, ERR_NOTFOUND,
+                     "the app has no folder %s. Correct its setting source.folder or source.frontEnd",
+                     part);
+    json_object_del(inner, IMPORT_TOP);
+    json_object_foreach(inner, name, content)
+    {
+        snprintf(path, sizeof path, "%s/%s", part, name);
+        if (json_object_set(files, path, content) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    json_decref(inner);
+    return rc;
+}
+
+int import_read_parts(const struct git_repo *repo, const char *tree, const char *folder,
+                      const struct recipe_platform *platform, json_t *files, struct err *err)
+{
+    static const char *const settings[] = {"folder", "frontEnd", NULL};
+    int rc = import_read_app(repo, tree, folder, platform->edition, files, err);
+
+    for (size_t i = 0; settings[i] != NULL && rc == ERR_NONE; i++) {
+        const char *part = recipe_read_setting(platform, settings[i]);
+
+        if (part != NULL && strcmp(part, ".") != 0)
+            rc = read_part(repo, tree, folder, part, files, err);
+    }
+    return rc;
+}
+
+int import_drop_submodules(const struct git_repo *repo, const struct import *import, bool may_skip,
+                           char tree[COMMIT_TEXT], struct err *err)
+{
+    struct child_result modules;
+    int rc = import_list_submodules(repo, import->tree, &modules, err);
+
+    memcpy(tree, import->tree, COMMIT_TEXT);
+    if (rc == ERR_NONE && modules.output_size > 0 && !may_skip)
+        rc = err_set(err, ERR_INVALID,
+                     "%.100s is a submodule, whose files a push does not bring. If the app runs "
+                     "without them, run this and push again:\n"
+                     "    ssh covey@%s settings %s set source.submodules=skip\n"
+                     "  If it needs them, run agentctl import DIR --name %s in a clone of "
+                     "covey@%s:flock.git, and push that",
+                     strchr(modules.output, '\t') + 1, import->platform.host, import->name,
+                     import->name, import->platform.host);
+    for (size_t at = 0; rc == ERR_NONE && at < modules.output_size;) {
+        const struct git_change removal = {.path = strchr(modules.output + at, '\t') + 1};
+        char before[COMMIT_TEXT];
+
+        memcpy(before, tree, COMMIT_TEXT);
+        rc = git_change_tree(repo, before, &removal, 1, tree, err);
+        at += strlen(modules.output + at) + 1;
+    }
+    child_result_free(&modules);
     return rc;
 }

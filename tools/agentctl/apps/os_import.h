@@ -19,6 +19,7 @@ struct import {
     char precedes[COMMIT_TEXT]; /* the commit that it replaces, if that descends from it; or "" */
     struct git_commit info;
     struct recipe_platform platform;
+    const char *settings; /* replaces settings.yaml, and only the manifest is wanted; or NULL */
     bool converts;    /* an edited manifest becomes a generated one and settings */
     bool is_rollback; /* only the manifest is wanted, and only if it is Covey's */
 };
@@ -32,6 +33,7 @@ struct import_changes {
     bool awaits_upgrade; /* it gets the manifest of release 0.4 */
     char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 5 * COMMIT_TEXT];
     char source[IMPORT_PATH_SIZE], manifest_path[DESIRED_PATH_MAX], settings_path[DESIRED_PATH_MAX];
+    char tree[COMMIT_TEXT]; /* the app's files without its submodules */
     char steps_path[DESIRED_PATH_MAX];
     struct text manifest, settings, steps;
 };
@@ -63,6 +65,16 @@ int import_read_texts(const struct git_repo *repo, const char *tree, const char 
  * content no rule needs, or that are too large, count as empty. */
 int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,
                     enum recipe_edition edition, json_t *files, struct err *err);
+
+/* The same, and it also adds those of the folders that the app's settings name. Errors: also
+ * ERR_NOTFOUND if @folder is IMPORT_TOP and lacks one. */
+int import_read_parts(const struct git_repo *repo, const char *tree, const char *folder,
+                      const struct recipe_platform *platform, json_t *files, struct err *err);
+
+/* Sets @tree to the files of @import without its submodules. Errors: ERR_INVALID (it has one, and
+ * !@may_skip), and those of Git. */
+int import_drop_submodules(const struct git_repo *repo, const struct import *import, bool may_skip,
+                           char tree[COMMIT_TEXT], struct err *err);
 
 /* os_steps.c: adds the file of earlier release steps to @changes, if the app needs one. Errors:
  * those of Git and of desired_parse. */

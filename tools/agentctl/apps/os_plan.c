@@ -44,6 +44,17 @@ static int parse_file(struct planner *p, const char *path, const struct tree_doc
                       json_string_length(json_object_get(p->files, path)), documents, err);
 }
 
+/* NULL also if it is not valid, as it can be in a clone. Such a commit is refused later. */
+static const struct tree_node *find_section(const struct planner *p, const char *name)
+{
+    const struct tree_node *section = tree_get(tree_get(p->settings, "spec"), name);
+
+    for (const struct tree_node *entry = patch_first(section); entry != NULL; entry = entry->next)
+        if (entry->key == NULL || recipe_keys_check_value(name, entry->key, entry, NULL) != ERR_NONE)
+            return NULL;
+    return section;
+}
+
 static int read_cluster(struct planner *p, struct err *err)
 {
     const struct tree_document *manifest = NULL, *settings = NULL;
@@ -52,6 +63,9 @@ static int read_cluster(struct planner *p, struct err *err)
 
     p->files = json_pack("{s:n, s:n}", p->changes->manifest_path, p->changes->settings_path);
     rc = import_read_files(p->repo, p->head, IMPORT_TOP, p->files, err);
+    if (rc == ERR_NONE && p->import->settings != NULL &&
+        json_object_set_new(p->files, p->changes->settings_path, json_string(p->import->settings)) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     p->manifest = member_string(p->files, p->changes->manifest_path);
     if (rc == ERR_NONE)
         rc = parse_file(p, p->changes->manifest_path, &manifest, err);
@@ -60,6 +74,8 @@ static int read_cluster(struct planner *p, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     p->settings = settings_find(settings);
+    p->platform.processes = find_section(p, "processes");
+    p->platform.source = find_section(p, "source");
     first = settings_find_target(manifest, "workloads", p->import->name);
     p->has_data =
         first != NULL && strcmp(tree_text(tree_get(first, "spec"), "data"), "scratch") != 0;
@@ -83,7 +99,7 @@ static int read_version(const struct planner *p, const char *tree, const char *f
     version->files = recipe_list_files(p->platform.edition);
     json_object_set_new(version->files, IMPORT_TOP, json_null());
     json_object_set_new(version->files, "cluster.yaml", json_null());
-    rc = import_read_app(p->repo, tree, folder, p->platform.edition, version->files, err);
+    rc = import_read_parts(p->repo, tree, folder, &p->platform, version->files, err);
     if (rc != ERR_NONE ||
         recipe_plan(version->files, &p->platform, &version->plan, &version->why) != ERR_NONE)
         return rc;
@@ -103,14 +119,11 @@ static void free_version(struct version *version)
 
 static void print_notes(const struct planner *p)
 {
-    struct text named = {0}, notes = {0};
+    struct text notes = {0};
 
-    link_advice_name_host(text_of(&p->next.plan.notes), p->platform.host, p->import->name, &named);
-    link_advice_fill(text_of(&named), p->import->name,
-                     member_string(p->files, p->changes->settings_path), &notes);
-    print_prefixed(VERDICT_PREFIX,
-                   text_of(named.failed || notes.failed ? &p->next.plan.notes : &notes));
-    text_free(&named);
+    link_advice_complete(text_of(&p->next.plan.notes), p->platform.host, p->import->name,
+                         member_string(p->files, p->changes->settings_path), &notes);
+    print_prefixed(VERDICT_PREFIX, text_of(notes.failed ? &p->next.plan.notes : &notes));
     text_free(&notes);
 }
 
@@ -139,12 +152,12 @@ static void take_manifest(struct planner *p)
 
     if (is_changed || strcmp(notes, text_of(&p->old.plan.notes)) != 0)
         print_notes(p);
+    text_put(&changes->manifest, "%s", text_of(&p->next.manifest));
     if (!is_changed)
         return;
     if (!changes->is_converted)
         fprintf(stderr, VERDICT_PREFIX "%s %s (%s)\n", changes->is_first ? "wrote" : "updated",
                 changes->manifest_path, p->next.plan.language);
-    text_put(&changes->manifest, "%s", p->next.manifest.data);
     add_file(changes, changes->manifest_path, &changes->manifest);
 }
 
@@ -319,7 +332,7 @@ static int plan_kept(struct planner *p, struct err *err)
         fprintf(stderr,
                 VERDICT_PREFIX "note: to let %s follow the app and keep your edits, convert it: "
                                "ssh covey@%s config %s convert, or agentctl import DIR --convert\n",
-                path, p->platform.host[0] != '\0' ? p->platform.host : "PI", p->import->name);
+                path, p->platform.host[0] != '\0' ? p->platform.host : EXAMPLE_HOST, p->import->name);
     if (omits_release(p))
         return err_set(err, ERR_CONFLICT,
                        "the Procfile's release step would not run, because your own manifest of "
@@ -393,7 +406,7 @@ static int plan_update(struct planner *p, struct err *err)
 
     if (rc != ERR_NONE)
         return rc;
-    p->changes->is_unchanged = member_is(p->old.files, IMPORT_TOP, p->import->tree);
+    p->changes->is_unchanged = member_is(p->old.files, IMPORT_TOP, p->changes->tree);
     if (state == GENERATED_EDITED)
         return err_set(err, ERR_CONFLICT,
                        "%s was edited, and generating it again would lose that. Undo the edit and "
@@ -411,6 +424,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
                         .changes = changes,
                         .platform = import->platform};
     struct sources sources = {0};
+    bool brings_code = !import->is_rollback && import->settings == NULL;
     int rc;
 
     *changes = (struct import_changes){.count = 1};
@@ -419,10 +433,12 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     settings_path(import->name, changes->settings_path);
     snprintf(changes->message, sizeof changes->message, "Deploy %s: %s\n\n" IMPORT_TRAILER ": %s",
              import->name, import->info.subject, import->commit);
-    changes->list[0] = (struct git_change){.path = changes->source, .tree = import->tree};
+    changes->list[0] = (struct git_change){.path = changes->source, .tree = changes->tree};
     rc = read_cluster(&p, err);
     if (rc == ERR_NONE)
-        rc = read_version(&p, import->tree, IMPORT_TOP, &p.next, err);
+        rc = import_drop_submodules(repo, import, recipe_read_setting(&p.platform, "submodules") != NULL, changes->tree, err);
+    if (rc == ERR_NONE)
+        rc = read_version(&p, changes->tree, IMPORT_TOP, &p.next, err);
     if (rc == ERR_NONE && strstr(member_string(p.next.files, "cluster.yaml"), "covey.dev/") != NULL)
         rc = err_set(err, ERR_INVALID,
                      "this is a cluster's repository, not an app: push it to flock.git");
@@ -433,7 +449,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
                                                          : plan_first(&p, err);
     if (changes->manifest.failed || changes->settings.failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && !import->is_rollback)
+    if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && brings_code)
         rc = import_add_steps(repo, head, import, changes, err);
     if (rc == ERR_NONE && changes->awaits_upgrade && !p.next.plan.scratch)
         fprintf(stderr,

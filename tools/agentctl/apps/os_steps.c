@@ -55,7 +55,7 @@ int import_add_steps(const struct git_repo *repo, const char *head, const struct
 {
     struct desired *next = NULL;
     struct git_steps steps;
-    int rc = git_find_steps(repo, head, import->name, import->tree, import->precedes[0] != '\0',
+    int rc = git_find_steps(repo, head, import->name, changes->tree, import->precedes[0] != '\0',
                             &steps, err);
 
     if (rc != ERR_NONE || steps.count == 0)

@@ -7,6 +7,7 @@
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/os_import.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/manifest/setting.h"
 
 static bool is_generated(const char *text)
 {
@@ -36,6 +37,11 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     snprintf(manifest->head, sizeof manifest->head, "%s", member_string(now, "commit"));
     manifest->change = find_change(member_string(json_object_get(then, "files"), path),
                                    member_string(json_object_get(now, "files"), path));
+    settings_path(manifest->app, path);
+    if (manifest->change != MANIFEST_CONVERTED &&
+        !setting_agree_for_recipe(member_string(json_object_get(then, "files"), path),
+                                  member_string(json_object_get(now, "files"), path)))
+        manifest->change = MANIFEST_RECONFIGURED;
     json_decref(then);
     json_decref(now);
     return rc;
@@ -60,7 +66,7 @@ int rollback_manifest_generate(const struct context *context,
         rc = ERR_NONE;
     } else if (rc != ERR_NONE) {
         err_wrap(err, "nothing was changed, because that release needs a new manifest");
-    } else if (changes.manifest.size > 0) {
+    } else if (changes.manifest.size > 0 && (changes.count > 1 || manifest->change == MANIFEST_RECONFIGURED)) {
         *body = json_pack("{s:s}", "manifest", changes.manifest.data);
         if (*body == NULL)
             rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

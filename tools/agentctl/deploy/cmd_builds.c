@@ -168,7 +168,7 @@ static bool has_failed(const json_t *item, const char *workload)
 }
 
 void builds_print_failure(const struct context *context, const char *node, const char *workload,
-                          const char *prefix)
+ const char *prefix, struct text *output)
 {
     json_t *list = fetch_list(context, node, NULL), *log;
     const json_t **items = sort_items(list);
@@ -179,6 +179,7 @@ void builds_print_failure(const struct context *context, const char *node, const
     log = items != NULL && items[i] != NULL ? fetch_log(context, items[i], NULL) : NULL;
     if (log != NULL) {
         print_last_lines(member_string(log, "log"), prefix);
+        text_put(output, "%s", member_string(log, "log"));
         fprintf(stderr, "%sthe whole log: agentctl builds %.8s --node %s\n", prefix,
                 member_string(items[i], "id"), node);
         fprintf(stderr, "%sto try it again unchanged: git commit --allow-empty, and push\n",

@@ -8,6 +8,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/builds.h"
 #include "tools/agentctl/deploy/progress/earlier_agent.h"
+#include "tools/agentctl/deploy/progress/remedies.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/repeats.h"
@@ -138,8 +139,8 @@ const char *verdict_replaced(const json_t *status, const char *commit)
 
 /* ---- the report of a failure ---- */
 
-/* The texts of the last LOG_LINES lines of @page that were written before @until. */
-static json_t *select_lines(char *page, int64_t until)
+/* The texts of the last LOG_LINES lines of @page that were written before @until. Earlier ones are appended to @output too. */
+static json_t *select_lines(char *page, int64_t until, struct text *output)
 {
     json_t *texts = json_array();
     const char *json;
@@ -154,6 +155,8 @@ static json_t *select_lines(char *page, int64_t until)
         json_decref(line);
     }
     repeats_remove(texts);
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        text_put(output, "%s\n", json_string_value(json_array_get(texts, i)));
     while (json_array_size(texts) > LOG_LINES)
         json_array_remove(texts, 0);
     return texts;
@@ -170,8 +173,8 @@ void verdict_put_log_line(const char *prefix, const char *at, const char *end, s
     text_put(out, "\n");
 }
 
-bool verdict_print_log(const struct context *context, const char *log, const char *node,
-                       int64_t since, int64_t until, const char *prefix)
+static bool quote_log(const struct context *context, const char *log, const char *node,
+                       int64_t since, int64_t until, const char *prefix, struct text *output)
 {
     int name_len = (int)strcspn(log, "_"); /* the second process of an instance is "web.0_" */
     char path[512], text[ERR_TEXT_MAX];
@@ -192,7 +195,7 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
         fprintf(stderr, "%sits log cannot be read: %s\n", prefix, err.text);
         return true;
     }
-    lines = select_lines(page, until);
+    lines = select_lines(page, until, output);
     if (json_array_size(lines) > 0)
         fprintf(stderr, "%sthe last log lines of %.*s on %s:\n", prefix, name_len, log, node);
     json_array_foreach(lines, i, line)
@@ -208,7 +211,17 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
     return i > 0;
 }
 
-static void print_log(const struct context *context, const json_t *failure, const char *prefix)
+bool verdict_print_log(const struct context *context, const char *log, const char *node,
+                       int64_t since, int64_t until, const char *prefix)
+{
+    struct text output = {0};
+    bool has_lines = quote_log(context, log, node, since, until, prefix, &output);
+
+    text_free(&output);
+    return has_lines;
+}
+
+static void print_log(const struct context *context, const json_t *failure, const char *prefix, struct text *output)
 {
     const char *log = member_string(failure, "log");
     /* No older version writes to the log of a release step, which has ended and so has flushed. */
@@ -216,8 +229,8 @@ static void print_log(const struct context *context, const json_t *failure, cons
     int64_t until = is_step ? INT64_MAX : member_time(failure, "until");
 
     if (log[0] != '\0' && !member_is(failure, "code", "Start") &&
-        !verdict_print_log(context, log, member_string(failure, "node"),
-                           member_time(failure, "since"), until, prefix) &&
+        !quote_log(context, log, member_string(failure, "node"),
+                           member_time(failure, "since"), until, prefix, output) &&
         !is_step)
         fprintf(stderr,
                 "%sno log lines of this version were found. If it prints any, flush standard "
@@ -316,8 +329,8 @@ static void warn_of_silent_nodes(const json_t *status, const char *commit, const
     }
 }
 
-static void print_cause(const struct context *context, const json_t *record, const char *label,
-                        const char *prefix)
+/* Appends the log of what has failed to @output. */
+static void print_cause(const struct context *context, const json_t *record, const char *label, const char *prefix, struct text *output)
 {
     const json_t *cause = json_object_get(record, "cause");
 
@@ -327,10 +340,10 @@ static void print_cause(const struct context *context, const json_t *record, con
         fprintf(stderr,
                 "%s%sthe changes of commit %.10s were not ready in time: see agentctl events\n",
                 prefix, label, member_string(record, "commit"));
-    print_log(context, cause, prefix);
+    print_log(context, cause, prefix, output);
     if (member_is(cause, "code", "Build"))
         builds_print_failure(context, member_string(cause, "node"),
-                             member_string(cause, "workload"), prefix);
+                             member_string(cause, "workload"), prefix, output);
     print_earlier(context, record, prefix);
     failed_data_print(context, record, prefix);
 }
@@ -340,6 +353,7 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
     json_t *status = client_get(context, "/v1/status", NULL);
     const json_t *cause = json_object_get(record, "cause");
     const char *commit = member_string(record, "commit");
+    struct text output = {0};
 
     switch (verdict_read(record)) {
     case VERDICT_REFUSED:
@@ -354,17 +368,20 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
                 prefix, commit, member_string(record, "replacedBy"), member_string(record, "app"));
         break;
     case VERDICT_UNHEALTHY:
-        print_cause(context, record, VERDICT_UNHEALTHY_TEXT, prefix);
+        print_cause(context, record, VERDICT_UNHEALTHY_TEXT, prefix, &output);
         fprintf(stderr,
                 "%scommit %.10s stays applied, and may still become ready. See agentctl status, "
                 "and push a fix\n",
                 prefix, commit);
         break;
     default:
-        print_cause(context, record, VERDICT_FAILED_TEXT, prefix);
+        print_cause(context, record, VERDICT_FAILED_TEXT, prefix, &output);
         if (member_true(record, "current"))
             print_outcome(context, status, record, prefix);
         warn_of_silent_nodes(status, commit, prefix);
+        if (member_true(record, "current"))
+            remedies_print(context, status, record, output.size > 0 ? output.data : "", prefix);
     }
+    text_free(&output);
     json_decref(status);
 }

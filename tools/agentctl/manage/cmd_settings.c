@@ -5,6 +5,7 @@
 
 #include "agent/desired/policy/policy.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/apps/os_import.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/apps/change/first_push.h"
@@ -20,6 +21,7 @@ struct assignment {
 };
 
 struct request {
+    const struct context *context;
     const char *app;
     char path[DESIRED_PATH_MAX]; /* of its settings */
     json_t *before;              /* the answer to GET /v1/files */
@@ -64,7 +66,7 @@ static int check_object(const struct setting *setting, const char *generated, st
     struct arena arena = {0};
     int rc;
 
-    if (generated[0] == '\0' || name == NULL || strcmp(section, "jobs") == 0)
+    if (generated[0] == '\0' || name == NULL || strcmp(section, "jobs") == 0 || setting_is_for_recipe(setting))
         return ERR_NONE;
     rc = tree_parse(&arena, "the manifest", generated, strlen(generated), &document, err);
     if (rc == ERR_NONE && settings_find_target(document, section, name) == NULL) {
@@ -117,6 +119,30 @@ static int check_job(const struct request *r, const struct setting *setting, con
     return rc;
 }
 
+/* Adds the manifest that a push of the app's files in @base would generate with @settings. */
+static int generate_again(const struct request *r, const json_t *base, const char *settings,
+                          struct err *err)
+{
+    const char *commit = member_string(base, "commit");
+    struct import import = {.name = r->app, .settings = settings};
+    struct import_changes changes = {0};
+    int rc = apps_plan_push(r->context, commit, commit, &import, &changes, err);
+
+    if (rc == ERR_NONE && json_object_set_new(r->files, changes.manifest_path,
+                                              json_string(changes.manifest.data)) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    import_changes_free(&changes);
+    return rc;
+}
+
+static bool changes_recipe(const struct request *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (setting_is_for_recipe(&r->assignments[i].setting))
+            return true;
+    return false;
+}
+
 /* Fills the files of the struct request @editor, on top of @base. */
 static int edit_settings(void *editor, json_t *base, struct err *err)
 {
@@ -134,6 +160,8 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
         rc = check_job(r, &r->assignments[i].setting, file.data, err);
     if (rc == ERR_NONE && json_object_set_new(r->files, r->path, json_string(file.data)) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && generated[0] != '\0' && changes_recipe(r))
+        rc = generate_again(r, base, file.data, err);
     text_free(&file);
     return rc;
 }
@@ -213,7 +241,7 @@ static int commit_request(const struct context *context, struct request *r, cons
 static int open_request(const struct context *context, const char *app, bool may_begin,
                         struct request *r, struct err *err)
 {
-    *r = (struct request){.app = app, .files = json_object()};
+    *r = (struct request){.context = context, .app = app, .files = json_object()};
     settings_path(app, r->path);
     r->desired = fetch_desired(context, "/v1/files?rev=branch", &r->before, err);
     if (r->desired == NULL && err->code != ERR_NOTFOUND)
@@ -327,6 +355,15 @@ const struct command settings_command = {
             "KEY is a field of the app's first workload or of its Route, with dots between\n"
             "the names. Another process is workloads.APP-TYPE.FIELD, and a scheduled job is\n"
             "jobs.NAME.FIELD. A job runs with the app's folder, variables and data.\n\n"
+            "These keys say what Covey cannot find in the app's files:\n"
+            "  processes.TYPE     a line of a Procfile: web, release, static, php or a worker\n"
+            "  source.folder      the folder of the program\n"
+            "  source.frontEnd    the folder of its front end, or null\n"
+            "  source.version     the version of its language\n"
+            "  source.install     the command that installs its Python or Node.js packages\n"
+            "  source.build       the command that builds it after that\n"
+            "  source.proxy       true, if it listens only on localhost\n"
+            "  source.submodules  skip, to leave them out\n\n"
             "VALUE is text, a list such as a,b, or YAML in brackets or braces. A command is\n"
             "a line for bash. null removes a generated field, and unset brings it back.\n"
             "Packages are added to those that are set.\n\n"
@@ -335,6 +372,7 @@ const struct command settings_command = {
                 "  agentctl settings shop set readinessProbe.httpGet.path=/health\n"
                 "  agentctl settings shop set packages=imagemagick,ffmpeg\n"
                 "  agentctl settings shop set jobs.mail.schedule=@daily jobs.mail.command=./mail\n"
+                "  agentctl settings shop set processes.worker='celery -A shop worker'\n"
                 "  agentctl settings shop unset jobs.mail\n",
     .options = options,
     .run = cmd_settings,

@@ -21,4 +21,8 @@ extern const int language_0_4_file_count, toolchain_0_4_file_count;
 extern const struct embedded_file catalog_files[];
 extern const int catalog_file_count;
 
+/* provisioning/languages/failures.yaml */
+extern const struct embedded_file language_failure_files[];
+extern const int language_failure_file_count;
+
 #endif

@@ -50,16 +50,38 @@ void link_advice_fill(const char *notes, const char *app, const char *settings, 
     }
 }
 
+/* Where the app's name stands in a @command that follows the host, or NULL. */
+static const char *find_app_name(const char *command)
+{
+    if (text_starts_with(command, ":APP"))
+        return command + 1;
+    if (*command != ' ')
+        return NULL;
+    command += 1 + strcspn(command + 1, " \n");
+    return text_starts_with(command, " APP") ? command + 1 : NULL;
+}
+
 void link_advice_name_host(const char *notes, const char *host, const char *app, struct text *out)
 {
     for (const char *found; (found = strstr(notes, LOGIN "PI")) != NULL;) {
         text_put(out, "%.*s" LOGIN "%s", (int)(found - notes), notes,
-                 host[0] != '\0' ? host : "PI");
+                 host[0] != '\0' ? host : EXAMPLE_HOST);
         notes = found + strlen(LOGIN "PI");
-        if (text_starts_with(notes, ":APP")) {
-            text_put(out, ":%s", app);
-            notes += strlen(":APP");
+        found = find_app_name(notes);
+        if (found != NULL) {
+            text_put(out, "%.*s%s", (int)(found - notes), notes, app);
+            notes = found + strlen("APP");
         }
     }
     text_put(out, "%s", notes);
+}
+
+void link_advice_complete(const char *notes, const char *host, const char *app,
+                          const char *settings, struct text *out)
+{
+    struct text named = {0};
+
+    link_advice_name_host(notes, host, app, &named);
+    link_advice_fill(named.size > 0 && !named.failed ? named.data : notes, app, settings, out);
+    text_free(&named);
 }

@@ -9,8 +9,14 @@
  * @settings, the text of its settings.yaml, has already. */
 void link_advice_fill(const char *notes, const char *app, const char *settings, struct text *out);
 
-/* Appends @notes with @host in "covey@PI", and with @app in "covey@PI:APP". An empty @host
- * stays a placeholder. */
+#define EXAMPLE_HOST "pi1.local" /* as in the manual; for where no Pi can be asked for its name */
+
+/* Appends @notes with @host in "covey@PI", and with @app in "covey@PI:APP" and in "covey@PI COMMAND
+ * APP". @host may be empty. */
 void link_advice_name_host(const char *notes, const char *host, const char *app, struct text *out);
+
+/* Does both. */
+void link_advice_complete(const char *notes, const char *host, const char *app,
+                          const char *settings, struct text *out);
 
 #endif

@@ -1,13 +1,10 @@
 #include "tools/agentctl/manifest/recipe.h"
 
-#include <ctype.h>
 #include <string.h>
 
-#include "proto/base/unicode.h"
 #include "tools/agentctl/manifest/recipe_inside.h"
 
-#define TYPE_MAX 20
-#define TYPE_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+#define ONLY_PROGRAM "./.web" /* a link to the only program that the build has made */
 
 static const struct edition editions[] = {
     [EDITION_CURRENT] = {language_files, toolchain_files, &language_file_count,
@@ -178,106 +175,13 @@ int recipe_apply_matching(struct app *app, const struct tree_node *rule, struct 
     return rc;
 }
 
-/* ---- the processes ---- */
-
-/* piku's types, which a recipe reads or which Covey lacks, and Heroku's interactive one. */
-static bool is_other_type(const char *type)
-{
-    static const char *const others[] = {"wsgi", "static", "php", "preflight", "console", NULL};
-
-    return text_list_has(others, type) || strncmp(type, "cron", 4) == 0;
-}
-
-static bool has_type(const struct app *app, const char *type)
-{
-    if (strcmp(type, "web") == 0)
-        return app->web.size > 0;
-    if (strcmp(type, "release") == 0)
-        return app->plan->release.size > 0;
-    return json_object_get(app->plan->workers, type) != NULL;
-}
-
-static void warn_of_mistakes(struct app *app, const char *line, int number, const char *type)
-{
-    if (has_type(app, type))
-        text_put(&app->plan->notes,
-                 "warning: Procfile:%d: this line replaces an earlier %s line, which does not run. "
-                 "Remove one, or %s\n",
-                 number, type,
-                 strcmp(type, "release") == 0 ? "join them with &&" : "give it another type");
-    if (memmem(line, strcspn(line, "\n"), NO_BREAK_SPACE, strlen(NO_BREAK_SPACE)) != NULL)
-        text_put(&app->plan->notes,
-                 "warning: Procfile:%d: this line has a no-break space (U+00A0), which counts as "
-                 "part of a word. Type its spaces again\n",
-                 number);
-}
-
-static int add_process(struct app *app, const char *line, int number, struct err *err)
-{
-    struct recipe_plan *plan = app->plan;
-    size_t length = strspn(line, TYPE_BYTES);
-    const char *colon = line + length + strspn(line + length, " \t");
-    const char *command = *colon == ':' ? colon + 1 + strspn(colon + 1, " \t") : "";
-    size_t size = strcspn(command, "\n");
-    char type[TYPE_MAX + 1] = "";
-    json_t *text = json_stringn(command, size);
-    int rc = ERR_NONE;
-
-    for (size_t i = 0; i < length && i < TYPE_MAX; i++)
-        type[i] = (char)(line[i] == '_' ? '-' : tolower((unsigned char)line[i]));
-    warn_of_mistakes(app, line, number, type);
-    if (length == 0 || length > TYPE_MAX || size == 0 || text == NULL) {
-        rc = err_set(err, ERR_INVALID,
-                     "Procfile:%d: expected \"TYPE: COMMAND\" in UTF-8, such as \"web: ./server\"",
-                     number);
-    } else if (strcmp(type, "web") == 0 || strcmp(type, "release") == 0) {
-        struct text *target = type[0] == 'w' ? &app->web : &plan->release;
-        text_truncate(target, 0);
-        text_append(target, command, size);
-    } else if (!is_other_type(type)) {
-        json_object_set(plan->workers, type, text);
-    } else if (strchr("ws", type[0]) == NULL && strcmp(type, "php") != 0) {
-        text_put(&plan->notes, "warning: Procfile:%d: Covey does not run the type %s\n", number,
-                 type);
-    }
-    json_decref(text);
-    if (json_object_size(plan->workers) > RECIPE_PROCESSES_MAX)
-        return err_set(err, ERR_LIMIT, "Procfile: more than %d processes", RECIPE_PROCESSES_MAX);
-    return rc;
-}
-
-static int read_procfile(struct app *app, struct err *err)
-{
-    const char *line = json_string_value(json_object_get(app->files, PROCFILE));
-    int rc = ERR_NONE;
-
-    if (line != NULL)
-        line += utf8_bom_length(line, strlen(line));
-    /* It reads on after a bad line, so that a release step below it is not overlooked. */
-    for (int number = 1;
-         line != NULL && json_object_size(app->plan->workers) <= RECIPE_PROCESSES_MAX; number++) {
-        int line_rc = ERR_NONE;
-
-        line += strspn(line, " \t");
-        if (strchr("#\n", *line) == NULL) /* nor the end */
-            line_rc = add_process(app, line, number, rc == ERR_NONE ? err : NULL);
-        rc = rc != ERR_NONE ? rc : line_rc;
-        line = strchr(line, '\n');
-        if (line != NULL)
-            line++;
-    }
-    return rc;
-}
-
 /* ---- the recipe ---- */
 
 /* The rule that gives the web command, or NULL. */
 static const struct tree_node *choose_web(const struct app *app, struct match *match)
 {
-    bool has_process = app->web.size > 0 || json_object_size(app->plan->workers) > 0;
-
     for (const struct tree_node *rule = rule_first(app->recipe, "web"); rule; rule = rule->next)
-        if (rule_matches(app, rule, match) && (!has_process || strcmp(match->path, PROCFILE) == 0))
+        if (rule_matches(app, rule, match) && (!app->names_processes || strcmp(match->path, PROCFILE) == 0))
             return rule;
     return NULL;
 }
@@ -296,7 +200,8 @@ static int follow_web(struct app *app, const struct tree_node *rule, const struc
     }
     if (rc != ERR_NONE || !is_worker)
         return rc;
-    if (json_object_set_new(app->plan->workers, "worker", json_string(app->plan->web.data)) != 0)
+    if (json_object_size(app->plan->workers) == 0 &&
+ json_object_set_new(app->plan->workers, "worker", json_string(app->plan->web.data)) != 0)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     text_truncate(&app->plan->web, 0);
     return ERR_NONE;
@@ -317,6 +222,16 @@ static int follow_steps(struct app *app, struct err *err)
     return rc;
 }
 
+static void link_only_program(struct recipe_plan *plan, const char *programs)
+{
+    const char *remedy = plan->edition == EDITION_0_4 ? ". Add a Procfile with the line web: COMMAND" : "";
+
+    text_put(&plan->script,
+             "set -- $(%s)\n[ $# = 1 ] || { echo \"cannot tell what to run: the build made $# "
+             "programs ($*)%s\"; exit 1; }\nln -s \"$1\" .web\n",
+             programs, remedy);
+}
+
 /* ERR_NOTFOUND, without a message and with the plan unchanged: it cannot tell what to run. */
 static int follow_recipe(struct app *app, struct err *err)
 {
@@ -326,9 +241,13 @@ static int follow_recipe(struct app *app, struct err *err)
     const struct tree_node *web = choose_web(app, &match);
     const char *programs = rule_text(recipe, "programs");
     bool is_known = web != NULL || app->web.size > 0 || json_object_size(plan->workers) > 0;
+    const char *procfile = json_string_value(json_object_get(app->files, PROCFILE));
+    bool runs_only_program = programs != NULL && web == NULL && !app->names_processes;
+    bool names_only_program = programs != NULL && plan->edition == EDITION_CURRENT &&
+                              procfile != NULL && strstr(procfile, ONLY_PROGRAM) != NULL;
     int rc;
 
-    if (!is_known && programs == NULL)
+    if (!is_known && !runs_only_program)
         return ERR_NOTFOUND;
     plan->language = tree_text(recipe, "name");
     plan->path = rule_first(recipe, "path");
@@ -337,7 +256,7 @@ static int follow_recipe(struct app *app, struct err *err)
     add_variables(plan, recipe);
     if (rule_text(recipe, "toolchain") != NULL)
         recipe_choose_toolchain(app);
-    if (!is_known)
+    if (runs_only_program || names_only_program)
         text_put(&plan->script, "touch \"$TMPDIR/start\"\n");
     rc = follow_steps(app, err);
     if (rc == ERR_NONE)
@@ -348,14 +267,10 @@ static int follow_recipe(struct app *app, struct err *err)
         rc = recipe_apply_matching(app, rule_first(app->common, "rules"), err);
     if (plan->script.size == 0)
         text_put(&plan->script, "true # there is nothing to compile\n");
-    if (!is_known) {
-        text_put(&plan->script,
-                 "set -- $(%s)\n[ $# = 1 ] || { echo \"cannot tell what to run: the build made $# "
-                 "programs ($*). Add a Procfile with the line web: COMMAND\"; exit 1; }\n"
-                 "ln -s \"$1\" .web\n",
-                 programs);
-        text_put(&plan->web, "./.web");
-    }
+    if (runs_only_program || names_only_program)
+        link_only_program(plan, programs);
+    if (runs_only_program)
+        text_put(&plan->web, ONLY_PROGRAM);
     return rc;
 }
 
@@ -405,6 +320,10 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
     rc = recipe_apply_matching(app, rule_first(app->common, "unclear"), err);
     if (rc != ERR_NONE)
         return rc;
+    if (app->plan->edition == EDITION_CURRENT && !app->plan->has_0_5)
+        return err_set(err, ERR_INVALID,
+                       "Covey cannot tell what to run. Commit a Procfile with the line \"web: "
+                       "COMMAND\", or name the command as above and push again");
     text_put(&app->plan->notes, "It looked for:\n%s", sought->failed ? "" : sought->data);
     return err_set(err, ERR_INVALID,
                    "Covey cannot tell what to run. Commit a file named Procfile with a line such "
@@ -413,12 +332,15 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
 
 static int prepare_app(struct app *app, struct err *err)
 {
+    int rc;
+
     if (app->files == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (app->plan->edition == EDITION_0_4)
         return ERR_NONE;
     app->common = load_recipe(&app->plan->arena, app->edition->common, err);
-    return app->common != NULL ? recipe_decode_files(app, err) : ERR_NOMEM;
+    rc = app->common != NULL ? recipe_decode_files(app, err) : ERR_NOMEM;
+    return rc == ERR_NONE ? recipe_merge_processes(app, err) : rc;
 }
 
 static bool lacks_memory(const struct recipe_plan *plan)
@@ -443,7 +365,7 @@ int recipe_plan_folder(json_t *files, const struct recipe_platform *platform, bo
         .edition = platform->edition, .has_0_5 = platform->has_0_5, .workers = json_object()};
     rc = prepare_app(&app, err);
     if (rc == ERR_NONE)
-        rc = read_procfile(&app, err);
+        rc = recipe_read_processes(&app, err);
     if (rc == ERR_NONE)
         rc = recipe_apply_matching(&app, rule_first(app.common, "mistakes"), err);
     if (rc == ERR_NONE)
@@ -478,7 +400,7 @@ static int add_proxy(struct app *app, struct err *err)
     return apply_rule(app, rule, &none, err);
 }
 
-int recipe_plan(const json_t *files, const struct recipe_platform *platform,
+static int plan_app(const json_t *files, const struct recipe_platform *platform, const struct recipe_plan *layout,
                 struct recipe_plan *plan, struct err *err)
 {
     struct recipe_plan search = {.edition = platform->edition}; /* outlasts a replaced @plan */
@@ -492,15 +414,51 @@ int recipe_plan(const json_t *files, const struct recipe_platform *platform,
         return rc;
     top.files = json_copy(top.originals);
     if (prepare_app(&top, NULL) == ERR_NONE)
-        rc = recipe_plan_parts(&top, rc, plan, err);
+        rc = recipe_plan_parts(&top, layout, rc, plan, err);
     top.plan = plan;
     if (rc == ERR_NONE)
         rc = add_proxy(&top, err);
+    else if (rc == ERR_INVALID && !platform->has_0_5)
+        (void)recipe_apply_matching(&top, rule_first(top.common, "refused"), NULL);
     if (rc == ERR_NOMEM || lacks_memory(plan))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     json_decref(top.files);
     recipe_plan_free(&search);
     return rc;
+}
+
+int recipe_plan(const json_t *files, const struct recipe_platform *platform,
+                struct recipe_plan *plan, struct err *err)
+{
+    struct recipe_platform plain = *platform;
+    struct recipe_plan layout = {0};
+    bool has_layout;
+    int rc;
+
+    /* With a command from the settings, every folder would look like the app's program. */
+    plain.processes = NULL;
+    has_layout = platform->processes != NULL &&
+                 plan_app(files, &plain, NULL, &layout, NULL) == ERR_NONE && layout.runs_in_folder;
+    rc = plan_app(files, platform, has_layout ? &layout : NULL, plan, err);
+    recipe_plan_free(&layout);
+    return rc;
+}
+
+void recipe_explain_failure(json_t *logs, struct text *notes)
+{
+    const struct recipe_platform platform = {0};
+    struct recipe_plan plan = {0};
+    struct app app = {.files = logs, .platform = &platform, .plan = &plan};
+    const struct tree_node *step = NULL;
+    struct match match;
+
+    app.common = load_recipe(&plan.arena, language_failure_files, NULL);
+    if (rule_match_first(&app, rule_first(app.common, "detect"), &match) != NULL)
+        step = rule_first(app.common, "failures");
+    for (; step != NULL; step = step->next) {
+        add_lines(notes, rule_text(rule_match_first(&app, step->first, &match), "note"), &match);
+    }
+    recipe_plan_free(&plan);
 }
 
 void recipe_plan_free(struct recipe_plan *plan)

@@ -5,12 +5,11 @@
 
 #include <jansson.h>
 
-#include "agent/desired/yaml/tree.h"
+#include "agent/desired/settings/recipe_keys.h"
 #include "proto/base/text.h"
 
 #define RECIPE_PROCESSES_MAX 16 /* of a Procfile */
 #define RECIPE_FOLDERS_MAX 16   /* in which a back end is looked for */
-#define RECIPE_FOLDER_MAX 40    /* bytes of such a folder's name, terminating zero included */
 #define RECIPE_HOST_MAX 80
 
 /* Whose recipes and manifest are used. What EDITION_0_4 yields must never change, which
@@ -23,6 +22,7 @@ struct recipe_platform {
     enum recipe_edition edition;
     bool has_0_5;               /* a Pi runs that release, which knows no current copies */
     char host[RECIPE_HOST_MAX]; /* of a Pi, for suggested commands; "": none is known */
+    const struct tree_node *processes, *source; /* those sections of the app's settings, or NULL */
 };
 
 struct recipe_plan {
@@ -37,6 +37,7 @@ struct recipe_plan {
     bool has_proxy;  /* the web process runs behind a proxy of its own, on a second port */
     char folder[RECIPE_FOLDER_MAX]; /* that .script, .path and .caches are for; "": the top */
     bool runs_in_folder;            /* the commands are for it too */
+    char front_folder[RECIPE_FOLDER_MAX]; /* "": it has no front end */
     struct text front_script;       /* builds a front end, before .script */
     const char *front_toolchain;    /* as .toolchain */
     struct text script, packages, build_packages;
@@ -62,5 +63,11 @@ bool recipe_matches_glob(const char *glob, const char *path);
 int recipe_plan(const json_t *files, const struct recipe_platform *platform,
                 struct recipe_plan *plan, struct err *err);
 void recipe_plan_free(struct recipe_plan *plan);
+
+/* The value of the setting source.@name, or NULL. */
+const char *recipe_read_setting(const struct recipe_platform *platform, const char *name);
+
+/* Appends the notes that failures.yaml has for @logs, the files that it describes. */
+void recipe_explain_failure(json_t *logs, struct text *notes);
 
 #endif

@@ -25,6 +25,7 @@ struct app {
     const struct tree_node *recipe, *common;
     struct recipe_plan *plan;
     struct text web; /* of the Procfile */
+    bool names_processes; /* the Procfile or the settings say what runs, so no rule guesses it */
 };
 
 /* What a rule has found. It borrows from the app. */
@@ -45,11 +46,20 @@ int recipe_apply_matching(struct app *app, const struct tree_node *rule, struct 
 /* Adds those of the comma-separated @words, which may be NULL, that @list lacks. */
 void recipe_add_words(struct text *list, const char *words);
 
+/* ---- recipe_processes.c ---- */
+
+/* Writes the processes of the settings into the app's copy of its Procfile. Errors: ERR_NOMEM. */
+int recipe_merge_processes(struct app *app, struct err *err);
+
+/* Takes the commands from that copy. Errors: ERR_INVALID, ERR_LIMIT. */
+int recipe_read_processes(struct app *app, struct err *err);
+
 /* ---- recipe_parts.c ---- */
 
 /* Completes or replaces @plan, which recipe_plan_folder has made of the @top with the result @rc,
- * if the app has parts in folders. Returns the new result. */
-int recipe_plan_parts(const struct app *top, int rc, struct recipe_plan *plan, struct err *err);
+ * if the app has parts in folders. Returns the new result. @layout is the plan without the processes
+ * of the settings, whose folders are kept; or NULL. */
+int recipe_plan_parts(const struct app *top, const struct recipe_plan *layout, int rc, struct recipe_plan *plan, struct err *err);
 
 /* ---- recipe_rules.c ---- */
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/settings/patch.h"
 #include "tools/agentctl/manifest/recipe_inside.h"
 
 #define TOP "."
@@ -50,7 +51,7 @@ static bool plan_back_end(const struct app *top, const char *folder, struct reci
 {
     json_t *view = view_folder(top->originals, folder);
     json_t *procfile = json_object_get(top->files, PROCFILE);
-    bool runs_at_top = json_is_string(procfile);
+    bool runs_at_top = json_is_string(json_object_get(top->originals, PROCFILE));
     bool is_program;
 
     if (runs_at_top)
@@ -105,6 +106,11 @@ static void add_toolchain(struct recipe_plan *plan, const struct recipe_plan *fr
         plan->front_toolchain = front->toolchain;
 }
 
+static bool is_served_by_program(const struct app *top, const char *folder)
+{
+    return holds(top, "serves-front-end") || (strcmp(folder, TOP) == 0 && holds(top, "only-assets"));
+}
+
 static int merge_front_end(const struct app *top, const char *folder,
                            const struct recipe_plan *front, struct recipe_plan *plan,
                            struct err *err)
@@ -112,6 +118,7 @@ static int merge_front_end(const struct app *top, const char *folder,
     struct app app = *top;
 
     app.plan = plan;
+    snprintf(plan->front_folder, sizeof plan->front_folder, "%s", folder);
     text_put(&plan->front_script, "cd ./%s\n%s", folder, front->script.data);
     recipe_add_words(&plan->build_packages, front->packages.data);
     recipe_add_words(&plan->build_packages, front->build_packages.data);
@@ -119,7 +126,7 @@ static int merge_front_end(const struct app *top, const char *folder,
     add_toolchain(plan, front);
     text_put(&plan->notes, "the front end in the folder \"%s\" is part of this app\n%s", folder,
              front->notes.size > 0 ? front->notes.data : "");
-    if (holds(top, "serves-front-end"))
+    if (is_served_by_program(top, folder))
         return ERR_NONE;
     text_put(&plan->env, "FRONT_SITE=${self:buildDir}/%s/.site\n", folder);
     return recipe_apply_matching(&app, rule_first(top->common, "front-end-rules"), err);
@@ -131,11 +138,13 @@ static int add_front_end(const struct app *top, const char *folder, struct recip
     json_t *view = view_folder(top->originals, folder);
     struct recipe_plan front;
     struct err why = {.text = "it needs a server of its own"};
-    bool can_serve = plan->web.size > 0 && plan->spec == NULL;
+    bool can_serve = plan->web.size > 0 && (plan->spec == NULL || is_served_by_program(top, folder));
+    struct recipe_platform platform = *top->platform;
     int rc;
 
+    platform.processes = platform.source = NULL; /* they are for the program */
     json_object_del(view, PROCFILE);
-    rc = recipe_plan_folder(view, top->platform, true, &front, &why);
+    rc = recipe_plan_folder(view, &platform, true, &front, &why);
     if (rc == ERR_NONE && front.scratch && can_serve) {
         rc = merge_front_end(top, folder, &front, plan, err);
     } else if (rc != ERR_NOMEM) {
@@ -155,32 +164,69 @@ static int add_front_end(const struct app *top, const char *folder, struct recip
 
 /* ---- the app ---- */
 
-int recipe_plan_parts(const struct app *top, int rc, struct recipe_plan *plan, struct err *err)
+/* Finds the program, which replaces @plan if it is in a folder, and sets @front to the folder of its
+ * front end, or to "". */
+static int find_parts(const struct app *top, int rc, struct recipe_plan *plan,
+                      char front[RECIPE_FOLDER_MAX])
 {
-    char front[RECIPE_FOLDER_MAX] = "";
     bool is_site = rc == ERR_NONE && plan->scratch;
     bool has_front = find_folder(top, is_site ? "built-front-ends" : "front-ends", front);
     bool lacks_program = rc == ERR_NONE ? holds(top, "only-starts-a-folder")
                                         : rc == ERR_INVALID && (plan->is_unclear || has_front);
     struct recipe_plan back;
 
-    if (holds(top, "has-no-parts"))
-        return rc;
     if (is_site && holds(top, "node-build") &&
         choose_back_end(top, "named-back-ends", front, &back)) {
         if (!has_front)
-            snprintf(front, sizeof front, TOP);
+            snprintf(front, RECIPE_FOLDER_MAX, TOP);
     } else if (is_site || !lacks_program || !choose_back_end(top, "back-ends", front, &back)) {
         bool is_server = rc == ERR_NONE && !is_site && plan->web.size > 0;
 
-        if (is_server && has_front && holds(top, "unbuilt-front-end"))
-            return add_front_end(top, front, plan, err);
-        if (is_server && holds(top, "front-end-at-top"))
-            return add_front_end(top, TOP, plan, err);
+        if (!is_server || !has_front || !holds(top, "unbuilt-front-end"))
+            snprintf(front, RECIPE_FOLDER_MAX, "%s",
+                     is_server && holds(top, "front-end-at-top") ? TOP : "");
         return rc;
     }
     recipe_plan_free(plan);
     *plan = back;
-    text_put(&plan->notes, "the program is in the folder \"%s\"\n", plan->folder);
-    return front[0] != '\0' ? add_front_end(top, front, plan, err) : ERR_NONE;
+    return ERR_NONE;
+}
+
+static int plan_named_folder(const struct app *top, const char *folder, struct recipe_plan *plan,
+                             struct err *err)
+{
+    json_t *view = view_folder(top->originals, folder);
+    int rc;
+
+    recipe_plan_free(plan);
+    rc = recipe_plan_folder(view, top->platform, false, plan, err);
+    plan->runs_in_folder = strcmp(folder, TOP) != 0;
+    if (plan->runs_in_folder)
+        snprintf(plan->folder, sizeof plan->folder, "%s", folder);
+    json_decref(view);
+    return rc;
+}
+
+int recipe_plan_parts(const struct app *top, const struct recipe_plan *layout, int rc,
+                      struct recipe_plan *plan, struct err *err)
+{
+    const char *folder = recipe_read_setting(top->platform, "folder");
+    const char *front = recipe_read_setting(top->platform, "frontEnd");
+    char found[RECIPE_FOLDER_MAX] = "";
+
+    if (folder != NULL) {
+        rc = plan_named_folder(top, folder, plan, err);
+        if (plan->scratch || !find_folder(top, "front-ends", found) || strcmp(found, folder) == 0)
+            found[0] = '\0';
+    } else if (layout != NULL) {
+        rc = plan_named_folder(top, layout->folder, plan, err);
+        memcpy(found, layout->front_folder, sizeof found);
+    } else if (!holds(top, "has-no-parts")) {
+        rc = find_parts(top, rc, plan, found);
+    }
+    if (plan->folder[0] != '\0')
+        text_put(&plan->notes, "the program is in the folder \"%s\"\n", plan->folder);
+    if (front == NULL)
+        front = patch_is_removal(tree_get(top->platform->source, "frontEnd")) ? "" : found;
+    return rc == ERR_NONE && front[0] != '\0' ? add_front_end(top, front, plan, err) : rc;
 }

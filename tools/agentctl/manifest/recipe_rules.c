@@ -173,12 +173,33 @@ static bool is_the_case(const struct app *app, const char *when)
     if (strcmp(when, "front-end") == 0)
         return app->is_front_end;
     if (strcmp(when, "processes") == 0)
-        return app->web.size > 0 || json_object_size(app->plan->workers) > 0;
+        return app->names_processes;
     return (strcmp(when, "pinned") == 0) == (app->plan->toolchain != NULL);
+}
+
+const char *recipe_read_setting(const struct recipe_platform *platform, const char *name)
+{
+    const struct tree_node *value = tree_get(platform->source, name);
+
+    return value != NULL && !tree_is_null(value) ? value->text : NULL;
+}
+
+static bool find_setting(const struct app *app, const char *name, struct match *match)
+{
+    const char *value = recipe_read_setting(app->platform, name);
+
+    if (value == NULL)
+        return false;
+    match->path = "settings";
+    match->text = value;
+    match->groups[1].rm_eo = (regoff_t)strlen(value);
+    return true;
 }
 
 static bool matches_files(const struct app *app, const struct tree_node *rule, struct match *match)
 {
+    if (rule_text(rule, "setting") != NULL)
+        return find_setting(app, tree_text(rule, "setting"), match);
     if (rule_text(rule, "uses") != NULL)
         return find_dependency(app, tree_text(rule, "uses"), match);
     if (rule_text(rule, "pattern") != NULL)

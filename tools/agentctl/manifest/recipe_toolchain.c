@@ -70,6 +70,8 @@ static void read_wishes(const struct app *app, struct wishes *wishes)
                      wish->path, wish->range);
         text_free(&range);
         text_free(&package);
+        if (rule_text(rule, "setting") != NULL) /* the owner overrules the app's files */
+            break;
     }
 }
 

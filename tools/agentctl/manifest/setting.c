@@ -136,6 +136,24 @@ static size_t split_key(struct setting *s, const char **words)
     return count;
 }
 
+bool setting_is_for_recipe(const struct setting *s)
+{
+    return text_list_has(recipe_sections, s->keys[SETTING_SECTION]);
+}
+
+static int parse_recipe_key(struct setting *s, const char *const *words, size_t count,
+                            struct err *err)
+{
+    if (count != 2)
+        return err_set(err, ERR_USAGE,
+                       "there is no setting %.100s; expected one like processes.web or source.build",
+                       s->key);
+    s->keys[SETTING_SECTION] = words[0];
+    s->keys[SETTING_OBJECT] = words[1];
+    s->field = (struct schema_field){.name = words[1], .type = SCHEMA_TEXT};
+    return recipe_keys_check_name(words[0], words[1], err);
+}
+
 int setting_parse_key(struct setting *s, const char *app, const char *key, struct err *err)
 {
     const char *words[SETTING_DEPTH_MAX] = {NULL};
@@ -154,6 +172,8 @@ int setting_parse_key(struct setting *s, const char *app, const char *key, struc
         s->field = (struct schema_field){.name = words[0], .type = SCHEMA_BOOLEAN};
         return ERR_NONE;
     }
+    if (text_list_has(recipe_sections, words[0]))
+        return parse_recipe_key(s, words, count, err);
     is_short = find_section(words[0]) == NULL;
     if (is_short) {
         s->keys[at++] = find_field(&kind_route_table, words[0]) != NULL ? "routes" : "workloads";
@@ -291,7 +311,9 @@ int setting_parse_value(const struct setting *s, const char *app, const char *va
         tree_parse(&patcher.arena, PLACE, typed.data, typed.size, &parsed, NULL) == ERR_NONE &&
         parsed != NULL && parsed->next == NULL && parsed->problem[0] == '\0' &&
         !patch_is_empty(parsed->root);
-    if (is_valid)
+    if (is_valid && setting_is_for_recipe(s))
+        rc = recipe_keys_check_value(s->keys[SETTING_SECTION], s->field.name, parsed->root, err);
+    else if (is_valid)
         rc = check_value(&s->field, parsed->root, path, &patcher, err);
     else
         rc = err_set(err, ERR_USAGE,
@@ -365,12 +387,22 @@ static void list_node(const struct tree_node *node, struct text *key, struct tex
     }
 }
 
+static void list_recipe_sections(const struct tree_node *spec, struct text *key, struct text *lines)
+{
+    for (size_t i = 0; recipe_sections[i] != NULL; i++) {
+        text_truncate(key, 0);
+        text_put(key, "%s", recipe_sections[i]);
+        list_node(tree_get(spec, recipe_sections[i]), key, lines);
+    }
+}
+
 static void list_spec(const struct tree_node *spec, const char *app, struct text *lines)
 {
     struct text key = {0};
 
     text_put(&key, "stopped");
     list_node(tree_get(spec, "stopped"), &key, lines);
+    list_recipe_sections(spec, &key, lines);
     for (size_t i = 0; sections[i] != NULL; i++)
         for (const struct tree_node *entry = patch_first(tree_get(spec, sections[i]));
              entry != NULL; entry = entry->next) {
@@ -397,4 +429,26 @@ int setting_list(const char *file, const char *app, struct text *lines, struct e
         list_spec(tree_get(settings_find(documents), "spec"), app, lines);
     arena_free(&arena);
     return lines->failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : rc;
+}
+
+bool setting_agree_for_recipe(const char *file, const char *other)
+{
+    const char *const files[] = {file, other};
+    struct text lines[2] = {{0}}, key = {0};
+    struct arena arena = {0};
+    bool agree;
+
+    for (size_t i = 0; i < 2; i++) {
+        const struct tree_document *documents = NULL;
+
+        if (tree_parse(&arena, PLACE, files[i], strlen(files[i]), &documents, NULL) == ERR_NONE)
+            list_recipe_sections(tree_get(settings_find(documents), "spec"), &key, &lines[i]);
+    }
+    agree = lines[0].size == lines[1].size &&
+            (lines[0].size == 0 || strcmp(lines[0].data, lines[1].data) == 0);
+    text_free(&lines[0]);
+    text_free(&lines[1]);
+    text_free(&key);
+    arena_free(&arena);
+    return agree;
 }

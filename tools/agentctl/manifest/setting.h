@@ -23,6 +23,9 @@ struct setting {
  * borrowed. Errors: ERR_USAGE, with the nearest key that exists. */
 int setting_parse_key(struct setting *setting, const char *app, const char *key, struct err *err);
 
+/* Whether the manifest is generated from this setting, instead of being merged with it. */
+bool setting_is_for_recipe(const struct setting *setting);
+
 /* Checks the typed @value, and appends it to @yaml. Errors: ERR_USAGE, ERR_NOMEM. */
 int setting_parse_value(const struct setting *setting, const char *app, const char *value,
                         struct text *yaml, struct err *err);
@@ -34,6 +37,9 @@ bool setting_is_confined(const struct setting *setting, const char *yaml);
 /* Appends a line KEY=VALUE for each setting in @file, the text of @app's settings.yaml, except the
  * variables. Errors: those of tree_parse. */
 int setting_list(const char *file, const char *app, struct text *lines, struct err *err);
+
+/* Whether the same manifest is generated from two texts of settings.yaml. */
+bool setting_agree_for_recipe(const char *file, const char *other);
 
 /* ---- setting_nearest.c ---- */
 

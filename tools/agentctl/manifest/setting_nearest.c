@@ -85,6 +85,10 @@ const char *setting_translate(const char *word)
         {{"port"}, "ports"},
         {{"domain", "domains"}, "hosts"},
         {{"cron", "job", "schedule"}, "jobs.NAME.schedule"},
+        {{"web", "start", "process", "Procfile"}, "processes.web"},
+        {{"worker"}, "processes.worker"},
+        {{"release", "migrate"}, "processes.release"},
+        {{"folder", "rootDir"}, "source.folder"},
         {{"stop", "suspend"}, "stopped"},
     };
 

@@ -55,9 +55,11 @@ static void describe(const struct work *work, const struct instance *instance,
                            node, app, app);
     } else if (missed->is_other_local) {
         problem_describe(problem,
-                         "it has opened localhost:%u, which no visitor can reach. Give it $HOST "
-                         "and $PORT in its command, Procfile or variables",
+                         "it has opened localhost:%u, which no visitor can reach",
                          port);
+        advice_set(&problem->next, "Give it $HOST and $PORT, or run: {}");
+        advice_add_command(&problem->next, "ssh covey@%s.local settings %s set source.proxy=true",
+                           node, app);
     } else {
         problem_describe(problem, "it has opened port %u instead of $PORT", port);
         advice_set(&problem->next, "Run: {}");

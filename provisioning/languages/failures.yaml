@@ -1,0 +1,105 @@
+# What a push advises when an app that has never run fails. The rules read the file "manifest", and either "build.log"
+# or "process.log". A log is the app's text, so a group that gets into a command matches only plain characters.
+detect: [{files: [manifest], pattern: '^# Do not edit: each push derives'}]
+
+# In each of these steps, the first rule that matches counts.
+failures:
+  - - files: [build.log]
+      pattern: 'cannot tell what to run: the build made [0-9]+ programs \(([A-Za-z0-9_./-]+)'
+      note: 'Name its program, for example: ssh covey@PI settings APP set processes.web=\1'
+    - files: [build.log]
+      pattern: 'the build has made no site'
+      note: |
+        If it is a server: ssh covey@PI settings APP set "processes.web='COMMAND'"
+        If it is a site:   ssh covey@PI settings APP set processes.static=FOLDER
+    - files: [build.log]
+      pattern: 'code (ERESOLVE|EUSAGE)'
+      note: |
+        npm refuses its list of packages. To let npm choose the versions:
+          ssh covey@PI settings APP set "source.install='npm install --include=dev --legacy-peer-deps'"
+    - files: [build.log]
+      pattern: '(pg_config|mysql_config|pkg-config)[^.]* not found|command .[a-z0-9_/-]*(gcc|g\+\+). failed: No such|Python\.h: No such|not found: make'
+      note: |
+        It needs a compiler:
+          ssh covey@PI settings APP set build.packages=build-essential,pkg-config,python3-dev,libffi-dev,libpq-dev
+    - files: [build.log]
+      pattern: 'Requires-Python >=(3\.1[2-9])'
+      all: [{files: [build.log], pattern: 'No matching distribution'}]
+      note: 'A package may need a newer Python: ssh covey@PI settings APP set source.version=\1'
+    - files: [process.log]
+      pattern: 'No module named .pkg_resources'
+      note: |
+        It needs an older setuptools: ssh covey@PI settings APP set "source.build='pip install setuptools==80.9.0'"
+    - all: [has-outdated-packages, {files: [manifest], pattern: 'pip install -r requirements.txt'}]
+      note: |
+        Its packages may be too old for this Python, or for each other. To take their newest versions:
+          ssh covey@PI settings APP set "source.install='grep -o ^[A-Za-z0-9][][A-Za-z0-9_.,-]* requirements.txt | xargs pip install'"
+    - files: [process.log]
+      pattern: 'No module named .([A-Za-z0-9_]+)'
+      note: |
+        The module \1 is missing. If the app's list of packages lacks it, add the package that has it:
+          ssh covey@PI settings APP set "source.build='pip install PACKAGE'"
+    - files: [build.log, process.log]
+      pattern: 'ERR_REQUIRE_ESM|ERR_UNKNOWN_BUILTIN_MODULE|code EBADENGINE|engine "node" is incompatible|ERR_PNPM_UNSUPPORTED_ENGINE|node: bad option|(File|crypto) is not defined'
+      note: 'It may need a newer Node.js: ssh covey@PI settings APP set source.version=22'
+    - files: [build.log]
+      pattern: 'requires go ?1\.|is not in GOROOT|module requires Go'
+      note: 'It needs a newer Go: ssh covey@PI settings APP set source.version=1.26'
+    - files: [build.log]
+      pattern: 'pattern [^ ]*: (no matching files|cannot embed)'
+      note: 'It embeds files that are not built yet. If npm builds them: ssh covey@PI settings APP set source.frontEnd=FOLDER'
+    - files: [build.log, process.log]
+      pattern: '(sh|line [0-9]+|: [0-9]+): (git|make|curl|ffmpeg|npm|unzip|sqlite3): (command )?not found'
+      note: 'It needs \2: ssh covey@PI settings APP set packages=\2'
+    - files: [process.log]
+      pattern: '(KeyError: .|UndefinedValueError: |Set the |[Vv]ariable:? .?|[Mm]issing:? .?)([A-Z][A-Z0-9]*_[A-Z0-9_]+|TOKEN|SECRET)'
+      note: 'It seems to need the variable \2: echo VALUE | ssh covey@PI config APP seal \2'
+    - files: [process.log]
+      pattern: 'no such table|relation .* does not exist'
+      note: |
+        Its database has no tables. Name the command that creates them, which then runs before each new version:
+          ssh covey@PI settings APP set "processes.release='COMMAND'"
+    - files: [process.log]
+      pattern: '(:|port )5432\b|PGSQL\.5432'
+      note: 'It seems to need PostgreSQL: ssh covey@PI add postgres --for APP'
+    - files: [process.log]
+      pattern: ':6379\b'
+      note: 'It seems to need Redis: ssh covey@PI add redis --for APP'
+    - files: [process.log]
+      pattern: '[Rr]ead-only file system|EACCES|[Pp]ermission denied|unable to open database|SQLITE_CANTOPEN'
+      note: |
+        It can write only beside its code and in its $HOME. If a variable names its folder:
+          ssh covey@PI config APP set 'NAME=${self:home}'
+    - files: [process.log]
+      pattern: 'DisallowedHost|Invalid HTTP_HOST'
+      note: 'Django refuses its host name. If a variable lists the names: ssh covey@PI config APP set ALLOWED_HOSTS=.local'
+  - - files: [manifest]
+      pattern: '^  command: [^"]*"(\. [^;]*proxy\.sh; )?([[:print:]]*)", "'
+      all: [{files: [process.log]}]
+      note: 'Its command is: \2'
+  - - files: [build.log]
+      note: |
+        Each of these commands builds it again, without a commit in its repository:
+          Debian packages   ssh covey@PI settings APP set build.packages=NAME,NAME
+          language version  ssh covey@PI settings APP set source.version=NUMBER
+          install command   ssh covey@PI settings APP set "source.install='COMMAND'"
+          build command     ssh covey@PI settings APP set "source.build='COMMAND'"
+          other folders     ssh covey@PI settings APP set source.folder=FOLDER source.frontEnd=null
+          a variable        ssh covey@PI settings APP set "build.env='[{name: NAME, value: VALUE}]'"
+    - note: |
+        Its README may say what it needs. Each of these commands tries it again, without a commit in its repository:
+          a variable       ssh covey@PI config APP set NAME=VALUE
+          a database       ssh covey@PI add postgres --for APP --as DATABASE_URL
+          Redis            ssh covey@PI add redis --for APP --as REDIS_URL
+          Debian packages  ssh covey@PI settings APP set packages=NAME,NAME
+          start command    ssh covey@PI settings APP set "processes.web='COMMAND'"
+          no web server    ssh covey@PI settings APP set processes.web=null "processes.worker='COMMAND'"
+          a migration      ssh covey@PI settings APP set "processes.release='COMMAND'"
+          build command    ssh covey@PI settings APP set "source.build='COMMAND'"
+          health check     ssh covey@PI settings APP set readinessProbe.httpGet.path=/PATH
+          a file           ssh covey@PI files APP put PATH < FILE; ssh covey@PI start APP
+          a setup command  ssh covey@PI run APP COMMAND; ssh covey@PI start APP
+
+has-outdated-packages:
+  - {files: [build.log], pattern: 'Failed (building wheel|to build)|metadata-generation-failed|subprocess-exited-with-error|ResolutionImpossible|No matching distribution'}
+  - {files: [process.log], pattern: 'ImportError: cannot import name|AttributeError: module .(collections|inspect|asyncio|ssl|time)|No module named .[a-z0-9_.]*six\.moves|cannot set .is_timeout'}

@@ -1,0 +1,56 @@
+"""An app that Covey cannot start by itself gets there by the commands that its push names."""
+
+import flock
+from app_lab import SERVER, AppTest, server
+from flock import eventually
+
+NEEDY = 'import os\nos.environ["SHOP_KEY"], open("built"), open("config.ini")\n'
+WORKER = "processes.mail=printenv MAILBOX && exec sleep infinity"
+
+
+class Remedies(AppTest):
+    @classmethod
+    def prepare(cls) -> None:
+        cls.let_sandbox_see_agentctl()
+
+    def set(self, app: str, *words: str, succeeds: bool = True) -> str:
+        done = self.shell("settings", app, "set", *words, check=False)
+        self.assertEqual(done.returncode == 0, succeeds, done.stderr)
+        return done.stderr
+
+    def test_1_from_a_refusal_to_a_running_app(self) -> None:
+        said = self.push("shop", {"a/b/serve": NEEDY + SERVER.format(version="v1")}, succeeds=False)
+        self.assertIn("""ssh covey@pi1.local settings shop set "processes.web='COMMAND'""", said)
+        self.set("shop", "processes.web=python3 serve", "source.folder=a/b", "source.build=false")
+        self.assertIn("shop set \"source.build=", self.push("shop", None, succeeds=False))
+        self.assertIn("has no folder c", self.set("shop", "source.folder=c", succeeds=False))
+        said = self.set("shop", "source.build=touch built", succeeds=False)
+        self.assertRegex(said, r"(?s)config shop seal SHOP_KEY.*is: python3 serve.*files shop put")
+        self.shell("files", "shop", "put", "config.ini", input="a = 1")
+        self.config("shop", "seal", "SHOP_KEY", input="key")
+        self.expect("shop", "/SHOP_KEY", "v1 key")
+
+    def test_2_a_worker_outlasts_its_failure_and_a_rollback(self) -> None:
+        self.push("blog", {"Procfile": "web: python3 serve", **server("v1")})
+        self.push("blog", server("v2"))
+        self.assertNotIn("README", self.set("blog", WORKER, succeeds=False))
+        self.config("blog", "set", "MAILBOX=inbox")
+        eventually(lambda: "inbox" in self.shell("logs", "blog-mail").stdout, "no worker runs")
+        self.shell("rollback", "blog")
+        self.expect("blog", "/MAILBOX", "v1 inbox")
+        self.assertIn("blog-mail", self.in_cluster("show", "main:apps/blog/blog.yaml"))
+        self.shell("settings", "blog", "unset", "processes.mail")
+        self.assertNotIn("blog-mail", self.in_cluster("show", "main:apps/blog/blog.yaml"))
+
+    def test_3_a_submodule_is_left_out_on_request(self) -> None:
+        theme = self.commit("theme", {"style.css": "blue"})
+        self.flock.git("-c", "protocol.file.allow=always", "submodule", "add", theme, "a/theme",
+                       folder=self.commit("site", {"index.html": "one"}))
+        self.assertIn("site set source.submodules=skip", self.push("site", {}, succeeds=False))
+        self.set("site", "source.submodules=skip")
+        self.push("site", None)
+        self.expect("site", "/", "one")
+
+
+if __name__ == "__main__":
+    flock.main()

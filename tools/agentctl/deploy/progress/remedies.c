@@ -1,0 +1,45 @@
+#include "tools/agentctl/deploy/progress/remedies.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/settings/settings.h"
+#include "tools/agentctl/manifest/link_advice.h"
+#include "tools/agentctl/manifest/recipe.h"
+
+static bool has_earlier_version(const json_t *status, const json_t *record)
+{
+    const json_t *workloads = json_object_get(status, "apps");
+
+    /* The revision before an app's first push has only its settings. */
+    return member_string(record, "runs")[0] != '\0' &&
+           member_find(workloads, "app", member_string(record, "app")) != NULL;
+}
+
+void remedies_print(const struct context *context, const json_t *status, const json_t *record,
+                    const char *log, const char *prefix)
+{
+    const char *app = member_string(record, "app");
+    bool is_build = member_is(json_object_get(record, "cause"), "code", "Build");
+    char path[DESIRED_PATH_MAX], host[RECIPE_HOST_MAX];
+    struct text notes = {0}, lines = {0};
+    json_t *branch, *files, *evidence;
+
+    if (!name_valid(app) || has_earlier_version(status, record))
+        return;
+    branch = client_get(context, "/v1/files?rev=branch", NULL);
+    files = json_object_get(branch, "files");
+    generated_path(app, path);
+    evidence = json_pack("{s:s, s:o}", "manifest", member_string(files, path),
+                         is_build ? "build.log" : "process.log", json_string_nocheck(log));
+    recipe_explain_failure(evidence, &notes);
+    snprintf(host, sizeof host, "%s.local", member_string(json_object_get(status, "self"), "name"));
+    settings_path(app, path);
+    if (notes.size > 0)
+        link_advice_complete(notes.data, host, app, member_string(files, path), &lines);
+    print_prefixed(prefix, lines.data);
+    text_free(&lines);
+    text_free(&notes);
+    json_decref(evidence);
+    json_decref(branch);
+}
