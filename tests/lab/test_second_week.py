@@ -93,6 +93,8 @@ class SecondWeek(AppTest):
         self.assertEqual(self.get("notes"), "one")
         self.piped("files notes put notes.db --force", other)
         self.assertEqual(self.get("notes", "/three"), "two three")
+        replaced = self.piped("run notes sh -c 'cat ~/files-replaced/*/notes.db'")
+        self.assertEqual(self.read_notes(replaced), ["one"])
 
         picture = os.urandom(300_000)
         with subprocess.Popen([self.ssh, "covey@pi1", "files notes put cut"], stdin=subprocess.PIPE,
@@ -105,6 +107,8 @@ class SecondWeek(AppTest):
         archive = self.piped("files notes get .")
         self.piped("files notes put ~/copy/", archive)
         self.assertIn(b"--force", self.piped("files notes put ~/copy/", archive, status=6))
+        self.piped("files notes put ~/copy/ --force", archive)
+        self.assertEqual(self.piped("run notes sh -c 'cat ~/files-replaced/*/uploads/*'"), picture)
         with tarfile.open(fileobj=io.BytesIO(self.piped("files notes get ~/copy"))) as tar:
             self.assertNotIn("notes.db-wal", tar.getnames())
             self.assertEqual(tar.extractfile("uploads/-a b.png").read(), picture)

@@ -94,7 +94,7 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
 }
 
 static const struct command_option files_options[] = {
-    {"--force", .help = "with put: replace what exists"},
+    {"--force", .help = "with put: replace what exists, and keep it in ~/files-replaced"},
     {0},
 };
 

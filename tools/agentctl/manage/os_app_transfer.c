@@ -14,6 +14,7 @@
 #include "tools/agentctl/manage/os_database.h"
 
 #define STAGE_PREFIX ".covey-files-"
+#define REPLACED_FOLDER "files-replaced" /* in $HOME */
 #define TAR "/bin/tar" /* the app's PATH may lead to another */
 #define TAR_CHANGED 1  /* its exit status if a file has changed while it was read */
 #define UNPACK_TIMEOUT_MS 86400000
@@ -23,6 +24,7 @@ struct job {
     const struct app_transfer *transfer;
     char stage[PATH_MAX];    /* a scratch folder; "": there is none yet */
     char tree[PATH_MAX];     /* in it, the counterpart of the transfer's path */
+    char kept[PATH_MAX]; /* the folder for what this transfer replaces; "": there is none yet */
     int lock;                /* of .stage */
     FILE *plain, *snapshots; /* the lists of names for tar */
     bool is_checked;         /* all files of the archive may be written */
@@ -249,28 +251,77 @@ static int check_content(const char *path, const char *staged, struct err *err)
     return ERR_NONE;
 }
 
+static int copy_durably(const char *from, const char *to, mode_t mode, struct err *err)
+{
+    struct os_replacement file;
+    int rc, fd = open(from, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return err_errno(err, ERR_IO, errno, "open %s", from);
+    rc = os_file_begin(&file, AT_FDCWD, to, mode & 0777, err);
+    if (rc == ERR_NONE && (rc = copy_stream(fd, file.fd, to, err)) != ERR_NONE)
+        os_file_abort(&file);
+    close(fd);
+    return rc == ERR_NONE ? os_file_commit(&file, OS_DURABLE, err) : rc;
+}
+
 /* A replaced file keeps its permissions, and a new one gets @mode. */
 static int write_file(const char *path, const char *staged, mode_t mode, struct err *err)
 {
-    struct os_replacement file;
     struct stat old;
     bool exists = os_stat(path, &old) == 0;
     /* A program may have opened an empty file as its database. */
     bool suits_sqlite = !exists || old.st_size == 0 || database_has_header(path);
-    int fd, rc = os_folder_make_parents(path, 0755, true, err);
+    int rc = os_folder_make_parents(path, 0755, true, err);
 
     if (rc != ERR_NONE)
         return rc;
     if (suits_sqlite && database_has_header(staged))
         return database_replace(path, staged, err);
-    fd = open(staged, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return err_errno(err, ERR_IO, errno, "open %s", staged);
-    rc = os_file_begin(&file, AT_FDCWD, path, (exists ? old.st_mode : mode) & 0777, err);
-    if (rc == ERR_NONE && (rc = copy_stream(fd, file.fd, path, err)) != ERR_NONE)
-        os_file_abort(&file);
-    close(fd);
-    return rc == ERR_NONE ? os_file_commit(&file, OS_DURABLE, err) : rc;
+    return copy_durably(staged, path, exists ? old.st_mode : mode, err);
+}
+
+static int open_kept_folder(struct job *job, struct err *err)
+{
+    int rc = os_path_format(job->kept, err, "%s/" REPLACED_FOLDER "/XXXXXX", job->transfer->home);
+
+    if (rc == ERR_NONE)
+        rc = os_folder_make_parents(job->kept, 0700, true, err);
+    if (rc == ERR_NONE && mkdtemp(job->kept) == NULL)
+        rc = err_errno(err, ERR_IO, errno, "make %s", job->kept);
+    if (rc == ERR_NONE)
+        fprintf(stderr, "What this replaces is kept in ~%s/ until you delete it.\n",
+                job->kept + strlen(job->transfer->home));
+    return rc;
+}
+
+/* Copies the file @path, if it exists, to @name in the folder of replaced files. */
+static int keep_replaced(struct job *job, const char *path, const char *name, struct err *err)
+{
+    char copy[PATH_MAX], snapshot[PATH_MAX];
+    struct stat info;
+    int rc;
+
+    if (os_stat(path, &info) != 0 || !S_ISREG(info.st_mode))
+        return ERR_NONE;
+    rc = job->kept[0] == '\0' ? open_kept_folder(job, err) : ERR_NONE;
+    if (rc == ERR_NONE)
+        rc = os_path_format(copy, err, "%s/%s", job->kept, name);
+    if (rc == ERR_NONE)
+        rc = os_path_format(snapshot, err, "%s/snapshot", job->stage);
+    if (rc == ERR_NONE)
+        rc = os_folder_make_parents(copy, 0700, true, err);
+    if (rc == ERR_NONE && database_has_header(path)) {
+        (void)unlink(snapshot);
+        rc = database_snapshot(path, snapshot, err);
+        if (rc == ERR_NONE)
+            path = snapshot;
+        else if (rc == ERR_CORRUPT) /* that may be why it is replaced, so its bytes are kept */
+            rc = ERR_NONE;
+    }
+    if (rc == ERR_NONE)
+        rc = copy_durably(path, copy, info.st_mode, err);
+    return rc == ERR_NONE ? rc : err_wrap(err, "cannot keep a copy, so nothing was changed");
 }
 
 static int put_entry(void *context, const struct tree_entry *entry, struct err *err)
@@ -293,6 +344,16 @@ static int put_entry(void *context, const struct tree_entry *entry, struct err *
     return rc == ERR_NONE ? check_content(own, staged, err) : rc;
 }
 
+static int keep_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    char own[PATH_MAX], staged[PATH_MAX];
+    int rc = locate_entry(context, entry, own, staged, err);
+
+    if (rc != ERR_NONE || database_is_log(staged))
+        return rc;
+    return keep_replaced(context, own, entry->path, err);
+}
+
 static int put_folder(struct job *job, const char *archive, struct err *err)
 {
     const char *const argv[] = {TAR, "-xf", archive, "-C", job->tree, NULL};
@@ -303,6 +364,8 @@ static int put_folder(struct job *job, const char *archive, struct err *err)
     (void)unlink(archive); /* its room may be needed */
     if (rc == ERR_NONE)
         rc = os_folder_walk_path(job->tree, 0, put_entry, job, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_walk_path(job->tree, 0, keep_entry, job, err);
     if (rc != ERR_NONE)
         return rc;
     job->is_checked = true;
@@ -335,13 +398,15 @@ static int receive(struct job *job, char *upload, struct err *err)
 }
 
 /* The app may have made the file while its new content was on the way. */
-static int put_file(const struct job *job, const char *upload, struct err *err)
+static int put_file(struct job *job, const char *upload, struct err *err)
 {
-    const char *path = job->transfer->path;
+    const char *path = job->transfer->path, *slash = strrchr(path, '/');
     int rc = check_target(job, path, err);
 
     if (rc == ERR_NONE)
         rc = check_content(path, upload, err);
+    if (rc == ERR_NONE)
+        rc = keep_replaced(job, path, slash != NULL ? slash + 1 : path, err);
     return rc == ERR_NONE ? write_file(path, upload, 0644, err) : rc;
 }
 
