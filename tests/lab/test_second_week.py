@@ -60,13 +60,20 @@ class SecondWeek(AppTest):
         self.assertIn(b"mean resources.limits.memory?",
                       self.piped("settings shop set memory=1Gi", status=2))
 
+        self.assertIn(b"earlier settings", self.piped("rollback shop --settings", status=1))
+        self.piped("config shop import", b"TOKEN=other\nGREETING=hello")
+        self.expect("shop", "/TOKEN", "v1 other")
+        self.piped("rollback shop --settings")
+        self.expect("shop", "/TOKEN", "v1 abc")
+
         self.shell("cron", "run", "shop-mail", "--wait")
         self.assertEqual(self.piped("run shop cat sent"),
                          self.piped("""run shop sh -c 'echo "abc $PATH $PWD"'"""))
 
         with mock.patch.dict(os.environ, FORCED="allow all push-only shop"):
             for command in ("settings shop set user=root", "settings welcome", "stop welcome",
-                            "settings shop unset resources", "files welcome get a", "doctor"):
+                            "settings shop unset resources", "files welcome get a", "doctor",
+                            "rollback shop --settings"):
                 self.assertIn(b"this key", self.piped(command, status=5))
             self.piped("stop shop")
         eventually(lambda: not self.pi1.instances("shop").get("shop.0", {}).get("pid"),

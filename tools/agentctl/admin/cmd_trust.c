@@ -97,7 +97,7 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
     struct err err;
     int rc;
 
-    if (option_given(context, "--app") || (argc > 1 && apps_has_releases(context, revision)))
+    if (option_given(context, "--app") || option_given(context, "--settings") || (argc > 1 && apps_has_releases(context, revision)))
         return apps_rollback(context, argc, argv);
     if (argc > 1)
         return usage("rollback", "does not understand \"%s\"", argv[1]);
@@ -138,6 +138,7 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
 
 static const struct command_option rollback_options[] = {
     {"--app", .help = "the argument is an app, even if a commit has that name too"},
+    {"--settings", .help = "take back the last change of settings, or all since RELEASE"},
     {"--again", .help = "roll back even to a commit that has failed"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
     {0},
@@ -156,6 +157,7 @@ const struct command rollback_command = {
             "requires --again. If the cluster accepts only signed commits, the commit is\n"
             "signed here with the key of an allowed signer.\n",
     .examples = "  agentctl rollback shop\n"
+                "  agentctl rollback shop --settings\n"
                 "  agentctl rollback main~1\n"
                 "  agentctl rollback 1a2b3c4d5e --key ~/.ssh/id_ed25519\n",
     .options = rollback_options,

@@ -283,6 +283,8 @@ static int change_settings(const struct context *context, struct settings *s, in
     status = rc == ERR_NONE ? change_deploy(context, &change) : fail(&err);
     if (status == 0)
         first_push_print_note(s->desired, s->app);
+    if (status == 0 && strcmp(argv[0], "import") == 0 && apps_has_workloads(s->desired, s->app))
+        fprintf(stderr, VERDICT_PREFIX "to take this back: rollback %s --settings\n", s->app);
     if (rc == ERR_NONE && status == err_exit_status(ERR_DEGRADED))
         fprintf(stderr,
                 VERDICT_PREFIX "the change stays in the settings, so the next push or setting of "

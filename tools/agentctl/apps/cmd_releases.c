@@ -1,5 +1,6 @@
 /* agentctl releases, and agentctl rollback for one app. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/git/releases/os_git_releases.h"
@@ -12,6 +13,7 @@
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/manifest/manifest.h"
 
 #define PATH_SIZE 256
@@ -278,7 +280,7 @@ static json_t *resume_rollback(const char *app, const json_t *release)
 
 /* @prefix is that of a release's commit, or NULL. With one, @done may be NULL for a dry run. */
 static int roll_back(const struct context *context, const json_t *repository, const char *app,
-                     const char *prefix, json_t **done, struct err *err)
+                     const char *prefix, bool with_settings, json_t **done, struct err *err)
 {
     json_t *document = fetch_releases(context, app, err);
     const json_t *releases = json_object_get(document, "items");
@@ -294,9 +296,14 @@ static int roll_back(const struct context *context, const json_t *repository, co
         json_decref(document);
         return ERR_NONE;
     }
-    rc = prefix != NULL ? releases_find(releases, app, prefix, &choice, err)
-                        : releases_choose(releases, app, &choice, err);
+    if (prefix != NULL)
+        rc = releases_find(releases, app, prefix, &choice, err);
+    else if (with_settings)
+        rc = releases_choose_settings(releases, app, &choice, err);
+    else
+        rc = releases_choose(releases, app, &choice, err);
     if (rc == ERR_NONE) {
+        choice.with_settings |= with_settings;
         choice.push = releases_find_push(releases, choice.release);
         manifest.to = member_string(choice.release, "commit");
     }
@@ -318,7 +325,7 @@ int apps_roll_back_to(const struct context *context, const char *app, const char
     int rc = apps_get_repository(context, false, INSTEAD, &repository, err);
 
     if (rc == ERR_NONE)
-        rc = roll_back(context, repository, app, release, done, err);
+        rc = roll_back(context, repository, app, release, false, done, err);
     json_decref(repository);
     return rc;
 }
@@ -328,16 +335,18 @@ int apps_rollback(const struct context *context, int argc, char **argv)
     const struct context patient = branch_extend_timeout(context);
     json_t *repository = NULL, *done = NULL;
     struct err err;
-    bool is_reported;
+    bool with_settings = option_given(context, "--settings"), is_reported;
     int rc, status;
 
     if (argc < 1 || argc > 2 || !name_valid(argv[0]))
         return usage("rollback", "needs an app, and at most one of its releases");
     if (manifest_check_reserved(argv[0], &err) != ERR_NONE)
         return fail(&err);
+    if (with_settings && getenv(LIMITED_KEY_VARIABLE) != NULL)
+        return fail_with(ERR_DENIED, "this key is limited to %s, so it cannot take back settings, which may be the owner's", argv[0]);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)
-        rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, &done, &err);
+        rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, with_settings, &done, &err);
     status = rc == ERR_NONE ? apps_await_commit(context, member_string(done, "commit"), argv[0])
                             : fail(&err);
     is_reported =

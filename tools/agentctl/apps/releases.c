@@ -132,6 +132,23 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
                    app, app);
 }
 
+int releases_choose_settings(const json_t *releases, const char *app, struct release_choice *choice,
+                             struct err *err)
+{
+    size_t at = find_flag(releases, "inBranch");
+    const json_t *newest = json_array_get(releases, at);
+
+    while (has_same_code(newest, json_array_get(releases, ++at))) {
+        *choice = (struct release_choice){.release = json_array_get(releases, at)};
+        if (member_is(choice->release, "result", "ready"))
+            return ERR_NONE;
+    }
+    return err_set(err, ERR_NOTFOUND,
+                   "this code of %s was not ready with any earlier settings. To go back to the "
+                   "code and the settings of a release, name it. See: releases %s",
+                   app, app);
+}
+
 bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice)
 {
     const json_t *running = json_array_get(releases, find_flag(releases, "running"));

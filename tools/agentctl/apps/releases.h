@@ -28,6 +28,11 @@ const char *releases_find_unbuilt(const json_t *status, const char *app);
 int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
                     struct err *err);
 
+/* The last ready release before the branch's. Errors: ERR_NOTFOUND (the code has
+ * changed since). */
+int releases_choose_settings(const json_t *releases, const char *app, struct release_choice *choice,
+                             struct err *err);
+
 /* The release that runs, if the app is a pushed one and the branch has another. */
 bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice);
 
