@@ -78,6 +78,8 @@ class SecondWeek(AppTest):
             self.piped("stop shop")
         eventually(lambda: not self.pi1.instances("shop").get("shop.0", {}).get("pid"),
                    "shop still runs")
+        eventually(lambda: "shop is stopped" in self.get("shop", "/", "-H", "Accept: text/html"),
+                   "its page does not say so")
         self.piped("start shop")
         self.expect("shop", "/TOKEN", "v1 abc")
 

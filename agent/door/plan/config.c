@@ -155,6 +155,13 @@ static const char service_http[] =
 static const char held_limit[] =
     "    %s if { be_conn gt %d } { be_name,map(" DOOR_STATE_FILE ") -m beg " DOOR_EMPTY " }\n";
 
+/* It precedes down_page. */
+static const char stopped_page[] =
+    "    http-request deny deny_status 503 content-type \"text/plain; charset=utf-8\" "
+    "hdr Refresh 30 hdr Cache-Control no-store lf-string \"%[be_name,field(1,.)] is stopped.\\n"
+    "Its owner has switched it off, and can start it again.\\n\" "
+    "if { be_name,nbsrv eq 0 } { be_name,map(" DOOR_STATE_FILE ") -m beg " DOOR_STOPPED " }\n";
+
 /* For browsers; other clients get the text in "defaults base". It precedes service_http too. */
 static const char down_page[] =
     "    http-request deny deny_status 503 content-type \"text/html; charset=utf-8\" "
@@ -383,7 +390,7 @@ static void put_config(struct text *out, const struct door_plan *plan,
     door_sign_in_put_sections(plan, out);
     text_put(out, "defaults service from base\n%s%s%s", retired, no_h2c, drop_upgrade);
     text_put(out, held_limit, "http-request deny deny_status 503", DOOR_HELD_MAX);
-    text_put(out, "%s%s", down_page, service_http);
+    text_put(out, "%s%s%s", stopped_page, down_page, service_http);
     put_spans(out, plan->service_count);
     text_put(out, "%s", service_tcp);
     text_put(out, held_limit, "tcp-request content reject", DOOR_HELD_MAX);

@@ -71,8 +71,9 @@ static void fill_row(const struct door_service *service, const struct door_row *
 {
     bool no_endpoints = service->endpoint_count == 0;
     bool pair = service->workload != NULL && service->workload->pair != NULL;
+    bool is_stopped = no_endpoints && service->workload != NULL && service->workload->replicas == 0;
 
-    if (old != NULL && no_endpoints && service->k3s == NULL && !pair)
+    if (old != NULL && no_endpoints && service->k3s == NULL && !pair && !is_stopped)
         *row = *old;
     else if (old != NULL && no_endpoints) /* a reused pod address, or a primary turned standby */
         memcpy(row->empty, old->empty, sizeof row->empty);
@@ -80,6 +81,7 @@ static void fill_row(const struct door_service *service, const struct door_row *
     row->udp = service->udp;
     row->slots = count_slots(service);
     row->can_hold = door_service_holds(service);
+    row->is_stopped = is_stopped;
     row->is_down = service->is_down;
     row->stable = service->port != NULL ? service->port->stable : (struct addr){0};
     if (!no_endpoints) {
@@ -304,7 +306,9 @@ bool door_slots_is_awaited(const struct door_slots *from, const struct door_slot
 
 void door_slots_put_state(const struct door_row *row, const char *space, struct text *out)
 {
-    if (row->empty[0] != '\0')
+    if (row->is_stopped)
+        text_put(out, DOOR_STOPPED "%sstopped", space);
+    else if (row->empty[0] != '\0')
         text_put(out, DOOR_EMPTY "%sno%sready%sreplica%ssince%s%s", space, space, space, space,
                  space, row->empty);
     else
@@ -362,7 +366,7 @@ void door_slots_put_commands(const struct door_slots *from, const struct door_sl
             text_put(commands, "set server %s/hold state %s\n", row->name,
                      row->holds ? "ready" : "maint");
         put_row_commands(old, row, false, commands);
-        if (old == NULL || strcmp(old->empty, row->empty) != 0) {
+        if (old == NULL || strcmp(old->empty, row->empty) != 0 || old->is_stopped != row->is_stopped) {
             text_put(commands, "set map " DOOR_STATE_FILE " %s ", row->name);
             door_slots_put_state(row, "\\ ", commands);
             text_put(commands, "\n");
