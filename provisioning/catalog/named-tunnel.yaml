@@ -1,7 +1,7 @@
 summary: opens hosts to the internet, under your own domain at Cloudflare
 from: example/apps/tunnels
 requires: [[BEHIND], [TUNNEL_TOKEN]]
-usage: "Pipe the tunnel's token into: ssh covey@PI add named-tunnel BEHIND=smartbiz.local --seal TUNNEL_TOKEN"
+usage: "Pipe the tunnel's token into: ssh covey@pi1.local add named-tunnel BEHIND=smartbiz.local --seal TUNNEL_TOKEN"
 spec:
   workloads:
     tunnel-grafana: null

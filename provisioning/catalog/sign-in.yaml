@@ -2,7 +2,7 @@ summary: oauth2-proxy, one sign-in for all apps below your domain
 from: recipes/sign-in
 requires: [[DOMAIN], [ISSUER], [CLIENT_ID], [EMAIL], [OAUTH2_PROXY_CLIENT_SECRET]]
 usage: >-
-  Pipe the client's secret into: ssh covey@PI add sign-in DOMAIN=example.com ISSUER=https://accounts.google.com
+  Pipe the client's secret into: ssh covey@pi1.local add sign-in DOMAIN=example.com ISSUER=https://accounts.google.com
   CLIENT_ID=ID EMAIL=you@example.com --seal OAUTH2_PROXY_CLIENT_SECRET
 secrets:
   - {name: sign-in, key: cookie}

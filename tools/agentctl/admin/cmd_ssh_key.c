@@ -369,8 +369,8 @@ const struct command ssh_key_command = {
     .name = "ssh-key",
     .arguments = "add FILE | add - | list | remove NAME [--all]",
     .summary = "manage the ssh keys that may push to this node",
-    .help = "These public keys may push to covey@THIS-PI:flock.git and to the repositories of\n"
-            "apps, and run the commands that ssh covey@THIS-PI help lists. Each node has its\n"
+    .help = "These public keys may push to covey@pi1.local:flock.git and to the repositories\n"
+            "of apps, and run what ssh covey@pi1.local help lists. Each node has its\n"
             "own list. NAME is the comment of a key, or its last characters as listed.\n\n"
             "A key with --app, and every key of a cluster that accepts only signed commits,\n"
             "needs --allow for those commands. Add a key again to grant it more; remove it\n"

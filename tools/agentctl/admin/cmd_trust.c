@@ -150,7 +150,7 @@ const struct command rollback_command = {
     .summary = "roll back one app or the whole cluster, by a new commit",
     .help = "With APP, that app gets the code of its previous release, or of RELEASE, and the\n"
             "command waits for its health check. If its last change has failed, only that is\n"
-            "taken back. A key that may push can run: ssh covey@PI rollback APP [RELEASE]\n\n"
+            "taken back. From your PC: ssh covey@pi1.local rollback APP [RELEASE]\n\n"
             "With REV, all apps and cluster.yaml go back to that commit.\n\n"
             "The commit is created on this node, on top of its branch. The command waits\n"
             "until it is applied or refused. Rolling back to a commit that has failed\n"

@@ -192,7 +192,7 @@ static int check_new(const struct context *context, json_t **members, struct err
     if (rc == ERR_EXISTS)
         err_set(err, rc,
                 "this cluster has a commit already, so nothing was changed. To edit it: git clone "
-                "covey@PI:flock.git");
+                "covey@pi1.local:flock.git");
     json_decref(repository);
     json_decref(files);
     return rc;

@@ -350,7 +350,7 @@ const struct command config_command = {
             "input. All of this also works before the app's first push.\n\n"
             "convert splits a pushed app's edited manifest into a generated one, which follows\n"
             "each push, and your settings.yaml. It shows the fields that change.\n\n"
-            "A key that may push can run this as: ssh covey@PI config APP ...\n",
+            "From your PC: ssh covey@pi1.local config APP ...\n",
     .examples = "  agentctl config shop set LOG_LEVEL=debug\n"
                 "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n"
                 "  cat .env | agentctl config shop import\n",

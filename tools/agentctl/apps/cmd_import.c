@@ -216,7 +216,7 @@ static int cmd_import(const struct context *context, int argc, char **argv)
     else if (debian != NULL && strcmp(debian, "12") != 0)
         return usage("import", "takes --debian 12 or 13");
     if (release != NULL && strcmp(release, "0.4") != 0 && strcmp(release, "0.5") != 0)
-        return usage("import", "takes only --release 0.4 or 0.5; leave it out for later releases");
+        return usage("import", "takes only --release 0.4 or 0.5; leave it out for later versions");
     import.platform.edition = text_equals(release, "0.4") ? EDITION_0_4 : EDITION_CURRENT;
     import.platform.has_0_5 = release != NULL;
     import.converts = option_given(context, "--convert");
@@ -250,9 +250,9 @@ const struct command import_command = {
     .arguments = "DIR [--name NAME]",
     .summary = "commit an app's repository to a clone of the cluster's",
     .help = "Run it at the top of that clone, and then git push. It makes the commit that\n"
-            "git push covey@PI:NAME.git makes on a Pi: the files of DIR's last commit go to\n"
-            "apps/NAME/src, and its manifest is generated. Use it for an app with submodules\n"
-            "or in a subfolder, or if the cluster only pulls or needs signatures.\n",
+            "git push covey@pi1.local:NAME.git makes: the files of DIR's last commit go to\n"
+            "apps/NAME/src, and its manifest is generated. Use it for an app with submodules,\n"
+            "or if the cluster only pulls or needs signatures.\n",
     .examples = "  agentctl import ../shop\n  git push\n",
     .options = import_options,
     .place = PLACE_HERE,

@@ -366,7 +366,7 @@ const struct command releases_command = {
     .summary = "list the commits that changed one app",
     .help = "* marks the release that runs. SOURCE is the commit of the app's own repository.\n"
             "The result is unknown if no Pi that this one has asked has a record of it.\n\n"
-            "A key that may push can run this as: ssh covey@PI releases APP\n",
+            "From your PC: ssh covey@pi1.local releases APP\n",
     .examples = "  agentctl releases shop\n",
     .run = cmd_releases,
 };

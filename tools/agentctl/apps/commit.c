@@ -74,7 +74,7 @@ int apps_plan_push(const struct context *context, const char *head, const char *
     if (rc == ERR_NONE && access(repo.path, R_OK | X_OK) != 0)
         rc = err_set(err, ERR_DENIED,
                      "cannot read the cluster's repository. Run this on a Pi with sudo, or with "
-                     "ssh covey@PI in place of agentctl");
+                     "ssh covey@pi1.local in place of agentctl");
     if (rc == ERR_NONE && import_read_id(&repo, &find, "find its files", import->tree, err) != 0)
         rc = err_wrap(err, "this is only for a pushed app, and %s seems to be none", import->name);
     if (rc == ERR_NONE)

@@ -453,7 +453,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
         rc = import_add_steps(repo, head, import, changes, err);
     if (rc == ERR_NONE && changes->awaits_upgrade && !p.next.plan.scratch)
         fprintf(stderr,
-                VERDICT_PREFIX "warning: a Pi may still run Covey 0.4, so %s has that release's "
+                VERDICT_PREFIX "warning: a Pi may still run Covey 0.4, so %s has that version's "
                                "manifest: its data has no backup, and two versions share it during "
                                "an update. Upgrade all Pis; the next push then corrects both\n",
                 import->name);

@@ -187,7 +187,7 @@ static int read_pis(struct addition *a, struct err *err)
     }
     json_decref(answer);
     if (rc == ERR_UNREACHABLE && is_in_clone())
-        return err_wrap(err, "add needs the Pis' keys, from --host PI or --keys FILE");
+        return err_wrap(err, "add needs the Pis' keys, from --host HOST or --keys FILE");
     if (rc == ERR_NONE && node != NULL && json_object_get(a->pis, node) == NULL)
         return err_set(err, ERR_NOTFOUND, "no Pi is named %.63s: status lists them", node);
     if (rc == ERR_NONE && keys == NULL && !cluster_knows(a->context, SCHEMA_0_5))
@@ -353,7 +353,7 @@ const struct command add_command = {
             "become apps in one commit, with sealed passwords, HTTPS and backups. KEY=VALUE\n"
             "and --seal set variables of the last one. Your settings stay through --update.\n\n"
             "At the top of a clone of the cluster's repository it commits there, and you push.\n"
-            "A key that may push can run this as: ssh covey@PI add ...\n\n"
+            "From your PC: ssh covey@pi1.local add ...\n\n"
             "add offsite DESTINATION sets up off-site backups, and prints the recovery sheet\n"
             "that you must keep. Without a destination it prints the sheet again.\n\n"
             "  usb:LABEL               a disk that is plugged into this Pi\n"

@@ -69,7 +69,7 @@ static void print_labels(FILE *out, const struct context *context, const char *a
 {
     json_t *status = client_get(context, "/v1/status", NULL);
     const char *node =
-        status != NULL ? member_string(json_object_get(status, "self"), "name") : "PI";
+        status != NULL ? member_string(json_object_get(status, "self"), "name") : "pi1";
 
     fprintf(out,
             "%sthe release step may have changed the data of %s. To go back to just before that "

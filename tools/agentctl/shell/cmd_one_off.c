@@ -38,7 +38,7 @@ const struct command one_off_command = {
             "the Pi that has its data. It gets standard input, but no terminal and no shell.\n"
             "Its exit status becomes that of agentctl. An app that has never been ready is\n"
             "taken from its last push.\n\n"
-            "A key that may push can run this as: ssh covey@PI run WORKLOAD COMMAND...\n",
+            "From your PC: ssh covey@pi1.local run WORKLOAD COMMAND...\n",
     .examples = "  agentctl one-off shop -- python manage.py migrate\n"
                 "  agentctl one-off shop -- sh -c 'ls -l $HOME'\n",
     .runs_program = true,

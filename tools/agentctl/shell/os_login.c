@@ -49,7 +49,7 @@ static int list_commands(const struct context *context, const struct access_key 
 {
     json_t *status = client_get(context, "/v1/status", NULL);
     const char *name = member_string(json_object_get(status, "self"), "name");
-    const char *pi = name[0] != '\0' ? name : "PI";
+    const char *pi = name[0] != '\0' ? name : "pi1";
     const struct access_row *row;
     struct text others = {0};
 
