@@ -34,7 +34,7 @@ packages_of() {
     recipes) # what provisioning/recipes names, and the clients that its test uses
         sed -n 's/^  packages: \[\(.*\)\].*/\1/p' "$(dirname "${BASH_SOURCE[0]}")"/recipes/*/*.yaml | tr -d ,
         echo mosquitto-clients gcc libc6-dev golang-go "npm|nodejs" python3-pip python3-venv
-        echo libapache2-mod-php php-cli php-pgsql php-sqlite3 # provisioning/languages/40-php.yaml
+        echo libapache2-mod-php php-cli php-pgsql php-sqlite3 composer # provisioning/languages/40-php.yaml
         echo redis-server python3-redis # docs/reference/compose.md
         ;;
     lint) echo git clang-tidy shellcheck mypy python3-venv ;;

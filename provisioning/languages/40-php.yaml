@@ -18,7 +18,15 @@ build:
     - files: [composer.json]
       buildPackages: composer
       inheritEnv: COMPOSER_*
-      value: composer install --no-dev --no-interaction --optimize-autoloader
+      # With a kept vendor it unpacks nothing, but runs the app's scripts and lists its classes again.
+      value: |
+        composer install --no-dev --no-interaction --optimize-autoloader
+        cat >>"$TMPDIR/dependencies" <<END
+        keep vendor composer.lock
+        from composer.json composer.lock vendor patches *.patch *.zip
+        copy vendor/autoload* vendor/composer vendor/bin composer.lock
+        END
+        ! grep -q '"type" *: *"path"' composer.json || echo 'from *' >>"$TMPDIR/dependencies"
     - {packages: php-gd} # such an app cannot ask for it
   - - {setting: build, value: '( \1 )'}
 

@@ -4,6 +4,7 @@ import json
 import random
 import shutil
 import unittest
+import zipfile
 from pathlib import Path
 
 import flock
@@ -127,6 +128,24 @@ class Languages(AppTest):
         self.push("club", {"Procfile": "web: heroku-php-apache2 -C rules.conf",
                            "rules.conf": "DirectoryIndex disabled\nDirectoryIndex contact.php\n"})
         self.expect("club", "/", "sent on")
+
+    @unittest.skipUnless(shutil.which("composer"), "provisioning/packages.sh recipes")
+    def test_composer_keeps_its_packages(self) -> None:
+        library = {"name": "a/b", "version": "1.0", "autoload": {"files": ["b.php"]},
+                   "dist": {"type": "zip", "url": "b.zip"}}
+        folder = self.commit("wiki", {"composer.json": json.dumps({
+            "repositories": [{"packagist.org": False}, {"type": "package", "package": library}],
+            "require": {"a/b": "1.0"}, "autoload": {"classmap": ["src"]}})})
+        with zipfile.ZipFile(folder / "b.zip", "w") as archive:
+            archive.writestr("b.php", '<?php echo "library ";')
+        for name in ("One", "Two"):
+            self.push("wiki", {
+                "src/page.php": f"<?php class {name} {{}}",
+                "index.php": f'<?php require "vendor/autoload.php"; echo get_class(new {name});'})
+            self.expect("wiki", "/", f"library {name}")
+        self.assertIn("Nothing to install", self.shell("builds", "wiki").stdout)
+        self.shell("rollback", "wiki")
+        self.expect("wiki", "/", "library One")
 
 
 if __name__ == "__main__":

@@ -43,7 +43,7 @@ static const struct access_row rows[] = {
     {"releases", .right = RIGHT_VIEW, .scope = SCOPE_APP, .is_like_git = true,
      .usage = "APP", .summary = "list an app's releases"},
     {"rollback", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
-     .implied = "--app", .options = "--app --again",
+     .implied = "--app", .options = "--app --again --settings",
      .usage = "APP [RELEASE]", .summary = "go back to an earlier release"},
     {"domain", .right = RIGHT_ADMIN, .options = "--email --no-wait",
      .usage = "APP [add|remove|set HOST]", .summary = "show or change an app's host names"},
