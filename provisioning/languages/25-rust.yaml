@@ -1,6 +1,6 @@
 name: Rust
 detect: [{files: [Cargo.toml]}]
-unless: [declared-site]
+unless: [declared-site, {when: front-end}]
 toolchain: rust
 debian12: "1.63.0"
 debian13: "1.85.0"

@@ -297,6 +297,10 @@ rules:
     pattern: '\b(CELERY_BROKER_URL|BROKER_URL)\b'
     except: not-the-app
     note: '\p reads \1. If the app has no broker yet, run: ssh covey@PI add redis --for APP --as \1'
+  - files: ["**/*.py"]
+    pattern: '\bCELERY_RESULT_BACKEND\b'
+    except: not-the-app
+    note: '\p reads CELERY_RESULT_BACKEND. To set it, run: ssh covey@PI add redis --for APP --as CELERY_RESULT_BACKEND'
   - files: [alembic.ini]
     unless: [{files: [Procfile], pattern: '^release|alembic'}]
     note: >-
@@ -316,7 +320,7 @@ rules:
     unless: [{uses: psycopg2|psycopg2.binary}]
     note: >-
       SQLAlchemy takes its driver from DATABASE_URL. If it misses psycopg2, run:
-      add postgres --for APP --scheme postgresql+\1
+      ssh covey@PI add postgres --for APP --scheme postgresql+\1
   - {uses: mysqlclient, packages: libmariadb3, buildPackages: "gcc, libc6-dev, python3-dev, pkg-config, libmariadb-dev"}
   - {uses: python.ldap, buildPackages: "gcc, libc6-dev, python3-dev, libldap-dev, libsasl2-dev"}
   - {uses: uwsgi, buildPackages: "gcc, libc6-dev, python3-dev"}

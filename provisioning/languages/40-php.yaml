@@ -3,7 +3,7 @@ detect:
   - {files: [composer.json, index.php, public/index.php, web/index.php]}
   - {files: [Procfile], pattern: '^(php:|web: *(vendor/bin/)?heroku-php-)'}
   - {all: [scripts], unless: [node-start, node-build, {when: processes}]}
-unless: [declared-site]
+unless: [declared-site, {when: front-end, all: [node-build]}]
 scripts: [{files: ["**/*.php", "**/*.phtml"], except: not-the-app}]
 dependencies: [{files: [composer.json, composer.lock], pattern: '"require" *: *[{]([^}]|[[:space:]])*"ext-(\1)"'}]
 build:

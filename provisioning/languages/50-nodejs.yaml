@@ -41,6 +41,7 @@ build:
     - packages: nodejs, npm
       value: '[ -e /usr/bin/node-gyp ] || [ ! -d /usr/include/node ] || export npm_config_nodedir=/usr'
   - - {value: 'export PATH=$PWD/.tools/bin:$PATH JOBS=${BUILD_JOBS:-1}'}
+  - - {uses: cypress, value: export CYPRESS_INSTALL_BINARY=0} # a browser for its tests
   # The package manager stays in the result, because scripts and the Procfile may call it.
   - - files: [package.json]
       key: packageManager
@@ -65,7 +66,14 @@ build:
         echo 'keep yarn.lock' >>"$TMPDIR/dependencies"
       install: yarn install $([ ! -f yarn.lock ] || echo --immutable)
     - {all: [yarn], install: yarn install --frozen-lockfile --production=false}
-    - {files: [package-lock.json, npm-shrinkwrap.json], install: npm ci --include=dev --no-audit --no-fund}
+    # Its author runs "npm install", and may never notice that the lock file is out of date.
+    - files: [package-lock.json, npm-shrinkwrap.json]
+      install: |
+        npm ci --include=dev --no-audit --no-fund --logs-dir "$TMPDIR/npm" || {
+          grep -qs 'code EUSAGE' "$TMPDIR"/npm/*
+          echo 'warning: \p is out of date, so npm chooses the versions that it lacks'
+          npm install --include=dev --no-audit --no-fund
+        }
     - {files: [package.json], install: npm install --include=dev --no-audit --no-fund}
   # The build script enters a folder whose packages its author has installed by hand.
   - - files: [package.json]

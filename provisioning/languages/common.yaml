@@ -72,7 +72,7 @@ rules:
 example-configuration:
   - files: ["*config*example*", "*config*sample*", "example*config*", "sample*config*", "*settings*example*", "*settings*sample*",
             "config*.dist*", "config*template*", "config/*example*", "config/*sample*"]
-mentions-cron: [{files: ["README*", "readme*"], pattern: '[Cc]ron ?(tab|job)|\* \* \* +[a-z/]'}]
+mentions-cron: [{files: ["README.m*", "readme.m*", "README.rs*"], pattern: '[Cc]ron ?(tab|job)|\* \* \* +[a-z/]'}]
 listens-on-localhost:
   - files: ["*.js", "*.mjs", "src/*.js", "src/*.ts"]
     except: not-the-app

@@ -13,10 +13,8 @@ failures:
         If it is a server: ssh covey@PI settings APP set "processes.web='COMMAND'"
         If it is a site:   ssh covey@PI settings APP set processes.static=FOLDER
     - files: [build.log]
-      pattern: 'code (ERESOLVE|EUSAGE)'
-      note: |
-        npm refuses its list of packages. To let npm choose the versions:
-          ssh covey@PI settings APP set "source.install='npm install --include=dev --legacy-peer-deps'"
+      pattern: 'code ERESOLVE'
+      note: 'Its packages disagree about versions. To allow that: ssh covey@PI config APP set NPM_CONFIG_LEGACY_PEER_DEPS=true'
     - files: [build.log]
       pattern: '(pg_config|mysql_config|pkg-config)[^.]* not found|command .[a-z0-9_/-]*(gcc|g\+\+). failed: No such|Python\.h: No such|not found: make'
       note: |

@@ -200,6 +200,8 @@ class Languages(unittest.TestCase):
                   lacks="proxy")
         self.gets({**package(VITE), **python("flask"), "pages.py": "'client/dist'"},
                   r"(?s)gunicorn.*cd \./\.\n.*npm run build", lacks="proxy|warning")
+        self.gets({**package(VITE), "composer.json": "{}", "index.php": "",
+                   ".gitignore": "/public/build"}, "(?s)composer install.*run build", lacks="warning")
         rendered = package({"build": "next build"}, dependencies={"next": "15"})
         self.gets({**back, **inside("frontend", rendered)},
                   'warning: the front end in the folder "frontend" is left out', lacks="proxy")

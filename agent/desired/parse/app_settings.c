@@ -232,7 +232,8 @@ static bool awaits_first_push(const struct object *object)
 static void check_document(const struct object *object, struct arena *trees)
 {
     static const char *const top[] = {"apiVersion", "kind", "metadata", "spec", NULL};
-    static const char *const sections[] = {"env", "workloads", "routes", "jobs", "processes", "source", "stopped", NULL};
+    static const char *const sections[] = {"env",       "workloads", "routes",  "jobs",
+                                           "processes", "source",    "stopped", NULL};
     struct build *build = object->build;
     const struct desired_file *manifest = find_generated(build, object->app);
     const struct tree_node *first;
@@ -255,10 +256,10 @@ static void check_document(const struct object *object, struct arena *trees)
         return;
     }
     check_keys(object, object->root, top, "settings belong below spec");
-    check_keys(
-        object, tree_get(object->root, "spec"), sections,
-        "expected env, workloads, routes, jobs, processes, source or stopped. The fields of a Workload belong below "
-        "workloads.NAME, and those of a Route below routes.NAME");
+    check_keys(object, tree_get(object->root, "spec"), sections,
+               "expected env, workloads, routes, jobs, processes, source or stopped. The fields of "
+               "a Workload belong below "
+               "workloads.NAME, and those of a Route below routes.NAME");
     check_section(object, "workloads", manifest, trees);
     check_section(object, "routes", manifest, trees);
     check_jobs(object, manifest, trees);

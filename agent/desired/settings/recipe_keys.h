@@ -1,5 +1,5 @@
-/* The sections "processes" and "source" of an app's settings. They are not merged into its manifest:
- * agentctl reads them when it generates that, and agentd only checks their form. Pure. */
+/* The sections "processes" and "source" of an app's settings. They are not merged into its
+ * manifest: agentctl reads them when it generates that, and agentd only checks their form. Pure. */
 #ifndef COVEY_DESIRED_SETTINGS_RECIPE_KEYS_H
 #define COVEY_DESIRED_SETTINGS_RECIPE_KEYS_H
 

@@ -366,7 +366,8 @@ void door_slots_put_commands(const struct door_slots *from, const struct door_sl
             text_put(commands, "set server %s/hold state %s\n", row->name,
                      row->holds ? "ready" : "maint");
         put_row_commands(old, row, false, commands);
-        if (old == NULL || strcmp(old->empty, row->empty) != 0 || old->is_stopped != row->is_stopped) {
+        if (old == NULL || strcmp(old->empty, row->empty) != 0 ||
+            old->is_stopped != row->is_stopped) {
             text_put(commands, "set map " DOOR_STATE_FILE " %s ", row->name);
             door_slots_put_state(row, "\\ ", commands);
             text_put(commands, "\n");

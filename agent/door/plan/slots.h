@@ -26,7 +26,7 @@
 #define DOOR_HOLD_MS 30000 /* how long a request waits, and how long new ones are made to wait */
 #define DOOR_HELD_MAX 600  /* requests and connections that wait for one port */
 #define DOOR_EMPTY "has"   /* begins a value of DOOR_STATE_FILE while no replica is ready */
-#define DOOR_STOPPED "is" /* and this while it is to have none */
+#define DOOR_STOPPED "is"  /* and this while it is to have none */
 
 #define DOOR_STATE_FILE "state.map" /* why each service may be unavailable, for the 503 page */
 
@@ -42,7 +42,7 @@ struct door_row { /* the slots of one service */
     bool holds;                         /* that server is enabled */
     mono_t hold_until;                  /* zero: it has not lost its replica */
     mono_t check_at;                    /* when its kept endpoint moves to "last"; zero: unset */
-    bool is_stopped; /* its workload is to have no replica */
+    bool is_stopped;                    /* its workload is to have no replica */
     bool is_down;                       /* as in door_service */
     struct addr last;                   /* of the server "last"; family 0: it is disabled */
     struct addr stable;                 /* the port's stable address; family 0: none */

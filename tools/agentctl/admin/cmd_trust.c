@@ -97,7 +97,8 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
     struct err err;
     int rc;
 
-    if (option_given(context, "--app") || option_given(context, "--settings") || (argc > 1 && apps_has_releases(context, revision)))
+    if (option_given(context, "--app") || option_given(context, "--settings") ||
+        (argc > 1 && apps_has_releases(context, revision)))
         return apps_rollback(context, argc, argv);
     if (argc > 1)
         return usage("rollback", "does not understand \"%s\"", argv[1]);

@@ -343,10 +343,14 @@ int apps_rollback(const struct context *context, int argc, char **argv)
     if (manifest_check_reserved(argv[0], &err) != ERR_NONE)
         return fail(&err);
     if (with_settings && getenv(LIMITED_KEY_VARIABLE) != NULL)
-        return fail_with(ERR_DENIED, "this key is limited to %s, so it cannot take back settings, which may be the owner's", argv[0]);
+        return fail_with(
+            ERR_DENIED,
+            "this key is limited to %s, so it cannot take back settings, which may be the owner's",
+            argv[0]);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)
-        rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, with_settings, &done, &err);
+        rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, with_settings,
+                       &done, &err);
     status = rc == ERR_NONE ? apps_await_commit(context, member_string(done, "commit"), argv[0])
                             : fail(&err);
     is_reported =

@@ -88,7 +88,8 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
     struct child_result listing;
     int rc;
 
-    snprintf(name, sizeof name, "%.40s:%.*s", tree, IMPORT_PATH_SIZE + RECIPE_FOLDER_MAX - 1, folder);
+    snprintf(name, sizeof name, "%.40s:%.*s", tree, IMPORT_PATH_SIZE + RECIPE_FOLDER_MAX - 1,
+             folder);
     rc = import_run_git(repo, &call, "list the app's files", &listing, err);
     if (rc == ERR_IO && folder[0] != '\0') /* the owner has written a manifest, but no src yet */
         rc = ERR_NONE;
@@ -120,9 +121,9 @@ static int read_part(const struct git_repo *repo, const char *tree, const char *
     json_object_set_new(inner, IMPORT_TOP, json_null());
     rc = import_read_app(repo, tree, path, EDITION_CURRENT, inner, err);
     if (rc == ERR_NONE && folder[0] == '\0' && !json_is_string(json_object_get(inner, IMPORT_TOP)))
-        rc = err_set(err, ERR_NOTFOUND,
-                     "the app has no folder %s. Correct its setting source.folder or source.frontEnd",
-                     part);
+        rc = err_set(
+            err, ERR_NOTFOUND,
+            "the app has no folder %s. Correct its setting source.folder or source.frontEnd", part);
     json_object_del(inner, IMPORT_TOP);
     json_object_foreach(inner, name, content)
     {

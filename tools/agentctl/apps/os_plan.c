@@ -50,7 +50,8 @@ static const struct tree_node *find_section(const struct planner *p, const char 
     const struct tree_node *section = tree_get(tree_get(p->settings, "spec"), name);
 
     for (const struct tree_node *entry = patch_first(section); entry != NULL; entry = entry->next)
-        if (entry->key == NULL || recipe_keys_check_value(name, entry->key, entry, NULL) != ERR_NONE)
+        if (entry->key == NULL ||
+            recipe_keys_check_value(name, entry->key, entry, NULL) != ERR_NONE)
             return NULL;
     return section;
 }
@@ -64,7 +65,8 @@ static int read_cluster(struct planner *p, struct err *err)
     p->files = json_pack("{s:n, s:n}", p->changes->manifest_path, p->changes->settings_path);
     rc = import_read_files(p->repo, p->head, IMPORT_TOP, p->files, err);
     if (rc == ERR_NONE && p->import->settings != NULL &&
-        json_object_set_new(p->files, p->changes->settings_path, json_string(p->import->settings)) != 0)
+        json_object_set_new(p->files, p->changes->settings_path,
+                            json_string(p->import->settings)) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     p->manifest = member_string(p->files, p->changes->manifest_path);
     if (rc == ERR_NONE)
@@ -332,7 +334,8 @@ static int plan_kept(struct planner *p, struct err *err)
         fprintf(stderr,
                 VERDICT_PREFIX "note: to let %s follow the app and keep your edits, convert it: "
                                "ssh covey@%s config %s convert, or agentctl import DIR --convert\n",
-                path, p->platform.host[0] != '\0' ? p->platform.host : EXAMPLE_HOST, p->import->name);
+                path, p->platform.host[0] != '\0' ? p->platform.host : EXAMPLE_HOST,
+                p->import->name);
     if (omits_release(p))
         return err_set(err, ERR_CONFLICT,
                        "the Procfile's release step would not run, because your own manifest of "
@@ -436,7 +439,9 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     changes->list[0] = (struct git_change){.path = changes->source, .tree = changes->tree};
     rc = read_cluster(&p, err);
     if (rc == ERR_NONE)
-        rc = import_drop_submodules(repo, import, recipe_read_setting(&p.platform, "submodules") != NULL, changes->tree, err);
+        rc = import_drop_submodules(repo, import,
+                                    recipe_read_setting(&p.platform, "submodules") != NULL,
+                                    changes->tree, err);
     if (rc == ERR_NONE)
         rc = read_version(&p, changes->tree, IMPORT_TOP, &p.next, err);
     if (rc == ERR_NONE && strstr(member_string(p.next.files, "cluster.yaml"), "covey.dev/") != NULL)

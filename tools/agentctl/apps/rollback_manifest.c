@@ -66,7 +66,8 @@ int rollback_manifest_generate(const struct context *context,
         rc = ERR_NONE;
     } else if (rc != ERR_NONE) {
         err_wrap(err, "nothing was changed, because that release needs a new manifest");
-    } else if (changes.manifest.size > 0 && (changes.count > 1 || manifest->change == MANIFEST_RECONFIGURED)) {
+    } else if (changes.manifest.size > 0 &&
+               (changes.count > 1 || manifest->change == MANIFEST_RECONFIGURED)) {
         *body = json_pack("{s:s}", "manifest", changes.manifest.data);
         if (*body == NULL)
             rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

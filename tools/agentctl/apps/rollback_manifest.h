@@ -7,11 +7,11 @@
 
 /* What has happened to an app's manifest between one of its releases and the branch. */
 enum manifest_change {
-    MANIFEST_KEPT,        /* nothing, or it is the owner's now */
-    MANIFEST_REGENERATED, /* both are generated */
+    MANIFEST_KEPT,         /* nothing, or it is the owner's now */
+    MANIFEST_REGENERATED,  /* both are generated */
     MANIFEST_RECONFIGURED, /* the settings that it is generated from have changed since */
-    MANIFEST_CONVERTED,   /* only the branch's is */
-    MANIFEST_OF_0_4,      /* the branch has another one by that release, perhaps edited */
+    MANIFEST_CONVERTED,    /* only the branch's is */
+    MANIFEST_OF_0_4,       /* the branch has another one by that release, perhaps edited */
 };
 
 struct rollback_manifest {

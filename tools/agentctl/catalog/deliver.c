@@ -91,10 +91,11 @@ static int check_pairs(const struct addition *a, const struct desired *next, str
         if (w->pair == NULL || (old != NULL && old->pair != NULL))
             continue;
         if (next->vip_count > pool_size)
-            return err_set(err, ERR_LIMIT,
-                           "%s needs an address to fail over, and the pool is full. Enlarge "
-                           "spec.pool in cluster.yaml, or first run it on one Pi: add %s --node NODE",
-                           w->name, w->app);
+            return err_set(
+                err, ERR_LIMIT,
+                "%s needs an address to fail over, and the pool is full. Enlarge "
+                "spec.pool in cluster.yaml, or first run it on one Pi: add %s --node NODE",
+                w->name, w->app);
         if (!has_equal_pis(a->pis))
             return err_set(err, ERR_CONFLICT,
                            "%s needs two Pis of the same architecture to fail over. First run it "

@@ -5,7 +5,8 @@
 #include "tools/agentctl/lib/agentctl.h"
 
 /* Prints to standard error the end of the log of the latest build or download that has failed on
- * @node, of @workload unless that is "". Each line begins with @prefix. The log is also appended to @output. */
+ * @node, of @workload unless that is "". Each line begins with @prefix. The log is also appended to
+ * @output. */
 void builds_print_failure(const struct context *context, const char *node, const char *workload,
                           const char *prefix, struct text *output);
 

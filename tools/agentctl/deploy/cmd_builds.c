@@ -168,7 +168,7 @@ static bool has_failed(const json_t *item, const char *workload)
 }
 
 void builds_print_failure(const struct context *context, const char *node, const char *workload,
- const char *prefix, struct text *output)
+                          const char *prefix, struct text *output)
 {
     json_t *list = fetch_list(context, node, NULL), *log;
     const json_t **items = sort_items(list);

@@ -139,7 +139,8 @@ const char *verdict_replaced(const json_t *status, const char *commit)
 
 /* ---- the report of a failure ---- */
 
-/* The texts of the last LOG_LINES lines of @page that were written before @until. Earlier ones are appended to @output too. */
+/* The texts of the last LOG_LINES lines of @page that were written before @until. Earlier ones are
+ * appended to @output too. */
 static json_t *select_lines(char *page, int64_t until, struct text *output)
 {
     json_t *texts = json_array();
@@ -174,7 +175,7 @@ void verdict_put_log_line(const char *prefix, const char *at, const char *end, s
 }
 
 static bool quote_log(const struct context *context, const char *log, const char *node,
-                       int64_t since, int64_t until, const char *prefix, struct text *output)
+                      int64_t since, int64_t until, const char *prefix, struct text *output)
 {
     int name_len = (int)strcspn(log, "_"); /* the second process of an instance is "web.0_" */
     char path[512], text[ERR_TEXT_MAX];
@@ -221,7 +222,8 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
     return has_lines;
 }
 
-static void print_log(const struct context *context, const json_t *failure, const char *prefix, struct text *output)
+static void print_log(const struct context *context, const json_t *failure, const char *prefix,
+                      struct text *output)
 {
     const char *log = member_string(failure, "log");
     /* No older version writes to the log of a release step, which has ended and so has flushed. */
@@ -229,8 +231,8 @@ static void print_log(const struct context *context, const json_t *failure, cons
     int64_t until = is_step ? INT64_MAX : member_time(failure, "until");
 
     if (log[0] != '\0' && !member_is(failure, "code", "Start") &&
-        !quote_log(context, log, member_string(failure, "node"),
-                           member_time(failure, "since"), until, prefix, output) &&
+        !quote_log(context, log, member_string(failure, "node"), member_time(failure, "since"),
+                   until, prefix, output) &&
         !is_step)
         fprintf(stderr,
                 "%sno log lines of this version were found. If it prints any, flush standard "
@@ -330,7 +332,8 @@ static void warn_of_silent_nodes(const json_t *status, const char *commit, const
 }
 
 /* Appends the log of what has failed to @output. */
-static void print_cause(const struct context *context, const json_t *record, const char *label, const char *prefix, struct text *output)
+static void print_cause(const struct context *context, const json_t *record, const char *label,
+                        const char *prefix, struct text *output)
 {
     const json_t *cause = json_object_get(record, "cause");
 

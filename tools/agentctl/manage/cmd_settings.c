@@ -66,7 +66,8 @@ static int check_object(const struct setting *setting, const char *generated, st
     struct arena arena = {0};
     int rc;
 
-    if (generated[0] == '\0' || name == NULL || strcmp(section, "jobs") == 0 || setting_is_for_recipe(setting))
+    if (generated[0] == '\0' || name == NULL || strcmp(section, "jobs") == 0 ||
+        setting_is_for_recipe(setting))
         return ERR_NONE;
     rc = tree_parse(&arena, "the manifest", generated, strlen(generated), &document, err);
     if (rc == ERR_NONE && settings_find_target(document, section, name) == NULL) {

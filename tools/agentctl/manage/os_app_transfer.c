@@ -15,8 +15,8 @@
 
 #define STAGE_PREFIX ".covey-files-"
 #define REPLACED_FOLDER "files-replaced" /* in $HOME */
-#define TAR "/bin/tar" /* the app's PATH may lead to another */
-#define TAR_CHANGED 1  /* its exit status if a file has changed while it was read */
+#define TAR "/bin/tar"                   /* the app's PATH may lead to another */
+#define TAR_CHANGED 1 /* its exit status if a file has changed while it was read */
 #define UNPACK_TIMEOUT_MS 86400000
 #define CHUNK 65536
 
@@ -24,7 +24,7 @@ struct job {
     const struct app_transfer *transfer;
     char stage[PATH_MAX];    /* a scratch folder; "": there is none yet */
     char tree[PATH_MAX];     /* in it, the counterpart of the transfer's path */
-    char kept[PATH_MAX]; /* the folder for what this transfer replaces; "": there is none yet */
+    char kept[PATH_MAX];     /* the folder for what this transfer replaces; "": there is none yet */
     int lock;                /* of .stage */
     FILE *plain, *snapshots; /* the lists of names for tar */
     bool is_checked;         /* all files of the archive may be written */

@@ -181,7 +181,8 @@ int recipe_apply_matching(struct app *app, const struct tree_node *rule, struct 
 static const struct tree_node *choose_web(const struct app *app, struct match *match)
 {
     for (const struct tree_node *rule = rule_first(app->recipe, "web"); rule; rule = rule->next)
-        if (rule_matches(app, rule, match) && (!app->names_processes || strcmp(match->path, PROCFILE) == 0))
+        if (rule_matches(app, rule, match) &&
+            (!app->names_processes || strcmp(match->path, PROCFILE) == 0))
             return rule;
     return NULL;
 }
@@ -201,7 +202,7 @@ static int follow_web(struct app *app, const struct tree_node *rule, const struc
     if (rc != ERR_NONE || !is_worker)
         return rc;
     if (json_object_size(app->plan->workers) == 0 &&
- json_object_set_new(app->plan->workers, "worker", json_string(app->plan->web.data)) != 0)
+        json_object_set_new(app->plan->workers, "worker", json_string(app->plan->web.data)) != 0)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     text_truncate(&app->plan->web, 0);
     return ERR_NONE;
@@ -224,7 +225,8 @@ static int follow_steps(struct app *app, struct err *err)
 
 static void link_only_program(struct recipe_plan *plan, const char *programs)
 {
-    const char *remedy = plan->edition == EDITION_0_4 ? ". Add a Procfile with the line web: COMMAND" : "";
+    const char *remedy =
+        plan->edition == EDITION_0_4 ? ". Add a Procfile with the line web: COMMAND" : "";
 
     text_put(&plan->script,
              "set -- $(%s)\n[ $# = 1 ] || { echo \"cannot tell what to run: the build made $# "
@@ -400,8 +402,8 @@ static int add_proxy(struct app *app, struct err *err)
     return apply_rule(app, rule, &none, err);
 }
 
-static int plan_app(const json_t *files, const struct recipe_platform *platform, const struct recipe_plan *layout,
-                struct recipe_plan *plan, struct err *err)
+static int plan_app(const json_t *files, const struct recipe_platform *platform,
+                    const struct recipe_plan *layout, struct recipe_plan *plan, struct err *err)
 {
     struct recipe_plan search = {.edition = platform->edition}; /* outlasts a replaced @plan */
     struct app top = {.edition = &editions[platform->edition],

@@ -35,11 +35,11 @@ struct recipe_plan {
     bool scratch;
     bool is_unclear; /* after an error: no recipe can tell what to run */
     bool has_proxy;  /* the web process runs behind a proxy of its own, on a second port */
-    char folder[RECIPE_FOLDER_MAX]; /* that .script, .path and .caches are for; "": the top */
-    bool runs_in_folder;            /* the commands are for it too */
+    char folder[RECIPE_FOLDER_MAX];       /* that .script, .path and .caches are for; "": the top */
+    bool runs_in_folder;                  /* the commands are for it too */
     char front_folder[RECIPE_FOLDER_MAX]; /* "": it has no front end */
-    struct text front_script;       /* builds a front end, before .script */
-    const char *front_toolchain;    /* as .toolchain */
+    struct text front_script;             /* builds a front end, before .script */
+    const char *front_toolchain;          /* as .toolchain */
     struct text script, packages, build_packages;
     struct text env;          /* lines NAME=VALUE */
     struct text inherited;    /* the entries of build.inheritEnv */

@@ -24,7 +24,7 @@ struct app {
     const struct recipe_platform *platform;
     const struct tree_node *recipe, *common;
     struct recipe_plan *plan;
-    struct text web; /* of the Procfile */
+    struct text web;      /* of the Procfile */
     bool names_processes; /* the Procfile or the settings say what runs, so no rule guesses it */
 };
 
@@ -57,9 +57,10 @@ int recipe_read_processes(struct app *app, struct err *err);
 /* ---- recipe_parts.c ---- */
 
 /* Completes or replaces @plan, which recipe_plan_folder has made of the @top with the result @rc,
- * if the app has parts in folders. Returns the new result. @layout is the plan without the processes
- * of the settings, whose folders are kept; or NULL. */
-int recipe_plan_parts(const struct app *top, const struct recipe_plan *layout, int rc, struct recipe_plan *plan, struct err *err);
+ * if the app has parts in folders. Returns the new result. @layout is the plan without the
+ * processes of the settings, whose folders are kept; or NULL. */
+int recipe_plan_parts(const struct app *top, const struct recipe_plan *layout, int rc,
+                      struct recipe_plan *plan, struct err *err);
 
 /* ---- recipe_rules.c ---- */
 

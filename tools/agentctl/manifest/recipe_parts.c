@@ -108,7 +108,8 @@ static void add_toolchain(struct recipe_plan *plan, const struct recipe_plan *fr
 
 static bool is_served_by_program(const struct app *top, const char *folder)
 {
-    return holds(top, "serves-front-end") || (strcmp(folder, TOP) == 0 && holds(top, "only-assets"));
+    return holds(top, "serves-front-end") ||
+           (strcmp(folder, TOP) == 0 && holds(top, "only-assets"));
 }
 
 static int merge_front_end(const struct app *top, const char *folder,
@@ -138,7 +139,8 @@ static int add_front_end(const struct app *top, const char *folder, struct recip
     json_t *view = view_folder(top->originals, folder);
     struct recipe_plan front;
     struct err why = {.text = "it needs a server of its own"};
-    bool can_serve = plan->web.size > 0 && (plan->spec == NULL || is_served_by_program(top, folder));
+    bool can_serve =
+        plan->web.size > 0 && (plan->spec == NULL || is_served_by_program(top, folder));
     struct recipe_platform platform = *top->platform;
     int rc;
 
@@ -164,8 +166,8 @@ static int add_front_end(const struct app *top, const char *folder, struct recip
 
 /* ---- the app ---- */
 
-/* Finds the program, which replaces @plan if it is in a folder, and sets @front to the folder of its
- * front end, or to "". */
+/* Finds the program, which replaces @plan if it is in a folder, and sets @front to the folder of
+ * its front end, or to "". */
 static int find_parts(const struct app *top, int rc, struct recipe_plan *plan,
                       char front[RECIPE_FOLDER_MAX])
 {

@@ -1,4 +1,5 @@
-/* The processes of an app: the lines of its Procfile, and those that its settings add or replace. */
+/* The processes of an app: the lines of its Procfile, and those that its settings add or replace.
+ */
 #include <ctype.h>
 #include <string.h>
 
@@ -9,7 +10,8 @@
 
 #define TYPE_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
-/* Sets @type to the word that @line begins with, as a workload's name has it. Returns its length. */
+/* Sets @type to the word that @line begins with, as a workload's name has it. Returns its length.
+ */
 static size_t read_type(const char *line, char type[RECIPE_TYPE_MAX + 1])
 {
     size_t length = strspn(line, TYPE_BYTES), i;

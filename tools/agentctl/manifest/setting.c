@@ -145,9 +145,9 @@ static int parse_recipe_key(struct setting *s, const char *const *words, size_t 
                             struct err *err)
 {
     if (count != 2)
-        return err_set(err, ERR_USAGE,
-                       "there is no setting %.100s; expected one like processes.web or source.build",
-                       s->key);
+        return err_set(
+            err, ERR_USAGE,
+            "there is no setting %.100s; expected one like processes.web or source.build", s->key);
     s->keys[SETTING_SECTION] = words[0];
     s->keys[SETTING_OBJECT] = words[1];
     s->field = (struct schema_field){.name = words[1], .type = SCHEMA_TEXT};

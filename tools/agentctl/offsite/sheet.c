@@ -137,8 +137,8 @@ int sheet_check(const json_t *sheet, struct err *err)
             lacking = needs[i].what;
     if (lacking == NULL)
         return ERR_NONE;
-    return err_set(err, ERR_INVALID, "the input lacks %s. Pipe it in: cat FILE | ssh covey@pi1.local ...",
-                   lacking);
+    return err_set(err, ERR_INVALID,
+                   "the input lacks %s. Pipe it in: cat FILE | ssh covey@pi1.local ...", lacking);
 }
 
 void sheet_drop_replaced(json_t *values, const json_t *given)

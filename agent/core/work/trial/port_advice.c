@@ -54,9 +54,7 @@ static void describe(const struct work *work, const struct instance *instance,
                            "routes.%s=null",
                            node, app, app);
     } else if (missed->is_other_local) {
-        problem_describe(problem,
-                         "it has opened localhost:%u, which no visitor can reach",
-                         port);
+        problem_describe(problem, "it has opened localhost:%u, which no visitor can reach", port);
         advice_set(&problem->next, "Give it $HOST and $PORT, or run: {}");
         advice_add_command(&problem->next, "ssh covey@%s.local settings %s set source.proxy=true",
                            node, app);
