@@ -15,7 +15,7 @@ version:
   - {files: [pyproject.toml], pattern: '^(requires-)?python *= *["'']([^"''[:cntrl:]]+)', value: '\2'}
   - {files: [setup.py], pattern: 'python_requires *= *["'']([^"''[:cntrl:]]+)', value: '\1'}
   - {files: [Pipfile], pattern: '^python_(full_)?version *= *["'']([0-9.]+)', value: '\2'}
-  - {files: [requirements.txt], pattern: '^[Dd]jango *[=>~]= *6', value: ">=3.12", note: Django 6}
+  - {files: [requirements.txt], pattern: '^[Dd]jango(\[[a-z0-9,]*\])? *[=>~]= *6', value: ">=3.12", note: Django 6}
 dependencies:
   - {files: [requirements.txt, "requirements/*.txt", Pipfile, pyproject.toml], pattern: '^ *(\1)([^a-z0-9_.-]|$)'}
   - {files: [pyproject.toml, setup.py, Pipfile.lock], pattern: '["''](\1)[^a-z0-9_.-]'}

@@ -40,7 +40,7 @@ build:
     # Only Debian's own node-gyp finds the installed headers, and any other would download them.
     - packages: nodejs, npm
       value: '[ -e /usr/bin/node-gyp ] || [ ! -d /usr/include/node ] || export npm_config_nodedir=/usr'
-  - - {value: 'export PATH=$PWD/.tools/bin:$PATH JOBS=${BUILD_JOBS:-1}'}
+  - - {value: 'export PATH=$PWD/.tools/bin:$PATH JOBS=${BUILD_JOBS:-1} npm_config_update_notifier=false'}
   - - {uses: cypress, value: export CYPRESS_INSTALL_BINARY=0} # a browser for its tests
   # The package manager stays in the result, because scripts and the Procfile may call it.
   - - files: [package.json]
@@ -69,8 +69,8 @@ build:
     # Its author runs "npm install", and may never notice that the lock file is out of date.
     - files: [package-lock.json, npm-shrinkwrap.json]
       install: |
-        npm ci --include=dev --no-audit --no-fund --logs-dir "$TMPDIR/npm" || {
-          grep -qs 'code EUSAGE' "$TMPDIR"/npm/*
+        npm ci --include=dev --no-audit --no-fund 2>"$TMPDIR/errors" || {
+          grep -q 'code EUSAGE' "$TMPDIR/errors" || { cat "$TMPDIR/errors"; exit 1; }
           echo 'warning: \p is out of date, so npm chooses the versions that it lacks'
           npm install --include=dev --no-audit --no-fund
         }

@@ -21,7 +21,7 @@ failures:
         It needs a compiler:
           ssh covey@PI settings APP set build.packages=build-essential,pkg-config,python3-dev,libffi-dev,libpq-dev
     - files: [build.log]
-      pattern: 'Requires-Python >=(3\.1[2-9])'
+      pattern: 'Requires-Python >= ?(3\.1[2-9])'
       all: [{files: [build.log], pattern: 'No matching distribution'}]
       note: 'A package may need a newer Python: ssh covey@PI settings APP set source.version=\1'
     - files: [process.log]

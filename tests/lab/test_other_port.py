@@ -21,8 +21,10 @@ class OtherPort(AppTest):
     def test_each_app_is_told_its_own_port(self) -> None:
         self.obey(self.is_told("fixed", "python3 -m http.server 3000 & wait"))
         self.expect("fixed", "/page", "up")
-        self.assertIn("localhost:8080, which no visitor can reach. Give it $HOST and $PORT",
-                      self.is_told("hidden", "python3 -m http.server --bind 127.0.0.1 8080"))
+        said = self.is_told("hidden", "python3 -m http.server --bind 127.0.0.1 8080")
+        self.assertIn("localhost:8080, which no visitor can reach. Give it $HOST and $PORT", said)
+        self.obey(said)
+        self.expect("hidden", "/page", "up")
 
     def test_an_app_without_a_port(self) -> None:
         said = self.is_told("a-bot-with-a-name-that-is-rather-long", "sleep infinity")

@@ -177,10 +177,10 @@ static void check_rules(const struct tree_node *parent, const struct tree_node *
                         const struct tree_node *common)
 {
     static const char *const keys[] = {
-        "files",   "except",     "key",     "pattern",  "uses",          "when",
-        "all",     "unless",     "value",   "packages", "buildPackages", "build",
-        "env",     "inheritEnv", "note",    "refuse",   "needs64",       "spec",
-        "scratch", "then",       "install", "worker",   "proxy",         NULL};
+        "files",      "except", "key",    "pattern",  "uses",          "when",    "setting",
+        "all",        "unless", "value",  "packages", "buildPackages", "build",   "env",
+        "inheritEnv", "note",   "refuse", "needs64",  "spec",          "scratch", "then",
+        "install",    "worker", "proxy",  NULL};
     static const char *const naming[] = {"detect", "all", "unless", "except", "spec", "then", NULL};
 
     for (const struct tree_node *node = parent->first; node != NULL; node = node->next) {
@@ -207,8 +207,10 @@ static void test_each_rule_is_well_formed(void **state)
 {
     struct arena arena = {0};
     const struct tree_node *common = load(&arena, language_common_files);
+    const struct tree_node *failures = load(&arena, language_failure_files);
 
     (void)state;
+    check_rules(failures, failures, NULL);
     check_rules(common, common, common);
     for (int i = 0; i < language_file_count; i++) {
         const struct tree_node *recipe = load(&arena, &language_files[i]);
@@ -216,6 +218,39 @@ static void test_each_rule_is_well_formed(void **state)
         check_rules(recipe, recipe, common);
     }
     arena_free(&arena);
+}
+
+static void test_a_failure_gets_its_command(void **state)
+{
+    static const struct {
+        const char *file, *log, *command;
+    } cases[] = {
+        {"build.log", "npm error code ERESOLVE", "LEGACY_PEER_DEPS=true"},
+        {"build.log", "Error: pg_config executable not found.", "packages=build-essential"},
+        {"build.log", "cannot tell what to run: the build made 2 programs (./bin/a ./bin/b)",
+         "web=./bin/a\n"},
+        {"build.log", "sh: 1: git: not found", "set packages=git"},
+        {"process.log", "KeyError: 'SECRET_KEY$(a)'", "seal SECRET_KEY\n"},
+        {"process.log", "connect ECONNREFUSED 127.0.0.1:6379", "add redis --for APP\n"},
+        {"process.log", "OperationalError: no such table: user", "has no tables"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        json_t *logs = json_pack("{s:s}", cases[i].file, cases[i].log);
+        struct text notes = {0}, manifest = {0};
+
+        recipe_explain_failure(logs, &notes);
+        assert_int_equal(notes.size, 0); /* it is no pushed app */
+        manifest_write("shop", &(struct recipe_plan){.language = "C"}, &manifest);
+        json_object_set_new(logs, "manifest", json_string(manifest.data));
+        recipe_explain_failure(logs, &notes);
+        if (notes.size == 0 || strstr(notes.data, cases[i].command) == NULL)
+            fail_msg("%s", cases[i].log);
+        text_free(&manifest);
+        text_free(&notes);
+        json_decref(logs);
+    }
 }
 
 static void test_versions_are_compared_with_ranges(void **state)
@@ -306,6 +341,7 @@ int main(void)
         cmocka_unit_test(test_each_sample_gets_a_valid_manifest_or_a_reason),
         cmocka_unit_test(test_the_checksum_and_the_manifests_of_0_4_never_change),
         cmocka_unit_test(test_each_rule_is_well_formed),
+        cmocka_unit_test(test_a_failure_gets_its_command),
         cmocka_unit_test(test_versions_are_compared_with_ranges),
         cmocka_unit_test(test_an_edit_keeps_the_other_lines),
         cmocka_unit_test(test_words_are_split_as_by_a_shell),

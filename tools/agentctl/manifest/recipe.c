@@ -322,11 +322,11 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
     rc = recipe_apply_matching(app, rule_first(app->common, "unclear"), err);
     if (rc != ERR_NONE)
         return rc;
+    text_put(&app->plan->notes, "It looked for:\n%s", sought->failed ? "" : sought->data);
     if (app->plan->edition == EDITION_CURRENT && !app->plan->has_0_5)
         return err_set(err, ERR_INVALID,
                        "Covey cannot tell what to run. Commit a Procfile with the line \"web: "
                        "COMMAND\", or name the command as above and push again");
-    text_put(&app->plan->notes, "It looked for:\n%s", sought->failed ? "" : sought->data);
     return err_set(err, ERR_INVALID,
                    "Covey cannot tell what to run. Commit a file named Procfile with a line such "
                    "as \"web: ./server --port $PORT\"");
