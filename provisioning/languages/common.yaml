@@ -62,6 +62,15 @@ rules:
     pattern: REDIS_URL
     except: not-the-app
     note: '\p reads REDIS_URL. If the app needs Redis and has none yet, run: ssh covey@PI add redis --for APP'
+  - files: ["**/*.py", "**/*.js", "**/*.ts", "**/*.go"]
+    pattern: '(localhost|127\.0\.0\.1)["'', :port=]+6379|redis://(localhost|127\.0\.0\.1)|\bRedis\(\)'
+    except: not-the-app
+    unless:
+      - {files: [Procfile], pattern: redis-server}
+      - {files: ["**/*.py", "**/*.js", "**/*.ts", "**/*.go"], except: not-the-app, pattern: 'REDIS_URL|[Ee]nv.*BROKER'}
+    note: |
+      \p expects Redis on localhost. If no variable changes that, the app can run its own, which is open to the other apps on its Pi:
+        ssh covey@PI settings APP set packages=redis-server "processes.redis='redis-server --bind 127.0.0.1'"
   - all: [reads-database-url]
     unless: [needs-short-scheme]
     note: '\p reads DATABASE_URL. If the app needs PostgreSQL and has none yet, run: ssh covey@PI add postgres --for APP'
@@ -128,6 +137,7 @@ refused:
       Settings can say what the app's files do not. Set what applies, and push again:
         a web server   ssh covey@PI settings APP set "processes.web='COMMAND'"
         a bot          ssh covey@PI settings APP set processes.web=null "processes.worker='COMMAND'"
+        only a job     ssh covey@PI settings APP set processes.web=null jobs.main.schedule=@hourly "jobs.main.command='COMMAND'"
         a site         ssh covey@PI settings APP set processes.static=FOLDER (or processes.php=FOLDER)
         its folder     ssh covey@PI settings APP set source.folder=FOLDER
         its packages   ssh covey@PI settings APP set "source.install='pip install NAME'"

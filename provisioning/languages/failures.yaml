@@ -30,8 +30,8 @@ failures:
         It needs an older setuptools: ssh covey@PI settings APP set "source.build='pip install setuptools==80.9.0'"
     - all: [has-outdated-packages, {files: [manifest], pattern: 'pip install -r requirements.txt'}]
       note: |
-        Its packages may be too old for this Python, or for each other. To take their newest versions:
-          ssh covey@PI settings APP set "source.install='grep -o ^[A-Za-z0-9][][A-Za-z0-9_.,-]* requirements.txt | xargs pip install'"
+        Its packages may be too old for this Python, or for each other. To take their newest versions, and skip those that fail:
+          ssh covey@PI settings APP set "source.install='grep -o ^[A-Za-z0-9][][A-Za-z0-9_.,-]* requirements.txt | xargs -n1 pip install; true'"
     - files: [process.log]
       pattern: 'No module named .([A-Za-z0-9_]+)'
       note: |
@@ -62,7 +62,10 @@ failures:
       note: 'It seems to need PostgreSQL: ssh covey@PI add postgres --for APP'
     - files: [process.log]
       pattern: ':6379\b'
-      note: 'It seems to need Redis: ssh covey@PI add redis --for APP'
+      note: |
+        It seems to need Redis: ssh covey@PI add redis --for APP
+        If no variable can name its Redis, the app can run its own, which is open to the other apps on its Pi:
+          ssh covey@PI settings APP set packages=redis-server "processes.redis='redis-server --bind 127.0.0.1'"
     - files: [process.log]
       pattern: '[Rr]ead-only file system|EACCES|[Pp]ermission denied|unable to open database|SQLITE_CANTOPEN'
       note: |
@@ -92,9 +95,11 @@ failures:
           Debian packages  ssh covey@PI settings APP set packages=NAME,NAME
           start command    ssh covey@PI settings APP set "processes.web='COMMAND'"
           no web server    ssh covey@PI settings APP set processes.web=null "processes.worker='COMMAND'"
+          only a job       ssh covey@PI settings APP set processes.web=null jobs.main.schedule=@hourly "jobs.main.command='COMMAND'"
           a migration      ssh covey@PI settings APP set "processes.release='COMMAND'"
           build command    ssh covey@PI settings APP set "source.build='COMMAND'"
           health check     ssh covey@PI settings APP set readinessProbe.httpGet.path=/PATH
+          no page at all   ssh covey@PI settings APP set readinessProbe.httpGet=null "readinessProbe.tcpSocket='{port: http}'"
           a file           ssh covey@PI files APP put PATH < FILE; ssh covey@PI start APP
           a setup command  ssh covey@PI run APP COMMAND; ssh covey@PI start APP
 

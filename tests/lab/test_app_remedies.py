@@ -51,6 +51,19 @@ class Remedies(AppTest):
         self.push("site", None)
         self.expect("site", "/", "one")
 
+    def test_4_an_app_with_only_a_job(self) -> None:
+        self.set("report", "processes.web=null", "jobs.main.schedule=@yearly",
+                 "jobs.main.command=sh write")
+        self.push("report", {"write": "printf done >result"})
+        self.shell("cron", "run", "report-main", "--wait")
+        self.assertEqual(self.shell("run", "report", "cat", "result").stdout, "done")
+
+    def test_5_an_app_that_expects_redis_on_localhost(self) -> None:
+        self.set("queue", "packages=redis-server", "processes.redis=redis-server --bind 127.0.0.1",
+                 "readinessProbe.httpGet=null", "readinessProbe.tcpSocket={port: http}")
+        self.push("queue", {"Procfile": "web: redis-cli ping && python3 serve", **server("v1")})
+        self.expect("queue", "/A", "v1 None")
+
 
 if __name__ == "__main__":
     flock.main()

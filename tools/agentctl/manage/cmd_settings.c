@@ -373,7 +373,7 @@ const struct command settings_command = {
                 "  agentctl settings shop set readinessProbe.httpGet.path=/health\n"
                 "  agentctl settings shop set packages=imagemagick,ffmpeg\n"
                 "  agentctl settings shop set jobs.mail.schedule=@daily jobs.mail.command=./mail\n"
-                "  agentctl settings shop set processes.worker='celery -A shop worker'\n"
+                "  agentctl settings shop set processes.worker=./worker.sh\n"
                 "  agentctl settings shop unset jobs.mail\n",
     .options = options,
     .run = cmd_settings,

@@ -109,6 +109,10 @@ int recipe_read_processes(struct app *app, struct err *err)
         if (line != NULL)
             line++;
     }
+    /* An app with only scheduled jobs needs a workload too, whose build and data they use. */
+    if (patch_is_removal(tree_get(app->platform->processes, "web")) &&
+        json_object_size(app->plan->workers) == 0)
+        json_object_set_new(app->plan->workers, "idle", json_string("sleep infinity"));
     return rc;
 }
 
