@@ -234,6 +234,11 @@ bool node_compares_requests(const struct node *node)
     return requests_are_urgent(&node->work);
 }
 
+uint8_t node_disk_problem(const struct node *node)
+{
+    return node->flock.disk_problem;
+}
+
 bool node_has_trouble(const struct node *node, const char *subject)
 {
     return flock_troubled(&node->flock, flock_self(&node->flock), subject);

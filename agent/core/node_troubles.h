@@ -6,6 +6,7 @@
 #include "proto/record/record.h"
 
 bool node_has_trouble(const struct node *node, const char *subject); /* this node */
+uint8_t node_disk_problem(const struct node *node);                  /* its enum problem_code */
 
 unsigned node_obstacles(const struct node *node); /* see flock/obstacles.h */
 

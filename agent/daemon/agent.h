@@ -36,7 +36,7 @@
 #include "agent/daemon/disk_watch.h"
 #include "agent/daemon/hardware_watch.h"
 #include "agent/daemon/server_watch.h"
-#include "agent/daemon/space_guard.h"
+#include "agent/daemon/space/space_guard.h"
 #include "agent/data/owner_offsite.h"
 #include "agent/door/owner.h"
 #include "agent/system/owner.h"

@@ -27,6 +27,7 @@ bool os_space_read(const char *state_dir, struct os_space_disk *disk)
     if (statvfs(state_dir, &fs) != 0 || fs.f_blocks == 0)
         return false;
     disk->size = (uint64_t)fs.f_blocks * fs.f_frsize;
+    disk->used = disk->size - (uint64_t)fs.f_bfree * fs.f_frsize;
     disk->available = (uint64_t)fs.f_bavail * fs.f_frsize;
     disk->per_inode = fs.f_files > 0 ? disk->size / fs.f_files : 0;
     disk->lacks_inodes = disk->per_inode > 0 && fs.f_favail * disk->per_inode < disk->available;
@@ -81,21 +82,93 @@ static int count_entry(void *context, const struct tree_entry *entry, struct err
     return ERR_NONE;
 }
 
-bool os_space_measure(const char *state_dir, const atomic_bool *cancelled, struct space *space)
+static bool measure_data(const char *state_dir, const atomic_bool *cancelled, uint64_t per_inode,
+                         struct space *space)
 {
-    struct measurement m = {.space = space, .cancelled = cancelled};
-    struct os_space_disk disk;
+    struct measurement m = {.space = space, .cancelled = cancelled, .per_inode = per_inode};
     int rc;
 
-    if (!os_space_read(state_dir, &disk) ||
-        os_path_format(m.instances, NULL, "%s/instances", state_dir) != ERR_NONE)
+    if (os_path_format(m.instances, NULL, "%s/instances", state_dir) != ERR_NONE)
         return false;
-    m.per_inode = disk.per_inode;
     space_begin(space);
     if (access(m.instances, F_OK) != 0) /* no workload has run yet */
         return true;
     rc = os_folder_walk_path(m.instances, WALK_ONE_DEVICE | WALK_LENIENT, count_entry, &m, NULL);
     return rc == ERR_NONE && os_unlinked_walk(m.instances, count_entry, &m) == ERR_NONE;
+}
+
+bool os_space_measure(const char *state_dir, const atomic_bool *cancelled, struct space *space)
+{
+    struct os_space_disk disk;
+
+    return os_space_read(state_dir, &disk) &&
+           measure_data(state_dir, cancelled, disk.per_inode, space);
+}
+
+/* ---- what takes the room ---- */
+
+struct survey {
+    const atomic_bool *cancelled;
+    uint64_t bytes[SHARE_DATA]; /* by enum share_kind */
+};
+
+/* Backups share unchanged files, and builds their dependencies, so each link counts in part. */
+static int count_share(void *context, const struct tree_entry *entry, struct err *err)
+{
+    static const struct {
+        const char *prefix;
+        enum share_kind kind;
+    } folders[] = {{"data/aside/", SHARE_ASIDE},
+                   {"data/", SHARE_BACKUPS},
+                   {"builds/", SHARE_BUILDS},
+                   {"logs/", SHARE_LOGS}};
+    struct survey *survey = context;
+    bool is_shared = S_ISREG(entry->stat.st_mode) && entry->stat.st_nlink > 1;
+    uint64_t bytes = (uint64_t)entry->stat.st_blocks * BLOCK_BYTES;
+
+    (void)err;
+    if (atomic_load(survey->cancelled))
+        return ERR_BUSY;
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+        if (!text_starts_with(entry->path, folders[i].prefix))
+            continue;
+        survey->bytes[folders[i].kind] += is_shared ? bytes / entry->stat.st_nlink : bytes;
+        return ERR_NONE;
+    }
+    return strchr(entry->path, '/') != NULL ? WALK_SKIP : ERR_NONE;
+}
+
+bool os_space_survey(const char *state_dir, const atomic_bool *cancelled,
+                     struct space_shares *shares)
+{
+    struct survey survey = {.cancelled = cancelled};
+    struct os_space_disk disk;
+    struct space data = {0};
+    char top[PATH_MAX]; /* with a slash, since the state directory may be a link */
+    uint64_t known = 0;
+    bool is_complete;
+
+    if (!os_space_read(state_dir, &disk) || os_path_format(top, NULL, "%s/", state_dir) != ERR_NONE)
+        return false;
+    is_complete =
+        measure_data(state_dir, cancelled, disk.lacks_inodes ? disk.per_inode : 0, &data) &&
+        os_folder_walk_path(top, WALK_ONE_DEVICE | WALK_LENIENT, count_share, &survey, NULL) ==
+            ERR_NONE;
+    for (size_t i = 0; i < data.count; i++) {
+        struct space_share share = {SHARE_DATA, .bytes = data.users[i].bytes};
+
+        snprintf(share.workload, sizeof share.workload, "%.*s", NODE_NAME_MAX, data.users[i].name);
+        space_shares_offer(shares, &share);
+        known += share.bytes;
+    }
+    space_free(&data);
+    for (enum share_kind kind = SHARE_BACKUPS; kind < SHARE_DATA; kind++) {
+        space_shares_offer(shares, &(struct space_share){kind, .bytes = survey.bytes[kind]});
+        known += survey.bytes[kind];
+    }
+    if (disk.used > known)
+        space_shares_offer(shares, &(struct space_share){SHARE_OTHER, .bytes = disk.used - known});
+    return is_complete;
 }
 
 /* The file has no name, so no backup copies it, and fallocate writes none of its blocks. */

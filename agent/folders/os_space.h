@@ -9,9 +9,11 @@
 #include <stdatomic.h>
 
 #include "agent/folders/space.h"
+#include "agent/folders/space_shares.h"
 
 struct os_space_disk { /* bytes */
     uint64_t size;
+    uint64_t used;
     uint64_t available; /* to users other than root */
     uint64_t per_inode; /* 0: the number of inodes has no limit */
     bool lacks_inodes;  /* they are scarcer than blocks, so they determine .available */
@@ -24,6 +26,10 @@ bool os_space_read(const char *state_dir, struct os_space_disk *disk); /* false:
  * (docs/reference/shortages.md) are added too. It blocks until then, or until another thread sets
  * @cancelled. False: the sizes are incomplete. */
 bool os_space_measure(const char *state_dir, const atomic_bool *cancelled, struct space *space);
+
+/* Finds what takes the most room, also outside the data folders. It blocks and fails likewise. */
+bool os_space_survey(const char *state_dir, const atomic_bool *cancelled,
+                     struct space_shares *shares);
 
 /* Takes @bytes of the disk until the returned descriptor is closed. -1: that has failed. */
 int os_space_hold(const char *state_dir, uint64_t bytes);

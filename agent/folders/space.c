@@ -136,16 +136,6 @@ const struct space_user *space_judge(struct space *space, uint64_t available)
     return fastest;
 }
 
-const struct space_user *space_find_largest(const struct space *space)
-{
-    const struct space_user *largest = NULL;
-
-    for (size_t i = 0; i < space->count; i++)
-        if (largest == NULL || space->users[i].bytes > largest->bytes)
-            largest = &space->users[i];
-    return largest;
-}
-
 void space_free(struct space *space)
 {
     free(space->users);

@@ -13,6 +13,7 @@
 #include "proto/base/filler.h"
 
 #define SPACE_RESERVE_PART 4   /* the reserve is at most this part of the disk */
+#define SPACE_MARGIN_PART 4    /* of the reserve, which must be free beyond it to end a shortage */
 #define SPACE_ALLOWANCE_PART 8 /* of the reserve, by which a workload may grow into it */
 
 struct space_user { /* the data folders of one workload, or the database of one app */
@@ -42,7 +43,6 @@ bool space_add(struct space *space, const char *name, uint64_t bytes); /* false:
 const struct space_user *space_judge(struct space *space, uint64_t available);
 
 bool space_is_exempt(const struct space *space, const char *name);
-const struct space_user *space_find_largest(const struct space *space); /* NULL: there is none */
-void space_free(struct space *space);                                   /* leaves {0} */
+void space_free(struct space *space); /* leaves {0} */
 
 #endif

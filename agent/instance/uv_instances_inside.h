@@ -52,7 +52,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     uint64_t seen_lines;
     uint64_t seen_bytes;
     uint64_t seen_dropped;
-    mono_t lost_at;                  /* lines of its log were lost last; 0 ms: none were */
+    bool is_losing_lines;            /* of its log */
     char note[VALUE_REASON_MAX];     /* that the node was told last */
     int64_t probe_ms[HEALTH_PROBES]; /* −1: none answered yet */
     mono_t search_at; /* when a failed probe may next look for its other port; 0 ms: none failed */

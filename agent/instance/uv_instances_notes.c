@@ -20,7 +20,6 @@
 #define FLOOD_LINES 1000           /* a second */
 #define FLOOD_BYTES (1024 * 1024)  /* a second */
 #define FULL_PART 100              /* a disk with less than this part left is full */
-#define LOST_MS 600000             /* lost lines of a log are news for so long */
 #define FOLDER_FILES_MAX 20000     /* looked at, to find who has filled it */
 #define FOLDER_LEAST (16ull << 20) /* bytes: less is not worth a word */
 #define TAIL_BYTES 8192            /* of a log, in which the cause of an exit is looked for */
@@ -147,13 +146,17 @@ static uint64_t magnitude(uint64_t n)
     return step;
 }
 
-static void note_log(struct run *run, uint64_t seconds, struct notes *notes)
+static void note_log(struct run *run, uint64_t seconds, bool is_disk_full, struct notes *notes)
 {
     const struct shim_record *now = &run->counts;
     uint64_t lines = now->log_lines + now->log_dropped - run->seen_lines;
     uint64_t bytes = now->log_bytes - run->seen_bytes;
+    /* A shim that an earlier agentd has started may have lost its lines long ago. */
+    bool has_new_loss = now->log_dropped > run->seen_dropped && (run->seen || is_disk_full);
 
-    if (now->log_dropped > 0)
+    /* A quiet program would lose its next line too, for as long as the disk is full. */
+    run->is_losing_lines = has_new_loss || (run->is_losing_lines && is_disk_full);
+    if (run->is_losing_lines)
         add(notes, "%" PRIu64 " lines of its log were lost: %s", now->log_dropped,
             strerror(now->log_errnum));
     if (run->seen && lines / seconds >= FLOOD_LINES)
@@ -162,8 +165,6 @@ static void note_log(struct run *run, uint64_t seconds, struct notes *notes)
     else if (run->seen && bytes / seconds >= FLOOD_BYTES)
         add(notes, "floods its log: more than %" PRIu64 " MiB a second",
             magnitude(bytes / seconds >> 20));
-    if (now->log_dropped > run->seen_dropped)
-        run->lost_at = os_clock_now();
     run->seen_dropped = now->log_dropped;
     if (now->log_binary > 0)
         add(notes, "writes binary data to its output");
@@ -329,8 +330,7 @@ static void tell_lost(struct uv_instances *instances)
     unsigned count = 0;
 
     for (const struct run *run = instances->runs; run != NULL; run = run->next)
-        if (!run->over && run->lost_at.ms > 0 &&
-            mono_diff(os_clock_now(), run->lost_at) < LOST_MS) {
+        if (!run->over && run->is_losing_lines) {
             first = run;
             count++;
         }
@@ -356,7 +356,7 @@ static void on_look(uv_timer_t *timer)
         if (run->over || run->shim == NULL || !run->started)
             continue;
         note_limits(run, &notes);
-        note_log(run, LOOK_MS / 1000, &notes);
+        note_log(run, LOOK_MS / 1000, full, &notes);
         note_files(run, &notes);
         if (full)
             note_disk(run, &notes);

@@ -18,7 +18,10 @@ void status_json_add_commands(const struct advice *advice, json_t *item)
 json_t *status_json_troubles(const struct status *status)
 {
     json_t *items = json_array();
+    struct summary summary = {0};
 
+    if (status->trouble_count > 0)
+        summary_make(status, NULL, &summary);
     for (size_t i = 0; items != NULL && i < status->trouble_count; i++) {
         const struct status_trouble *t = &status->troubles[i];
         json_t *item = json_pack(
@@ -27,6 +30,8 @@ json_t *status_json_troubles(const struct status *status)
             status_json_time(t->value.since), "code", problem_code_name(t->details.code));
 
         status_json_add_commands(&t->details.next, item);
+        if (summary_covers(&summary, t))
+            json_object_set_new(item, "inSummary", json_true());
         json_array_append_new(items, item);
     }
     return items;

@@ -22,7 +22,7 @@ http.server.ThreadingHTTPServer(("", int(os.environ["PORT"])), Handler).serve_fo
 """
 WEB = "web: touch ~/db; exec python3 serve\n"
 STOPPED = "guest is stopped because it was filling the disk"
-LARGEST = "largest data folder is that of guest"
+LARGEST = "data of guest ("
 # The stop on a full card must not wait for this grace period.
 SETTINGS = """{apiVersion: covey.dev/v1, kind: Settings,
   spec: {workloads: {guest: {terminationGracePeriodSeconds: %d, %s}}}}"""

@@ -178,11 +178,13 @@ class BadInput(flock.FlockTest):
         lost = [s for s in self.metrics()
                 if s.startswith('covey_instance_log_dropped_total{instance="talker.0"}')]
         self.assertGreater(float(lost[0].split()[-1]), 0)
+        eventually(lambda: "log lines are lost (talker.0)" in self.pi2.ctl("status").stdout,
+                   self.pi2.headline)
         (self.pi1.state / "instances/filler.0/big").unlink()  # till then no commit can be taken in
         eventually(lambda: "agent-shim: " in self.pi1.ctl("logs", "talker", "-n", "all").stdout,
                    "its log says what it lost")
         self.end("filler")
-        self.assertIn("log lines are lost (talker.0)", self.pi2.ctl("status").stdout)
+        eventually(lambda: "No space left" not in str(self.pi2.status()), self.pi2.status)
 
 
 if __name__ == "__main__":

@@ -138,7 +138,7 @@ class Card(CardTest):
         for left in range(count, os.statvfs(pi.state).f_files // 4, -5000):
             eventually(lambda left=left: os.statvfs(pi.state).f_favail <= left, "it makes no files")
         self.await_stop(pi)
-        eventually(lambda: "because it has too many files" in pi.text("status"), pi.headline)
+        eventually(lambda: "its disk has too many files" in pi.text("status"), pi.headline)
         self.assertIn("../many\n", self.look("--inodes"))
         self.set_default("    diskReserve: 1Gi\n", "")
         self.expect("guest", "/", "up")
@@ -225,8 +225,8 @@ class Move(CardTest):
         # So a small file stops the app, and the other card has room for that.
         flock.run("fallocate", "-l", str(shutil.disk_usage(pi.state).free - 80 * MIB),
                   pi.state / "ballast")
-        eventually(lambda: "nearly full" in pi.text("status"), pi.headline)
-        self.assertNotIn("largest data folder", pi.text("status"))  # each is tiny
+        eventually(lambda: "nearly full, mostly with other files" in pi.text("status"), pi.headline)
+        self.assertNotIn(LARGEST, pi.text("status"))  # each is tiny
         self.take(pi, "first", 50)
         self.await_stop(pi)
         eventually(lambda: LARGEST in pi.text("status"), pi.headline)
@@ -235,7 +235,8 @@ class Move(CardTest):
         self.expect("guest", "/", "up")
         # Its advice to delete a file would now delete the app's data on the other Pi.
         eventually(lambda: STOPPED not in other.text("status"), other.headline)
-        eventually(lambda: "largest data folder" not in other.text("status"), other.headline)
+        eventually(lambda: "unused folders (" in other.text("status"), other.headline)
+        self.assertNotIn(LARGEST, other.text("status"))
         self.assertIn("its disk is nearly full", other.text("status"))
 
         aside = re.search(r"aside-\d+", self.shell("data", "list", "guest").stdout)[0]

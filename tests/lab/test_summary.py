@@ -115,9 +115,11 @@ class Summary(SafeTest):
 
     def full_card(self) -> None:
         card_lab.fill(self.other)
-        step = self.expect_status(self.holder, "Degraded", f".*disk of {self.other.name} is full",
-                                  "No app is down.", "Free some space.*")
-        self.assertIn("notes", self.run_step(step))
+        self.expect_status(self.holder, "Degraded", f".*disk of {self.other.name} is full",
+                           "No app is down.", "Free some space.*sudo du .*")
+        eventually(lambda: "holds mostly" in self.holder.text("status"), self.holder.headline)
+        status = self.holder.text("status")
+        self.assertEqual((status.count("is full"), status.count("other files (")), (1, 1), status)
         card_lab.make_room(self.other)
 
     def failed_build(self) -> None:

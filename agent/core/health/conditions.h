@@ -47,6 +47,7 @@ struct finding {
     const struct status_trouble *trouble; /* that it is about, or NULL */
     bool is_failed_push;
     bool is_failed_disk; /* it also explains why its Pi is dead */
+    bool lists_room;     /* its statement says what takes the room on a disk */
     bool is_deploying;   /* a deployment in progress explains it */
 };
 
@@ -68,6 +69,7 @@ struct condition {
     bool critical;
     bool is_cause;         /* it is a failure that explains others, so it is named before them */
     bool explains;         /* the same, but it fails nothing by itself: a dead Pi, a full card */
+    bool stops_app;        /* as a cause, it concerns single apps, so a lost Pi comes before it */
     bool has_remedy;       /* its headline says what to do */
     bool may_be_deploying; /* it is also true for a while in a good deployment: deploying.h */
     bool intermittent;     /* it comes and goes, as a crash loop does: short gaps do not end it */

@@ -93,6 +93,34 @@ static void advise_on_card(const struct status *status, const struct status_node
     }
 }
 
+/* The report of what takes the room knows the better command, unless its node runs Covey 0.5. */
+static void advise_on_room(const struct status *status, const char *node, struct advice *next)
+{
+    static const struct advice general = {"To see the sizes of the apps' data, run: {}",
+                                          {"agentctl data"}};
+    const struct advice *best = &general;
+
+    for (size_t i = 0; i < status->trouble_count; i++) {
+        const struct status_trouble *t = &status->troubles[i];
+        bool is_report = strcmp(t->subject, "space") == 0 && strcmp(t->node_name, node) == 0;
+
+        if (is_report && advice_is_given(&t->details.next))
+            best = &t->details.next;
+    }
+    advice_set(next, "Free some space on %s. %s", node, best->words);
+    advice_add_command(next, "%s", best->commands[0]);
+}
+
+/* The alert leaves the sizes out, because they keep changing. */
+bool check_space(const struct status *status, size_t i, struct finding *out)
+{
+    out->health = STATUS_OK;
+    out->lists_room = out->remedy != NULL;
+    shorten_format(out->summary, sizeof out->summary, "%s: its disk is nearly full",
+                   status->troubles[i].node_name);
+    return true;
+}
+
 bool check_disk(const struct status *status, size_t i, struct finding *out)
 {
     const char *node = status->troubles[i].node_name;
@@ -112,9 +140,7 @@ bool check_disk(const struct status *status, size_t i, struct finding *out)
     shorten_format(out->cause, sizeof out->cause, "The disk of %s is full", node);
     shorten_format(out->effect, sizeof out->effect,
                    "Apps on %s cannot save data, and pushes that need a build wait.", node);
-    advice_set(&out->next, "Free some space on %s. To see the sizes of the apps' data, run: {}",
-               node);
-    advice_add_command(&out->next, "agentctl data");
+    advise_on_room(status, node, &out->next);
     return true;
 }
 
@@ -145,20 +171,12 @@ bool check_tie_breaker(const struct status *status, size_t i, struct finding *ou
     return true;
 }
 
-/* Any trouble that has no condition of its own. That of lost log lines outlasts a full disk by
- * LOST_MS (agent/instance), when doctor no longer finds anything. */
+/* Any trouble that has no condition of its own. */
 bool check_other_trouble(const struct status *status, size_t i, struct finding *out)
 {
     if (strcmp(status->troubles[i].subject, "builds") == 0) { /* as on a new card */
         advice_set(&out->next, "Wait for its builds. To see whether one has failed, run: {}");
         advice_add_command(&out->next, "agentctl builds");
     }
-    if (strcmp(status->troubles[i].subject, "logs") != 0)
-        return true;
-    snprintf(out->effect, sizeof out->effect,
-             "This is reported until no line has been lost for ten minutes.");
-    advice_set(&out->next, "If the disk of %s has room again, wait. To see its free space, run: {}",
-               status->troubles[i].node_name);
-    advice_add_command(&out->next, "agentctl top");
     return true;
 }

@@ -58,6 +58,7 @@ bool check_backup_overdue(const struct status *status, size_t i, struct finding 
 /* ---- conditions_hardware.c ---- */
 bool check_disk(const struct status *status, size_t i, struct finding *out);
 bool check_tie_breaker(const struct status *status, size_t i, struct finding *out);
+bool check_space(const struct status *status, size_t i, struct finding *out);
 bool check_other_trouble(const struct status *status, size_t i, struct finding *out);
 
 #endif

@@ -26,6 +26,7 @@ static bool is_commit_agreed(const struct status *status)
 struct survey {
     struct status *status;
     bool has_note, has_cause;
+    bool has_lost_node, has_wider_cause;   /* than one that stops single apps */
     char explanation[STATUS_HEADLINE_MAX]; /* the first finding that explains others, or "" */
     size_t notes;                          /* that are not in the headline otherwise */
 };
@@ -37,6 +38,9 @@ static void keep_worst(void *context, const struct finding *finding)
 
     survey->has_note = survey->has_note || finding->condition->is_note;
     survey->has_cause = survey->has_cause || finding->condition->is_cause;
+    survey->has_wider_cause |= finding->condition->is_cause && !finding->condition->stops_app;
+    survey->has_lost_node |=
+        finding->is_failed_disk || strcmp(finding->condition->name, ALERT_NODE_DEAD) == 0;
     if (finding->is_failed_disk || (finding->condition->explains && survey->explanation[0] == '\0'))
         memcpy(survey->explanation, finding->headline, sizeof survey->explanation);
     if (finding->health < status->health ||
@@ -51,8 +55,9 @@ static void begin_with_explanation(struct survey *survey)
 {
     char *headline = survey->status->headline, *both = survey->explanation;
     bool fits = strlen(both) + sizeof ". " + strlen(headline) <= STATUS_HEADLINE_MAX;
+    bool is_cause_first = survey->has_lost_node ? survey->has_wider_cause : survey->has_cause;
 
-    if (both[0] == '\0' || survey->has_cause || !fits || strstr(headline, both) != NULL)
+    if (both[0] == '\0' || is_cause_first || !fits || strstr(headline, both) != NULL)
         return;
     text_join(both, STATUS_HEADLINE_MAX, ". ", "%s", headline);
     memcpy(headline, both, STATUS_HEADLINE_MAX);

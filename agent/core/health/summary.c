@@ -199,6 +199,7 @@ struct survey {                /* a finding without a condition is none */
     struct finding cause;      /* the most important */
     struct finding effect;     /* the most important one about the data of a dead Pi */
     struct finding risk;       /* a note with an effect, which may explain the others */
+    struct finding room;       /* what takes the room on the disk that the cause is about */
     struct finding other;      /* the most important one that says something else */
     enum status_health health; /* apart from what a deployment explains */
 };
@@ -210,9 +211,16 @@ enum importance {
     IMPORTANCE_DEGRADED,
     IMPORTANCE_FAILED,
     IMPORTANCE_EXPLANATION,
+    IMPORTANCE_STOPPED_APP,
+    IMPORTANCE_DEAD_NODE,
     IMPORTANCE_FAILED_DISK,
     IMPORTANCE_CAUSE,
 };
+
+static bool is_named(const struct finding *finding, const char *name)
+{
+    return strcmp(finding->condition->name, name) == 0;
+}
 
 static enum importance rank(const struct finding *finding)
 {
@@ -223,9 +231,11 @@ static enum importance rank(const struct finding *finding)
     if (finding->health == STATUS_OK)
         return finding->effect[0] != '\0' ? IMPORTANCE_NOTE_WITH_EFFECT : IMPORTANCE_NOTE;
     if (finding->condition->is_cause)
-        return IMPORTANCE_CAUSE;
+        return finding->condition->stops_app ? IMPORTANCE_STOPPED_APP : IMPORTANCE_CAUSE;
     if (finding->is_failed_disk)
         return IMPORTANCE_FAILED_DISK;
+    if (is_named(finding, ALERT_NODE_DEAD))
+        return IMPORTANCE_DEAD_NODE;
     if (finding->condition->explains)
         return IMPORTANCE_EXPLANATION;
     return finding->health == STATUS_FAILED ? IMPORTANCE_FAILED : IMPORTANCE_DEGRADED;
@@ -239,11 +249,6 @@ static void find_cause(void *context, const struct finding *finding)
         survey->health = finding->health;
     if (rank(finding) > rank(&survey->cause))
         survey->cause = *finding;
-}
-
-static bool is_named(const struct finding *finding, const char *name)
-{
-    return strcmp(finding->condition->name, name) == 0;
 }
 
 static bool repeats_cause(const struct finding *finding, const struct finding *cause)
@@ -275,14 +280,23 @@ static bool is_effect(const struct finding *finding, const struct finding *cause
     return is_pi_lost && is_about_data && finding->health != STATUS_OK;
 }
 
+static bool lists_room_for(const struct finding *finding, const struct finding *cause)
+{
+    return finding->lists_room && cause->trouble != NULL && cause->trouble != finding->trouble &&
+           strcmp(finding->trouble->node_name, cause->trouble->node_name) == 0;
+}
+
 /* A finding competes only with those of its own kind, so that no kind hides another. */
 static void find_others(void *context, const struct finding *finding)
 {
     struct survey *survey = context;
     struct finding *best = &survey->other;
 
-    if (repeats_cause(finding, &survey->cause))
+    if (repeats_cause(finding, &survey->cause)) {
+        if (lists_room_for(finding, &survey->cause))
+            survey->room = *finding;
         return;
+    }
     if (is_effect(finding, &survey->cause))
         best = &survey->effect;
     else if (rank(finding) == IMPORTANCE_NOTE_WITH_EFFECT)
@@ -291,10 +305,23 @@ static void find_others(void *context, const struct finding *finding)
         *best = *finding;
 }
 
+/* Notes the trouble of @finding, if the summary has all that it says. */
+static void cover(const struct finding *finding, struct summary *out)
+{
+    const struct status_trouble *trouble = finding->trouble;
+
+    if (trouble == NULL || out->covered_count == SUMMARY_COVERED_MAX)
+        return;
+    if (finding->lists_room || finding->condition->stops_app ||
+        trouble->details.code == PROBLEM_DISK_FULL)
+        out->covered[out->covered_count++] = trouble;
+}
+
 static void add_other(const struct finding *finding, const char *ssh_node, struct summary *out)
 {
     if (finding->condition == NULL)
         return;
+    cover(finding, out);
     if (finding->cause[0] != '\0') {
         text_join(out->also, sizeof out->also, "; ", "%s", finding->cause);
     } else if (finding->remedy != NULL) {
@@ -333,6 +360,9 @@ static void describe_problems(const struct status *status, const struct survey *
 
     describe_affected(status, survey->cause.is_failed_push, effect, out);
     describe_cause(&survey->cause, out);
+    cover(&survey->cause, out);
+    cover(&survey->room, out);
+    shorten_format(out->also, sizeof out->also, "%s", survey->room.statement);
     if (rank(&survey->other) > rank(&survey->risk)) /* a mere note may follow from the risk */
         add_other(&survey->other, ssh_node, out);
     add_other(&survey->risk, ssh_node, out);
@@ -399,6 +429,14 @@ void summary_make(const struct status *status, const char *ssh_node, struct summ
     }
     if (status->health == STATUS_OK && status->notes[0] != '\0')
         text_join(out->also, sizeof out->also, "; ", "%s", status->notes);
+}
+
+bool summary_covers(const struct summary *summary, const struct status_trouble *trouble)
+{
+    for (size_t i = 0; i < summary->covered_count; i++)
+        if (summary->covered[i] == trouble)
+            return true;
+    return false;
 }
 
 void summary_write_next(const struct summary *summary, const char *ssh_node, char text[ADVICE_MAX])

@@ -470,11 +470,28 @@ static void a_pair_without_failover_repeats_a_silent_router(void **state)
     assert_string_equal(w.summary.also, "");
 }
 
-static void lost_log_lines_say_when_they_are_forgotten(void **state)
+static void a_dead_pi_comes_before_a_stopped_app(void **state)
 {
     (void)state;
-    add_trouble("logs", "log lines are lost (notes.0): No space left on device");
-    expect(SUMMARY_DEGRADED, "log lines are lost", "ten minutes", "run: agentctl top");
+    add_trouble("filler/notes", "notes is stopped");
+    w.app.ready = 0;
+    w.nodes[1].state = STATUS_DEAD;
+    expect(SUMMARY_FAILED, "pi2 is not responding", "notes is down.", "Check the power");
+    assert_string_equal(w.summary.also, "pi1: notes is stopped");
+    assert_string_equal(w.status.headline, "pi2 is not responding. pi1: notes is stopped");
+}
+
+static void a_full_disk_lists_what_takes_the_room(void **state)
+{
+    (void)state;
+    fill_disk();
+    add_trouble("space", "mostly builds. Run: agentctl builds");
+    w.troubles[1].details =
+        (struct problem){.what = "mostly builds", .next = {"Run: {}", {"agentctl builds"}}};
+    expect(SUMMARY_DEGRADED, "The disk of pi1 is full", "", "on pi1. Run: agentctl builds");
+    assert_string_equal(w.summary.also, "pi1: mostly builds");
+    assert_true(summary_covers(&w.summary, &w.troubles[0]));
+    assert_true(summary_covers(&w.summary, &w.troubles[1]));
 }
 
 static void a_second_folder_has_a_command_to_type(void **state)
@@ -517,7 +534,8 @@ int main(void)
         cmocka_unit_test_setup(a_suspect_pi_is_not_all_good, set_up),
         cmocka_unit_test_setup(a_dead_pi_is_named_once_and_its_data_follows_its_app, set_up),
         cmocka_unit_test_setup(a_pair_without_failover_repeats_a_silent_router, set_up),
-        cmocka_unit_test_setup(lost_log_lines_say_when_they_are_forgotten, set_up),
+        cmocka_unit_test_setup(a_dead_pi_comes_before_a_stopped_app, set_up),
+        cmocka_unit_test_setup(a_full_disk_lists_what_takes_the_room, set_up),
         cmocka_unit_test_setup(a_second_folder_has_a_command_to_type, set_up),
     };
 

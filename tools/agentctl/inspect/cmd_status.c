@@ -185,16 +185,20 @@ static void print_k3s(const struct context *context, const json_t *nodes)
 
 static void print_troubles(const json_t *troubles)
 {
+    const char *heading = "\nNode problems:\n";
     const json_t *trouble;
     char buffer[32];
     size_t i;
 
-    if (json_array_size(troubles) > 0)
-        printf("\nNode problems:\n");
     json_array_foreach(troubles, i, trouble)
-        printf("  %s, since %s: %s\n", member_string(trouble, "node"),
+    {
+        if (member_true(trouble, "inSummary"))
+            continue;
+        printf("%s  %s, since %s: %s\n", heading, member_string(trouble, "node"),
                age(json_object_get(trouble, "since"), buffer, sizeof buffer),
                member_string(trouble, "what"));
+        heading = "";
+    }
 }
 
 static void print_data(const json_t *folders)

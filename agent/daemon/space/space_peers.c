@@ -1,4 +1,4 @@
-#include "agent/daemon/space_peers.h"
+#include "agent/daemon/space/space_peers.h"
 
 #include "agent/core/node_troubles.h"
 #include "proto/base/array.h"

@@ -1,4 +1,4 @@
-#include "agent/daemon/space_guard.h"
+#include "agent/daemon/space/space_guard.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +17,6 @@
 #define NEAR_RESERVES 4
 #define STOP_MS 3000 /* replaces the grace period, during which it may go on writing */
 #define SPARE_MAX (UINT64_C(64) << 20)
-#define MARGIN_PART 4              /* of the reserve, which must be free beyond it to end a stop */
 #define STOPS_PATH "%s/disk-stops" /* in the state directory, with lines "FILLER VERSION" */
 
 struct stopped_workload {
@@ -54,7 +53,7 @@ static void free_spare(struct space_guard *guard)
 
 static bool has_room(const struct space *space, uint64_t available)
 {
-    return available >= space->reserve + space->reserve / MARGIN_PART + spare_bytes(space);
+    return available >= space->reserve + space->reserve / SPACE_MARGIN_PART + spare_bytes(space);
 }
 
 /* ---- stopping and resuming ---- */
@@ -189,35 +188,6 @@ static bool has_filler_ended(const struct space_guard *guard, const struct desir
            !uv_instances_have_writer(guard->instances, desired, guard->stopped->name);
 }
 
-/* The owner of the largest data folder, or NULL if deleting its files would not help. */
-static const char *find_culprit(const struct space_guard *guard)
-{
-    const struct space_user *largest = space_find_largest(&guard->space);
-
-    if (largest == NULL || largest->bytes < guard->space.reserve / SPACE_ALLOWANCE_PART ||
-        has_moved_away(guard, largest->name))
-        return NULL;
-    return largest->name;
-}
-
-static void report_space(struct space_guard *guard, const struct os_space_disk *disk)
-{
-    uint64_t reserve = guard->space.reserve;
-    bool is_low = disk->available < reserve + (guard->note[0] != '\0' ? reserve / MARGIN_PART : 0);
-    const char *culprit = is_low ? find_culprit(guard) : NULL;
-    char what[sizeof guard->note] = "";
-
-    if (is_low)
-        snprintf(what, sizeof what, "its disk is nearly full%s%s%.63s",
-                 disk->lacks_inodes ? ", because it has too many files" : "",
-                 culprit != NULL ? "; the largest data folder is that of " : "",
-                 culprit != NULL ? culprit : "");
-    if (strcmp(what, guard->note) == 0)
-        return;
-    memcpy(guard->note, what, sizeof what);
-    queue_trouble(guard->queue, "space", is_low ? what : NULL);
-}
-
 /* ---- the worker ---- */
 
 static void start_job(struct space_guard *guard, void (*run)(void *job, struct store *store),
@@ -343,7 +313,7 @@ static void on_timer(uv_timer_t *timer)
         start_measuring(guard, disk.available);
         return;
     }
-    report_space(guard, &disk);
+    space_report_update(&guard->report, &disk, space->reserve);
     if (guard->has_unsaved_stops)
         start_job(guard, run_save, on_saved, &(struct save_job){.guard = guard},
                   sizeof(struct save_job));
@@ -352,7 +322,8 @@ static void on_timer(uv_timer_t *timer)
 void space_guard_open(struct space_guard *guard, struct self *self, struct queue *queue,
                       struct uv_instances *instances)
 {
-    *guard = (struct space_guard){self, queue, instances, .spare = -1};
+    *guard =
+        (struct space_guard){self, queue, instances, .spare = -1, .report = {self, .queue = queue}};
     uv_timer_init(self->loop, &guard->timer);
     guard->timer.data = guard;
     uv_timer_start(&guard->timer, on_timer, CHECK_MS, CHECK_MS);
@@ -379,6 +350,7 @@ void space_guard_close(struct space_guard *guard)
     if (guard->self == NULL)
         return;
     atomic_store(&guard->is_closed, true);
+    space_report_close(&guard->report);
     uv_close((uv_handle_t *)&guard->timer, NULL);
     if (guard->worker != NULL)
         worker_stop(guard->worker, on_worker_stopped, guard);

@@ -3,7 +3,8 @@
 #ifndef COVEY_DAEMON_SPACE_GUARD_H
 #define COVEY_DAEMON_SPACE_GUARD_H
 
-#include "agent/daemon/space_peers.h"
+#include "agent/daemon/space/space_peers.h"
+#include "agent/daemon/space/space_report.h"
 #include "agent/folders/os_space.h"
 #include "agent/instance/uv_instances.h"
 #include "agent/runtime/queue.h"
@@ -22,7 +23,7 @@ struct space_guard {
     struct stopped_workload *stopped;
     bool has_unsaved_stops;
     struct space_peers peers;
-    char note[VALUE_REASON_MAX]; /* the node's trouble record for the nearly full disk, or "" */
+    struct space_report report;
 };
 
 void space_guard_open(struct space_guard *guard, struct self *self, struct queue *queue,
