@@ -72,7 +72,7 @@ tools/agentctl tools/schema workloads'
 export RESTRICTED='
 store/: proto/base/|store/
 agent/shim/: proto/base/|agent/(overlay|shim|sys)/
-agent/web/: proto/base/|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
+agent/web/: proto/base/|agent/desired/policy/policy\.h|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
 tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|k3s/(storage|install))/os_|tools/'

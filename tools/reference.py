@@ -193,6 +193,7 @@ def page_routes() -> Iterator[list[str]]:
     rows = re.findall(r"^ \* ([A-Z]+) (/\S*): (.+)$", source, re.M)
     described = {path for _, path, _ in rows}
     served = set(re.findall(r'strcmp\(request->path, "([^"]+)"\)', source))
+    served.add("/apps/NAME")  # the only path that is not compared as a whole
     if served != described:
         sys.exit(f"{API}/page.c: the comment above api_page must describe exactly the paths that "
                  f"are served; they differ in {', '.join(sorted(served ^ described))}")

@@ -367,6 +367,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                          .program = a->system_program,
                          .host = {update_drain, restart_proxy, restart_agent, find_agent_state, a}};
     a->api.updater = &a->updater;
+    a->api.app_lists = (struct app_lists){self, .agentctl = a->agentctl};
     a->api.k3s = a->k3s;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
     a->api.data = a->executor.data = &a->data.machine;

@@ -2,6 +2,7 @@
 #include "agent/web/page.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,9 +81,39 @@ static void put_advice_part(void *html, const char *part, bool is_command)
         html_put(html, "%s", part);
 }
 
+void page_advice_for(struct html *html, const char *login_node, const struct advice *advice)
+{
+    advice_write_parts(advice, login_node, put_advice_part, html);
+}
+
 void page_advice(struct html *html, const struct status *status, const struct advice *advice)
 {
-    advice_write_parts(advice, find_login_node(status), put_advice_part, html);
+    page_advice_for(html, find_login_node(status), advice);
+}
+
+void page_command(struct html *html, const struct page *page, const char *purpose,
+                  const char *format, ...)
+{
+    char arguments[ADVICE_PART_MAX];
+    struct advice advice;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(arguments, sizeof arguments, format, args);
+    va_end(args);
+    advice_set(&advice, "%s: {}", purpose);
+    advice_add_command(&advice, "agentctl %s", arguments);
+    html_raw(html, "<p class=\"action\">");
+    page_advice(html, page->status, &advice);
+    html_raw(html, "</p>");
+}
+
+void page_app_link(struct html *html, const struct status *status, const char *app)
+{
+    if (page_has_app(status, app))
+        html_put(html, "<a href=\"" PAGE_APP_PATH "%s\">%s</a>", app, app);
+    else
+        html_put(html, "%s", app);
 }
 
 /* ---- the frame ---- */
@@ -276,7 +307,8 @@ static void put_inside(struct html *html, const struct page *page, const struct 
 
     summary_make(status, find_login_node(status), &summary);
     look = &looks[summary.state];
-    snprintf(title, sizeof title, "%.60s: %s", look->word, summary.cause + summary.state_length);
+    snprintf(title, sizeof title, "%.60s: %s", page->app != NULL ? page->app->name : look->word,
+             summary.cause + summary.state_length);
     snprintf(now, sizeof now, "%" PRId64, status->now);
     put_head(html, title);
     put_top(html, page, view->path);
@@ -304,6 +336,7 @@ static int finish(struct html *html, char **out, size_t *size)
 int page_render(const struct page *page, const char *path, char **out, size_t *size,
                 uint64_t *digest)
 {
+    static const struct view of_app = {"/apps", .put = page_app};
     const struct view *view = views;
     struct html html = {0};
 
@@ -311,7 +344,7 @@ int page_render(const struct page *page, const char *path, char **out, size_t *s
         if (strcmp(views[i].path, path) == 0)
             view = &views[i];
     if (page->status != NULL)
-        put_inside(&html, page, view);
+        put_inside(&html, page, page->app != NULL ? &of_app : view);
     else
         put_outside(&html, page);
     if (digest != NULL)
@@ -346,7 +379,7 @@ int page_log(const struct page *page, const struct page_log *log, char **out, si
     put_head(&html, title);
     put_top(&html, page, "");
     html_raw(&html, "</header>\n<main id=\"page\">");
-    page_log_card(&html, log);
+    page_log_card(&html, page, log);
     put_foot(&html, page);
     return finish(&html, out, size);
 }

@@ -24,6 +24,18 @@ struct page_event { /* newest first; texts are escaped by the page */
 
 #define PAGE_EVENTS_MAX 50 /* shown; further ones are left out */
 
+#define PAGE_APP_PATH "/apps/" /* the view of an app has its name after this */
+
+struct page_app { /* what only that view shows; borrowed */
+    const char *name;
+    const json_t *instances; /* of all apps, as listing_make expects them */
+    /* What agentctl page-work has printed, or NULL while it runs. Each line names its "list":
+     *   releases   commit, source, time, subject, result, reason, running, canReturn
+     *   points     the members of agentctl points list, and "made"
+     * A line with a "problem" says why its list is incomplete, or without a list, why both are. */
+    const json_t *lines;
+};
+
 struct page {                    /* what is shown; all of it borrowed */
     const struct status *status; /* NULL: this node is in no flock yet */
     const char *self_name;
@@ -40,9 +52,14 @@ struct page {                    /* what is shown; all of it borrowed */
     const struct alerts *alerts;   /* or NULL */
     const json_t *firing;          /* in Prometheus: [{severity, summary, next, since}]; or NULL */
     bool logs;                     /* the last lines of workloads may be asked for */
+    const char *key;               /* that the reader has unlocked them with, or NULL */
+    bool has_wrong_key;
+    const struct page_app *app; /* if not NULL, its view is shown instead of any other */
 };
 
-/* The paths of all views, "/" first, NULL-terminated. */
+bool page_has_app(const struct status *status, const char *app); /* whether it has a view */
+
+/* The paths of all views but the apps', "/" first, NULL-terminated. */
 const char *const *page_views(void);
 
 /* A whole view as HTML (malloc; freed by the caller). @digest, which may be NULL, stays the same as

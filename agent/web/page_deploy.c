@@ -133,10 +133,26 @@ static const struct result {
     {{"bad", "bad", "not ready"}, "It has failed its health check, and stays applied."},
     {{"busy", "busy", "checking"}, ""},
     {{"busy", "busy", "waiting"}, ""},
+    {{"busy", "busy", "building"}, ""},
+    {{"bad", "bad", "unhealthy"}, ""},
     {{"warn", "warn", "undone"}, "A later commit failed, and its rollback undid this one too."},
     {{"idle", "idle", "replaced"}, "A later commit arrived before this one was ready."},
     {{"idle", "info", "applied"}, ""}, /* also for an unknown result */
 };
+
+static const struct result *find_result(const char *word)
+{
+    const struct result *result = results, *last = &results[sizeof results / sizeof results[0] - 1];
+
+    while (result < last && strcmp(result->look.word, word) != 0)
+        result++;
+    return result;
+}
+
+struct page_look page_look_result(const char *result)
+{
+    return find_result(result)->look;
+}
 
 static void put_duration(struct html *html, const json_t *value)
 {
@@ -154,12 +170,10 @@ static void put_duration(struct html *html, const json_t *value)
 
 static void put_deployment(struct html *html, const struct status *status, const json_t *entry)
 {
-    const struct result *result = results, *last = &results[sizeof results / sizeof results[0] - 1];
+    const struct result *result = find_result(page_json_text(entry, "result"));
     const char *commit = page_json_text(entry, "commit"), *time = page_json_text(entry, "time");
     const char *reason = page_json_text(entry, "reason");
 
-    while (result < last && strcmp(result->look.word, page_json_text(entry, "result")) != 0)
-        result++;
     html_put(html,
              "<tr role=\"row\" data-key=\"commit-%s\"><th role=\"rowheader\" scope=\"row\">"
              "<code class=\"quiet\" title=\"%s\">%.10s</code> <bdi>%s</bdi>",
@@ -216,10 +230,10 @@ static void put_candidates(struct html *html, const struct status *status)
                            "aria-labelledby=\"revisions\"><h2 id=\"revisions\">New revisions</h2>");
             html_table(html, "revisions", columns);
         }
-        html_put(
-            html,
-            "<tr role=\"row\" data-key=\"revision-%s\"><th role=\"rowheader\" scope=\"row\">%s",
-            app->app, app->app);
+        html_put(html,
+                 "<tr role=\"row\" data-key=\"revision-%s\"><th role=\"rowheader\" scope=\"row\">",
+                 app->app);
+        page_app_link(html, status, app->app);
         if (c->cause[0] != '\0')
             html_put(html, "<p class=\"reason\">%s</p>", c->cause);
         html_raw(html, "</th>");

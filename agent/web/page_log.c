@@ -77,20 +77,48 @@ void page_log_lines(struct html *html, const struct page_log *log)
     json_decref(end);
 }
 
-void page_log_card(struct html *html, const struct page_log *log)
+#define FORM_BEGIN "<form class=\"search\" id=\"search\" role=\"search\" action=\"/log\">"
+#define SCRIPT "<script src=\"/log.js\" defer></script>"
+
+static void end_form(struct html *html, const struct page *page, const char *search)
 {
+    if (page->key != NULL)
+        html_put(html, "<input type=\"hidden\" name=\"key\" value=\"%s\">", page->key);
     html_put(html,
-             "<section class=\"card\"><h1>Log of %s</h1><form class=\"search\" id=\"search\" "
-             "role=\"search\" action=\"/log\"><input type=\"hidden\" name=\"name\" value=\"%s\">"
              "<input type=\"search\" name=\"search\" value=\"%s\" maxlength=\"100\" "
              "aria-label=\"Text to search for\" placeholder=\"Search the last %d lines\">"
              "<button>Search</button><span class=\"age\" id=\"following\" role=\"status\" hidden>"
              "</span></form>",
-             log->name, log->name, log->search, PAGE_LOG_SEARCHED);
+             search, PAGE_LOG_SEARCHED);
+}
+
+/* data-own keeps app.js from replacing what log.js has filled in. */
+void page_log_of_app(struct html *html, const struct page *page, const char *name)
+{
+    const struct page_log log = {.name = name, .search = "", .problem = "Search shows its lines."};
+
+    html_raw(html, "<section class=\"card\" data-key=\"log\" data-own aria-labelledby=\"log\">"
+                   "<h2 id=\"log\">Log</h2>" FORM_BEGIN);
+    html_put(html, "<select name=\"name\" aria-label=\"Workload\"><option>%s</option>", name);
+    for (const struct status_app *w = NULL; (w = page_next_workload(page, w)) != NULL;)
+        if (strcmp(w->name, name) != 0)
+            html_put(html, "<option>%s</option>", w->name);
+    html_raw(html, "</select>");
+    end_form(html, page, "");
+    page_log_lines(html, &log);
+    html_raw(html, SCRIPT);
+}
+
+void page_log_card(struct html *html, const struct page *page, const struct page_log *log)
+{
+    html_put(html,
+             "<section class=\"card\"><h1>Log of %s</h1>" FORM_BEGIN
+             "<input type=\"hidden\" name=\"name\" value=\"%s\">",
+             log->name, log->name);
+    end_form(html, page, log->search);
     page_log_lines(html, log);
     html_put(html,
              "<p class=\"reason\">The lines of all nodes, with times in UTC. <code>agentctl logs "
-             "%s -n all</code> prints the whole log.</p></section>"
-             "<script src=\"/log.js\" defer></script>",
+             "%s -n all</code> prints the whole log.</p></section>" SCRIPT,
              log->name);
 }

@@ -16,7 +16,6 @@ enum tile_state { DOWN, DEGRADED, DEPLOYING, HEALTHY }; /* in the order in which
 
 struct tile {
     const char *app;
-    const char *first; /* the name of its first workload */
     unsigned ready, desired;
     size_t workloads; /* that are not switched off */
     const struct status_app *cron;
@@ -85,8 +84,7 @@ static struct tile make_tile(const struct status *status, const char *app)
 
         if (a->off || strcmp(a->app, tile.app) != 0)
             continue;
-        if (tile.workloads++ == 0)
-            tile.first = a->name;
+        tile.workloads++;
         tile.ready += a->ready < a->desired ? a->ready : a->desired;
         tile.desired += a->desired;
         tile.suspended = tile.suspended || a->suspended != NULL;
@@ -177,15 +175,14 @@ static void put_backups(struct html *html, const struct status *status, const st
         html_put(html, "<p class=\"quiet\">Database backup: see %s</p>", tile->database);
 }
 
-static void put_tile(struct html *html, const struct page *page, const struct tile *tile)
-{
-    static const char *const tones[] = {
-        [HEALTHY] = "ok", [DEGRADED] = "warn", [DOWN] = "bad", [DEPLOYING] = "busy"};
+static const char *const tones[] = {
+    [HEALTHY] = "ok", [DEGRADED] = "warn", [DOWN] = "bad", [DEPLOYING] = "busy"};
 
+static void put_facts(struct html *html, const struct page *page, const struct tile *tile)
+{
     html_put(html,
-             "<li class=\"tile %s\" data-key=\"app-%s\"><h3><a href=\"/apps#app-%s\">%s</a></h3>"
              "<p class=\"state\"><svg class=\"i\" aria-hidden=\"true\"><use href=\"#i-%s\"/></svg>",
-             tones[tile->state], tile->app, tile->first, tile->app, tones[tile->state]);
+             tones[tile->state]);
     if (tile->desired > 0) {
         html_put(html, "%u of %u ready%s", tile->ready, tile->desired,
                  tile->outage != NULL ? tile->outage : "");
@@ -201,7 +198,27 @@ static void put_tile(struct html *html, const struct page *page, const struct ti
     put_backups(html, page->status, tile);
     html_raw(html, "<p class=\"links\">");
     put_links(html, page, tile->app);
-    html_raw(html, "</p></li>\n");
+    html_raw(html, "</p>");
+}
+
+static void put_tile(struct html *html, const struct page *page, const struct tile *tile)
+{
+    html_put(html, "<li class=\"tile %s\" data-key=\"app-%s\"><h3>", tones[tile->state], tile->app);
+    page_app_link(html, page->status, tile->app);
+    html_raw(html, "</h3>");
+    put_facts(html, page, tile);
+    html_raw(html, "</li>\n");
+}
+
+void page_app_glance(struct html *html, const struct page *page, const char *app)
+{
+    const struct tile tile = make_tile(page->status, app);
+
+    if (tile.workloads == 0)
+        return;
+    html_put(html, "<div class=\"facts %s\">", tones[tile.state]);
+    put_facts(html, page, &tile);
+    html_raw(html, "</div>");
 }
 
 static void put_apps(struct html *html, const struct page *page)

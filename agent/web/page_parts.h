@@ -19,11 +19,28 @@ struct page_look {
 
 struct page_look page_look_node(enum status_member_state state);
 struct page_look page_look_instance(const struct status_instance *instance);
+struct page_look page_look_result(const char *result); /* of a commit or a release */
 const struct status_node *page_find_node(const struct status *status, node_id id); /* or NULL */
 /* Writes @advice with its commands as code, in the form that works on the reader's computer. */
 void page_advice(struct html *html, const struct status *status, const struct advice *advice);
+void page_advice_for(struct html *html, const char *login_node, const struct advice *advice);
+/* Writes a line with @purpose and a command to copy. @format has the words after "agentctl". */
+void page_command(struct html *html, const struct page *page, const char *purpose,
+                  const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Writes the name of @app, as a link if it has a view. */
+void page_app_link(struct html *html, const struct status *status, const char *app);
+
+/* page_app*.c: they need page->app. */
+void page_app(struct html *html, const struct page *page);
+void page_app_releases(struct html *html, const struct page *page);
+void page_app_points(struct html *html, const struct page *page);
+void page_app_failure(struct html *html, const struct page *page);
+/* The app's workload after @previous; NULL stands before the first and after the last. */
+const struct status_app *page_next_workload(const struct page *page,
+                                            const struct status_app *previous);
 
 /* page_overview.c */
+void page_app_glance(struct html *html, const struct page *page, const char *app); /* its tile */
 void page_overview(struct html *html, const struct page *page);
 
 /* page_history.c: a line of the last 24 hours with its name and newest value; nothing if nothing is
@@ -45,7 +62,9 @@ void page_topology(struct html *html, const struct status *status); /* page_topo
 void page_net(struct html *html, const struct status *status);      /* page_net.c */
 void page_deployments(struct html *html, const struct page *page);  /* page_deploy.c */
 /* page_log.c */
-void page_log_card(struct html *html, const struct page_log *log);
+void page_log_card(struct html *html, const struct page *page, const struct page_log *log);
+/* Opens a card in which the browser follows the workload @name, or another one of page->app. */
+void page_log_of_app(struct html *html, const struct page *page, const char *name);
 void page_log_lines(struct html *html, const struct page_log *log);
 /* page_flock.c */
 void page_nodes(struct html *html, const struct page *page);
@@ -53,6 +72,7 @@ void page_past(struct html *html, const struct page *page);
 void page_vips(struct html *html, const struct page *page);
 void page_commit(struct html *html, const struct status *status);
 /* page_work.c */
+void page_workload(struct html *html, const struct page *page, const struct status_app *a);
 void page_workloads(struct html *html, const struct page *page);
 /* What fires, and what to do; where nothing does, the troubles of nodes. */
 void page_alerts(struct html *html, const struct page *page);

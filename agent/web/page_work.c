@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/core/health/outage.h"
+#include "agent/core/health/summary.h"
 #include "proto/base/earlier.h"
 #include "proto/base/encoding.h"
 
@@ -235,7 +236,7 @@ static void put_object(struct html *html, const struct page *page, const struct 
     html_raw(html, "</ul></article>\n");
 }
 
-static void put_app(struct html *html, const struct page *page, const struct status_app *a)
+void page_workload(struct html *html, const struct page *page, const struct status_app *a)
 {
     static const struct html_column columns[] = {
         {"Instance", ""},        {"Node", ""},
@@ -252,9 +253,10 @@ static void put_app(struct html *html, const struct page *page, const struct sta
              "<header><h3 id=\"%s\">%s</h3>",
              key, key, key, a->name);
     put_readiness(html, status, a);
-    html_put(html, "<p class=\"quiet source\">%s · app %s<code>%s</code></p>", a->kind, a->app,
-             a->file);
-    if (page->logs)
+    html_put(html, "<p class=\"quiet source\">%s · app ", a->kind);
+    page_app_link(html, status, a->app);
+    html_put(html, "<code>%s</code></p>", a->file);
+    if (page->logs && page->app == NULL)
         html_put(html, "<p><a href=\"/log?name=%s\">Last lines of its log</a></p>", a->name);
     page_trend(html, page, HISTORY_RESTARTS, a->name);
     html_raw(html, "</header>");
@@ -290,8 +292,10 @@ static void put_switched_off(struct html *html, const struct status *status)
                            "suspend: true</span></h3>"
                            "<ul class=\"plain\">\n");
         any = true;
-        html_put(html, "<li data-key=\"app-%s\"><b>%s</b> <code>%s</code></li>\n", a->name, a->name,
+        html_put(html, "<li data-key=\"app-%s\"><b>%s</b> <code>%s</code> · app ", a->name, a->name,
                  a->file);
+        page_app_link(html, status, a->app);
+        html_raw(html, "</li>\n");
     }
     html_raw(html, any ? "</ul></div>" : "");
 }
@@ -307,32 +311,36 @@ void page_workloads(struct html *html, const struct page *page)
                        "<code>apps/</code> in the repository.</p>");
     for (size_t i = 0; i < status->app_count; i++)
         if (!status->apps[i].off)
-            put_app(html, page, &status->apps[i]);
+            page_workload(html, page, &status->apps[i]);
     html_raw(html, "</div>");
     put_switched_off(html, status);
     html_raw(html, "</section>\n");
 }
 
-/* The index of the first trouble that says the same as trouble @i. */
-static size_t find_first_alike(const struct status *status, size_t i)
+/* The index of the first trouble that says the same as trouble @i and is not in the @summary; or
+ * SIZE_MAX. */
+static size_t find_first_alike(const struct status *status, const struct summary *summary, size_t i)
 {
-    size_t first = 0;
-
-    while (strcmp(status->troubles[first].value.what, status->troubles[i].value.what) != 0)
-        first++;
-    return first;
+    for (size_t first = 0; first <= i; first++)
+        if (!summary_covers(summary, &status->troubles[first]) &&
+            strcmp(status->troubles[first].value.what, status->troubles[i].value.what) == 0)
+            return first;
+    return SIZE_MAX;
 }
 
 /* Nodes that have the same trouble share one entry. */
 static void put_troubles(struct html *html, const struct status *status)
 {
-    if (status->trouble_count == 0)
+    struct summary summary;
+
+    summary_make(status, NULL, &summary);
+    if (status->trouble_count == summary.covered_count)
         return;
     html_card(html, "troubles", "Troubles");
     html_raw(html, "<ul class=\"plain\">\n");
     for (size_t i = 0; i < status->trouble_count; i++) {
         const struct status_trouble *t = &status->troubles[i];
-        if (find_first_alike(status, i) != i)
+        if (find_first_alike(status, &summary, i) != i)
             continue;
         html_put(html, "<li data-key=\"trouble-%s-%s\">", t->subject, t->node_name);
         html_badge(html, "warn", "warn", "trouble");
@@ -385,7 +393,7 @@ void page_alerts(struct html *html, const struct page *page)
 
     for (size_t i = 0; page->alerts != NULL && i < page->alerts->count; i++) {
         const struct alert *a = &page->alerts->list[i];
-        if (!a->fires)
+        if (!a->fires || !alerts_is_active(page->alerts, a))
             continue;
         begin_alert(html, page, own++, a->condition->critical ? "critical" : "warning", a->summary,
                     a->since);

@@ -266,7 +266,7 @@ static json_t *instance(const struct status *status, const struct status_instanc
     return item;
 }
 
-static const char *run_state(const struct status_run *run)
+const char *status_json_run_state(const struct status_run *run)
 {
     if (run->unknown)
         return "unknown";
@@ -287,7 +287,7 @@ static json_t *runs(const struct status_app *a)
             json_pack("{s:o, s:o, s:o, s:s, s:i, s:o, s:o, s:o}", "tick",
                       status_json_time(run->value.tick), "node", text(run->node_name), "instance",
                       json_sprintf("%s.%u", a->name, (unsigned)run->value.process), "state",
-                      run_state(run), "attempt", (int)run->value.attempt, "exitCode",
+                      status_json_run_state(run), "attempt", (int)run->value.attempt, "exitCode",
                       ended ? json_integer(run->value.exit_code) : json_null(), "started",
                       status_json_time(run->value.started), "ended",
                       status_json_time(ended ? run->value.ended : 0)));

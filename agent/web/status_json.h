@@ -37,6 +37,7 @@ json_t *status_json_text(const char *value); /* which may end in the middle of a
 /* "2026-11-22T17:02:42Z", or null for 0. */
 json_t *status_json_time(int64_t seconds);
 
+const char *status_json_run_state(const struct status_run *run); /* "succeeded" */
 const char *status_health_name(enum status_health health); /* "ok" */
 
 #endif

@@ -13,6 +13,12 @@ add_test(NAME e2e.live
 set_tests_properties(e2e.live PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT}
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
 
+# The view of one app, on a bootstrapped cluster.
+add_test(NAME e2e.app_view
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_app_view.py $<TARGET_FILE_DIR:agentd>)
+set_tests_properties(e2e.app_view PROPERTIES LABELS e2e TIMEOUT 1200
+                     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
+
 # The demonstration with everything that watches it.
 add_test(NAME e2e.monitoring
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_monitoring.py ${CMAKE_BINARY_DIR})
@@ -29,4 +35,4 @@ set_tests_properties(e2e.guides e2e.tutorial e2e.tutorial_connected PROPERTIES L
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 covey_schedule(SLOTS 2 TESTS e2e.page=80 e2e.live=45 e2e.monitoring=90 e2e.tutorial=180 e2e.tutorial_connected=200
-               e2e.guides=240)
+               e2e.guides=240 e2e.app_view=180)

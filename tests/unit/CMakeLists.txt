@@ -63,6 +63,7 @@ target_sources(test_k3s_join PRIVATE ${CMAKE_SOURCE_DIR}/agent/k3s/install/owner
 target_sources(test_notify PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/os_notify.c)
 target_sources(test_state_json PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/state_json.c)
 target_sources(test_deployments PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/deployments.c)
+target_sources(test_page_keys PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/page/page_keys.c)
 target_sources(test_releases PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/release_results.c)
 target_sources(test_workloads_users PRIVATE ${CMAKE_SOURCE_DIR}/workloads/rest-api/users.c)
 target_link_libraries(test_alert_news PRIVATE covey_alert_news)

@@ -18,7 +18,7 @@ extern const struct command status_command, members_command, net_command, apps_c
 extern const struct command points_command, system_command, remote_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
-extern const struct command offsite_work_command;
+extern const struct command offsite_work_command, page_command, page_work_command;
 extern const struct command bootstrap_command, import_command, config_command, shell_command,
     app_hook_command;
 
@@ -34,7 +34,8 @@ static const struct {
     const struct command *commands[GROUP_MAX];
 } groups[] = {
     {"Every day", {
-        &status_command, &apps_command, &logs_command, &restart_command, &one_off_command,
+        &status_command, &apps_command, &logs_command, &page_command, &restart_command,
+        &one_off_command,
         &config_command, &settings_command, &stop_command, &start_command, &files_command,
         &releases_command, &rollback_command, &data_command, &add_command,
         &db_command, &points_command, &domain_command, &password_command, &destroy_command}},
@@ -60,7 +61,7 @@ static const struct {
         &doctor_command, &bugreport_command, &version_command}},
     {"Shell", {
         &completion_command, &hook_command, &k3s_data_command, &shell_command, &app_hook_command,
-        &offsite_work_command, &files_work_command}},
+        &offsite_work_command, &files_work_command, &page_work_command}},
 };
 /* clang-format on */
 

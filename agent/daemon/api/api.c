@@ -249,6 +249,10 @@ static const struct route {
     {"GET", "/v1/alerts", .handle = api_get_alerts},
     /* Log lines, as JSON Lines. Query: name, lines, since, level, node, follow, after. */
     {"GET", "/v1/logs", .handle = api_get_logs},
+    /* A link that unlocks logs on this node's status page. Body: app, base (both optional). */
+    {"POST", "/v1/page/links", .handle = api_post_page_link},
+    /* Ends all such links of this node. */
+    {"POST", "/v1/page/lock", .handle = api_post_page_lock},
     /* The nodes that are admitted, revoked or waiting for approval. */
     {"GET", "/v1/nodes", .list = api_nodes},
     /* The join tokens. */
@@ -526,6 +530,7 @@ void api_close(void *context)
     uv_http_close(api->page, self_closed, NULL);
     api->control = NULL;
     api->page = NULL;
+    app_lists_close(&api->app_lists);
     free(api->exporters);
     api->exporters = NULL;
     json_decref(api->others);

@@ -6,6 +6,8 @@
 #include <jansson.h>
 
 #include "agent/core/health/alerts.h"
+#include "agent/daemon/api/page/app_lists.h"
+#include "agent/daemon/api/page/page_keys.h"
 #include "agent/data/owner.h"
 #include "agent/door/owner.h"
 #include "agent/git/branch/turns.h"
@@ -82,6 +84,8 @@ struct api {
     json_t *deployments; /* the recent commits: state.c */
     bool reading_deployments;
     struct api_view views[API_VIEWS_MAX];
+    struct app_lists app_lists;
+    struct page_keys page_keys;
     struct http_request *syncing[API_SYNCS_MAX];
     size_t syncing_count;
     struct turns turns;

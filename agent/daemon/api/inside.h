@@ -116,6 +116,8 @@ api_handler api_get_system, api_post_system_update, api_post_system_cancel;
  * restart.c: {"name": "rest-api"[, "node": "pi2"]} */
 api_handler api_post_drain, api_post_restart, api_post_run, api_post_one_off;
 
+/* page.c */
+api_handler api_post_page_link, api_post_page_lock;
 /* verdict.c */
 api_handler api_get_verdict;
 /* certificates.c */

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/api/page/page_link.h"
+#include "agent/sys/os_clock.h"
 #include "agent/web/uv_gzip.h"
 #include "agent/web/page.h"
 #include "proto/base/quote.h"
@@ -13,6 +15,7 @@
 #define CHANGED_MS 400   /* minimum time between updates of the status stream */
 #define TICK_MS 1000     /* one tick: open views are rendered this often */
 #define FIGURES_TICKS 60 /* between updates of a view in which only numbers changed */
+#define RETRY_MS 100     /* while the view of an app waits for its lists */
 #define SAME_MS 30000    /* equal events of two nodes within this time are shown once */
 #define BEAT_TICKS 3 /* between heartbeats; app.js shows the agent as down if it misses several */
 
@@ -165,6 +168,71 @@ static void get_view(struct api *api, struct http_request *request)
         reply_view(api, request);
 }
 
+/* ---- the views that depend on the reader's key ---- */
+
+static bool has_key(const struct api *api, const struct http_request *request)
+{
+    return page_keys_accept(&api->page_keys, os_clock_now(), http_query(request, "key"));
+}
+
+static void take_key(const struct api *api, const struct http_request *request, struct page *page)
+{
+    const char *key = http_query(request, "key");
+
+    page->key = has_key(api, request) ? key : NULL;
+    page->has_wrong_key = key != page->key;
+    page->logs = page->logs || page->key != NULL;
+}
+
+static void reply_app(struct api *api, struct http_request *request, const char *name)
+{
+    json_t *instances = data_expected(api->self);
+    const struct page_app app = {name, instances,
+                                 app_lists_get(&api->app_lists, name, has_key(api, request))};
+    struct page_data data;
+    bool is_gathered;
+    char *html;
+    size_t size;
+
+    (void)api_refresh_usage(api, NULL);
+    is_gathered = gather_page(api, &data) && instances != NULL;
+    take_key(api, request, &data.page);
+    data.page.app = &app;
+    if (is_gathered && page_render(&data.page, request->path, &html, &size, NULL) == ERR_NONE)
+        gzip_reply(request, HTML, html, size, page_headers());
+    else
+        api_reply_nomem(request);
+    release_page(&data);
+    json_decref(instances);
+}
+
+static void get_app(struct api *api, struct http_request *request)
+{
+    const char *name = request->path + strlen(PAGE_APP_PATH);
+    struct status *status = api_take_status(api, request);
+
+    if (status == NULL)
+        return;
+    if (!page_has_app(status, name))
+        uv_http_text(request, 404, "there is no app %.64s. /apps lists them\n", name);
+    else if (app_lists_refresh(&api->app_lists, status, name, has_key(api, request)))
+        http_retry_in(request, RETRY_MS);
+    else
+        reply_app(api, request, name);
+    status_free(status);
+}
+
+static void get_log(struct api *api, struct http_request *request)
+{
+    if (api->self->config->web.logs || has_key(api, request))
+        api_get_logs(api, request);
+    else
+        uv_http_text(request, 404,
+                     "there is nothing at /log without a valid link. To print one: ssh "
+                     "covey@%s.local page\n",
+                     api->self->name);
+}
+
 void api_log_page(struct api *api, struct http_request *request, const char *name,
                   const char *lines, const char *problem)
 {
@@ -173,15 +241,54 @@ void api_log_page(struct api *api, struct http_request *request, const char *nam
         .name = name, .search = search != NULL ? search : "", .lines = lines, .problem = problem};
     bool whole = http_query(request, "follow") == NULL;
     struct page_data data = {0};
+    bool is_gathered = !whole || (gather_page(api, &data) && data.status != NULL);
     char *html = NULL;
     size_t size;
 
-    if ((whole && (!gather_page(api, &data) || data.status == NULL)) ||
-        page_log(whole ? &data.page : NULL, &log, &html, &size) != ERR_NONE)
+    take_key(api, request, &data.page);
+    if (!is_gathered || page_log(whole ? &data.page : NULL, &log, &html, &size) != ERR_NONE)
         api_reply_nomem(request);
     else
         gzip_reply(request, HTML, html, size, page_headers());
     release_page(&data);
+}
+
+/* ---- the keys: routes of the control socket, whose clients may read every log anyway ---- */
+
+static json_t *make_link(struct api *api, const char *app)
+{
+    const char *forwarded = json_string_value(json_object_get(api->body, "base"));
+    json_t *link =
+        api_message("PageLink", "Whoever has this link can read the logs of all apps for %d hours.",
+                    PAGE_KEY_HOURS);
+
+    json_object_set_new(link, "url", page_link_make(&api->page_keys, api->self, app, forwarded));
+    return link;
+}
+
+void api_post_page_link(struct api *api, struct http_request *request)
+{
+    const char *app = json_string_value(json_object_get(api->body, "app"));
+    struct status *status = api_take_status(api, request);
+
+    if (status == NULL)
+        return;
+    if (api->page_problem[0] != '\0')
+        uv_http_text(request, 409, "%s\n", api->page_problem);
+    else if (api->page == NULL)
+        uv_http_text(request, 409, "agent.yaml turns this Pi's status page off. Ask another Pi\n");
+    else if (app != NULL && !page_has_app(status, app))
+        uv_http_text(request, 404, "there is no app %.64s. See: agentctl apps\n", app);
+    else
+        api_reply_json(request, make_link(api, app));
+    status_free(status);
+}
+
+void api_post_page_lock(struct api *api, struct http_request *request)
+{
+    api->page_keys = (struct page_keys){0};
+    api_reply_json(request, api_message("PageLock", "All links that %s has printed have ended.",
+                                        api->self->name));
 }
 
 /* ---- live updates of the views ---- */
@@ -338,9 +445,10 @@ static void get_asset(struct http_request *request, const struct page_asset *ass
 
 /* tools/reference.py puts these lines into the manual, and requires one for each path below.
  *
+ * GET /apps/NAME: The status page: the view of one app. Query: key, from agentctl page.
  * GET /ca.crt: The certificate of the cluster CA, if a Route uses it.
  * GET /live: Server-sent events with the HTML of a view of the status page. Query: view.
- * GET /log: A page with the last log lines of a workload, if web.logs is true. Query: name, search.
+ * GET /log: A page with the last log lines of a workload. Query: name, search, key (or web.logs).
  * GET /v1/status: The same document as on the control socket, without quoted output.
  * GET /v1/stream: Server-sent events: the status and the latest events, after each change.
  * GET /v1/targets: Scrape targets, in the format of Prometheus' HTTP service discovery.
@@ -365,9 +473,10 @@ void api_page(void *context, struct http_request *request)
         get_view(api, request);
     else if (strcmp(request->path, "/live") == 0)
         get_live(api, request);
-    else if (strcmp(request->path, "/log") == 0 && api->self->node != NULL &&
-             api->self->config->web.logs)
-        api_get_logs(api, request);
+    else if (strcmp(request->path, "/log") == 0 && api->self->node != NULL)
+        get_log(api, request);
+    else if (text_starts_with(request->path, PAGE_APP_PATH) && api->self->node != NULL)
+        get_app(api, request);
     else if (strcmp(request->path, "/v1/status") == 0)
         api_reply_json(request, api_status(api));
     else if (strcmp(request->path, "/v1/stream") == 0)

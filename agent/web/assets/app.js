@@ -6,10 +6,13 @@
   const SILENT_MS = 8000; // an agent that says nothing for so long is dead
   const REOPEN_MS = 5000; // then another stream is tried so often
   const POLL_MS = 6000; // where all streams are taken, the page is fetched so often
+  const APP_POLL_MS = 3000; // the view of an app has no stream, because it depends on the reader's key
+  const isApp = location.pathname.startsWith("/apps/");
+  const linkKey = new URLSearchParams(location.search).get("key");
   const $ = (id) => document.getElementById(id);
   let stream = null;
   let opened = 0;
-  let polled = 0;
+  let polled = isApp ? performance.now() : 0;
   let heard = performance.now();
   let lost = false;
 
@@ -85,7 +88,7 @@
       if (have.data === want.data) return;
       have.data = want.data;
       glow(have);
-    } else if (have.nodeType === Node.ELEMENT_NODE) {
+    } else if (have.nodeType === Node.ELEMENT_NODE && !have.hasAttribute("data-own")) {
       copyAttributes(have, want);
       morphChildren(have, want);
     }
@@ -120,6 +123,25 @@
     }
   }
 
+  // The key that unlocks logs goes along to this agent's other views, and nowhere else.
+  function passKey(root) {
+    if (!linkKey) return;
+    for (const link of root.querySelectorAll("a[href^='/']")) {
+      const url = new URL(link.getAttribute("href"), location.href);
+      url.searchParams.set("key", linkKey);
+      if (url.origin === location.origin) link.setAttribute("href", url.pathname + url.search + url.hash);
+    }
+  }
+
+  // navigator.clipboard exists only with HTTPS.
+  function copyCommand(event) {
+    const command = event.target.closest(".command");
+    if (!command) return;
+    getSelection().selectAllChildren(command);
+    if (document.execCommand("copy")) command.classList.add("copied");
+    setTimeout(() => command.classList.remove("copied"), 2000);
+  }
+
   function show(html) {
     const fresh = new DOMParser().parseFromString(html, "text/html");
     if (Boolean($("age")) !== Boolean(fresh.getElementById("age"))) {
@@ -128,6 +150,7 @@
     }
     said = { now: Number(fresh.getElementById("age")?.dataset.now ?? 0), at: performance.now() };
     hear();
+    passKey(fresh);
     document.title = fresh.title;
     morphChildren($("page"), fresh.getElementById("page"));
     morphChildren(document.querySelector("footer"), fresh.querySelector("footer"));
@@ -157,8 +180,9 @@
   async function poll() {
     polled = performance.now();
     try {
-      const answer = await fetch(location.pathname, { cache: "no-store" });
+      const answer = await fetch(location.pathname + location.search, { cache: "no-store" });
       if (answer.ok) show(await answer.text());
+      else if (answer.status === 404) location.reload(); // the app has been removed
     } catch { /* its silence counts */ }
   }
 
@@ -167,11 +191,14 @@
     if (document.hidden) return;
     if (now - heard > SILENT_MS) setLost(true);
     const refused = stream?.readyState === EventSource.CLOSED;
-    if (!stream || ((refused || lost) && now - opened > REOPEN_MS)) open();
+    if (isApp && now - polled > APP_POLL_MS) poll();
+    if (!isApp && (!stream || ((refused || lost) && now - opened > REOPEN_MS))) open();
     if (refused && now - polled > POLL_MS) poll();
     tick();
   }
 
+  passKey(document);
+  document.addEventListener("click", copyCommand);
   if (location.pathname === "/log")
       return; // log.js keeps that page fresh
   document.addEventListener("visibilitychange", () => {

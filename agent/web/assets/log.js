@@ -9,6 +9,7 @@
     const LINES_MAX = 1000; // older ones are removed
     const $ = (id) => document.getElementById(id);
     const list = $("lines"), form = $("search"), state = $("following");
+    const isOwnPage = location.pathname === "/log"; // an app's view begins without lines
     let cursor = list.dataset.cursor; // "": the next answer replaces all lines
     let pause = BUSY_MS;
     let timer = 0;
@@ -71,14 +72,15 @@
     {
         clearTimeout(timer);
         turn += 1;
-        if (!document.hidden)
+        if (!document.hidden && list.isConnected)
             timer = setTimeout(ask, ms, turn);
     }
 
     function search(ms)
     {
         cursor = "";
-        history.replaceState(null, "", `/log?${query({})}`);
+        if (isOwnPage)
+            history.replaceState(null, "", `/log?${query({})}`);
         schedule(ms);
     }
 
@@ -90,5 +92,5 @@
     document.addEventListener("visibilitychange", () => schedule(0));
     list.scrollTop = list.scrollHeight;
     setLive(true);
-    schedule(pause);
+    schedule(isOwnPage ? pause : 0);
 })();

@@ -18,6 +18,9 @@ static const struct access_row rows[] = {
     {"logs", .right = RIGHT_LOGS, .scope = SCOPE_WORKLOAD, .follows = true,
      .options = "--follow -f --previous -p --tail -n --since --node --level --raw",
      .usage = "APP [-f]", .summary = "print an app's output"},
+    /* Its link unlocks the logs of all apps. */
+    {"page", .right = RIGHT_LOGS, .options = "--lock",
+     .usage = "[APP]", .summary = "print a link to its page, with its log"},
     {"restart", .right = RIGHT_RESTART, .scope = SCOPE_WORKLOAD,
      .usage = "APP", .summary = "restart an app"},
     {"run", .command = "one-off", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD,

@@ -14,7 +14,7 @@
 #define DAY_LEN (sizeof "2026-01-31 " - 1)
 #define PLACES_TEXT 128
 
-static const char *describe_reason(const char *reason)
+const char *points_describe_reason(const char *reason)
 {
     static const char *const words[][2] = {
         {"first", "as the first"},         {"create", "on request"},
@@ -46,7 +46,7 @@ static json_t *list_places(const struct timeline *timeline, const struct point *
     return places;
 }
 
-static json_t *describe_point(const struct timeline *timeline, const struct point *point)
+json_t *points_describe(const struct timeline *timeline, const struct point *point)
 {
     json_t *parts = json_object();
 
@@ -102,11 +102,11 @@ static void add_row(struct table *table, const json_t *point, const struct part 
     for (size_t i = 0; i < json_array_size(nodes); i++)
         text_join(places, sizeof places, ",", "%s", json_string_value(json_array_get(nodes, i)));
     table_cell(table, TABLE_PLAIN, "%s", places);
-    table_cell(table, TABLE_PLAIN, "%s", describe_reason(member_string(point, "reason")));
+    table_cell(table, TABLE_PLAIN, "%s", points_describe_reason(member_string(point, "reason")));
 }
 
 /* The hourly copies must not hide the point before yesterday's migration. */
-static size_t count_newer_of_kind(const struct timeline *timeline, size_t index)
+size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index)
 {
     size_t count = 0;
 
@@ -140,7 +140,7 @@ static void print_table(const struct context *context, const struct timeline *ti
     columns[used] = "MADE";
     table = table_new(context, columns);
     for (size_t i = 0; i < json_array_size(points); i++) {
-        if (option_given(context, "--all") || count_newer_of_kind(timeline, i) < ROWS_MAX)
+        if (option_given(context, "--all") || points_count_newer_of_kind(timeline, i) < ROWS_MAX)
             add_row(table, json_array_get(points, i), parts, count);
         else
             hidden++;
@@ -193,7 +193,7 @@ static void print_list(const struct context *context, const struct survey *surve
     json_t *points = json_array();
 
     for (size_t i = 0; i < timeline->count; i++)
-        json_array_append_new(points, describe_point(timeline, &timeline->points[i]));
+        json_array_append_new(points, points_describe(timeline, &timeline->points[i]));
     data_warn_incomplete(&survey->list);
     if (survey->desired->offsite != NULL && survey->offsite == NULL && !context->quiet)
         fputs("No responding Pi has the list of off-site snapshots. See: agentctl offsite list\n",

@@ -54,6 +54,12 @@ int point_time_parse(const char *text, int64_t now, int64_t *time, struct err *e
 /* "2026-01-31 16:55:00 CET" */
 const char *point_time_format(int64_t time, char text[POINT_TIME_TEXT]);
 
+/* ---- list.c ---- */
+
+json_t *points_describe(const struct timeline *timeline, const struct point *point); /* an item */
+const char *points_describe_reason(const char *reason); /* what follows "made" */
+size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index);
+
 /* ---- each returns the exit status ---- */
 
 int points_list(const struct context *context, const char *app);                   /* list.c */

@@ -1,0 +1,142 @@
+"""docs/guides/status-page.md in Chromium, for a pushed app with a file, a database and a job.
+
+    /usr/bin/python3 tests/e2e/test_app_view.py build/release/bin
+
+The tests run in the order of their names. COVEY_PICTURES names a folder for screenshots."""
+
+import os
+import shlex
+import sys
+from pathlib import Path
+
+from browser import CONTRAST, Browser, Page
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
+import flock  # noqa: E402
+from link_lab import MIGRATES  # noqa: E402
+from points_lab import PointsTest  # noqa: E402
+
+PRINTED = "<i>only-for-the-owner"
+
+
+def card(name):
+    return f"document.querySelector('section[aria-labelledby={name}]')"
+
+
+def complaints(page):
+    """Chromium ignores that header without HTTPS, and says so."""
+    return [text for text in page.complaints() if "Cross-Origin-Opener-Policy" not in text]
+
+
+class AppView(PointsTest):
+    @classmethod
+    def prepare(cls):
+        cls.browser = Browser(["nsenter", f"--net=/run/netns/{cls.flock.prefix}-client"])
+        cls.addClassCleanup(cls.browser.close)
+
+    def url(self, path="apps/shop", pi=None):
+        return f"http://{(pi or self.pi1).address}:8800/{path}"
+
+    def link(self, *words):
+        url = self.shell("page", *words).stdout.strip()
+        return self.url(url.removeprefix("http://pi1.local:8800/"))
+
+    def fetch(self, url):
+        return self.flock.inside("client", "curl", "-sS", "-m", "20", "--noproxy", "*", url).stdout
+
+    def visit(self, url, **options):
+        page = Page(self.browser, **options)
+        self.addCleanup(page.close)
+        self.assertIsNone(page.open(url))
+        return page
+
+    def await_text(self, page, name, text):
+        page.until(f"{card(name)}?.innerText.includes({text!r})",
+                   lambda: f"no {text!r} in: " + page.evaluate("document.body.innerText"), 120)
+
+    def run_command(self, page, name, part):
+        self.await_text(page, name, part)
+        commands = page.evaluate(
+            f"[...{card(name)}.querySelectorAll('.command')].map((c) => c.innerText)")
+        flock.run(self.ssh, *shlex.split(next(c for c in commands if part in c))[1:], input="")
+
+    def test_1_the_commands_on_the_page_work(self):
+        self.shell("add", "postgres", "--for", "shop")
+        self.push("shop", {**MIGRATES, "version": "one"})
+        page = self.visit(self.url())
+        self.await_text(page, "failure", "It has written no file yet")
+        self.inside("shop", "echo a > ~/note")
+        point = self.create()
+        self.inside("shop", "echo b > ~/note")
+        self.run_command(page, "points", f"points restore shop {point}")
+        self.assertEqual(self.inside("shop", "cat ~/note"), "a")
+        self.push("shop", {"version": "two"})
+        self.run_command(page, "releases", "rollback shop")
+        self.assertEqual(self.inside("shop", "cat version"), "one")
+        self.run_command(page, "jobs", "settings shop set")
+        self.run_command(page, "jobs", "cron run shop-nightly")
+        self.await_text(page, "jobs", "succeeded")
+        self.assertEqual(complaints(page), [])
+
+    def test_2_output_needs_the_link(self):
+        self.push("shop", {"migrate": f"echo '{PRINTED}'; exit 1\n"}, succeeds=False)
+        link = self.link("shop")
+        key = link.partition("?")[2]
+        self.await_text(self.visit(link), "releases", PRINTED)
+        locked = self.visit(self.url())
+        self.await_text(locked, "releases", "[output hidden]")
+        self.await_text(locked, "log", "ssh covey@pi1.local page shop")
+        self.assertIn("GET /echo", self.fetch(self.url(f"log?name=shop&{key}")))
+
+        def assert_locked(query, pi=None):
+            for path in "?", "apps/shop?", "log?name=shop&", "log?name=shop&follow=1&":
+                self.assertNotRegex(self.fetch(self.url(path + query, pi)), "the-owner|GET /echo")
+
+        for query in "", "key", "key=", key[:-1]:
+            assert_locked(query)
+        assert_locked(key, self.pi2)
+        self.shell("page", "--lock")
+        assert_locked(key)
+        self.assertIn("This link has expired", self.fetch(link))
+
+    def test_3_mistakes_are_refused(self):
+        self.refused("there is no app shp", "page", "shp")
+        self.assertIn("there is no app shp", self.fetch(self.url("apps/shp")))
+        limited = self.shell("page", "shop", check=False,
+                             env={**os.environ, "FORCED": "allow all push-only shop"})
+        self.assertEqual((limited.returncode, limited.stdout), (5, ""))
+
+    def test_4_the_key_goes_along_and_the_log_is_followed(self):
+        page = self.visit(self.link())
+        page.evaluate("document.querySelector('[data-key=app-shop] h3 a').click()")
+        self.await_text(page, "log", "GET /echo")
+        self.inside("shop", "true-and-new")
+        self.await_text(page, "log", "true-and-new")
+        self.assertFalse(page.holds("document.querySelector('a[href^=http][href*=\"key=\"]')"))
+
+    def test_5_it_fits_a_phone_and_a_desktop(self):
+        for width, dark in (360, True), (1280, False):
+            page = self.visit(self.link("shop"), width=width, dark=dark)
+            self.await_text(page, "failure", "data restore shop")
+            self.await_text(page, "log", "GET /echo")
+            if "COVEY_PICTURES" in os.environ:
+                page.resize(width, page.evaluate("document.documentElement.scrollHeight"))
+                page.picture(Path(os.environ["COVEY_PICTURES"], f"app-{width}.png"))
+            self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), width)
+            self.assertEqual(page.evaluate(CONTRAST), [])
+            self.assertEqual(complaints(page), [])
+
+    def test_6_the_other_pi_shows_it_after_a_power_cut(self):
+        node = self.pi1.app("shop")["instances"][0]["node"]
+        home = next(pi for pi in self.flock.pis if pi.name == node)
+        page = self.visit(self.url(pi=self.flock.other(home)))
+        self.await_text(page, "failure", "For a reboot it moves")
+        self.flock.power_off(home)
+        self.await_text(page, "points", f"may be incomplete: {node} does not answer")
+        self.await_text(page, "failure", f"{node} does not respond")
+        self.run_command(page, "failure", "data restore shop")
+        self.assertEqual(self.inside("shop", "cat ~/note"), "a")
+
+
+if __name__ == "__main__":
+    flock.main()

@@ -1,0 +1,137 @@
+/* The view of one app: what it promises for a failure, and lists that are incomplete. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "agent/data/listing.h"
+#include "agent/desired/policy/policy.h"
+#include "agent/web/page.h"
+
+/* The app shop runs on pi1, whose page this is, and uses the pair db. */
+static struct world {
+    struct desired_workload workloads[2];
+    struct desired desired;
+    struct status_app apps[2];
+    struct status_pair pair;
+    struct status status;
+    struct listing_item item;
+    const char *lines;
+} w;
+
+static int set_up(void **state)
+{
+    static const char *const servers[] = {"db", NULL};
+    static const struct desired_links links = {.workloads = servers, .is_pushed = true};
+    static const struct desired_pair_hooks hooks;
+
+    (void)state;
+    w = (struct world){
+        .workloads = {{.name = "db", .pair = &hooks}, {.name = "shop", .links = &links}},
+        .desired = {.workloads = w.workloads, .workload_count = 2},
+        .apps = {{.name = "db", .app = "db"}, {.name = "shop", .app = "shop"}},
+        .pair = {"db", PAIR_PAIRED, "pi2", "pi1", .serves = true, .automatic = true},
+        .status = {.self_name = "pi1",
+                   .desired = &w.desired,
+                   .apps = w.apps,
+                   .app_count = 2,
+                   .pairs = &w.pair,
+                   .pair_count = 1},
+        .item = listing_new_item("shop.0"),
+    };
+    w.item.workload = "shop";
+    w.item.node = "pi1";
+    w.item.data = LISTING_KEEP;
+    w.item.nodes = json_pack("[s, s]", "pi1", "pi2");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    json_decref(w.item.nodes);
+    return 0;
+}
+
+static bool shows(const char *text)
+{
+    json_t *instances = json_pack("[o]", listing_write_item(&w.item));
+    json_t *lines = w.lines != NULL ? json_loads(w.lines, 0, NULL) : NULL;
+    const struct page_app app = {"shop", instances, lines};
+    const struct page page = {.status = &w.status, .app = &app};
+    char *html = NULL;
+    bool is_shown;
+    size_t size;
+
+    assert_int_equal(page_render(&page, "/apps/shop", &html, &size, NULL), ERR_NONE);
+    is_shown = strstr(html, text) != NULL;
+    free(html);
+    json_decref(lines);
+    json_decref(instances);
+    return is_shown;
+}
+
+static void an_app_without_files_needs_a_second_pi(void **state)
+{
+    (void)state;
+    assert_true(shows("fails over</span> <b>shop"));
+    json_array_remove(w.item.nodes, 1);
+    assert_true(shows("waits</span> <b>shop"));
+}
+
+static void an_app_with_files_fails_over_only_with_a_copy_and_the_setting(void **state)
+{
+    (void)state;
+    w.item.claim = (struct listing_claim){.exists = true, .node_id = "1", .epoch = 1};
+    w.item.folder = "1";
+    w.workloads[1].backup.failover_s = 90;
+    assert_true(shows("waits</span> <b>shop"));
+    assert_true(shows("It has no backup."));
+    w.item.current = (struct listing_current){.is_wanted = true, .node = "pi2", .time = 1};
+    assert_true(shows("fails over</span> <b>shop"));
+    assert_true(shows("from the copy after 90 s"));
+    w.workloads[1].backup.failover_s = 0;
+    assert_true(shows("waits</span> <b>shop"));
+    assert_true(shows(">ssh covey@pi2.local data restore shop<"));
+}
+
+static void its_database_fails_over_only_with_a_current_standby(void **state)
+{
+    (void)state;
+    assert_true(shows("If pi2 fails, its standby on pi1 takes over."));
+    w.pair.automatic = false;
+    assert_true(shows("waits</span> <b>db"));
+    w.pair.automatic = true;
+    w.pair.state = PAIR_ALONE;
+    assert_true(shows("waits</span> <b>db"));
+}
+
+static void an_unread_list_is_not_called_empty(void **state)
+{
+    static const char empty[] = "</ol><p class=\"empty\">It has none.";
+
+    (void)state;
+    assert_false(shows(empty));
+    w.lines = "[{\"problem\": \"no <card>\"}]";
+    assert_false(shows(empty));
+    assert_true(shows("may be incomplete: no &lt;card&gt;."));
+    w.lines = "[]";
+    assert_true(shows(empty));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_app_without_files_needs_a_second_pi, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            an_app_with_files_fails_over_only_with_a_copy_and_the_setting, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(its_database_fails_over_only_with_a_current_standby, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(an_unread_list_is_not_called_empty, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
