@@ -198,6 +198,10 @@ struct value_copy_before node_copy_before(const struct node *node, const char *i
 enum prerequisite_state node_check_prerequisites(const struct node *node,
                                                  const struct desired_workload *workload,
                                                  char *reason, size_t size);
+/* The same, but it includes its newest version and the workloads that share its folder. */
+enum prerequisite_state node_check_takeover(const struct node *node,
+                                            const struct desired_workload *workload, char *reason,
+                                            size_t size);
 /* Whether this node has the packages and results of @workload. Errors: ERR_BUSY. */
 int node_check_programs(const struct node *node, const struct desired_workload *workload,
                         struct err *err);

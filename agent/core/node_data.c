@@ -121,6 +121,13 @@ enum prerequisite_state node_check_prerequisites(const struct node *node,
     return prerequisites_check_node(&node->work, workload, reason, size);
 }
 
+enum prerequisite_state node_check_takeover(const struct node *node,
+                                            const struct desired_workload *workload, char *reason,
+                                            size_t size)
+{
+    return takeover_check_here(&node->work, workload, reason, size);
+}
+
 int node_check_programs(const struct node *node, const struct desired_workload *workload,
                         struct err *err)
 {

@@ -1,35 +1,63 @@
 /* The rule for a node that joins or returns: it takes no instance from another node until it has
  * said that it can run it. The absence of a complaint shows nothing, because a node learns what it
  * lacks only some time after it has the commit. */
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/flock/waits.h"
 #include "agent/core/work/trial/trial.h"
 
+static enum prerequisite_state
+check_workload(const struct work *work, const struct desired_workload *w, char *reason, size_t size)
+{
+    enum prerequisite_state state = prerequisites_check_node(work, w, reason, size);
+
+    if (state == PREREQUISITE_UNKNOWN && !work_may_run(work, w, work->core->config.self)) {
+        snprintf(reason, size, "it lacks a label or a secret for %s", w->name);
+        return PREREQUISITE_BLOCKED;
+    }
+    if (state != PREREQUISITE_MET || !trial_is_outdated(work, w))
+        return state;
+    snprintf(reason, size, "it does not have the newest version of %s", w->name);
+    return PREREQUISITE_INSTALLING;
+}
+
 static bool has_all_for(const struct work *work, const struct desired_workload *w)
 {
     char discarded[VALUE_REASON_MAX];
 
-    return prerequisites_check_node(work, w, discarded, sizeof discarded) == PREREQUISITE_MET &&
-           !trial_is_outdated(work, w);
+    return check_workload(work, w, discarded, sizeof discarded) == PREREQUISITE_MET;
 }
 
 /* Secrets need no check: nothing is placed on a node that cannot open them. */
-bool takeover_can_run_here(const struct work *work, const struct desired_workload *w)
+enum prerequisite_state takeover_check_here(const struct work *work,
+                                            const struct desired_workload *w, char *reason,
+                                            size_t size)
 {
     const struct desired *desired = work->core->desired;
     bool knows_claims = work->data->caught_up && work->data->synced;
+    enum prerequisite_state state;
 
-    if (work->commits->is_uninformed || (unsaved_applies(w) && !knows_claims))
-        return false;
-    for (size_t i = 0; i < desired->workload_count; i++) {
+    if (work->commits->is_uninformed || (unsaved_applies(w) && !knows_claims)) {
+        snprintf(reason, size, "it is catching up with the other nodes");
+        return PREREQUISITE_UNKNOWN;
+    }
+    state = check_workload(work, w, reason, size);
+    for (size_t i = 0; state == PREREQUISITE_MET && i < desired->workload_count; i++) {
         const struct desired_workload *other = &desired->workloads[i];
         bool moves_along = other->data_from != NULL && strcmp(other->data_from, w->name) == 0;
 
-        if (moves_along && !other->cron && other->replicas > 0 && !has_all_for(work, other))
-            return false;
+        if (moves_along && !other->cron && other->replicas > 0)
+            state = check_workload(work, other, reason, size);
     }
-    return has_all_for(work, w);
+    return state;
+}
+
+bool takeover_can_run_here(const struct work *work, const struct desired_workload *w)
+{
+    char discarded[VALUE_REASON_MAX];
+
+    return takeover_check_here(work, w, discarded, sizeof discarded) == PREREQUISITE_MET;
 }
 
 bool takeover_is_prepared(const struct work *work, const struct instance *instance)

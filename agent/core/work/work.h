@@ -412,6 +412,10 @@ mono_t prerequisites_delayed_at(const struct work *work, const struct desired_wo
 bool prerequisites_delay(const struct work *work, const struct instance *instance);
 
 /* ---- a node takes only what it can run: takeover.c ---- */
+/* The state of the first thing that this node lacks for @w or for a workload on its folder. */
+enum prerequisite_state takeover_check_here(const struct work *work,
+                                            const struct desired_workload *w, char *reason,
+                                            size_t size);
 bool takeover_can_run_here(const struct work *work, const struct desired_workload *w);
 /* Whether this node has all for @instance, and waits for its lease or for its process elsewhere. */
 bool takeover_is_prepared(const struct work *work, const struct instance *instance);

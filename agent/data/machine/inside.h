@@ -50,6 +50,9 @@ struct data_job { /* an operation that runs on this node */
     unsigned attempts;         /* of this step */
     int64_t began_ms, renewed_ms, polled_ms;
 
+    bool stops_service;             /* the instance runs on another node until OPERATION_STOP */
+    char awaited[VALUE_REASON_MAX]; /* what this node lacks for it */
+
     struct {          /* of a pair that is upgraded; it is held like the primary */
         node_id node; /* NODE_NONE: there is none, or it was released */
         bool is_held;
@@ -95,12 +98,13 @@ data_done data_job_finish_step; /* takes the job */
 void data_job_send(const struct data_job *job, node_id node, const char *verb, const char *name,
                    bool renews, data_answered *done, void *context);
 data_answered data_ignore_answer;
-/* Errors: ERR_BUSY (this node still installs the job's packages), ERR_IO. */
-int data_job_check_packages(const struct data_job *job, struct err *err);
 static inline bool data_job_keeps_copy(const struct data_job *job)
 {
     return job->uses_current && job->operation.type == OPERATION_MOVE;
 }
+
+/* target.c */
+int target_await(struct data_job *job, struct err *err); /* begins or repeats that step */
 
 /* upgrade.c */
 /* Refuses the files of the instance if this node's program cannot open them. */

@@ -1,6 +1,6 @@
 #include "agent/data/machine/operation.h"
 
-#define PLAN_MAX 9
+#define PLAN_MAX 10
 
 /* Each plan ends with one of the final steps, which begin at OPERATION_RELEASE. */
 static const struct {
@@ -8,18 +8,19 @@ static const struct {
     enum operation_step steps[PLAN_MAX];
 } plans[OPERATION_TYPES] = {
     [OPERATION_MOVE] = {"move",
-                        {OPERATION_PREPARE, OPERATION_COPY, OPERATION_STOP, OPERATION_COPY_AGAIN,
-                         OPERATION_INSTALL, OPERATION_SWITCH, OPERATION_RELEASE}},
+                        {OPERATION_PREPARE, OPERATION_AWAIT, OPERATION_COPY, OPERATION_STOP,
+                         OPERATION_COPY_AGAIN, OPERATION_INSTALL, OPERATION_SWITCH,
+                         OPERATION_RELEASE}},
     [OPERATION_RESTORE] = {"restore",
-                           {OPERATION_PREPARE, OPERATION_COPY, OPERATION_STOP, OPERATION_INSTALL,
-                            OPERATION_SWITCH, OPERATION_RELEASE}},
+                           {OPERATION_PREPARE, OPERATION_COPY, OPERATION_AWAIT, OPERATION_STOP,
+                            OPERATION_INSTALL, OPERATION_SWITCH, OPERATION_RELEASE}},
     [OPERATION_RESTORE_DUMP] = {"restore-dump",
-                                {OPERATION_PREPARE, OPERATION_COPY, OPERATION_LOAD_DUMP,
-                                 OPERATION_STOP, OPERATION_INSTALL, OPERATION_SWITCH,
-                                 OPERATION_RELEASE}},
+                                {OPERATION_PREPARE, OPERATION_COPY, OPERATION_AWAIT,
+                                 OPERATION_LOAD_DUMP, OPERATION_STOP, OPERATION_INSTALL,
+                                 OPERATION_SWITCH, OPERATION_RELEASE}},
     [OPERATION_NEW] = {"new",
-                       {OPERATION_PREPARE, OPERATION_STOP, OPERATION_INSTALL, OPERATION_SWITCH,
-                        OPERATION_RELEASE}},
+                       {OPERATION_PREPARE, OPERATION_AWAIT, OPERATION_STOP, OPERATION_INSTALL,
+                        OPERATION_SWITCH, OPERATION_RELEASE}},
     [OPERATION_EXPORT] = {"export",
                           {OPERATION_PREPARE, OPERATION_COPY, OPERATION_OFFER, OPERATION_CLEAN}},
     [OPERATION_IMPORT] = {"import", {OPERATION_STORE, OPERATION_CLEAN}},
@@ -29,9 +30,9 @@ static const struct {
     [OPERATION_BACKUP] = {"backup", {OPERATION_SEND, OPERATION_DONE}},
     [OPERATION_VERIFY] = {"verify", {OPERATION_TEST, OPERATION_DONE}},
     [OPERATION_UPGRADE] = {"upgrade",
-                           {OPERATION_PREPARE, OPERATION_UNPAIR, OPERATION_STOP, OPERATION_DUMP,
-                            OPERATION_COPY_AGAIN, OPERATION_LOAD_DUMP, OPERATION_INSTALL,
-                            OPERATION_SWITCH, OPERATION_RELEASE}},
+                           {OPERATION_PREPARE, OPERATION_AWAIT, OPERATION_UNPAIR, OPERATION_STOP,
+                            OPERATION_DUMP, OPERATION_COPY_AGAIN, OPERATION_LOAD_DUMP,
+                            OPERATION_INSTALL, OPERATION_SWITCH, OPERATION_RELEASE}},
 };
 
 struct operation operation_begin(enum operation_type type)
@@ -83,6 +84,7 @@ const char *operation_type_name(enum operation_type type)
 const char *operation_step_name(enum operation_step step)
 {
     static const char *const names[] = {[OPERATION_PREPARE] = "prepare",
+                                        [OPERATION_AWAIT] = "await",
                                         [OPERATION_COPY] = "copy",
                                         [OPERATION_LOAD_DUMP] = "load-dump",
                                         [OPERATION_RETIRE] = "retire",

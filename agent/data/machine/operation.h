@@ -29,9 +29,10 @@ enum operation_type {
 
 enum operation_step {
     OPERATION_PREPARE,    /* remove what an interrupted operation has staged */
+    OPERATION_AWAIT,      /* wait until this node has the commit, packages and builds */
     OPERATION_COPY,       /* copy the source to the staged directory; the instance still runs */
     OPERATION_LOAD_DUMP,  /* backup.restore or dataFormat.import makes a folder of what is staged */
-    OPERATION_UNPAIR,     /* wait for the packages here, and until no standby can take over */
+    OPERATION_UNPAIR,     /* wait until no standby can take over */
     OPERATION_STOP,       /* stop the instance and wait until its process is gone */
     OPERATION_DUMP,       /* run dataFormat.export on the folder of the stopped instance */
     OPERATION_COPY_AGAIN, /* copy what has changed since OPERATION_COPY, or what was exported */

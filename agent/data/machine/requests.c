@@ -25,16 +25,16 @@ static json_t *describe_step(const struct data_job *job)
         return strcmp(job->source_name, self) == 0
                    ? json_sprintf("Copying on %s", self)
                    : json_sprintf("Copying from %s to %s", job->source_name, self);
+    case OPERATION_AWAIT:
+        return json_sprintf("Waiting for the packages and builds on %s (%s)", self, job->awaited);
     case OPERATION_UNPAIR:
-        return json_sprintf("Preparing %s", self);
+        return json_string("Stopping its standby");
     case OPERATION_DUMP:
         return json_sprintf("Exporting its data on %s", job->owner_name);
     case OPERATION_LOAD_DUMP:
         if (job->operation.type == OPERATION_UPGRADE)
             return json_sprintf("Importing it on %s", self);
-        return json_sprintf(job->asking ? "Running backup.restore on %s"
-                                        : "Waiting for the packages and builds on %s",
-                            self);
+        return json_sprintf("Running backup.restore on %s", self);
     case OPERATION_STOP:
         return json_sprintf("Stopping %s on %s", job->name, job->owner_name);
     case OPERATION_COPY_AGAIN:

@@ -315,32 +315,10 @@ static int start_store_point(struct data_job *job, struct err *err)
                              &job->transfer, err);
 }
 
-int data_job_check_packages(const struct data_job *job, struct err *err)
-{
-    const struct data_machine *machine = job->machine;
-    const struct desired_workload *workload = data_owning_workload(machine->node, job->name);
-    char reason[VALUE_REASON_MAX] = "";
-    enum prerequisite_state state =
-        workload != NULL && workload->replicas > 0 &&
-                node_may_run(machine->node, workload, machine->id)
-            ? node_check_prerequisites(machine->node, workload, reason, sizeof reason)
-            : PREREQUISITE_MET;
-
-    if (job->operation.cancelled || state == PREREQUISITE_BLOCKED || state == PREREQUISITE_FAILED)
-        return err_set(err, ERR_IO, "%s", reason);
-    return state == PREREQUISITE_MET ? ERR_NONE : ERR_BUSY;
-}
-
-/* On a new card, the packages that backup.restore needs may still be installing. Each tick then
- * tries again. */
 static int start_load_dump(struct data_job *job, struct err *err)
 {
     const struct copy_watcher watcher = watcher_of(job);
-    int rc = data_job_check_packages(job, err);
 
-    job->asking = rc == ERR_NONE;
-    if (rc != ERR_NONE)
-        return rc == ERR_BUSY ? ERR_NONE : rc;
     return job->machine->io->load_dump(job->machine->context, job->name,
                                        job->operation.type == OPERATION_UPGRADE, &watcher, err);
 }
@@ -495,6 +473,8 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_PREPARE:
     case OPERATION_CLEAN:
         return start_discard(job, NULL, err);
+    case OPERATION_AWAIT:
+        return target_await(job, err);
     case OPERATION_CONFIRM:
         start_confirm(job);
         return ERR_NONE;
@@ -543,8 +523,7 @@ void data_job_tick(struct data_job *job)
     int64_t now = data_now(job->machine).ms;
     bool is_repeated = step == OPERATION_UNPAIR || step == OPERATION_STOP ||
                        step == OPERATION_DUMP || step == OPERATION_SWITCH ||
-                       step == OPERATION_SEND || step == OPERATION_TEST ||
-                       step == OPERATION_LOAD_DUMP;
+                       step == OPERATION_SEND || step == OPERATION_TEST || step == OPERATION_AWAIT;
     /* The other steps under a hold renew it with their own requests. */
     bool needs_renewal = job->held && (step == OPERATION_COPY_AGAIN ||
                                        step == OPERATION_LOAD_DUMP || step == OPERATION_INSTALL);

@@ -108,11 +108,10 @@ static void on_standby_held(void *context, int code, uint8_t *data, size_t size,
 int upgrade_unpair(struct data_job *job, struct err *err)
 {
     int64_t now = data_now(job->machine).ms;
-    int rc = data_job_check_packages(job, err);
     struct pair_facts pair;
 
-    if (rc != ERR_NONE)
-        return rc == ERR_BUSY ? ERR_NONE : rc;
+    if (job->operation.cancelled)
+        return err_set(err, ERR_CONFLICT, "it was cancelled");
     if (job->attempts++ == 0)
         job->began_ms = now;
     if (read_pair(job, &pair, err) != ERR_NONE)

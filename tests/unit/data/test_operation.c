@@ -34,60 +34,61 @@ static void test_order(void **state)
 {
     (void)state;
     expect(OPERATION_MOVE, NEVER, NEVER,
-           "prepare copy stop copy-again install switch release clean ok");
+           "prepare await copy stop copy-again install switch release clean ok");
     expect(OPERATION_RESTORE, NEVER, NEVER,
-           "prepare copy stop install switch release retire clean ok");
+           "prepare copy await stop install switch release retire clean ok");
     expect(OPERATION_RESTORE_DUMP, NEVER, NEVER,
-           "prepare copy load-dump stop install switch release clean ok");
-    expect(OPERATION_NEW, NEVER, NEVER, "prepare stop install switch release clean ok");
+           "prepare copy await load-dump stop install switch release clean ok");
+    expect(OPERATION_NEW, NEVER, NEVER, "prepare await stop install switch release clean ok");
     expect(OPERATION_EXPORT, NEVER, NEVER, "prepare copy offer clean ok");
     expect(OPERATION_IMPORT, NEVER, NEVER, "store clean ok");
     expect(OPERATION_REMOVE, NEVER, NEVER, "prepare confirm delete retire clean ok");
     expect(OPERATION_BACKUP, NEVER, NEVER, "send ok");
     expect(OPERATION_UPGRADE, NEVER, NEVER,
-           "prepare unpair stop dump copy-again load-dump install switch release clean ok");
+           "prepare await unpair stop dump copy-again load-dump install switch release clean ok");
 }
 
 static void test_bad_copy_never_stops_the_instance(void **state)
 {
     (void)state;
-    expect(OPERATION_MOVE, OPERATION_COPY, NEVER, "prepare copy clean failed");
+    expect(OPERATION_MOVE, OPERATION_AWAIT, NEVER, "prepare await clean failed");
+    expect(OPERATION_MOVE, OPERATION_COPY, NEVER, "prepare await copy clean failed");
     expect(OPERATION_RESTORE, OPERATION_COPY, NEVER, "prepare copy clean failed");
     expect(OPERATION_RESTORE_DUMP, OPERATION_LOAD_DUMP, NEVER,
-           "prepare copy load-dump clean failed");
+           "prepare copy await load-dump clean failed");
 }
 
 static void test_failure_releases_the_instance(void **state)
 {
     (void)state;
-    expect(OPERATION_MOVE, OPERATION_STOP, NEVER, "prepare copy stop release clean failed");
+    expect(OPERATION_MOVE, OPERATION_STOP, NEVER, "prepare await copy stop release clean failed");
     expect(OPERATION_MOVE, OPERATION_COPY_AGAIN, NEVER,
-           "prepare copy stop copy-again release clean failed");
+           "prepare await copy stop copy-again release clean failed");
     expect(OPERATION_RESTORE, OPERATION_INSTALL, NEVER,
-           "prepare copy stop install release clean failed");
+           "prepare copy await stop install release clean failed");
     expect(OPERATION_UPGRADE, OPERATION_LOAD_DUMP, NEVER,
-           "prepare unpair stop dump copy-again load-dump release clean failed");
+           "prepare await unpair stop dump copy-again load-dump release clean failed");
     expect(OPERATION_NEW, OPERATION_SWITCH, NEVER,
-           "prepare stop install switch release clean failed");
+           "prepare await stop install switch release clean failed");
 }
 
 static void test_failed_cleanup_keeps_the_outcome(void **state)
 {
     (void)state;
     expect(OPERATION_RESTORE, OPERATION_RELEASE, NEVER,
-           "prepare copy stop install switch release retire clean ok");
+           "prepare copy await stop install switch release retire clean ok");
     expect(OPERATION_EXPORT, OPERATION_CLEAN, NEVER, "prepare copy offer clean ok");
 }
 
 static void test_cancel_works_until_the_install(void **state)
 {
     (void)state;
-    expect(OPERATION_MOVE, NEVER, OPERATION_COPY, "prepare copy clean failed");
+    expect(OPERATION_MOVE, NEVER, OPERATION_COPY, "prepare await copy clean failed");
     expect(OPERATION_MOVE, NEVER, OPERATION_COPY_AGAIN,
-           "prepare copy stop copy-again release clean failed");
+           "prepare await copy stop copy-again release clean failed");
     for (enum operation_step step = OPERATION_INSTALL; step < OPERATION_DONE; step++)
         expect(OPERATION_MOVE, NEVER, step,
-               "prepare copy stop copy-again install switch release clean ok");
+               "prepare await copy stop copy-again install switch release clean ok");
 }
 
 int main(void)
