@@ -181,6 +181,7 @@ enum node_event_type {
     NODE_ASSIGN,   /* assign: the operator chose .node and .folder for .instance; NODE_NONE: none */
     NODE_HOLD,     /* hold: keep an instance stopped on this node, or end that */
     NODE_COPIES,   /* copies: the copies of data folders that this node has */
+    NODE_UPGRADE,  /* hold: this node begins or ends the upgrade of an instance's data */
     NODE_CURRENT,  /* current.copy: this node's current copy of a folder */
     NODE_WATCHED,  /* current.folder: what this node has seen of its own such folder */
     NODE_POINT,    /* point: about an app's restore points */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/systems.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/data/current.h"
 #include "agent/core/node_certificates.h"
@@ -332,6 +333,9 @@ void node_dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_HOLD:
         data_hold(&node->data, &event->hold);
+        break;
+    case NODE_UPGRADE:
+        systems_publish_upgrade(flock, event->hold.instance, event->hold.on);
         break;
     case NODE_POINT:
         points_take_event(work, &event->point);

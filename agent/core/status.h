@@ -258,7 +258,8 @@ struct status_data {
     struct problem details;
     bool moves; /* it is to leave its drained node, or is on its way */
     struct status_current current;
-    struct debian system; /* that has written it; unknown without spec.dataFormat */
+    struct debian system;    /* that has written it; unknown without spec.dataFormat */
+    const char *upgraded_by; /* the node that is upgrading it, or NULL */
 };
 
 struct status_pair {

@@ -190,6 +190,14 @@ static void describe_current(const struct work *work, struct status_data *out)
                                 .is_restored = current_is_restored(work->data, out->claim)};
 }
 
+static void describe_system(const struct data *data, struct status_data *out)
+{
+    const struct peer *upgrader = systems_find_upgrade(data->flock, out->claim->instance);
+
+    out->system = systems_of_folder(data, out->claim);
+    out->upgraded_by = upgrader != NULL ? upgrader->head.name : NULL;
+}
+
 int status_fill_data(const struct work *work, struct status *status)
 {
     const struct data *data = work->data;
@@ -209,7 +217,7 @@ int status_fill_data(const struct work *work, struct status *status)
         out->claim = claim;
         out->kept = data_binds(data, claim, w);
         if (w != NULL && w->data_format != NULL)
-            out->system = systems_of_folder(data, claim);
+            describe_system(data, out);
         describe_current(work, out);
         if (w == NULL) {
             out->problem = STATUS_DATA_ORPHAN;

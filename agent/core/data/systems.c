@@ -2,9 +2,11 @@
 
 #include <stdio.h>
 
-static void format_key(const char *instance, char key[RECORD_KEY_MAX])
+#define UPGRADE_KEY "upgrade"
+
+static void format_key(const char *kind, const char *instance, char key[RECORD_KEY_MAX])
 {
-    snprintf(key, RECORD_KEY_MAX, DEBIAN_KEY "/%.*s", DATA_INSTANCE_MAX, instance);
+    snprintf(key, RECORD_KEY_MAX, "%s/%.*s", kind, DATA_INSTANCE_MAX, instance);
 }
 
 static struct debian read_record(const struct flock *flock, node_id author, const char *key)
@@ -20,11 +22,34 @@ void systems_publish_folder(struct data *data, const struct data_folder *folder)
 {
     char key[RECORD_KEY_MAX], text[DEBIAN_TEXT];
 
-    format_key(folder->instance, key);
+    format_key(DEBIAN_KEY, folder->instance, key);
     if (debian_differs(folder->system, data->core->config.system))
         flock_publish(data->flock, key, (const uint8_t *)text, debian_format(folder->system, text));
     else if (flock_has_record(data->flock, data->core->config.self, key))
         flock_unpublish(data->flock, key);
+}
+
+void systems_publish_upgrade(struct flock *flock, const char *instance, bool is_running)
+{
+    static const uint8_t yes[] = {0xc3}; /* msgpack's true */
+    char key[RECORD_KEY_MAX];
+
+    format_key(UPGRADE_KEY, instance, key);
+    if (is_running)
+        flock_publish(flock, key, yes, sizeof yes);
+    else
+        flock_unpublish(flock, key);
+}
+
+const struct peer *systems_find_upgrade(const struct flock *flock, const char *instance)
+{
+    char key[RECORD_KEY_MAX];
+
+    format_key(UPGRADE_KEY, instance, key);
+    for (const struct peer *peer = flock->peers; peer < flock->peers + flock->peer_count; peer++)
+        if (flock_present(peer) && flock_has_record(flock, peer->id, key))
+            return peer;
+    return NULL;
 }
 
 struct debian systems_of_node(const struct flock *flock, node_id node)
@@ -37,7 +62,7 @@ struct debian systems_of_folder(const struct data *data, const struct data_claim
     char key[RECORD_KEY_MAX];
     struct debian said;
 
-    format_key(claim->instance, key);
+    format_key(DEBIAN_KEY, claim->instance, key);
     said = read_record(data->flock, claim->node, key);
     return said.release != 0 ? said : systems_of_node(data->flock, claim->node);
 }

@@ -7,6 +7,11 @@
 
 void systems_publish_folder(struct data *data, const struct data_folder *folder);
 
+/* The record "upgrade/INSTANCE" exists while its author upgrades the data of that instance. */
+void systems_publish_upgrade(struct flock *flock, const char *instance, bool is_running);
+/* The present node that has that record, or NULL. */
+const struct peer *systems_find_upgrade(const struct flock *flock, const char *instance);
+
 struct debian systems_of_node(const struct flock *flock, node_id node);
 /* What the folder of @claim says of itself, or else the system of its node. */
 struct debian systems_of_folder(const struct data *data, const struct data_claim *claim);

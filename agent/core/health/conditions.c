@@ -254,6 +254,8 @@ static const struct condition conditions[] = {
      {"Run {} to list its folders and copies.", {"agentctl data"}},
      CONDITION_DATA, check_data, .data = STATUS_DATA_WAITS, .delay_s = 120, .critical = true,
      .has_remedy = true, .may_be_deploying = true},
+    {"DataUpgradeSlow", "instance", {"Wait. To see how far it is, run {}.", {"agentctl data"}},
+     CONDITION_DATA, check_data_upgrade, .delay_s = 1800, .explains = true},
     {"DataNeedsUpgrade", "instance", {"Run {}.", {"agentctl data upgrade"}},
      CONDITION_DATA, check_data_too_old, .delay_s = 120, .critical = true, .has_remedy = true,
      .intermittent = true},

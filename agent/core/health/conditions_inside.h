@@ -17,6 +17,7 @@ bool check_pair_alone(const struct status *status, size_t i, struct finding *out
 bool check_pair_manual(const struct status *status, size_t i, struct finding *out);
 
 /* ---- conditions_systems.c ---- */
+bool check_data_upgrade(const struct status *status, size_t i, struct finding *out);
 bool check_data_too_old(const struct status *status, size_t i, struct finding *out);
 bool check_systems_differ(const struct status *status, size_t i, struct finding *out);
 /* Describes @pair if it has no standby because that node has another system. */

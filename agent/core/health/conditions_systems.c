@@ -48,10 +48,10 @@ static const struct status_data *find_older_data(const struct status *status, st
     return NULL;
 }
 
-static bool is_any_held(const struct status *status)
+static bool is_any_busy(const struct status *status)
 {
     for (size_t i = 0; i < status->data_count; i++)
-        if (status->data[i].problem == STATUS_DATA_HELD)
+        if (status->data[i].problem == STATUS_DATA_HELD || status->data[i].upgraded_by != NULL)
             return true;
     return false;
 }
@@ -63,7 +63,7 @@ static void advise(const struct status *status, const struct status_node *newest
     char system[DEBIAN_TEXT];
 
     debian_describe(newest->system, oldest->system, system);
-    if (is_any_held(status)) {
+    if (is_any_busy(status)) {
         advice_set(next, "Wait, because data is being copied or converted. See {}");
         advice_add_command(next, "agentctl data");
         return;
@@ -116,6 +116,19 @@ bool check_systems_differ(const struct status *status, size_t i, struct finding 
         return false;
     out->health = STATUS_OK;
     return describe(status, newest, oldest, "", what, out);
+}
+
+bool check_data_upgrade(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_data *data = &status->data[i];
+    const struct status_node *node = find_node(status, data->upgraded_by);
+    char system[DEBIAN_TEXT];
+
+    if (node == NULL)
+        return false;
+    return describe_finding(
+        out, data->claim->instance, "the data of %.80s is being upgraded to %s on %s",
+        data->claim->instance, debian_describe(node->system, data->system, system), node->name);
 }
 
 static bool keeps_exiting(const struct status *status, const struct data_claim *claim)

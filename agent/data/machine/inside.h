@@ -53,8 +53,9 @@ struct data_job { /* an operation that runs on this node */
     bool stops_service;             /* the instance runs on another node until OPERATION_STOP */
     char awaited[VALUE_REASON_MAX]; /* what this node lacks for it */
 
-    struct {          /* of a pair that is upgraded; it is held like the primary */
-        node_id node; /* NODE_NONE: there is none, or it was released */
+    bool is_announced; /* the status says that it upgrades the data */
+    struct {           /* of a pair that is upgraded; it is held like the primary */
+        node_id node;  /* NODE_NONE: there is none, or it was released */
         bool is_held;
         int64_t renewed_ms;
     } standby;
@@ -110,6 +111,7 @@ int target_await(struct data_job *job, struct err *err); /* begins or repeats th
 /* Refuses the files of the instance if this node's program cannot open them. */
 int upgrade_check_files(const struct data_job *job, struct err *err);
 int upgrade_read(struct data_job *job, const struct data_claim *claim, struct err *err);
+void upgrade_announce(struct data_job *job); /* after each step; tells the status of all nodes */
 int upgrade_unpair(struct data_job *job, struct err *err); /* begins or repeats that step */
 void upgrade_keep_standby(struct data_job *job); /* renews its hold, or ends it with the job */
 

@@ -122,6 +122,7 @@ void data_job_finish_step(void *context, int rc, const struct err *err)
     if (before.step == OPERATION_RELEASE)
         data_set_held(job->machine, job->name, false);
     upgrade_keep_standby(job);
+    upgrade_announce(job);
     job->bytes = job->total = job->attempts = 0;
     if (job->operation.step == OPERATION_DONE)
         report_outcome(job);

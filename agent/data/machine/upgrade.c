@@ -62,6 +62,20 @@ int upgrade_read(struct data_job *job, const struct data_claim *claim, struct er
     return ERR_NONE;
 }
 
+void upgrade_announce(struct data_job *job)
+{
+    enum operation_step step = job->operation.step;
+    bool is_running = job->operation.type == OPERATION_UPGRADE && step < OPERATION_CLEAN;
+    struct node_event event = {.type = NODE_UPGRADE, .hold.on = is_running};
+
+    if (is_running == job->is_announced)
+        return;
+    job->is_announced = is_running;
+    snprintf(event.hold.instance, sizeof event.hold.instance, "%.*s", DATA_INSTANCE_MAX - 1,
+             job->name);
+    job->machine->io->submit(job->machine->context, &event);
+}
+
 /* ---- the standby of a pair ---- */
 
 struct pair_facts {

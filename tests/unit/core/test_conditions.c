@@ -74,6 +74,8 @@ static const struct example examples[] = {
     {"DataFolderUnused", STATUS_OK, .data = {&claim, true, STATUS_DATA_UNUSED, .text = "has two"}},
     {"DataHasNoBackup", STATUS_OK, .data = {&claim, true, STATUS_DATA_NO_BACKUP, .text = "none"}},
     {"SystemsDiffer", STATUS_OK, .node.system = {13, 64}},
+    {"DataUpgradeSlow", STATUS_DEGRADED, .node.system = {12, 64},
+     .data = {&claim_on_pi2, true, .system = {12, 32}, .upgraded_by = "pi2"}},
     {"DataNeedsUpgrade", STATUS_FAILED, .node.system = {12, 64}, .app.count = 1,
      .data = {&claim_on_pi2, true, .system = {12, 32}},
      .instance = {.name = "db.0", .value.state = VALUE_FAILED}},
