@@ -217,9 +217,12 @@ bool node_has_system_of(const struct node *node, const char *instance, node_id m
 struct debian node_system(const struct node *node, node_id member);
 struct debian node_folder_system(const struct node *node, const char *instance);
 
+bool node_takes_work(const struct node *node, node_id member); /* it is present and not drained */
+
 enum start_verdict { START_UNDECIDED, START_PASSED, START_FAILED };
-/* Whether the program of @instance, which has just come to this node, starts here. */
-enum start_verdict node_judge_start(const struct node *node, mono_t now, const char *instance);
+/* Whether the program of @instance, which has come to this node with @epoch, starts here. */
+enum start_verdict node_judge_start(const struct node *node, mono_t now, const char *instance,
+                                    uint32_t epoch);
 
 /* ---- current copies, as data/current.h and work/current/current.h describe them ---- */
 

@@ -158,6 +158,13 @@ struct value_pair node_pair_copy(const struct node *node, const char *workload)
     return value;
 }
 
+bool node_takes_work(const struct node *node, node_id member)
+{
+    const struct peer *peer = flock_find(&node->flock, member);
+
+    return peer != NULL && flock_present(peer) && !peer->facts.draining;
+}
+
 bool node_yields(const struct node *node)
 {
     return node->flock.yields;
@@ -191,7 +198,8 @@ struct debian node_folder_system(const struct node *node, const char *instance)
     return claim != NULL ? systems_of_folder(&node->data, claim) : (struct debian){0};
 }
 
-enum start_verdict node_judge_start(const struct node *node, mono_t now, const char *instance)
+enum start_verdict node_judge_start(const struct node *node, mono_t now, const char *instance,
+                                    uint32_t epoch)
 {
     const struct instance *found = instance_find(&node->work, instance);
     const struct supervise *machine = found != NULL ? &found->process->machine : NULL;
@@ -199,12 +207,18 @@ enum start_verdict node_judge_start(const struct node *node, mono_t now, const c
 
     if (machine == NULL || found->workload == NULL)
         return START_UNDECIDED;
-    if (machine->failures >= START_FAILURES_MAX || machine->state == SUPERVISE_FAILED)
-        return START_FAILED;
+    /* What a pair's standby did here before says nothing about the new folder. */
+    if (found->process->data_epoch < epoch)
+        return START_UNDECIDED;
+    if (!process_counts(found->process)) {
+        bool has_failed =
+            machine->failures >= START_FAILURES_MAX || machine->state == SUPERVISE_FAILED;
+
+        return has_failed ? START_FAILED : START_UNDECIDED;
+    }
     has_probe = found->workload->readiness.kind != DESIRED_PROBE_NONE ||
                 found->workload->startup.kind != DESIRED_PROBE_NONE;
-    if (process_counts(found->process) &&
-        (has_probe || mono_diff(now, machine->started_at) >= START_UNPROBED_MS))
+    if (has_probe || mono_diff(now, machine->started_at) >= START_UNPROBED_MS)
         return START_PASSED;
     return START_UNDECIDED;
 }

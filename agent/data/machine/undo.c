@@ -13,13 +13,11 @@
 
 void undo_prepare(struct data_job *job)
 {
-    const struct desired_workload *workload = data_owning_workload(job->machine->node, job->name);
     enum operation_type type = job->operation.type;
     struct status *status;
 
-    /* A drain would move it here again, and the failures of a pair's copy include its standby's. */
-    if ((type != OPERATION_MOVE && type != OPERATION_UPGRADE) || job->is_automatic ||
-        workload->pair != NULL || !data_is_ready(job->machine, job->name, job->owner))
+    if ((type != OPERATION_MOVE && type != OPERATION_UPGRADE) ||
+        !data_is_ready(job->machine, job->name, job->owner))
         return;
     status = data_status(job->machine);
     if (status != NULL && status_disk_problem(status, job->owner) == PROBLEM_GENERAL)
@@ -47,6 +45,11 @@ static void on_answer(void *context, int code, uint8_t *data, size_t size, const
     job->undo.state = code == ERR_NONE ? UNDO_BEGUN : UNDO_NEVER;
     if (*job->machine->stopping)
         return;
+    if (code == ERR_UNREACHABLE) { /* it may have just booted */
+        job->undo.state = UNDO_POSSIBLE;
+        data_wake(job->machine, DATA_CHECK_MS);
+        return;
+    }
     if (code == ERR_NONE)
         data_report(job->machine, EFFECT_WARNING, job->name,
                     "%s does not start on %s, so it goes back to its folder on %s: %s", job->name,
@@ -76,10 +79,12 @@ static void ask_previous_node(struct data_job *job, uint32_t epoch)
     job->machine->io->ask(job->machine->context, job->owner, line, on_answer, job);
 }
 
-/* Whether the folder is still as the job has left it. This node may not have the new claim yet. */
-static bool is_latest_change(const struct data_job *job, uint32_t epoch)
+/* The epoch that the job leads to. A pair's new primary raises it once more, to its term. */
+static uint32_t final_epoch(const struct data_job *job)
 {
-    return epoch == job->epoch || epoch == job->epoch + 1;
+    const struct desired_workload *workload = data_owning_workload(job->machine->node, job->name);
+
+    return job->epoch + (workload != NULL && workload->pair != NULL ? 2 : 1);
 }
 
 bool undo_watch(struct data_job *job)
@@ -88,6 +93,7 @@ bool undo_watch(struct data_job *job)
     bool has_previous = data_job_keeps_copy(job) || job->undo.aside_time > 0;
     mono_t now = data_now(machine);
     enum start_verdict verdict;
+    bool awaits_owner;
     uint32_t epoch;
 
     if (job->undo.state != UNDO_POSSIBLE || job->operation.step != OPERATION_DONE)
@@ -95,11 +101,15 @@ bool undo_watch(struct data_job *job)
     if (job->undo.since_ms == 0)
         job->undo.since_ms = now.ms;
     epoch = data_epoch(machine->node, job->name);
-    verdict = node_judge_start(machine->node, now, job->name);
-    if (job->operation.failed || !has_previous || !is_latest_change(job, epoch) ||
+    verdict = node_judge_start(machine->node, now, job->name, job->epoch + 1);
+    /* A drain would move it here again, or be followed by a shutdown. So its end is awaited. */
+    awaits_owner = job->is_automatic && !node_takes_work(machine->node, job->owner);
+    if (awaits_owner && verdict == START_FAILED)
+        job->undo.since_ms = now.ms;
+    if (job->operation.failed || !has_previous || epoch > final_epoch(job) ||
         verdict == START_PASSED || now.ms - job->undo.since_ms >= WATCH_MS)
         job->undo.state = UNDO_NEVER;
-    else if (verdict == START_FAILED && epoch != job->epoch)
+    else if (verdict == START_FAILED && epoch == final_epoch(job) && !awaits_owner)
         ask_previous_node(job, epoch);
     return job->undo.state == UNDO_POSSIBLE;
 }
