@@ -139,20 +139,12 @@ static int copy(void *io, node_id from, node_id to, const struct copy_request *r
     return copier_start(runner->copier, from, to, request, watcher, job, err);
 }
 
-static int load_dump(void *io, const char *instance, bool is_import,
-                     const struct copy_watcher *watcher, struct err *err)
+static int run_hook(void *io, enum copy_hook hook, const char *instance,
+                    const struct copy_watcher *watcher, struct err *err)
 {
     const struct data_runner *runner = io;
 
-    return copier_restore(runner->copier, instance, is_import, watcher, err);
-}
-
-static int export(void *io, const char *instance, const struct copy_watcher *watcher,
-                  struct err *err)
-{
-    const struct data_runner *runner = io;
-
-    return copier_export(runner->copier, instance, watcher, err);
+    return copier_run_hook(runner->copier, hook, instance, watcher, err);
 }
 
 static void end_export(void *io, const char *instance)
@@ -208,9 +200,8 @@ void data_runner_enter(struct data_runner *runner)
                                       .drop_current = data_drop_current,
                                       .copy = copy,
                                       .cancel = copier_cancel,
-                                      .load_dump = load_dump,
+                                      .run_hook = run_hook,
                                       .verify = verify,
-                                      .export = export,
                                       .end_export = end_export};
     const struct self *self = runner->self;
     struct uv_jobs *jobs = runner->copier->background;

@@ -170,7 +170,7 @@ struct kind_backup {
 };
 
 struct kind_data_format {
-    const struct kind_hook *export, *import;
+    const struct kind_hook *export, *import, *prepare;
 };
 
 struct kind_pair {

@@ -214,6 +214,13 @@ static const struct schema_field data_format_fields[] = {
      .since = SCHEMA_0_6,
      .help = "runs on the newer system, and fills an empty HOME from that BACKUP_DIR. It must fail "
              "unless it has loaded everything"},
+    {.name = "prepare",
+     .type = SCHEMA_OBJECT,
+     .table = &conversion_table,
+     .offset = offsetof(struct kind_data_format, prepare),
+     .since = SCHEMA_0_6,
+     .help = "runs on the newer system before the workload is stopped, and does the part of the "
+             "import that needs no data. The import then finds HOME as this has left it"},
     {.name = NULL},
 };
 

@@ -261,32 +261,20 @@ static int scan(void *io, const char *instance, data_scanned *done, void *contex
 
 /* ---- the hooks of spec.dataFormat ---- */
 
-static int run_hook(struct machine *m, enum call_kind kind, const struct copy_watcher *watcher)
+static int run_hook(void *io, enum copy_hook hook, const char *instance,
+                    const struct copy_watcher *watcher, struct err *err)
 {
+    struct machine *m = io;
     struct cluster *c = m->cluster;
-    struct data_call call = {.kind = kind, .watcher = *watcher};
+    struct data_call call = {.kind = hook == COPY_HOOK_EXPORT ? CALL_EXPORT : CALL_IMPORT,
+                             .watcher = *watcher};
 
+    (void)instance;
+    (void)err;
     if (world_chance(c, 0.1))
         err_set(&call.err, ERR_IO, "the hook has failed");
     add_call(m, call, world_range(c, 10, world_chance(c, 0.3) ? 2 * DATA_HOLD_MS : 1000));
     return ERR_NONE;
-}
-
-static int load_dump(void *io, const char *instance, bool is_import,
-                     const struct copy_watcher *watcher, struct err *err)
-{
-    (void)instance;
-    (void)is_import;
-    (void)err;
-    return run_hook(io, CALL_IMPORT, watcher);
-}
-
-static int export(void *io, const char *instance, const struct copy_watcher *watcher,
-                  struct err *err)
-{
-    (void)instance;
-    (void)err;
-    return run_hook(io, CALL_EXPORT, watcher);
 }
 
 /* A hook that is asked to stop may take its time. */
@@ -397,8 +385,7 @@ void data_begin(struct machine *m)
                                       .drop_current = currents_drop,
                                       .copy = copies_start,
                                       .cancel = copies_cancel,
-                                      .load_dump = load_dump,
-                                      .export = export,
+                                      .run_hook = run_hook,
                                       .end_export = end_export};
     static const bool stopping = false;
 

@@ -122,7 +122,8 @@ static void write_data(const struct cluster_data *data, char *text, size_t size)
              "  updateStrategy: {handOver: %s}\n  terminationGracePeriodSeconds: 5\n"
              "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: notes}\nspec:\n"
              "  command: [notes]\n  backup: {suspend: true}\n"
-             "  dataFormat: {export: {exec: {command: [e]}}, import: {exec: {command: [i]}}}\n"
+             "  dataFormat: {export: {exec: {command: [e]}}, import: {exec: {command: [i]}},\n"
+             "               prepare: {exec: {command: [p]}}}\n"
              "  env: [{name: REVISION, value: \"%u\"}]\n",
              data->renamed ? "renamed" : "db", data->saves ? ", saves" : "", data->replicas,
              data->singleton ? "true" : "false", selectors[data->zone],

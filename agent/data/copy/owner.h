@@ -42,19 +42,20 @@ int copier_start(struct copier *copier, node_id from, node_id to,
                  struct copy_job **job, struct err *err);
 void copier_cancel(struct copy_job *job);
 
-/* Turns the dump that is staged as @instance (COPY_STAGED) into a data folder, which takes its
- * place at os_staged_path. It runs the workload's backup.restore with the workload's user, secrets,
- * files and limits, an empty HOME and the dump in BACKUP_DIR. The instance and its present folder
- * are not involved. Only watcher->done is called. Errors: ERR_NOTFOUND (no such workload, or it has
- * no backup.restore), ERR_BUSY, ERR_NOMEM. With @is_import, the hook is dataFormat.import. */
-int copier_restore(struct copier *copier, const char *instance, bool is_import,
-                   const struct copy_watcher *watcher, struct err *err);
-
-/* Runs dataFormat.export on the folder of @instance, which must stay stopped until watcher->done.
- * Its BACKUP_DIR is instances/INSTANCE.export. Errors: as above. */
-int copier_export(struct copier *copier, const char *instance, const struct copy_watcher *watcher,
-                  struct err *err);
-/* Stops that hook if it runs, and else removes what it has written. */
+/* Runs @hook with the workload's user, secrets, files and limits. Only watcher->done is called.
+ *
+ * COPY_HOOK_RESTORE and COPY_HOOK_IMPORT turn the dump that is staged as @instance (COPY_STAGED)
+ * into a data folder, which takes its place at os_staged_path. They have the dump in BACKUP_DIR,
+ * and a HOME that is empty, or as COPY_HOOK_PREPARE has left it. The instance and its folder are
+ * not involved.
+ *
+ * COPY_HOOK_EXPORT runs on the folder of @instance, which must stay stopped until it is done. Its
+ * BACKUP_DIR is instances/INSTANCE.export.
+ *
+ * Errors: ERR_NOTFOUND (no such workload or hook), ERR_BUSY, ERR_NOMEM. */
+int copier_run_hook(struct copier *copier, enum copy_hook hook, const char *instance,
+                    const struct copy_watcher *watcher, struct err *err);
+/* Stops COPY_HOOK_EXPORT if it runs, and else removes what it has written. */
 void copier_end_export(struct copier *copier, const char *instance);
 
 /* Verifies the newest copy of @name on this node now. Only watcher->done is called. Errors:

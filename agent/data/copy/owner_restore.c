@@ -1,5 +1,5 @@
-/* Runs backup.restore and dataFormat.import as the process INSTANCE.restore, the hooks of a
- * verification as INSTANCE.verify, and dataFormat.export as INSTANCE.export. Such a process has a
+/* Runs backup.restore, dataFormat.prepare and import as the process INSTANCE.restore, the hooks of
+ * a verification as INSTANCE.verify, and dataFormat.export as INSTANCE.export. Such a process has a
  * shim and a sandbox like the workload's own, but the node's state machine does not know it. */
 #include <pwd.h>
 #include <stdio.h>
@@ -13,12 +13,16 @@
 
 #define EXIT_PARTIAL 65 /* of backup.verify: only what its last line names does not restore */
 
-enum hook { HOOK_RESTORE, HOOK_VERIFY, HOOK_IMPORT, HOOK_EXPORT };
-
-static const char *const hook_names[] = {[HOOK_RESTORE] = "backup.restore",
-                                         [HOOK_VERIFY] = "backup.verify",
-                                         [HOOK_IMPORT] = "dataFormat.import",
-                                         [HOOK_EXPORT] = "dataFormat.export"};
+static const struct {
+    const char *name;
+    const char *before, *after; /* the jobs of agent-data; a verification has its own */
+} hooks[] = {
+    [COPY_HOOK_RESTORE] = {"backup.restore", "restore-begin", "restore-end"},
+    [COPY_HOOK_VERIFY] = {"backup.verify", NULL, NULL},
+    [COPY_HOOK_PREPARE] = {"dataFormat.prepare", "prepare-begin", "prepare-end"},
+    [COPY_HOOK_IMPORT] = {"dataFormat.import", "restore-begin", "restore-end"},
+    [COPY_HOOK_EXPORT] = {"dataFormat.export", "export-remove", NULL},
+};
 
 struct restore {
     struct copier *copier;
@@ -27,7 +31,7 @@ struct restore {
     char instance[INSTANCE_MAX - sizeof RESTORE_SUFFIX];
     char process[INSTANCE_MAX];
     bool is_test; /* it is part of a verification */
-    enum hook hook;
+    enum copy_hook hook;
     bool is_dump;
     bool started;
     struct err failure; /* of the command */
@@ -39,15 +43,19 @@ static const char *const idle[] = {"/usr/bin/nice", "-n19", "/usr/bin/ionice", "
 #define IDLE_WORDS (sizeof idle / sizeof idle[0])
 
 /* Its command is NULL if @workload, which may be NULL, has no such hook. */
-static struct desired_hook find_hook(enum hook hook, const struct desired_workload *workload)
+static struct desired_hook find_hook(enum copy_hook hook, const struct desired_workload *workload)
 {
-    bool is_of_format = hook == HOOK_IMPORT || hook == HOOK_EXPORT;
+    bool is_of_format =
+        hook == COPY_HOOK_PREPARE || hook == COPY_HOOK_IMPORT || hook == COPY_HOOK_EXPORT;
 
     if (workload == NULL || (is_of_format && workload->data_format == NULL))
         return (struct desired_hook){0};
+    if (hook == COPY_HOOK_PREPARE)
+        return workload->data_format->prepare;
     if (is_of_format)
-        return hook == HOOK_IMPORT ? workload->data_format->import : workload->data_format->export;
-    return hook == HOOK_VERIFY ? workload->backup.verify : workload->backup.restore;
+        return hook == COPY_HOOK_IMPORT ? workload->data_format->import
+                                        : workload->data_format->export;
+    return hook == COPY_HOOK_VERIFY ? workload->backup.verify : workload->backup.restore;
 }
 
 static struct restore *find_restore(const struct copier *copier, const char *process)
@@ -77,11 +85,12 @@ static void on_finished(void *context, const struct copy_result *result)
 static void finish_restore(struct restore *restore)
 {
     const struct copy_watcher watcher = {.done = on_finished, .context = restore};
-    const char *verb = restore->failure.code == ERR_NONE ? "restore-end" : "restore-abort";
+    const char *verb =
+        restore->failure.code == ERR_NONE ? hooks[restore->hook].after : "restore-abort";
     struct copy_result result = {0};
 
     restore->started = false;
-    if (restore->is_test || restore->hook == HOOK_EXPORT ||
+    if (restore->is_test || restore->hook == COPY_HOOK_EXPORT ||
         copier_run(restore->copier, verb, restore->instance, &watcher, &result.err) != ERR_NONE)
         on_finished(restore, &result);
 }
@@ -101,7 +110,7 @@ static int find_folders(const struct restore *restore, char home[PATH_MAX], char
 {
     const char *state_dir = restore->copier->self->config->state_dir;
     const char *process = restore->process;
-    bool is_export = restore->hook == HOOK_EXPORT;
+    bool is_export = restore->hook == COPY_HOOK_EXPORT;
     int rc = is_export
                  ? os_path_format(home, NULL, "%s/instances/%s", state_dir, restore->instance)
                  : os_path_format(home, NULL, "%s/instances/%s/" RESTORE_HOME, state_dir, process);
@@ -142,7 +151,8 @@ static void start_command(void *context, const struct effect_start *rendered)
         env[count++] = (struct desired_pair){"BACKUP_VERIFY", "1"};
     if (workload.working_dir == NULL)
         workload.working_dir = home;
-    if (restore->hook == HOOK_EXPORT) { /* it shares the instance's folder, and writes to its own */
+    if (restore->hook ==
+        COPY_HOOK_EXPORT) { /* it shares the instance's folder, and writes to its own */
         workload.data_from = workload.name;
         workload.security.writable_paths = export_paths;
     }
@@ -157,8 +167,9 @@ static void start_command(void *context, const struct effect_start *rendered)
     free((void *)args);
 }
 
-static const struct desired_workload *find_workload(const struct copier *copier, enum hook hook,
-                                                    const char *instance, struct err *err)
+static const struct desired_workload *find_workload(const struct copier *copier,
+                                                    enum copy_hook hook, const char *instance,
+                                                    struct err *err)
 {
     const struct desired_workload *workload = copier_workload(copier, instance);
 
@@ -166,8 +177,9 @@ static const struct desired_workload *find_workload(const struct copier *copier,
         return workload;
     err_set(err, ERR_NOTFOUND,
             "the workload of %.100s has no spec.%s%s. Add it: agentctl explain Workload.spec.%s",
-            instance, hook_names[hook],
-            hook == HOOK_EXPORT ? "" : ", which turns a dump into its folder", hook_names[hook]);
+            instance, hooks[hook].name,
+            hook == COPY_HOOK_EXPORT ? "" : ", which turns a dump into its folder",
+            hooks[hook].name);
     return NULL;
 }
 
@@ -222,7 +234,7 @@ int copier_test_hook(struct copier *copier, const char *instance, bool is_verify
                                 .next = copier->restores,
                                 .watcher = *watcher,
                                 .is_test = true,
-                                .hook = is_verify ? HOOK_VERIFY : HOOK_RESTORE,
+                                .hook = is_verify ? COPY_HOOK_VERIFY : COPY_HOOK_RESTORE,
                                 .is_dump = is_dump};
     snprintf(restore->instance, sizeof restore->instance, "%s", instance);
     snprintf(restore->process, sizeof restore->process, "%s" VERIFY_SUFFIX, restore->instance);
@@ -249,10 +261,10 @@ void copier_stop_test(struct copier *copier, const char *instance)
     uv_instances_stop(copier->instances, &(struct effect_stop){.instance = process});
 }
 
-static int prepare_hook(struct copier *copier, enum hook hook, const char *instance,
-                        const struct copy_watcher *watcher, struct err *err)
+int copier_run_hook(struct copier *copier, enum copy_hook hook, const char *instance,
+                    const struct copy_watcher *watcher, struct err *err)
 {
-    bool is_export = hook == HOOK_EXPORT;
+    bool is_export = hook == COPY_HOOK_EXPORT;
     struct restore *restore;
     int rc;
 
@@ -265,31 +277,19 @@ static int prepare_hook(struct copier *copier, enum hook hook, const char *insta
                                 .next = copier->restores,
                                 .watcher = *watcher,
                                 .hook = hook,
-                                .is_dump = true};
+                                .is_dump = hook != COPY_HOOK_PREPARE};
     snprintf(restore->instance, sizeof restore->instance, "%s", instance);
     snprintf(restore->process, sizeof restore->process, "%s%s", restore->instance,
              is_export ? COPY_EXPORT_SUFFIX : RESTORE_SUFFIX);
     rc = find_restore(copier, restore->process) != NULL
-             ? err_set(err, ERR_BUSY, "%s of %s is still running", hook_names[hook], instance)
-             : copier_run(copier, is_export ? "export-remove" : "restore-begin", instance,
+             ? err_set(err, ERR_BUSY, "%s of %s is still running", hooks[hook].name, instance)
+             : copier_run(copier, hooks[hook].before, instance,
                           &(struct copy_watcher){.done = on_prepared, .context = restore}, err);
     if (rc == ERR_NONE)
         copier->restores = restore;
     else
         free(restore);
     return rc;
-}
-
-int copier_restore(struct copier *copier, const char *instance, bool is_import,
-                   const struct copy_watcher *watcher, struct err *err)
-{
-    return prepare_hook(copier, is_import ? HOOK_IMPORT : HOOK_RESTORE, instance, watcher, err);
-}
-
-int copier_export(struct copier *copier, const char *instance, const struct copy_watcher *watcher,
-                  struct err *err)
-{
-    return prepare_hook(copier, HOOK_EXPORT, instance, watcher, err);
 }
 
 static void ignore_result(void *context, const struct copy_result *result)
@@ -332,7 +332,7 @@ static void hold_for_export(struct copier *copier, const char *process, bool on)
 /* The result of a test goes into the status, which has room for little more than the error. */
 static void judge_exit(struct restore *restore, const struct node_event_instance *event)
 {
-    const char *hook = hook_names[restore->hook];
+    const char *hook = hooks[restore->hook].name;
 
     if (restore->failure.code != ERR_NONE ||
         (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0))
@@ -340,7 +340,7 @@ static void judge_exit(struct restore *restore, const struct node_event_instance
     copy_explain_exit(hook, event, &restore->failure);
     if (!restore->is_test)
         return;
-    if (copy_find_quote(event) != NULL && restore->hook == HOOK_VERIFY &&
+    if (copy_find_quote(event) != NULL && restore->hook == COPY_HOOK_VERIFY &&
         event->exit.value == EXIT_PARTIAL)
         err_set(&restore->failure, ERR_CORRUPT, COPY_PARTIAL "%s", copy_find_quote(event));
     else if (copy_find_quote(event) != NULL)

@@ -7,6 +7,14 @@
 
 struct copy_job;
 
+enum copy_hook {
+    COPY_HOOK_RESTORE,
+    COPY_HOOK_VERIFY,
+    COPY_HOOK_PREPARE,
+    COPY_HOOK_IMPORT,
+    COPY_HOOK_EXPORT
+};
+
 struct copy_result {
     struct err err;          /* err.code is ERR_NONE once the files are complete and synced */
     char id[COPY_TIME_TEXT]; /* of the new copy; "" for a staged directory */

@@ -184,7 +184,7 @@ static int start_export(struct data_hold *hold, struct err *err)
         data_epoch(machine->node, hold->name) != hold->epoch)
         return err_set(err, ERR_CONFLICT, "its folder or its standby has changed meanwhile");
     hold->export = EXPORT_RUNNING;
-    rc = machine->io->export(machine->context, hold->name, &watcher, err);
+    rc = machine->io->run_hook(machine->context, COPY_HOOK_EXPORT, hold->name, &watcher, err);
     if (rc != ERR_NONE)
         hold->export = EXPORT_NONE;
     return rc;

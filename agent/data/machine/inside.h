@@ -8,7 +8,7 @@
 
 #define DATA_TICK_MS 250
 #define DATA_RENEW_MS 2000    /* between renewals of a hold */
-#define DATA_QUICK_TICK_MS 40 /* while clients wait for a move that has little to copy */
+#define DATA_QUICK_TICK_MS 40 /* while clients wait for a stopped instance */
 
 enum undo_state {
     UNDO_NEVER,    /* the operation stands, whether or not its program starts */
@@ -48,7 +48,8 @@ struct data_job { /* an operation that runs on this node */
     bool renewing;             /* likewise the renewal of the hold */
     bool held;                 /* the owner has granted the hold */
     unsigned attempts;         /* of this step */
-    int64_t began_ms, renewed_ms, polled_ms;
+    int64_t began_ms;          /* likewise */
+    int64_t renewed_ms, polled_ms;
 
     bool stops_service;             /* the instance runs on another node until OPERATION_STOP */
     char awaited[VALUE_REASON_MAX]; /* what this node lacks for it */
@@ -85,8 +86,9 @@ void data_set_held(const struct data_machine *machine, const char *instance, boo
 bool data_is_ready(const struct data_machine *machine, const char *instance, node_id node);
 
 /* steps.c */
-void data_job_run(struct data_job *job);  /* begins the current step */
-void data_job_tick(struct data_job *job); /* at least every DATA_TICK_MS */
+void data_job_run(struct data_job *job);             /* begins the current step */
+void data_job_tick(struct data_job *job);            /* at least every DATA_TICK_MS */
+bool data_job_is_urgent(const struct data_job *job); /* it needs DATA_QUICK_TICK_MS */
 int data_job_cancel(struct data_job *job, struct err *err);
 /* The instance whose folder is the source, or NULL if that is a copy or was set aside. */
 const char *data_job_source(const struct data_job *job);
@@ -111,6 +113,7 @@ int target_await(struct data_job *job, struct err *err); /* begins or repeats th
 /* Refuses the files of the instance if this node's program cannot open them. */
 int upgrade_check_files(const struct data_job *job, struct err *err);
 int upgrade_read(struct data_job *job, const struct data_claim *claim, struct err *err);
+bool upgrade_has_preparation(const struct data_job *job);
 void upgrade_announce(struct data_job *job); /* after each step; tells the status of all nodes */
 int upgrade_unpair(struct data_job *job, struct err *err); /* begins or repeats that step */
 void upgrade_keep_standby(struct data_job *job); /* renews its hold, or ends it with the job */

@@ -50,16 +50,14 @@ struct data_io {
     int (*drop_current)(void *io, const char *instance, const struct value_current *copy,
                         enum data_fate fate, data_done *done, void *context, struct err *err);
 
-    /* As copier_start, copier_cancel, copier_restore, copier_verify_now, copier_export and
+    /* As copier_start, copier_cancel, copier_run_hook, copier_verify_now and
      * copier_end_export (copy/owner.h). */
     int (*copy)(void *io, node_id from, node_id to, const struct copy_request *request,
                 const struct copy_watcher *watcher, struct copy_job **job, struct err *err);
     void (*cancel)(struct copy_job *job);
-    int (*load_dump)(void *io, const char *instance, bool is_import,
-                     const struct copy_watcher *watcher, struct err *err);
+    int (*run_hook)(void *io, enum copy_hook hook, const char *instance,
+                    const struct copy_watcher *watcher, struct err *err);
     int (*verify)(void *io, const char *name, const struct copy_watcher *watcher, struct err *err);
-    int (*export)(void *io, const char *instance, const struct copy_watcher *watcher,
-                  struct err *err);
     void (*end_export)(void *io, const char *instance);
 };
 

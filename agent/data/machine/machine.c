@@ -139,7 +139,7 @@ void data_machine_tick(struct data_machine *machine)
     for (struct data_job *job = machine->jobs; job != NULL; job = job->next) {
         data_job_tick(job);
         has_work = undo_watch(job) || has_work || job->operation.step != OPERATION_DONE;
-        if (job->uses_current && job->operation.stopped && job->operation.step < OPERATION_RELEASE)
+        if (data_job_is_urgent(job))
             data_wake(machine, DATA_QUICK_TICK_MS);
     }
     data_holds_expire(machine);

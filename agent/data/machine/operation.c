@@ -1,6 +1,6 @@
 #include "agent/data/machine/operation.h"
 
-#define PLAN_MAX 10
+#define PLAN_MAX 11
 
 /* Each plan ends with one of the final steps, which begin at OPERATION_RELEASE. */
 static const struct {
@@ -30,9 +30,10 @@ static const struct {
     [OPERATION_BACKUP] = {"backup", {OPERATION_SEND, OPERATION_DONE}},
     [OPERATION_VERIFY] = {"verify", {OPERATION_TEST, OPERATION_DONE}},
     [OPERATION_UPGRADE] = {"upgrade",
-                           {OPERATION_PREPARE, OPERATION_AWAIT, OPERATION_UNPAIR, OPERATION_STOP,
-                            OPERATION_DUMP, OPERATION_COPY_AGAIN, OPERATION_LOAD_DUMP,
-                            OPERATION_INSTALL, OPERATION_SWITCH, OPERATION_RELEASE}},
+                           {OPERATION_PREPARE, OPERATION_AWAIT, OPERATION_INITIALIZE,
+                            OPERATION_UNPAIR, OPERATION_STOP, OPERATION_DUMP, OPERATION_COPY_AGAIN,
+                            OPERATION_LOAD_DUMP, OPERATION_INSTALL, OPERATION_SWITCH,
+                            OPERATION_RELEASE}},
 };
 
 struct operation operation_begin(enum operation_type type)
@@ -83,26 +84,18 @@ const char *operation_type_name(enum operation_type type)
 
 const char *operation_step_name(enum operation_step step)
 {
-    static const char *const names[] = {[OPERATION_PREPARE] = "prepare",
-                                        [OPERATION_AWAIT] = "await",
-                                        [OPERATION_COPY] = "copy",
-                                        [OPERATION_LOAD_DUMP] = "load-dump",
-                                        [OPERATION_RETIRE] = "retire",
-                                        [OPERATION_UNPAIR] = "unpair",
-                                        [OPERATION_STOP] = "stop",
-                                        [OPERATION_DUMP] = "dump",
-                                        [OPERATION_COPY_AGAIN] = "copy-again",
-                                        [OPERATION_INSTALL] = "install",
-                                        [OPERATION_SWITCH] = "switch",
-                                        [OPERATION_OFFER] = "offer",
-                                        [OPERATION_SEND] = "send",
-                                        [OPERATION_TEST] = "test",
-                                        [OPERATION_RELEASE] = "release",
-                                        [OPERATION_CLEAN] = "clean",
-                                        [OPERATION_STORE] = "store",
-                                        [OPERATION_CONFIRM] = "confirm",
-                                        [OPERATION_DELETE] = "delete",
-                                        [OPERATION_DONE] = "done"};
+    static const char *const names[] = {
+        [OPERATION_PREPARE] = "prepare", [OPERATION_AWAIT] = "await",
+        [OPERATION_COPY] = "copy",       [OPERATION_LOAD_DUMP] = "load-dump",
+        [OPERATION_RETIRE] = "retire",   [OPERATION_INITIALIZE] = "initialize",
+        [OPERATION_UNPAIR] = "unpair",   [OPERATION_STOP] = "stop",
+        [OPERATION_DUMP] = "dump",       [OPERATION_COPY_AGAIN] = "copy-again",
+        [OPERATION_INSTALL] = "install", [OPERATION_SWITCH] = "switch",
+        [OPERATION_OFFER] = "offer",     [OPERATION_SEND] = "send",
+        [OPERATION_TEST] = "test",       [OPERATION_RELEASE] = "release",
+        [OPERATION_CLEAN] = "clean",     [OPERATION_STORE] = "store",
+        [OPERATION_CONFIRM] = "confirm", [OPERATION_DELETE] = "delete",
+        [OPERATION_DONE] = "done"};
 
     return names[step];
 }

@@ -32,6 +32,7 @@ enum operation_step {
     OPERATION_AWAIT,      /* wait until this node has the commit, packages and builds */
     OPERATION_COPY,       /* copy the source to the staged directory; the instance still runs */
     OPERATION_LOAD_DUMP,  /* backup.restore or dataFormat.import makes a folder of what is staged */
+    OPERATION_INITIALIZE, /* run dataFormat.prepare; the instance still runs */
     OPERATION_UNPAIR,     /* wait until no standby can take over */
     OPERATION_STOP,       /* stop the instance and wait until its process is gone */
     OPERATION_DUMP,       /* run dataFormat.export on the folder of the stopped instance */

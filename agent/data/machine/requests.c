@@ -27,6 +27,8 @@ static json_t *describe_step(const struct data_job *job)
                    : json_sprintf("Copying from %s to %s", job->source_name, self);
     case OPERATION_AWAIT:
         return json_sprintf("Waiting for the packages and builds on %s (%s)", self, job->awaited);
+    case OPERATION_INITIALIZE:
+        return json_sprintf("Preparing a new folder on %s", self);
     case OPERATION_UNPAIR:
         return json_string("Stopping its standby");
     case OPERATION_DUMP:

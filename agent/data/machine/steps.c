@@ -13,6 +13,7 @@
 
 #define QUERY_MAX (INSTANCE_MAX + 256)
 #define OFFER_MS 30000        /* an export is removed when agentctl has not asked for so long */
+#define URGENT_MS 10000       /* of a step, after which DATA_TICK_MS adds little to it */
 #define SWITCH_FAILURES_MAX 3 /* requests without an answer; repeating one is safe */
 
 const char *data_job_source(const struct data_job *job)
@@ -41,6 +42,12 @@ int data_job_find_disk(const struct data_job *job, uint8_t problem, char name[NO
     }
     status_free(status);
     return rc;
+}
+
+bool data_job_is_urgent(const struct data_job *job)
+{
+    return job->operation.stopped && job->operation.step < OPERATION_RELEASE &&
+           data_now(job->machine).ms - job->began_ms < URGENT_MS;
 }
 
 /* ---- the end of a step ---- */
@@ -117,7 +124,8 @@ void data_job_finish_step(void *context, int rc, const struct err *err)
     /* This node's own hold keeps the instance from starting while its folder is replaced. */
     if (job->operation.stopped && !before.stopped)
         data_set_held(job->machine, job->name, true);
-    if (job->operation.stopped && job->uses_current)
+    job->began_ms = data_now(job->machine).ms;
+    if (data_job_is_urgent(job))
         data_wake(job->machine, DATA_QUICK_TICK_MS);
     if (before.step == OPERATION_RELEASE)
         data_set_held(job->machine, job->name, false);
@@ -316,12 +324,11 @@ static int start_store_point(struct data_job *job, struct err *err)
                              &job->transfer, err);
 }
 
-static int start_load_dump(struct data_job *job, struct err *err)
+static int start_hook(struct data_job *job, enum copy_hook hook, struct err *err)
 {
     const struct copy_watcher watcher = watcher_of(job);
 
-    return job->machine->io->load_dump(job->machine->context, job->name,
-                                       job->operation.type == OPERATION_UPGRADE, &watcher, err);
+    return job->machine->io->run_hook(job->machine->context, hook, job->name, &watcher, err);
 }
 
 /* ---- steps that another node, or this one, performs on request ---- */
@@ -490,10 +497,17 @@ static int begin_step(struct data_job *job, struct err *err)
         return start_copy(job, err);
     case OPERATION_STORE:
         return job->for_point ? start_store_point(job, err) : start_store(job, err);
+    case OPERATION_INITIALIZE:
+        if (upgrade_has_preparation(job))
+            return start_hook(job, COPY_HOOK_PREPARE, err);
+        data_job_finish_step(job, ERR_NONE, NULL);
+        return ERR_NONE;
     case OPERATION_UNPAIR:
         return upgrade_unpair(job, err);
     case OPERATION_LOAD_DUMP:
-        return start_load_dump(job, err);
+        return start_hook(
+            job, job->operation.type == OPERATION_UPGRADE ? COPY_HOOK_IMPORT : COPY_HOOK_RESTORE,
+            err);
     case OPERATION_SEND:
     case OPERATION_TEST:
         return start_backup(job, err);

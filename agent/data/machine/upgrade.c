@@ -62,6 +62,14 @@ int upgrade_read(struct data_job *job, const struct data_claim *claim, struct er
     return ERR_NONE;
 }
 
+bool upgrade_has_preparation(const struct data_job *job)
+{
+    const struct desired_workload *workload = data_owning_workload(job->machine->node, job->name);
+
+    return workload != NULL && workload->data_format != NULL &&
+           workload->data_format->prepare.command != NULL;
+}
+
 void upgrade_announce(struct data_job *job)
 {
     enum operation_step step = job->operation.step;
@@ -126,8 +134,6 @@ int upgrade_unpair(struct data_job *job, struct err *err)
 
     if (job->operation.cancelled)
         return err_set(err, ERR_CONFLICT, "it was cancelled");
-    if (job->attempts++ == 0)
-        job->began_ms = now;
     if (read_pair(job, &pair, err) != ERR_NONE)
         return err->code;
     if (pair.standby[0] != '\0' && node_id_none(job->standby.node)) {

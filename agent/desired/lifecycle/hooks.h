@@ -16,6 +16,7 @@ struct desired_pair_hooks { /* spec.pair: docs/reference/databases.md */
 struct desired_data_format { /* spec.dataFormat: docs/design/data-formats.md */
     /* Both have a command, or neither. Without them, a later Debian opens the files as they are. */
     struct desired_hook export, import;
+    struct desired_hook prepare; /* optional, and only with them */
 };
 
 struct desired_release {      /* spec.lifecycle.preUpdate */

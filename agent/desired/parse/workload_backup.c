@@ -174,6 +174,8 @@ int workload_read_data_format(const struct object *object, const struct kind_wor
     if ((written->export == NULL) != (written->import == NULL))
         return object_error(object, "spec.dataFormat",
                             "it needs both export and import, or neither");
+    if (written->prepare != NULL && written->import == NULL)
+        return object_error(object, "spec.dataFormat.prepare", "it needs export and import");
     if (written->export != NULL && spec->pair == NULL && spec->replicas > 1)
         return object_error(object, "spec.dataFormat.export",
                             "only a pair or a workload with one replica can have this");
@@ -184,6 +186,9 @@ int workload_read_data_format(const struct object *object, const struct kind_wor
     if (written->export == NULL)
         return 0;
     if (read_hook(object, spec, item, "dataFormat.export", written->export, &format->export) != 0)
+        return ERR_INVALID;
+    if (written->prepare != NULL && read_hook(object, spec, item, "dataFormat.prepare",
+                                              written->prepare, &format->prepare) != 0)
         return ERR_INVALID;
     return read_hook(object, spec, item, "dataFormat.import", written->import, &format->import);
 }

@@ -45,7 +45,8 @@ static void test_order(void **state)
     expect(OPERATION_REMOVE, NEVER, NEVER, "prepare confirm delete retire clean ok");
     expect(OPERATION_BACKUP, NEVER, NEVER, "send ok");
     expect(OPERATION_UPGRADE, NEVER, NEVER,
-           "prepare await unpair stop dump copy-again load-dump install switch release clean ok");
+           "prepare await initialize unpair stop dump copy-again load-dump install switch release "
+           "clean ok");
 }
 
 static void test_bad_copy_never_stops_the_instance(void **state)
@@ -67,7 +68,7 @@ static void test_failure_releases_the_instance(void **state)
     expect(OPERATION_RESTORE, OPERATION_INSTALL, NEVER,
            "prepare copy await stop install release clean failed");
     expect(OPERATION_UPGRADE, OPERATION_LOAD_DUMP, NEVER,
-           "prepare await unpair stop dump copy-again load-dump release clean failed");
+           "prepare await initialize unpair stop dump copy-again load-dump release clean failed");
     expect(OPERATION_NEW, OPERATION_SWITCH, NEVER,
            "prepare await stop install switch release clean failed");
 }

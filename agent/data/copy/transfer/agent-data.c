@@ -3,6 +3,7 @@
  *   agent-data connect|accept STATE RUN   one side of a transfer; descriptor 3 is the connection
  *   agent-data local STATE RUN            both sides
  *   agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN
+ *   agent-data prepare-begin|prepare-end STATE RUN
  *   agent-data verify-STEP STATE RUN      a step of a test restore (owner_verify.c), when idle
  *   agent-data sweep STATE RUN            removes what interrupted jobs have left
  *   agent-data snapshot FROM NAME TO      copies a live SQLite file, for agent-software
@@ -203,6 +204,10 @@ static int run_job(const char *verb, const char *state_dir, const char *run_dir,
         rc = os_restore_begin(state_dir, line, false, true, &err);
     else if (strcmp(verb, "restore-end") == 0 || strcmp(verb, "restore-abort") == 0)
         rc = os_restore_end(state_dir, line, strcmp(verb, "restore-end") == 0, &err);
+    else if (strcmp(verb, "prepare-begin") == 0)
+        rc = os_prepare_begin(state_dir, line, &err);
+    else if (strcmp(verb, "prepare-end") == 0)
+        rc = os_prepare_end(state_dir, line, &err);
     else if (strcmp(verb, "export-remove") == 0)
         rc = os_export_remove(state_dir, line, &err);
     else if (strcmp(verb, "verify-files") == 0 || strcmp(verb, "verify-dump") == 0)

@@ -10,7 +10,7 @@
 #include "agent/sys/os_folder.h"
 
 struct paths {
-    char folder[PATH_MAX], dump[PATH_MAX], home[PATH_MAX], staged[PATH_MAX];
+    char folder[PATH_MAX], dump[PATH_MAX], home[PATH_MAX], staged[PATH_MAX], prepared[PATH_MAX];
 };
 
 static int find_paths(const char *state_dir, const char *name, bool is_test, struct paths *p,
@@ -24,26 +24,42 @@ static int find_paths(const char *state_dir, const char *name, bool is_test, str
         rc = os_path_format(p->folder, err, "%s/instances/%s%s", state_dir, name,
                             is_test ? VERIFY_SUFFIX : RESTORE_SUFFIX);
     if (rc == ERR_NONE)
+        rc = os_path_format(p->prepared, err, "%s.prepared", p->staged);
+    if (rc == ERR_NONE)
         rc = os_path_format(p->dump, err, "%s/" RESTORE_DUMP, p->folder);
     return rc == ERR_NONE ? os_path_format(p->home, err, "%s/" RESTORE_HOME, p->folder) : rc;
+}
+
+/* Makes the folder anew, with an empty HOME. */
+static int make_folder(const char *state_dir, const struct paths *p, struct err *err)
+{
+    char instances[PATH_MAX];
+    int rc = os_path_format(instances, err, "%s/instances", state_dir);
+
+    if (rc == ERR_NONE)
+        rc = os_folder_remove(p->folder, err);
+    if (rc != ERR_NONE)
+        return rc;
+    (void)umask(0);
+    if ((mkdir(instances, 0711) != 0 && errno != EEXIST) || mkdir(p->folder, 0750) != 0 ||
+        mkdir(p->home, 0750) != 0)
+        return err_errno(err, ERR_IO, errno, "prepare %s", p->folder);
+    return ERR_NONE;
 }
 
 int os_restore_begin(const char *state_dir, const char *name, bool is_test, bool is_dump,
                      struct err *err)
 {
-    char instances[PATH_MAX];
     struct paths p;
     int rc = find_paths(state_dir, name, is_test, &p, err);
 
     if (rc == ERR_NONE)
-        rc = os_path_format(instances, err, "%s/instances", state_dir);
-    if (rc == ERR_NONE)
-        rc = os_folder_remove(p.folder, err);
+        rc = make_folder(state_dir, &p, err);
     if (rc != ERR_NONE)
         return rc;
-    (void)umask(0);
-    if ((mkdir(instances, 0711) != 0 && errno != EEXIST) || mkdir(p.folder, 0750) != 0 ||
-        (is_dump && mkdir(p.home, 0750) != 0) || rename(p.staged, is_dump ? p.dump : p.home) != 0)
+    /* Only a directory can replace the empty HOME, so a link that a hook has left there fails. */
+    if ((rename(p.prepared, p.home) != 0 && errno != ENOENT) ||
+        rename(p.staged, is_dump ? p.dump : p.home) != 0)
         return err_errno(err, ERR_IO, errno, "prepare %s", p.folder);
     return ERR_NONE;
 }
@@ -83,6 +99,34 @@ int os_restore_end(const char *state_dir, const char *instance, bool succeeded, 
         return rc;
     if (succeeded)
         rc = stage_home(&p, err);
+    (void)os_folder_remove(p.folder, NULL);
+    return rc;
+}
+
+int os_prepare_begin(const char *state_dir, const char *instance, struct err *err)
+{
+    struct paths p;
+    int rc = find_paths(state_dir, instance, false, &p, err);
+
+    return rc == ERR_NONE ? make_folder(state_dir, &p, err) : rc;
+}
+
+int os_prepare_end(const char *state_dir, const char *instance, struct err *err)
+{
+    char staging[PATH_MAX];
+    struct paths p;
+    int lock, rc = find_paths(state_dir, instance, false, &p, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    rc = os_copies_lock(state_dir, "staging", instance, NULL, staging, &lock, err);
+    if (rc == ERR_NONE) {
+        /* What is synced now need not be while the instance is stopped. */
+        rc = rename(p.home, p.prepared) == 0
+                 ? os_folder_sync(staging, err)
+                 : err_errno(err, ERR_IO, errno, "create %s", p.prepared);
+        close(lock);
+    }
     (void)os_folder_remove(p.folder, NULL);
     return rc;
 }

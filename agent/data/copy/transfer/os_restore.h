@@ -17,6 +17,11 @@ int os_restore_begin(const char *state_dir, const char *name, bool is_test, bool
  * written nothing). */
 int os_restore_end(const char *state_dir, const char *instance, bool succeeded, struct err *err);
 
+/* The same two for a dataFormat.prepare that succeeds. Its HOME is kept beside the staged directory
+ * until os_restore_begin takes it, or os_staged_remove removes it. Errors: ERR_IO. */
+int os_prepare_begin(const char *state_dir, const char *instance, struct err *err);
+int os_prepare_end(const char *state_dir, const char *instance, struct err *err);
+
 /* Removes what dataFormat.export has written for @instance. Errors: ERR_INVALID, ERR_IO. */
 int os_export_remove(const char *state_dir, const char *instance, struct err *err);
 
