@@ -36,6 +36,7 @@ variants:
       workloads:
         postgres:
           dataFormat:
+            prepare: {exec: {command: [/bin/sh, "${file:postgres.sh}", initdb]}}
             export: {exec: {command: [/bin/sh, "${file:postgres.sh}", export]}}
             import: {exec: {command: [/bin/sh, "${file:postgres.sh}", import]}}
 link:

@@ -76,6 +76,8 @@ def measure(report: Report, house: House, rounds: int) -> None:
         new = house.flock.other(old)
         new.upgrade_in_place(release)
         house.shell("wait", "settled", "--timeout", "600")
+        # Whoever read the new rows first would otherwise pay for their hint bits.
+        sql("VACUUM orders")
         by_hand.append(time_between(
             "begins", "ends", "runuser", "-u", "postgres", "--", "env", "-C", "/",
             f"PATH={PSQL.parent}:/usr/bin", "sh", "-ec", BY_HAND, "sh",

@@ -100,7 +100,17 @@ dump_database() { # FILE, and the FILE of the run before
     done
 }
 
-dump_all() { # of the URL in $server
+dump_databases() {
+    while read -r database is_main; do
+        if [ -n "$is_main" ]; then
+            dump_database "$main.new" "$main"
+        else
+            dump_database "$new/databases/$database.dump" "$folder/server/databases/$database.dump"
+        fi
+    done <"$new/list"
+}
+
+dump_all() { # the FUNCTION that dumps the listed databases of the URL in $server
     # A newer pg_dump writes what the server's own version cannot restore.
     version=$(ask "$server/postgres?$options" 'SHOW server_version_num')
     own=/usr/lib/postgresql/$((version / 10000))/bin
@@ -112,18 +122,13 @@ dump_all() { # of the URL in $server
     [ "$bin" = "$own" ] ||
         echo "PostgreSQL $((version / 10000)) cannot load a dump of this Pi's newer pg_dump" >"$new/too-new"
     list_databases "$server/postgres?$options" >"$new/list"
-    while read -r database is_main; do
-        if [ -n "$is_main" ]; then
-            dump_database "$main.new" "$main"
-        else
-            dump_database "$new/databases/$database.dump" "$folder/server/databases/$database.dump"
-        fi
-    done <"$new/list"
+    "$1"
     # The roles come last, so that the owner of a table that was made meanwhile is among them.
     pg pg_dumpall --no-password --roles-only --file="$new/roles.sql" --dbname="$server/postgres?$options"
-    for name in postgresql.conf postgresql.auto.conf pg_hba.conf pg_ident.conf; do
-        text=$(ask "$server/postgres?$options" "SELECT encode(pg_read_binary_file('$name', 0, 1000000, true), 'base64')")
-        echo "$text" | base64 -d >"$new/$name"
+    texts=$(ask "$server/postgres?$options" "SELECT name, upper(encode(pg_read_binary_file(name, 0, 1000000, true), 'hex'))
+        FROM unnest('{postgresql.conf,postgresql.auto.conf,pg_hba.conf,pg_ident.conf}'::text[]) AS name")
+    for row in $texts; do
+        echo "${row#*|}" | basenc --decode --base16 >"$new/$(echo "$row" | cut -d'|' -f1)"
     done
     rm -rf "$folder/server" "$main"
     if [ -e "$main.new" ]; then
@@ -138,8 +143,35 @@ dump_server() { # HOST:PORT
     export PGPASSWORD="$BACKUP_PASSWORD"
     # The certificate is self-signed. Channel binding proves that its owner knows the password.
     server=postgresql://covey_backup@$1 options="$options&sslmode=require&channel_binding=require"
-    dump_all
+    dump_all dump_databases
     touch "$HOME/.covey-verify" # Covey then verifies this dump at once
+}
+
+# Clients wait meanwhile. zstd takes a tenth of the time of pg_dump's own gzip, and runs beside it.
+export_database() { # FILE
+    # shellcheck disable=SC2016 # the inner shell expands it
+    said=$(bash -o pipefail -c 'bash "$@" --compress=0 | zstd -q -1 --single-thread' bash \
+        "$CONFIG_DIR/dump.sh" "$bin" "$server/$database" 2>&1 >"$1") || { note_failure && fail "$cause (database $database)"; }
+}
+
+export_unclaimed() {
+    while read -r database is_main; do
+        file=$new/databases/$database.dump
+        [ -z "$is_main" ] || file=$main.new
+        # Creating the file claims its database.
+        if (set -C && : >"$file") 2>/dev/null || [ ! -e "$file" ]; then export_database "$file"; fi
+    done <"$new/list"
+}
+
+# Two at a time keep a Pi's four cores busy.
+export_databases() {
+    export_unclaimed &
+    first=$!
+    export_unclaimed &
+    second=$! status=0
+    wait $first || status=$?
+    wait $second || status=$?
+    return $status
 }
 
 # Unlike a backup, it must have everything. The closed databases of an app are those that db.sh has replaced.
@@ -148,10 +180,7 @@ export_server() {
     closed=$(ask "$server/postgres" "SELECT min(datname) FROM pg_database
         WHERE NOT datallowconn AND datname <> 'template0' AND datname !~ '^app_[a-z0-9_]+[.]'")
     [ -z "$closed" ] || fail "the database $closed allows no connections: open it or drop it"
-    dump_all
-    for failure in "$folder"/server/databases/*.failed; do
-        [ ! -e "$failure" ] || fail "$(cat "$failure") (database $(basename "$failure" .failed))"
-    done
+    dump_all export_databases
 }
 
 dump_one_database() { # HOST:PORT

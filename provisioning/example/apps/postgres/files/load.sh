@@ -21,6 +21,8 @@ work=$(mktemp -d)
 export work # for the commands in psql's backquotes
 trap 'rm -rf "$work"' EXIT
 ENTRY='^[0-9]+; [0-9]+ [0-9]+ ' # in pg_restore's list. Its type, schema, name and owner follow
+EXTRAS_MAX=1000000 # bytes of the line "covey-dump"; an argument of psql could not hold more
+LOCKS_PER_ENTRY=10 # a table also locks its TOAST table, that one's index, and its types
 old_owner='' extras='{}' search_path=''
 
 fail() {
@@ -51,20 +53,39 @@ entries() { # PATTERN [-v]: filters a list
     grep -aE "${@:2}" "$ENTRY($1) " || [[ $? == 1 ]]
 }
 
+# The export of an upgrade is compressed as a whole.
+is_packed() {
+    local magic
+    IFS= read -r -N 4 magic <"$dump" && [[ $magic == $'\x28\xb5\x2f\xfd' ]]
+}
+
+# pg_restore often reads only the beginning, so read_last_line is what checks a packed dump.
+read_dump() { # OPTION... of pg_restore
+    if is_packed; then
+        "$bin/pg_restore" --format=custom "$@" <(zstd -dq <"$dump" 2>/dev/null)
+    else
+        "$bin/pg_restore" "$@" "$dump"
+    fi
+}
+
+read_last_line() {
+    if is_packed; then zstd -dq <"$dump" | tail -c $EXTRAS_MAX | tail -n 1; else tail -n 1 "$dump"; fi
+}
+
 script_of() { # OPTION..., with a list on standard input
-    "$bin/pg_restore" --use-list=/dev/stdin --file=- --no-tablespaces --enable-row-security "$@" "$dump"
+    read_dump --use-list=/dev/stdin --file=- --no-tablespaces --enable-row-security "$@"
 }
 
 # Writes the list "contents", and the script "database.sql", which makes the empty database.
 read_archive() {
     local own='DATABASE|(ACL|COMMENT|SECURITY LABEL) - DATABASE'
-    "$bin/pg_restore" --create --list "$dump" >"$work/list" ||
+    read_dump --create --list >"$work/list" ||
         fail "the dump is damaged, or from a newer pg_dump than version $(basename "${bin%/bin}")"
     entries '[A-Za-z_]+' <"$work/list" | entries "$own" -v >"$work/contents"
     entries "$own" <"$work/list" | script_of --create >"$work/database.sql"
     old_owner=$(entries 'DATABASE -' <"$work/list" | awk '{ print $NF }')
     encoding=$(sed -n "/^SET client_encoding = /{s/.*'\(.*\)';/\1/p;q}" "$work/database.sql")
-    extras=$(tail -n 1 "$dump" | sed -n 's/^covey-dump //p')
+    extras=$(read_last_line | sed -n 's/^covey-dump //p')
     [[ ${extras:='{}'} == *'}' ]] || fail "the dump is cut off"
 }
 
@@ -276,7 +297,8 @@ split_contents() {
     sql postgres >"$work/known" <<'SQL'
 SELECT 'superuser ' || rolname FROM pg_roles WHERE rolsuper;
 SELECT 'trusted ' || name FROM pg_available_extension_versions JOIN pg_available_extensions USING (name)
-WHERE version = default_version AND (trusted OR NOT superuser)
+WHERE version = default_version AND (trusted OR NOT superuser);
+SELECT 'locks ' || current_setting('max_locks_per_transaction')::bigint * current_setting('max_connections')::bigint
 SQL
     touch "$work/last"
     awk -v work="$work" -v entry="$ENTRY" '
@@ -294,6 +316,15 @@ SQL
         { print >part }' "$work/known" "$work/contents"
 }
 
+# Rows need no log if their table is from the same transaction, which halves the writes to the card. But that
+# transaction keeps each object locked.
+load_owners_part() { # LIST
+    local locks options=()
+    locks=$(sed -n 's/^locks //p' "$work/known")
+    if (($(wc -l <"$1") * LOCKS_PER_ENTRY <= locks)); then options=(--single-transaction -f -); fi
+    script_of --no-owner <"$1" | load_script "${options[@]}"
+}
+
 load_parts() { # OPTION... for the superuser's
     local part
     admit_owner
@@ -301,7 +332,7 @@ load_parts() { # OPTION... for the superuser's
     split_contents
     for part in "$work"/part.*; do
         case $part in
-        *.owner) script_of --no-owner <"$part" | load_script ;;
+        *.owner) load_owners_part "$part" ;;
         *.superuser) script_of "$@" <"$part" | as_superuser >/dev/null ;;
         esac
     done

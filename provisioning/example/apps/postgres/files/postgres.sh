@@ -6,6 +6,7 @@
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
 #   export    dumps the stopped server's folder to $BACKUP_DIR, for "agentctl data upgrade"
+#   initdb    makes the empty cluster for "import", while the old server still runs
 #   import    as restore, but fails unless every database loads
 #   try       loads the dump of one database in a new server, for db.sh
 #   prepare, preload, session, roles, links, archive   the parts that pair.sh and links.sh need too
@@ -242,6 +243,12 @@ start_private() { # [OPTIONS that replace these]
         -c autovacuum=off -c logging_collector=off -c log_destination=stderr -c log_statement=none ${1:-}"
 }
 
+# A new folder is discarded after a crash, so it needs as little log as the owner's settings allow.
+start_for_load() {
+    start_private '-c wal_level=minimal -c max_wal_senders=0 -c full_page_writes=off -c wal_init_zero=off' 2>/dev/null ||
+        start_private
+}
+
 why_not_started() {
     cat "$settings/private.log" >&2
     sed -n 's/.*\(FATAL\|PANIC\):  */\1: /p' "$settings/private.log" | tail -n 1
@@ -265,13 +272,13 @@ restore() {
         first_start
         start_private || fail "$(why_not_started)"
     else
-        create_cluster "$data"
+        if [ -d "$data.empty" ]; then mv -T "$data.empty" "$data"; else create_cluster "$data"; fi
         cp "$data"/*.conf "$PGHOST"
         cp "$server"/*.conf "$data"
-        if ! start_private; then
+        if ! start_for_load; then
             echo "the dump's postgresql.conf and ALTER SYSTEM settings are left out: $(why_not_started)"
             cp "$PGHOST"/postgresql*.conf "$data"
-            start_private || fail "$(why_not_started)"
+            start_for_load || fail "$(why_not_started)"
         fi
     fi
     sh "$CONFIG_DIR/backup.sh" load
@@ -296,8 +303,7 @@ try() { # DATABASE FILE
     open_private
     trap 'exit 1' HUP INT TERM
     create_cluster "$data"
-    printf '%s\n' 'wal_level = minimal' 'max_wal_senders = 0' >>"$data/postgresql.conf" # it writes less
-    start_private || fail "$(why_not_started)"
+    start_for_load || fail "$(why_not_started)"
     sh "$CONFIG_DIR/backup.sh" try "$1" "$2"
 }
 
@@ -318,6 +324,7 @@ run) run ;;
 ready) ready ;;
 restore) restore ;;
 export) export_folder ;;
+initdb) create_cluster "$data.empty" ;;
 import) import_folder ;;
 try) try "$2" "$3" ;;
 verify) verify "${2:-}" ;;
