@@ -36,6 +36,16 @@ set_tests_properties(package.add package.catalog.12 package.catalog.13
 covey_package_journey(newer_debian 12 test_newer_debian.py)
 set_tests_properties(package.newer_debian PROPERTIES FIXTURES_REQUIRED "packages_12;packages_13"
                      LABELS "package;long" RUN_SERIAL TRUE TIMEOUT 3600)
+# Like the 32-bit lab tests, this needs a kernel that runs i386 programs.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_SIZEOF_VOID_P EQUAL 8)
+  add_test(NAME package.build.12-i386 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/make-packages 12-i386
+           ${CMAKE_BINARY_DIR} ${packages}/12-i386)
+  covey_package_journey(word_sizes 12-i386 test_word_sizes.py)
+  set_tests_properties(package.build.12-i386 PROPERTIES FIXTURES_SETUP packages_12-i386)
+  set_tests_properties(package.word_sizes PROPERTIES FIXTURES_REQUIRED "packages_12-i386;packages_12")
+  set_tests_properties(package.build.12-i386 package.word_sizes
+                       PROPERTIES LABELS "package;long" RUN_SERIAL TRUE TIMEOUT 3600)
+endif()
 
 add_test(NAME lab.release
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/provisioning/test_release.py ${CMAKE_BINARY_DIR})

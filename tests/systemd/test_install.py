@@ -109,9 +109,10 @@ def write_requirements(folder, requirements):
 
 
 def packages():
-    architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
+    release, _, architecture = TwoPis.release.partition("-")
+    own = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
     folder = Path(TwoPis.source).resolve()
-    return sorted(folder.glob(f"*~deb{TwoPis.release}u1_{architecture}.deb"))
+    return sorted(folder.glob(f"*~deb{release}u1_{architecture or own}.deb"))
 
 
 class TwoPis(unittest.TestCase):

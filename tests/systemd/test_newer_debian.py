@@ -6,86 +6,24 @@ Debian 12 to two with Debian 13.
 
 import json
 import re
-import threading
-from pathlib import Path
 
 import test_install
-from test_install import (
-    HOME,
-    WAIT_S,
-    TwoPis,
-    await_answer,
-    describe,
-    eventually,
-    main,
-    make_repository,
-    on_pc,
-    packages,
-    pis,
-    request,
-    type_in,
-)
+from new_cards import STORES, NewCards, covey, read_status
+from test_install import WAIT_S, await_answer, eventually, main, on_pc, pis, request
 
-# POST /STORE adds its body to that store, and GET /STORE lists what it has.
-APP = """import contextlib, glob, http.server, os, sqlite3, subprocess
-
-def postgres(note):
-    change = f"INSERT INTO notes VALUES ('{note}')" if note else "TABLE notes"
-    return subprocess.check_output([
-        max(glob.glob("/usr/lib/postgresql/*/bin/psql")), "-qAtXw", os.environ["DATABASE_URL"],
-        "-1", "-c", "SET client_min_messages = error; CREATE TABLE IF NOT EXISTS notes (note text)",
-        "-c", change, "-v", "ON_ERROR_STOP=1"], text=True)
-
-def redis(note):
-    words = ["rpush", "notes", note] if note else ["lrange", "notes", "0", "-1"]
-    return subprocess.check_output(
-        ["redis-cli", "-e", "--no-auth-warning", "-u", os.environ["REDIS_URL"], *words], text=True)
-
-def sqlite(note):
-    with contextlib.closing(sqlite3.connect(os.environ["HOME"] + "/notes.db")) as file, file:
-        file.execute("CREATE TABLE IF NOT EXISTS notes (note text)")
-        if note:
-            file.execute("INSERT INTO notes VALUES (?)", [note])
-        return " ".join(row[0] for row in file.execute("SELECT note FROM notes"))
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self, note=""):
-        store = {"/postgres": postgres, "/redis": redis, "/sqlite": sqlite}.get(self.path, str)
-        said = store(note)
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(f"ok {said}".encode())
-
-    def do_POST(self):
-        self.do_GET(self.rfile.read(int(self.headers["Content-Length"])).decode())
-
-http.server.ThreadingHTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
-"""
-STORES = (("notes", "/postgres"), ("diary", "/sqlite"), ("diary", "/redis"))
 QUEUE = "/api/queues/%2F/kept"
-PAUSE_S = 1  # between a writer's rounds, which leaves the processor to the Pis
 
 
-def covey(words, pi="pi2"):
-    return type_in(HOME, f"ssh -n covey@{pi}.local {words}")
-
-
-class NewerDebian(TwoPis):
-    more_packages = ("postgresql", "redis-server", "rabbitmq-server", "python3-venv")
+class NewerDebian(NewCards):
+    more_packages = (*NewCards.more_packages, "rabbitmq-server")
+    stores = (*STORES, "shop", "queue")
 
     def add_apps(self):
         said = covey("add smartbiz orders")
         self.logins = {app: f"-u {user}:{password} -H content-type:application/json"
                        for app, user, password
                        in re.findall(r"log in to (\S+) as (\w+) with the password (\w+)", said)}
-        (HOME / "app").mkdir()
-        (HOME / "app/serve").write_text(APP)
-        (HOME / "app/Procfile").write_text("web: python3 serve\n")
-        make_repository("app")
-        for app, server in (("notes", "postgres"), ("blog", "postgres"), ("diary", "redis")):
-            covey(f"add {server} --for {app}")
-            type_in(HOME / "app", f"git push covey@pi2.local:{app}.git main")
-        await_answer("blog", "/postgres", "-d first")
+        super().add_apps()
         self.call_broker(QUEUE, {"durable": True}, "-X PUT -i")
 
     def call_broker(self, path, body, options=""):
@@ -93,9 +31,7 @@ class NewerDebian(TwoPis):
                        f"{self.logins['rabbitmq']} {options} -d '{json.dumps(body)}'")
 
     def write_round(self, note):
-        for store in STORES:
-            if request(*store, f"-d {note}"):
-                self.acknowledged[store].add(note)
+        super().write_round(note)
         if request("smartbiz", "/api/customers", f"{self.logins['smartbiz']} -d "
                    f"'{json.dumps({'name': note, 'email': f'{note}@example.com'})}'"):
             self.acknowledged["shop"].add(note)
@@ -104,63 +40,23 @@ class NewerDebian(TwoPis):
         if "true" in self.call_broker("/api/exchanges/%2F/amq.default/publish", message):
             self.acknowledged["queue"].add(note)
 
-    def begin_writing(self):
-        self.acknowledged = {store: set() for store in (*STORES, "shop", "queue")}
-        self.stop = threading.Event()
-
-        def write():
-            number = 0
-            while not self.stop.wait(PAUSE_S):
-                number += 1
-                self.write_round(f"note{number}")
-
-        self.writer = threading.Thread(target=write)
-        self.writer.start()
-        self.addCleanup(self.writer.join)
-        self.addCleanup(self.stop.set)
-
-    def await_writes(self):
-        before = {store: len(notes) for store, notes in self.acknowledged.items()}
-
-        def silent():
-            return [store for store in before if len(self.acknowledged[store]) == before[store]]
-
-        eventually(lambda: not silent(), lambda: f"no writes to {silent()}. {describe()}", WAIT_S)
-
-    def check_nothing_is_lost(self):
-        self.stop.set()
-        self.writer.join()
-        stored = {store: await_answer(*store) for store in STORES}
+    def read_stores(self):
+        stored = super().read_stores()
         stored["shop"] = await_answer("smartbiz", "/api/export/customers.csv",
                                       self.logins["smartbiz"])
         stored["queue"] = self.call_broker(
             f"{QUEUE}/get", {"count": 100000, "ackmode": "ack_requeue_true", "encoding": "auto"})
-        for store, notes in self.acknowledged.items():
-            print(f"{store}: {len(notes)} acknowledged writes")
-            self.assertEqual(notes - set(re.findall(r"note\d+", stored[store])), set(), store)
+        return stored
 
-    def check_a_restore(self, pi):
-        covey("data backup postgres", pi)
-        covey("data backup redis-diary", pi)
-        await_answer("blog", "/postgres", "-d mistake")
-        covey("db restore blog --yes", pi)
-        self.assertEqual(await_answer("blog", "/postgres").split(), ["ok", "first"])
-
-    def await_step(self, pi, command):
-        def status():
-            return on_pc(f"ssh -n covey@{pi}.local status", check=False).stdout
-
-        eventually(lambda: re.search(f"Next: .*{command}", status()), status, WAIT_S)
-        print(status(), flush=True)
-
-    def replace_card(self, name, survivor):
-        pis("off", name)
-        pis("start", name)
-        on_pc(f"scp covey/provisioning/setup.sh covey/covey.tar.gz {name}: && "
-              f"ssh {name} mkdir packages && scp {' '.join(map(str, packages()))} {name}:packages")
-        type_in(HOME, f"ssh -t {name} sudo bash setup.sh --sudo-without-password")
-        return type_in(HOME, f"ssh -n {survivor} sudo agentctl -q node replace {name} | "
-                             f"ssh {name} sudo agentctl join -")
+    def update_systems(self):
+        """pi1 runs a replaced libssl, and pi2 asks for a reboot."""
+        on_pc("ssh -n pi1 'cd /usr/lib/*-linux-gnu && "
+              "sudo cp libssl.so.3 libssl.new && sudo mv libssl.new libssl.so.3'")
+        on_pc("ssh -n pi2 sudo touch /run/reboot-required")
+        self.await_step("pi1", "system update")
+        covey("system update", "pi1")
+        eventually(lambda: "All good" in read_status("pi1"), lambda: read_status("pi1"), WAIT_S)
+        on_pc("ssh -n pi2 test ! -e /run/reboot-required")
 
     def test_from_two_cards_of_debian_12_to_two_of_13(self):
         self.install()
@@ -178,9 +74,7 @@ class NewerDebian(TwoPis):
         pis("off", "pi1")
         self.await_writes()
 
-        TwoPis.release, TwoPis.source = "13", Path(TwoPis.source).parent / "13"
-        pis("release", "13")
-        pis("fetch", "busybox", *self.more_packages, *packages())
+        self.choose_system("13")
         self.assertIn("pi1 has Debian 13, and pi2 has Debian 12", self.replace_card("pi1", "pi2"))
         self.await_step("pi2", "data upgrade")
         self.check_a_restore("pi2")
@@ -193,6 +87,8 @@ class NewerDebian(TwoPis):
         self.wait_for("healthy")
         self.await_writes()
         self.check_a_restore("pi1")
+        self.update_systems()
+        self.await_writes()
         self.check_nothing_is_lost()
         self.assertRegex(covey("status", "pi1"), r"postgres +paired")
 
