@@ -1,6 +1,7 @@
 """Pis with different Debian releases (docs/guides/newer-debian.md). Each Pi has an /etc/os-release
 of its own here. package.newer_debian has the real systems and servers."""
 
+import json
 import re
 import subprocess
 import threading
@@ -24,7 +25,8 @@ FAULT = """[ ! -e FAULTS/$1-fails ] || { echo "error: the $1 is broken" >&2; exi
 while [ -e FAULTS/$1-waits ]; do sleep 0.1; done
 """
 EXPORT = RELEASE + FAULT + '[ "$(cat format)" = $release ] && cp rows "$BACKUP_DIR"'
-IMPORT = RELEASE + FAULT + 'cp "$BACKUP_DIR/rows" . && echo $release >format'
+PREPARE = RELEASE + FAULT + "echo $release >format"
+IMPORT = FAULT + 'cp "$BACKUP_DIR/rows" .'
 
 
 class Pi(flock.Pi):
@@ -66,11 +68,13 @@ def hook(script, name, faults):
 def server(name, **spec):
     probe = {"exec": {"command": ["test", "-e", "/tmp/ready"]}, "periodSeconds": 1,
              "timeoutSeconds": 30}
-    return workload(name, ["sh", "-ec", SERVER], data="keep", backup={"suspend": True},
-                    readinessProbe=probe, **spec)
+    return workload(name, ["sh", "-ec", SERVER], data="keep", readinessProbe=probe,
+                    **{"backup": {"suspend": True}, **spec})
 
 
-class Upgrade(flock.FlockTest):
+class NewCardTest(flock.FlockTest):
+    """pi2 has Debian 13, and has yet to join pi1."""
+
     make = Systems
     found = False
 
@@ -82,17 +86,11 @@ class Upgrade(flock.FlockTest):
         cls.pi1.start()
         cls.pi2.start()
         cls.flock.must(cls.pi1, "init")
+
+    @classmethod
+    def join(cls):
         token = cls.flock.must(cls.pi1, "token", "create").stdout
-        cls.joined = cls.flock.must(cls.pi2, "join", "-", input=token).stderr
-        cls.flock.settle()
-        hooks = {"export": hook(EXPORT, "export", cls.faults),
-                 "import": hook(IMPORT, "import", cls.faults)}
-        for spec in ({"nodeSelector": {"covey.dev/node": "pi1"}}, {}):
-            cls.flock.apply({"cluster.yaml": CLUSTER,
-                             "apps/books/books.yaml": server("books", dataFormat=hooks, **spec),
-                             "apps/plain/plain.yaml": server("plain", **spec)})
-        for name in ("books", "plain"):
-            cls.rows(cls.pi1, name).write_text("first\n")
+        return cls.flock.must(cls.pi2, "join", "-", input=token).stderr
 
     @staticmethod
     def rows(pi, name="books"):
@@ -116,13 +114,72 @@ class Upgrade(flock.FlockTest):
         self.assertNotEqual(done.status, 0, done.stdout)
         self.assertRegex(done.stderr, pattern)
 
-    def begin_upgrade(self, until):
-        upgrade = self.enterContext(subprocess.Popen(
-            [flock.programs / "agentctl", "--socket", self.pi2.run / "agent.sock", "data",
-             "upgrade", "books"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
-        self.addCleanup(upgrade.kill)
-        self.assertIn(until, next((line for line in upgrade.stdout if until in line), ""))
-        return upgrade
+    def pid(self, name):
+        return self.pi1.instances(name)[f"{name}.0"]["pid"]
+
+    def begin(self, until, *words):
+        command = self.enterContext(subprocess.Popen(
+            [flock.programs / "agentctl", "--socket", self.pi2.run / "agent.sock", "data", *words],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        self.addCleanup(command.kill)
+        said = ""
+        while until not in said and (line := command.stdout.readline()):
+            said += line
+        self.assertIn(until, said)
+        return command
+
+
+class Moves(NewCardTest):
+    def built(self, name):
+        return {f"apps/{name}/src/source": name, f"apps/{name}/{name}.yaml": flock.fixture(
+            name, ["sh", "-c", "echo first >>~/rows; exec sleep infinity"], data="keep",
+            backup={"suspend": True}, build=hook(FAULT, name, self.faults)["exec"])}
+
+    def test_1_an_app_runs_on_until_the_new_pi_has_built_it(self):
+        self.flock.push({"cluster.yaml": CLUSTER, **self.built("slow"), **self.built("broken"),
+                         "apps/plain/plain.yaml":
+                             server("plain", backup={"currentCopy": "always"})})
+        for name in ("slow", "broken"):
+            eventually(self.rows(self.pi1, name).exists, self.pi1.headline, 2 * flock.WAIT_S)
+        self.flock.must(self.pi1, "wait", "settled")
+        slow, broken = self.pid("slow"), self.pid("broken")
+        waits = self.fault("slow-waits")
+        self.fault("broken-fails")
+        self.join()
+        move = self.begin("Waiting for the packages and builds on pi2", "move", "slow", "pi2")
+        self.assertEqual(self.pid("slow"), slow)
+        waits.unlink()
+        self.assertEqual(move.wait(), 0, move.stdout.read())
+        self.expect_on(self.pi2, "slow")
+        self.fails("pi2 cannot run it yet: .*Nothing has changed", "move", "broken", "pi2")
+        self.assertEqual(self.pid("broken"), broken)
+
+    def test_2_the_move_of_a_drain_is_undone_when_the_drain_ends(self):
+        self.rows(self.pi1, "plain").write_text("first\n")
+        self.flock.apply({"apps/broken/broken.yaml": None, "apps/broken/src/source": None})
+        self.flock.must(self.pi1, "drain")
+        eventually(lambda: self.pi2.instances("plain").get("plain.0", {}).get("restarts", 0) >= 3,
+                   self.pi2.headline, 2 * flock.WAIT_S)
+        self.assertFalse(self.pi2.has_event("plain.0 does not start on pi2"))
+        self.flock.must(self.pi1, "undrain")
+        self.expect_on(self.pi1, "plain")
+
+
+class Upgrade(NewCardTest):
+    @classmethod
+    def prepare(cls):
+        super().prepare()
+        cls.joined = cls.join()
+        cls.flock.settle()
+        hooks = {"prepare": hook(PREPARE, "prepare", cls.faults),
+                 "export": hook(EXPORT, "export", cls.faults),
+                 "import": hook(IMPORT, "import", cls.faults)}
+        for spec in ({"nodeSelector": {"covey.dev/node": "pi1"}}, {}):
+            cls.flock.apply({"cluster.yaml": CLUSTER,
+                             "apps/books/books.yaml": server("books", dataFormat=hooks, **spec),
+                             "apps/plain/plain.yaml": server("plain", **spec)})
+        for name in ("books", "plain"):
+            cls.rows(cls.pi1, name).write_text("first\n")
 
     def test_1_the_join_and_the_status_say_what_differs(self):
         self.assertIn("pi2 has Debian 13, and pi1 has Debian 12", self.joined)
@@ -130,10 +187,10 @@ class Upgrade(flock.FlockTest):
                          r"(?s)pi2 has Debian 13, and pi1 has Debian 12.*agentctl data upgrade")
 
     def test_2_files_do_not_move_to_a_system_that_cannot_open_them(self):
-        pid = self.pi1.instances("books")["books.0"]["pid"]
+        pid = self.pid("books")
         self.fails("is from Debian 12.*data upgrade books --node pi2", "move", "books", "pi2")
         self.fails("nothing was moved.*data upgrade", "move", "--all", "pi2")
-        self.assertEqual(self.pi1.instances("books")["books.0"]["pid"], pid)
+        self.assertEqual(self.pid("books"), pid)
 
     def test_3_a_move_whose_program_does_not_start_is_undone(self):
         self.fails("does not start on pi2, so it runs on pi1 again", "move", "plain", "pi2")
@@ -141,6 +198,10 @@ class Upgrade(flock.FlockTest):
         self.assertTrue(self.pi2.has_event("plain.0 does not start on pi2"))
 
     def test_4_a_failed_hook_leaves_the_old_folder_in_use(self):
+        pid, fault = self.pid("books"), self.fault("prepare-fails")
+        self.fails("the prepare is broken.*keeps its old folder", "upgrade", "books")
+        self.assertEqual(self.pid("books"), pid)
+        fault.unlink()
         for name in ("export", "import"):
             fault = self.fault(f"{name}-fails")
             self.fails(f"the {name} is broken.*keeps its old folder", "upgrade", "books")
@@ -148,10 +209,11 @@ class Upgrade(flock.FlockTest):
             fault.unlink()
         eventually(lambda: not (self.pi1.state / "instances/books.0.export").exists(),
                    "the export stays on the card")
+        self.assertFalse((self.pi2.state / "data/staging/books.0").exists())
 
     def test_5_an_export_ends_before_its_server_starts_again(self):
         self.fault("export-waits")
-        upgrade = self.begin_upgrade(until="Exporting")
+        upgrade = self.begin("Exporting", "upgrade", "books")
 
         def exports():
             return [pid for name, pid in self.pi1.processes() if name == "books.0.export"]
@@ -165,7 +227,12 @@ class Upgrade(flock.FlockTest):
 
     def test_6_a_power_cut_during_the_import_goes_back(self):
         waits = self.fault("import-waits")
-        self.begin_upgrade(until="Importing")
+        self.begin("Importing", "upgrade", "books")
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: re.search(
+                "^.*the data of books.0 is being upgraded to Debian 13 on pi2(?s:.*)Next: +Wait",
+                pi.text("status")), lambda pi=pi: pi.text("status"))
+            self.assertNotIn("data upgrade", pi.text("status"))
         self.flock.power_off(self.pi2)
         waits.unlink()
         self.expect_on(self.pi1)
@@ -185,6 +252,11 @@ class Upgrade(flock.FlockTest):
         self.fails("is from Debian 13", "upgrade", "books", "--node", "pi1")
         folder = re.findall(r"aside-\d+", self.pi1.text("data", "list", "books"))[0]
         self.fails(f"is from Debian 12.*{folder} --node pi1", "restore", "books", folder)
+
+        self.flock.must(self.pi1, "data", "restore", "books", folder, "--node", "pi1")
+        self.expect_on(self.pi1)
+        self.assertEqual(self.rows(self.pi1).read_text(), written)
+        self.flock.must(self.pi1, "data", "upgrade", "books")
 
     def test_8_a_pi_that_was_upgraded_in_place_has_the_other_one_export(self):
         self.flock.apply({"apps/plain/plain.yaml": None})
@@ -218,6 +290,9 @@ class Pair(LinkTest):
 
     def test_no_acknowledged_row_is_lost_and_dumps_go_on(self):
         self.shell("add", "postgres", "--for", "shop")
+        refusal = self.flock.folder / "refusal"  # with it, the server does not start on Debian 13
+        self.configure_server(json.dumps({"command": ["sh", "-ec", RELEASE + (
+            f'[ $release = 12 ] || [ ! -e {refusal} ]; exec sh "$CONFIG_DIR/pair.sh" run')]}))
         self.push("shop", PLAIN)
         self.sql("shop", "CREATE TABLE notes (n int)")
         self.await_pair()
@@ -238,6 +313,9 @@ class Pair(LinkTest):
         self.addCleanup(writer.join)
         self.addCleanup(stop.set)
         eventually(lambda: acknowledged, "no row is written")
+        refusal.touch()
+        self.refused(f"so it runs on {old.name} again", "data", "upgrade", "postgres")
+        refusal.unlink()
         said = self.shell("data", "upgrade", "postgres").stdout
         before = len(acknowledged)
         eventually(lambda: len(acknowledged) > before + 1, new.headline)

@@ -133,7 +133,36 @@ class Loading(WithServers):
         self.assertEqual(db(self.source, f"export bad | {DB} replace copy"), "")
         self.assertIn("does not exist", ask(self.source, "copy", "TABLE lines"))
 
-    def test_4_a_database_that_does_not_load_is_kept_and_blocks_no_other(self) -> None:
+    def test_4_an_upgrade_carries_everything_or_fails(self) -> None:
+        source, export = self.source, Server(self.folder, "export").home
+        ask(source, "copy", ";".join(f"CREATE TABLE t{n} (a text UNIQUE)" for n in range(400)))
+        self.addCleanup(ask, source, "copy", "DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        source.stop()
+        source.env["BACKUP_DIR"] = str(export)
+        source.hook("export", script="postgres.sh")
+        source.start("postgres.sh")
+        # One transaction could not lock all those tables with these settings.
+        (export / "backups/server/postgresql.auto.conf").write_text(
+            "max_locks_per_transaction = 10\nmax_connections = 10\n"
+        )
+
+        target, damaged = self.add_server("upgraded"), self.add_server("damaged")
+        self.addCleanup(target.stop, signal.SIGQUIT)
+        target.env["BACKUP_DIR"] = damaged.env["BACKUP_DIR"] = source.env.pop("BACKUP_DIR")
+        target.hook("initdb", script="postgres.sh")
+        target.hook("import", script="postgres.sh")
+        (target.home / "data/postgresql.auto.conf").write_text("")
+        target.start("postgres.sh")
+        for app in ("wiki", "copy", "gone"):
+            self.assertEqual(describe(target, app), describe(source, app))
+
+        dump = export / "backups/server/databases/app_copy.dump"
+        dump.write_bytes(dump.read_bytes()[:-1])
+        status, said = damaged.attempt("import", script="postgres.sh")
+        self.assertNotEqual(status, 0)
+        self.assertIn("app_copy does not load", said)
+
+    def test_5_a_database_that_does_not_load_is_kept_and_blocks_no_other(self) -> None:
         ask(self.source, "bad", UNLOADABLE)
         self.source.sql("ALTER DATABASE app_copy ALLOW_CONNECTIONS false")
         server = self.source
@@ -155,7 +184,7 @@ class Loading(WithServers):
         server.hook("ready", script="postgres.sh")
         self.assertNotIn("bad (unloaded)", (server.home / ".covey-databases").read_text())
 
-    def test_5_a_load_that_never_ends_blocks_no_other(self) -> None:
+    def test_6_a_load_that_never_ends_blocks_no_other(self) -> None:
         ask(self.source, "bad", "DROP TABLE IF EXISTS broken; DROP FUNCTION IF EXISTS f")
         ask(self.source, "bad", UNLOADABLE.replace("false", "pg_sleep(1e6) IS NULL"))
         server, (status, said) = self.restore(self.source, "third", LOAD_SECONDS="30")

@@ -270,12 +270,35 @@ static void a_summary_ends_at_a_whole_character(void **state)
     assert_string_equal(run_example(e)->summary, "pi2: \xc3\xa4 ");
 }
 
+static void a_copy_to_another_system_is_not_awaited(void **state)
+{
+    struct status_node nodes[] = {{.name = "pi1", .system = {12, 64}},
+                                  {.name = "pi2", .system = {12, 32}}};
+    struct status_data data = {&claim_on_pi2, true, .system = {12, 32}};
+    struct status_pair pair = {"db", PAIR_COPYING, "pi2", "pi1", .serves = true, .text = "copies"};
+    const struct status status = {.nodes = nodes,
+                                  .node_count = 2,
+                                  .data = &data,
+                                  .data_count = 1,
+                                  .pairs = &pair,
+                                  .pair_count = 1};
+    struct summary summary;
+
+    (void)state;
+    summary_make(&status, NULL, &summary);
+    assert_string_equal(summary.next[0].commands[0], "agentctl data upgrade");
+    pair.copied_percent = 1; /* both systems have the same server after all */
+    summary_make(&status, NULL, &summary);
+    assert_string_equal(summary.next[0].commands[0], "agentctl logs db");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_condition_fires_its_alert),
         cmocka_unit_test(the_next_step_of_an_alert_has_real_names),
         cmocka_unit_test(a_summary_ends_at_a_whole_character),
+        cmocka_unit_test(a_copy_to_another_system_is_not_awaited),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
