@@ -205,7 +205,7 @@ static const struct schema_field data_format_fields[] = {
      .table = &conversion_table,
      .offset = offsetof(struct kind_data_format, export),
      .since = SCHEMA_0_6,
-     .help = "only the same release and word size opens the files. For agentctl data upgrade, this "
+     .help = "only the same Debian and word size opens the files. For agentctl data upgrade, this "
              "writes all data of the stopped workload from HOME to BACKUP_DIR"},
     {.name = "import",
      .type = SCHEMA_OBJECT,

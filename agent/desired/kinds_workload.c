@@ -309,8 +309,8 @@ static const struct schema_field workload_spec_fields[] = {
      .no_restart = true,
      .offset = offsetof(struct kind_workload, data_format),
      .since = SCHEMA_0_6,
-     .help = "the program comes with Debian, and that of an earlier release cannot open its files. "
-             "Write {} if that of a later release can"},
+     .help = "the program comes with Debian, and that of an earlier Debian cannot open its files. "
+             "Write {} if that of a later Debian can"},
     {.name = "pair",
      .type = SCHEMA_OBJECT,
      .table = &kind_pair_table,

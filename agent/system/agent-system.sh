@@ -69,7 +69,7 @@ check_plan() {
     local removed
     apt_get full-upgrade --simulate || fail "cannot plan its update"
     if changes base-files '[0-9]+' || changes libc6 '[0-9]+\.[0-9]+'; then
-        finish failed "would get another release of Debian: correct its sources in /etc/apt"
+        finish failed "would get another version of Debian: correct its sources in /etc/apt"
     fi
     removed=$(sed -nE 's/^Remv ([^ :]+).*/\1/p' "$said" | grep -xFf <(apt-mark showmanual) | head -n 1)
     [[ -z $removed ]] ||
@@ -108,7 +108,7 @@ install() {
         # The repair could install packages of another release too.
         apt_get install --fix-broken --simulate
         ! changes libc6 '[0-9]+\.[0-9]+' ||
-            finish failed "has an unfinished upgrade to another release of Debian: finish it there"
+            finish failed "has an unfinished upgrade to another version of Debian: finish it there"
         repair_dpkg
     fi
     check_plan # another apt may have fetched new lists since

@@ -119,7 +119,7 @@ class System(flock.FlockTest):
 
     def test_4_nothing_begins_that_must_not(self):
         self.pi2.offer_update()
-        for plan, words in ((RELEASE_PLAN, "pi1 would get another release of Debian"),
+        for plan, words in ((RELEASE_PLAN, "pi1 would get another version of Debian"),
                             ("Remv covey [0.6.0]\n", "pi1 would lose the package covey")):
             self.pi1.offer_update(plan=plan)
             self.refuses(words)

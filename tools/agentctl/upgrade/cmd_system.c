@@ -189,7 +189,7 @@ const struct command system_command = {
             "update drains one Pi, installs its updates, restarts what runs a replaced\n"
             "library, and reboots if that is needed. The next Pi follows when the cluster is\n"
             "healthy again; otherwise the update stops. The agents carry it out, so it goes on\n"
-            "without your connection. It never installs another release of Debian.\n\n"
+            "without your connection. It never installs another version of Debian.\n\n"
             "cancel lets no further Pi begin, and removes a stopped update from the status.\n",
     .examples = "  agentctl system update\n"
                 "  agentctl system\n",
