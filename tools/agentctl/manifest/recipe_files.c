@@ -81,22 +81,26 @@ static void convert_in_build(struct recipe_plan *plan, const char *path, const c
 
 int recipe_decode_files(struct app *app, struct err *err)
 {
-    json_t *named = recipe_list_files(EDITION_CURRENT);
+    json_t *named = NULL; /* listing them parses all recipes, which few apps need */
     const json_t *content;
     const char *path;
-    int rc = named != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    int rc = ERR_NONE;
 
     json_object_foreach(app->files, path, content)
     {
         const char *bytes = json_string_value(content);
         size_t size = json_string_length(content);
         const char *encoding = bytes != NULL ? find_encoding(bytes, size) : NULL;
-        bool is_named = json_object_get(named, path) != NULL; /* and not found by a glob */
         bool has_cr = bytes != NULL && newline_is_cr(bytes, size);
-        bool is_decoded;
+        bool is_named, is_decoded;
 
         if (encoding == NULL && !has_cr)
             continue;
+        if (named == NULL)
+            named = recipe_list_files(EDITION_CURRENT);
+        if (named == NULL)
+            return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        is_named = json_object_get(named, path) != NULL; /* and not found by a glob */
         is_decoded =
             json_object_set_new(app->files, path, decode(bytes, size, encoding, &has_cr)) == 0;
         if (is_named && !is_decoded)

@@ -141,7 +141,9 @@ static bool find_line(const struct app *app, const struct tree_node *rule, const
     regex_t compiled;
     bool found;
 
-    if (regcomp(&compiled, pattern, REG_EXTENDED | REG_NEWLINE | flags) != 0)
+    /* Most rules find no file, and compiling their pattern takes longer than that search. */
+    if (!find_file(app, rule, NULL, match) ||
+        regcomp(&compiled, pattern, REG_EXTENDED | REG_NEWLINE | flags) != 0)
         return false;
     found = find_file(app, rule, &compiled, match);
     regfree(&compiled);
