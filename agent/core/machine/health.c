@@ -2,7 +2,6 @@
 
 #include <assert.h>
 
-#include "proto/base/backoff.h"
 
 struct health_policy health_policy_default(void)
 {
@@ -133,7 +132,9 @@ static void judge(struct health *h, mono_t now, enum health_probe probe, bool su
         t->has_passed = true;
     } else if (t->eager_ms > 0) {
         t->next = mono_min(t->regular, mono_add(now, t->eager_ms));
-        t->eager_ms = backoff_after(t->eager_ms, 1, t->policy.period_ms);
+        /* So a program is found ready only about a quarter of its starting time late. */
+        if (t->eager_ms < t->policy.period_ms)
+            t->eager_ms += t->eager_ms / 4;
         if (!t->counts)
             return;
     }

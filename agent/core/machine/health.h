@@ -21,7 +21,7 @@ enum health_probe { HEALTH_STARTUP, HEALTH_READINESS, HEALTH_LIVENESS, HEALTH_PR
 /* The caller's results are late: this long after a probe's own timeout it counts as failed. */
 #define HEALTH_RESULT_GRACE_MS 1000
 
-/* Pause before the first try between regular runs; it doubles with each. */
+/* Pause before the first try between regular runs; it grows by a quarter with each. */
 #define HEALTH_EAGER_MS 25
 
 /* What the probes have found out about a process. It is kept for the next agent. */

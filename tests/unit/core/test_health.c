@@ -11,6 +11,7 @@
 #include "agent/core/machine/health.h"
 
 struct world {
+    int64_t pause; /* before the next try between regular runs */
     struct health h;
     mono_t now;
     struct health_out out;
@@ -48,6 +49,7 @@ static void begin(struct world *w, const struct health_policy policy[HEALTH_PROB
 {
     memset(w, 0, sizeof *w);
     w->now = (mono_t){5000};
+    w->pause = HEALTH_EAGER_MS;
     health_init(&w->h, policy);
     assert_true(mono_is_never(health_deadline(&w->h)));
     health_begin(&w->h, w->now, w->now, &w->out);
@@ -150,14 +152,15 @@ static void try_eagerly(struct world *w, enum health_probe probe)
 {
     int64_t past = 0;
 
-    for (int64_t pause = HEALTH_EAGER_MS; past + pause < 10000; pause *= 2) {
-        pass(w, pause);
+    for (; past + w->pause < 10000; w->pause += w->pause / 4) {
+        pass(w, w->pause);
         check(w, probe == HEALTH_STARTUP ? "S" : "R");
         result(w, probe, false);
         check(w, "");
-        past += pause;
+        past += w->pause;
     }
     pass(w, 10000 - past);
+    w->pause += w->pause / 4;
 }
 
 static void it_is_tried_soon_until_it_succeeds_once(void **state)
@@ -169,10 +172,12 @@ static void it_is_tried_soon_until_it_succeeds_once(void **state)
     begin(&w, policy);
     check(&w, "R");
     result(&w, HEALTH_READINESS, false);
-    try_eagerly(&w, HEALTH_READINESS);
-    check(&w, "R");
-    result(&w, HEALTH_READINESS, false); /* its pauses have become longer than the period */
-    pass(&w, 10000);
+    while (w.pause < 10000) {
+        try_eagerly(&w, HEALTH_READINESS);
+        check(&w, "R");
+        result(&w, HEALTH_READINESS, false);
+    }
+    pass(&w, 10000); /* its pauses have become longer than the period */
 
     begin(&w, policy);
     check(&w, "R");
@@ -180,12 +185,12 @@ static void it_is_tried_soon_until_it_succeeds_once(void **state)
     pass(&w, 25);
     check(&w, "R");
     result(&w, HEALTH_READINESS, false);
-    pass(&w, 50);
+    pass(&w, 31);
     check(&w, "R");
     result(&w, HEALTH_READINESS, true);
     check(&w, "+");
     for (int i = 0; i < 2; i++) {
-        pass(&w, i == 0 ? 10000 - 75 : 10000); /* the regular runs are where they were */
+        pass(&w, i == 0 ? 10000 - 56 : 10000); /* the regular runs are where they were */
         check(&w, "R");
         result(&w, HEALTH_READINESS, false);
         check(&w, i == 0 ? "-" : "");
@@ -224,10 +229,7 @@ static void startup_holds_the_others_back(void **state)
     for (int i = 0; i < 2; i++) {
         result(&w, HEALTH_STARTUP, false);
         check(&w, "");
-        if (i == 0)
-            try_eagerly(&w, HEALTH_STARTUP);
-        else
-            pass(&w, 10000);
+        try_eagerly(&w, HEALTH_STARTUP);
         check(&w, "S");
     }
     result(&w, HEALTH_STARTUP, false);
