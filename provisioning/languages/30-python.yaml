@@ -169,6 +169,8 @@ web:
   # What follows is the last resort: the author's own instructions, and then a script with a usual name.
   - {all: [started-script, bot-library], unless: [may-listen], value: 'python \4', worker: true, then: worker}
   - {all: [started-script], value: 'python \4'}
+  - {all: [started-module, bot-library], unless: [may-listen], value: 'python -m \3', worker: true, then: worker}
+  - {all: [started-module], value: 'python -m \3'}
   - files: ["Dockerfile*"]
     pattern: '^(CMD|ENTRYPOINT) .*uvicorn.*[" ]([A-Za-z_][A-Za-z0-9_.]*:[A-Za-z_]+)([" ]|$)'
     unless: [{files: ["Dockerfile*"], pattern: --factory}]
@@ -181,9 +183,26 @@ web:
     then: gunicorn
   - {all: [usual-script, bot-library], unless: [may-listen], value: python \p, worker: true, then: worker}
   - {all: [usual-script], value: python \p}
+  - files: ["*/main.py", "*/server.py", "*/web.py"]
+    except: not-the-app
+    pattern: '^([A-Za-z_]+) *= *(flask\.)?Flask\('
+    unless: [node-start]
+    value: gunicorn \m:\1
+    then: gunicorn
+  - {all: [entry-point], unless: [node-start], value: '\2', then: own-commands}
 started-script:
   - files: ["Dockerfile*"]
     pattern: '^(CMD|ENTRYPOINT) .*python[0-9.]*[", ]+(-u[", ]+)?(\./|/app/|/usr/src/app/)?([A-Za-z0-9_][A-Za-z0-9_/-]*\.py)[]" ]*$'
+started-module:
+  - {files: ["Dockerfile*"], pattern: '^(CMD|ENTRYPOINT) .*python[0-9.]*[", ]+(-u[", ]+)?-m[", ]+([A-Za-z0-9_.]+)[]" ]*$'}
+# The only command that the package installs.
+entry-point:
+  - files: [pyproject.toml]
+    pattern: '^\[(project|tool\.poetry)\.scripts\][[:space:]]+"?([A-Za-z0-9_-]+)"? *=.*[[:space:]]($|\[)'
+  - files: [setup.py]
+    pattern: '(console_scripts)[^[]*\[[[:space:]]*["'']([A-Za-z0-9_-]+) *=[^]"'']*["''],?[[:space:]]*\]'
+has-commands: [{files: [pyproject.toml, setup.py, setup.cfg], pattern: '^\[(project|tool\.poetry)\.scripts\]|console_scripts'}]
+own-commands: {install: '[ -e .venv/bin/\2 ] || pip install --use-pep517 --editable .'}
 usual-script:
   - files: [run.py, src/main.py, src/bot.py, app/main.py, bot/main.py]
     pattern: '^if __name__'
@@ -289,6 +308,9 @@ rules:
     pattern: '^[a-z]+:(.*[ &;])?(gunicorn|uvicorn) '
     unless: [{files: [requirements.txt], pattern: '^(gunicorn|uvicorn)', unless: [{setting: install}]}]
     install: '[ -e .venv/bin/\2 ] || pip install \2'
+  # These lists install only the dependencies, but a process may name a command of the app's own package.
+  - all: [has-commands, {files: [Procfile]}, {files: [requirements.txt, poetry.lock, Pipfile]}]
+    install: pip install --no-deps --use-pep517 --editable . || echo "the commands of the app's package are missing"
   - uses: celery|rq|huey|dramatiq|arq|django.q2?|django.rq
     unless: [has-worker]
     note: >-

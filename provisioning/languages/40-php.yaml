@@ -73,6 +73,14 @@ rules:
   - {uses: soap, packages: php-soap}
   - {uses: tidy, packages: php-tidy}
   - {uses: yaml, packages: php-yaml}
+  # Many apps name their extensions only in a README.
+  - {files: ["**/*.php"], except: not-the-app, pattern: '\b(IntlDateFormatter|NumberFormatter|Collator|Transliterator)\b', packages: php-intl}
+  - {files: ["**/*.php"], except: not-the-app, pattern: '\bimagecreate[a-z]*\(', packages: php-gd}
+  - {files: ["**/*.php"], except: not-the-app, pattern: '\bbc(add|sub|mul|div)\(', packages: php-bcmath}
+  - {files: ["**/*.php"], except: not-the-app, pattern: '\bgmp_[a-z]+\(', packages: php-gmp}
+  # Jobs and workers run without Apache, and cannot write to Debian's folder for sessions.
+  - build: mkdir -p .php && echo session.save_path=/tmp >.php/sessions.ini
+    env: ["PHP_INI_SCAN_DIR=:${self:buildDir}/.php"]
   - files: [Procfile]
     pattern: '^web:.*heroku-php-.* (-[cFil] +[[:graph:]]+)'
     note: 'warning: Procfile: "\1" has no effect. Apache''s rules and php_value lines belong in .htaccess'

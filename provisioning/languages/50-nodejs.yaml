@@ -56,6 +56,13 @@ build:
     - {all: [yarn], files: [yarn.lock], pattern: '^  version: [56]$', install: npm install --global --prefix .tools @yarnpkg/cli-dist@3}
     - {all: [yarn, modern-yarn], install: npm install --global --prefix .tools @yarnpkg/cli-dist@4}
     - {all: [yarn], install: npm install --global --prefix .tools yarn@1}
+  # Corepack would download that package manager again, also at a start.
+  - - files: [package.json]
+      pattern: '[" ]corepack '
+      install: |
+        mkdir -p .tools/bin
+        printf '#!/bin/sh\ncase $1 in npm | npx | pnpm | yarn) exec "$@" ;; esac\n' >.tools/bin/corepack
+        chmod +x .tools/bin/corepack
   - - {install: 'touch "$TMPDIR/installing"'}
   - - {setting: install, install: '( \1 )'}
     - {all: [pnpm], install: 'CI=true pnpm install --prod=false --store-dir "$HOME/pnpm"'}

@@ -39,7 +39,7 @@ rules:
     unless: [built-front-ends, node-build, {setting: frontEnd}, {when: front-end}]
     note: '\p is not built. If it is the app''s front end, run: ssh covey@PI settings APP set source.frontEnd=\d'
   # An example has public passwords, so it is never copied unasked.
-  - files: [.env.example, .env.sample, .env.template, .env.dist, example.env, sample.env, env.example]
+  - files: [.env.example, .env.sample, .env.template, .env.dist, example.env, sample.env, env.example, env_example, env_dist]
     unless: [{when: front-end}]
     note: '\p lists its variables. To set them, fill in a copy and run: cat .env | ssh covey@PI config APP import'
   - all: [example-configuration]

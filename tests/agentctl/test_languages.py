@@ -249,6 +249,25 @@ class Languages(unittest.TestCase):
         self.gets({**package({"a": "b"}), "Dockerfile": 'CMD ["node", "lib"]'}, '"node lib"')
         self.gets(package({"a": "b"}, main="lib/a.js", dependencies={"koa": "2"}), r'"node \."')
 
+    def test_a_python_package_runs_by_its_module_or_its_only_command(self) -> None:
+        self.gets({"requirements.txt": "aiogram", "Dockerfile": 'CMD ["python", "-m", "bot"]'},
+                  "python -m bot", lacks="Route")
+        self.gets({"setup.py": "", "a/main.py": FLASK["app.py"]}, "gunicorn a.main:app")
+        one = '[project.scripts]\nserve = "a:b"\n'
+        self.gets({"pyproject.toml": one}, '"serve"')
+        self.gets({"setup.py": "'console_scripts': [\n  'serve = a:b',\n]"}, '"serve"')
+        self.refuses({"pyproject.toml": one + 'wipe = "a:c"\n'}, "looked for:\n.*Python: found")
+        self.gets({"pyproject.toml": one, "requirements.txt": "", "Procfile": "web: serve"},
+                  "--editable")
+
+    def test_tools_that_only_the_source_names(self) -> None:
+        self.gets({"index.php": "", "a/b.php": "new IntlDateFormatter()"}, "php-intl")
+        script = self.gets(package({"start": "corepack yarn go"}), "corepack")
+        lines = [line for line in script.splitlines() if " .tools/bin" in line or ">.tools" in line]
+        self.commit(self.app, {"yarn": "#!/bin/sh\necho ran $1"})
+        self.assertEqual(self.call(self.app, "sh", "-ec", "\n".join(
+            [*lines, "chmod +x yarn; PATH=. .tools/bin/corepack yarn go"])), "ran go\n")
+
     def test_what_the_app_may_need_comes_with_its_command(self) -> None:
         for name, text, command in ((".env.example", "", "config shop import"),
                                     ("config.json.example", "", "files shop put"),

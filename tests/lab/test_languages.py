@@ -144,6 +144,7 @@ class Languages(AppTest):
                 "index.php": f'<?php require "vendor/autoload.php"; echo get_class(new {name});'})
             self.expect("wiki", "/", f"library {name}")
         self.assertIn("Nothing to install", self.shell("builds", "wiki").stdout)
+        self.shell("run", "wiki", "php", "-r", "exit(session_start() ? 0 : 1);")
         self.shell("rollback", "wiki")
         self.expect("wiki", "/", "library One")
 

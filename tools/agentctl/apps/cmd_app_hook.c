@@ -262,6 +262,7 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
             return rc;
         if (is_first)
             find_leftovers(context, import->name, leftovers);
+        import->is_repeated = true;
         memcpy(before, head, COMMIT_TEXT);
         snprintf(refspec, sizeof refspec, "%s:refs/heads/%s", commit, cluster->branch);
         if (strcmp(commit, head) != 0) {

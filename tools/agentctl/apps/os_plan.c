@@ -151,13 +151,14 @@ static void take_manifest(struct planner *p)
     struct import_changes *changes = p->changes;
     bool is_changed = strcmp(text_of(&p->next.manifest), p->manifest) != 0;
     const char *notes = text_of(&p->next.plan.notes);
+    bool has_news = is_changed || strcmp(notes, text_of(&p->old.plan.notes)) != 0;
 
-    if (is_changed || strcmp(notes, text_of(&p->old.plan.notes)) != 0)
+    if (has_news && !p->import->is_repeated)
         print_notes(p);
     text_put(&changes->manifest, "%s", text_of(&p->next.manifest));
     if (!is_changed)
         return;
-    if (!changes->is_converted)
+    if (!changes->is_converted && !p->import->is_repeated)
         fprintf(stderr, VERDICT_PREFIX "%s %s (%s)\n", changes->is_first ? "wrote" : "updated",
                 changes->manifest_path, p->next.plan.language);
     add_file(changes, changes->manifest_path, &changes->manifest);

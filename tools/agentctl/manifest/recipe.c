@@ -290,6 +290,7 @@ static void list_files(struct text *out, const char *before, const struct tree_n
 
 static int choose_recipe(struct app *app, struct text *sought, struct err *err)
 {
+    bool has_language = false;
     int rc;
 
     for (int i = 0; i < *app->edition->language_count; i++) {
@@ -311,6 +312,11 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
         rc = is_detected ? follow_recipe(app, err) : ERR_NOTFOUND;
         if (rc != ERR_NOTFOUND)
             return rc;
+        if (has_language && !is_detected)
+            continue;
+        if (!has_language && is_detected) /* the other languages are of no interest then */
+            text_truncate(sought, 0);
+        has_language = is_detected;
         text_put(sought, "  %s: ", tree_text(recipe, "name"));
         if (is_detected)
             list_files(sought, "found, but no command in ", rule_first(recipe, "web"));

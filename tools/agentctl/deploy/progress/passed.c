@@ -100,9 +100,6 @@ static const char *print_health(const struct passed_push *push, const json_t *st
             fprintf(stderr, VERDICT_PREFIX "warning: %s is not responding\n",
                     member_string(node, "name"));
     }
-    /* Another app's deployment is nothing to worry about. */
-    if (!member_is(json_object_get(status, "summary"), "state", "deploying"))
-        fprintf(stderr, VERDICT_PREFIX "note: another app needs attention: see agentctl status\n");
     return "";
 }
 
