@@ -64,6 +64,13 @@ class Remedies(AppTest):
         self.push("queue", {"Procfile": "web: redis-cli ping && python3 serve", **server("v1")})
         self.expect("queue", "/A", "v1 None")
 
+    def test_6_a_new_package_reaches_the_running_program(self) -> None:
+        self.push("wiki", {"Procfile": "web: RUN=$$ exec python3 serve", **server("v1")})
+        self.expect("wiki", "/A", "v1 None")
+        before = self.get("wiki", "/RUN")
+        self.set("wiki", "packages=git")
+        self.assertRegex(self.get("wiki", "/RUN"), rf"^(?!{before}$)v1 \d+$")
+
 
 if __name__ == "__main__":
     flock.main()

@@ -207,6 +207,27 @@ static int parse_assignment(const struct request *r, bool sets, char *word, stru
     return rc;
 }
 
+/* A new package restarts no workload, but a program finds its libraries and extensions only when it
+ * starts. Returns the exit status. */
+static int restart_for_packages(const struct request *r, const struct assignment *a)
+{
+    const char *const *keys = a->setting.keys;
+    const struct desired_workload *w;
+    char name[NODE_NAME_MAX + 1], *words[] = {name, NULL};
+
+    if (a->yaml.size == 0 || !text_equals(keys[SETTING_SECTION], "workloads") ||
+        !text_equals(keys[SETTING_FIELD], "packages"))
+        return 0;
+    w = desired_workload(r->desired, keys[SETTING_OBJECT]);
+    if (w == NULL || w->cron || w->replicas == 0)
+        return 0;
+    snprintf(name, sizeof name, "%s", w->name);
+    if (!option_given(r->context, "--no-wait"))
+        return command_named("restart")->run(r->context, 1, words);
+    fprintf(stderr, VERDICT_PREFIX "once the packages are installed, run: restart %s\n", name);
+    return 0;
+}
+
 static int commit_request(const struct context *context, struct request *r, const char *subject)
 {
     struct file_change change = {.before = r->before,
@@ -236,6 +257,8 @@ static int commit_request(const struct context *context, struct request *r, cons
                 VERDICT_PREFIX "the change stays in the settings, so the next push or setting of "
                                "%s has it too. To take it back: settings %s set, or unset\n",
                 r->app, r->app);
+    for (size_t i = 0; i < r->count && status == 0 && change.is_committed; i++)
+        status = restart_for_packages(r, &r->assignments[i]);
     return status;
 }
 
@@ -367,7 +390,7 @@ const struct command settings_command = {
             "  source.submodules  skip, to leave them out\n\n"
             "VALUE is text, a list such as a,b, or YAML in brackets or braces. A command is\n"
             "a line for bash. null removes a generated field, and unset brings it back.\n"
-            "Packages are added to those that are set.\n\n"
+            "Packages are added to those that are set, and restart their workload.\n\n"
             "Over ssh, quote a value with spaces twice: \"backup.schedule='0 3 * * *'\"\n",
     .examples = "  agentctl settings shop set resources.limits.memory=256Mi\n"
                 "  agentctl settings shop set readinessProbe.httpGet.path=/health\n"
