@@ -2,6 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/kinds.h"
+#include "agent/desired/policy/policy.h"
 #include "agent/git/os_git_run.h"
 #include "proto/base/text.h"
 
@@ -74,7 +76,11 @@ static void warn_of_changed_crons(const struct desired *old, const struct desire
     for (const struct desired_workload *w = next->workloads;
          w < next->workloads + next->workload_count; w++) {
         const struct desired_workload *before = desired_workload(old, w->name);
+        const struct desired_workload *first = desired_workload(next, w->app);
 
+        /* Each push of an app changes its jobs, so that is no news. */
+        if (first != NULL && first->links->is_pushed && w->spec->build_from != NULL)
+            continue;
         if (w->cron && w->apart_from == NULL && !w->schedule.suspend && before != NULL &&
             before->generation != w->generation)
             text_put(lines,

@@ -97,6 +97,7 @@ failures:
           no web server    ssh covey@PI settings APP set processes.web=null "processes.worker='COMMAND'"
           only a job       ssh covey@PI settings APP set processes.web=null jobs.main.schedule=@hourly "jobs.main.command='COMMAND'"
           a migration      ssh covey@PI settings APP set "processes.release='COMMAND'"
+          install command  ssh covey@PI settings APP set "source.install='COMMAND'"
           build command    ssh covey@PI settings APP set "source.build='COMMAND'"
           health check     ssh covey@PI settings APP set readinessProbe.httpGet.path=/PATH
           no page at all   ssh covey@PI settings APP set readinessProbe.httpGet=null "readinessProbe.tcpSocket='{port: http}'"

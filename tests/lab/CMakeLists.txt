@@ -48,7 +48,7 @@ covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data
 covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summary=190)
 covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=120 lab.releases=240 lab.ssh_commands=120)
 covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.second_week=70 lab.app_upgrade=60)
-covey_schedule(SLOTS 1 TESTS lab.app_remedies=120)
+covey_schedule(SLOTS 1 TESTS lab.app_remedies=200)
 covey_schedule(SLOTS 1 TESTS lab.connected=90 lab.connected_faults=150 lab.connected_older=60)
 set_tests_properties(lab.connected_older PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 2 TESTS lab.catalog=200)

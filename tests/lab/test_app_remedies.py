@@ -57,6 +57,8 @@ class Remedies(AppTest):
         self.push("report", {"write": "printf done >result"})
         self.shell("cron", "run", "report-main", "--wait")
         self.assertEqual(self.shell("run", "report", "cat", "result").stdout, "done")
+        said = self.push("report", {"write": "true"})
+        self.assertNotRegex(said, "warning|note:|untried|probe|not applied")
 
     def test_5_an_app_that_expects_redis_on_localhost(self) -> None:
         self.set("queue", "packages=redis-server", "processes.redis=redis-server --bind 127.0.0.1",
@@ -70,6 +72,13 @@ class Remedies(AppTest):
         before = self.get("wiki", "/RUN")
         self.set("wiki", "packages=git")
         self.assertRegex(self.get("wiki", "/RUN"), rf"^(?!{before}$)v1 \d+$")
+
+    def test_7_a_port_that_another_app_has(self) -> None:
+        for app in ("first", "second"):
+            self.push(app, {"Procfile": "web: python3 serve", **server("v1")})
+        ports = "ports=[{name: http, port: 8080}]"
+        self.assertNotIn("port 8080 too", self.set("first", ports))
+        self.assertIn("first has port 8080 too", self.set("second", ports))
 
 
 if __name__ == "__main__":

@@ -205,7 +205,7 @@ static void report_apps(struct progress *p, const json_t *status, const char *ru
             continue;
         if (json_object_get(app, "namespace") != NULL)
             report_object(p, app);
-        if (member_true(app, "waived"))
+        if (member_true(app, "waived") && !p->is_brief)
             report(p, member_string(app, "name"), "untried: a CronWorkload has no health check");
         if (!member_true(app, "changed"))
             continue;
