@@ -1,5 +1,7 @@
 """An app that Covey cannot start by itself gets there by the commands that its push names."""
 
+import shlex
+
 import flock
 from app_lab import SERVER, AppTest, server
 from flock import eventually
@@ -79,6 +81,16 @@ class Remedies(AppTest):
         ports = "ports=[{name: http, port: 8080}]"
         self.assertNotIn("port 8080 too", self.set("first", ports))
         self.assertIn("first has port 8080 too", self.set("second", ports))
+
+    def test_8_a_static_site_gets_a_file(self) -> None:
+        self.push("board", {"index.html": "one"})
+        put = ("files", "board", "put", "config.yml")
+        said = self.shell(*put, input="mine", check=False).stderr
+        self.set("board", *shlex.split(said.partition("settings board set ")[2].splitlines()[0]))
+        self.shell(*put, input="mine")
+        self.push("board", {"index.html": "two"})
+        self.expect("board", "/", "two")
+        self.assertEqual(self.get("board", "/config.yml"), "mine")
 
 
 if __name__ == "__main__":

@@ -69,6 +69,18 @@ static int cmd_files(const struct context *context, int argc, char **argv)
     return run_transfer(context, argv[0], argv[1], argv[2]);
 }
 
+static void advise_if_read_only(void)
+{
+    const char *instance = getenv("INSTANCE");
+
+    if (instance != NULL && access(".", W_OK) != 0)
+        fprintf(stderr,
+                "The app's folder is read-only. If it is a static site, let it keep files, which "
+                "ties it to one Pi: settings %.*s set replicas=1 data=onceWritten "
+                "backup.currentCopy=auto \"build.writable={}\"\n",
+                (int)strcspn(instance, "."), instance);
+}
+
 static int cmd_files_work(const struct context *context, int argc, char **argv)
 {
     struct app_transfer transfer = {.home = getenv("HOME"), .may_replace = argc == 3};
@@ -87,6 +99,8 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
     transfer.stream = is_put ? STDIN_FILENO : STDOUT_FILENO;
     if (rc == ERR_NONE)
         rc = is_put ? app_transfer_put(&transfer, &err) : app_transfer_get(&transfer, &err);
+    if (rc != ERR_NONE && is_put && !is_in_home)
+        advise_if_read_only();
     /* The status of a usage error is left to an agentctl that lacks this command. */
     if (rc != ERR_NONE && err_exit_status(rc) == err_exit_status(ERR_USAGE))
         err.code = ERR_IO;
