@@ -201,7 +201,8 @@ class Languages(unittest.TestCase):
         self.gets({**package(VITE), **python("flask"), "pages.py": "'client/dist'"},
                   r"(?s)gunicorn.*cd \./\.\n.*npm run build", lacks="proxy|warning")
         self.gets({**package(VITE), "composer.json": "{}", "index.php": "",
-                   ".gitignore": "/public/build"}, "(?s)composer install.*run build", lacks="warning")
+                   ".gitignore": "/public/build"}, "(?s)composer install.*run build",
+                  lacks="warning")
         rendered = package({"build": "next build"}, dependencies={"next": "15"})
         self.gets({**back, **inside("frontend", rendered)},
                   'warning: the front end in the folder "frontend" is left out', lacks="proxy")
@@ -240,7 +241,8 @@ class Languages(unittest.TestCase):
                   lacks="npm install|run build|warning")
 
     def test_the_command_of_a_dockerfile_or_an_entry_point(self) -> None:
-        self.gets({"requirements.txt": "aiogram", "Dockerfile": 'CMD ["python3", "-u", "/app/a/b.py"]'},
+        self.gets({"requirements.txt": "aiogram",
+                   "Dockerfile": 'CMD ["python3", "-u", "/app/a/b.py"]'},
                   "python a/b.py", lacks="Route")
         self.gets({"requirements/base.txt": "", "Dockerfile": "CMD gunicorn -b 0.0.0.0:80 a.b:c"},
                   "(?s)gunicorn a.b:c.*-r requirements/base.txt")
@@ -272,7 +274,7 @@ class Languages(unittest.TestCase):
         for name, text, command in ((".env.example", "", "config shop import"),
                                     ("config.json.example", "", "files shop put"),
                                     ("alembic.ini", "", "settings shop set .processes.release="),
-                                    ("requirements.txt", "rq", "settings shop set .processes.worker="),
+                                    ("requirements.txt", "rq", "settings shop set .processes.work"),
                                     ("README.md", "a cron job", "settings shop set jobs")):
             self.gets({**python("flask"), name: text}, f"ssh covey@pi1.local {command}")
 

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 
-
 struct health_policy health_policy_default(void)
 {
     return (struct health_policy){

@@ -223,7 +223,7 @@ static unsigned find_shared_port(const struct desired_workload *a, const struct 
     return 0;
 }
 
-/* On one Pi the second workload gets another port, which a program that ignores $PORT never opens. */
+/* On one Pi the second workload gets another port, which its program may ignore. */
 static void warn_of_shared_ports(const struct request *r, const char *name)
 {
     const struct desired_workload *w = NULL;
