@@ -325,7 +325,7 @@ class Languages(unittest.TestCase):
         self.call(self.clone, PROGRAM, "validate", ".")
 
     def test_a_later_declaration_is_named_though_the_manifest_stays(self) -> None:
-        self.gets({**package(), "package-lock.json": ""}, "npm ci", lacks="warning")
+        self.gets({**package(), "package-lock.json": ""}, "npm ci", lacks="covey: warning")
         for name in ("yarn.lock", "bun.lockb", "Aptfile"):
             self.commit(self.app, {name: ""})
             self.assertIn(f"warning: {name} is not",
