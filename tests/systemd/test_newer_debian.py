@@ -48,14 +48,20 @@ class NewerDebian(NewCards):
             f"{QUEUE}/get", {"count": 100000, "ackmode": "ack_requeue_true", "encoding": "auto"})
         return stored
 
+    def await_needs(self, needs):
+        def read_needs():
+            return set(re.findall("needs? a (restart|reboot)", read_status("pi1")))
+
+        eventually(lambda: read_needs() == needs, lambda: read_status("pi1"), WAIT_S)
+
     def update_systems(self):
         """pi1 runs a replaced libssl, and pi2 asks for a reboot."""
         on_pc("ssh -n pi1 'cd /usr/lib/*-linux-gnu && "
               "sudo cp libssl.so.3 libssl.new && sudo mv libssl.new libssl.so.3'")
         on_pc("ssh -n pi2 sudo touch /run/reboot-required")
-        self.await_step("pi1", "system update")
+        self.await_needs({"restart", "reboot"})
         covey("system update", "pi1")
-        eventually(lambda: "All good" in read_status("pi1"), lambda: read_status("pi1"), WAIT_S)
+        self.await_needs(set())
         on_pc("ssh -n pi2 test ! -e /run/reboot-required")
 
     def test_from_two_cards_of_debian_12_to_two_of_13(self):
