@@ -66,6 +66,8 @@ static void put_state(struct html *html, const struct page *page)
     if (running == 0)
         html_put(html, "<p class=\"empty\">%s</p>",
                  off > 0 ? "It is stopped." : "No release of it runs.");
+    if (running + off == 0)
+        page_command(html, page, "Push a fix, or give it up", "destroy %s", app);
     if (is_pushed(page) && running == 0)
         page_command(html, page, "Start it", "start %s", app);
     if (is_pushed(page) && running > 0) {
@@ -106,13 +108,14 @@ static void put_job(struct html *html, const struct page *page, const struct sta
     html_raw(html, job->next_run != 0 ? "next run " : "");
     html_time(html, status->now, job->next_run, "not scheduled");
     html_raw(html, "</span></p>");
-    if (job->pending != NULL)
-        html_put(html, "<p class=\"reason\">%s</p>", job->pending);
+    if (job->pending != NULL && !job->off)
+        page_command(html, page, "It cannot run now. See why", "cron %s", job->name);
     for (size_t i = 0; i < job->run_count && i < RUNS_SHOWN; i++)
         put_run(html, status, &job->runs[i]);
     if (job->run_count == 0)
         html_raw(html, "<p class=\"empty\">No run is recorded.</p>");
-    page_command(html, page, "Run it now", "cron run %s --wait", job->name);
+    if (!job->off && job->pending == NULL)
+        page_command(html, page, "Run it now", "cron run %s --wait", job->name);
     html_raw(html, "</li>\n");
 }
 

@@ -52,14 +52,16 @@ static void put_pair(struct html *html, const struct status_pair *pair)
     end_entry(html);
 }
 
-/* Another present node on which @item may run, or NULL. */
-static const char *find_survivor(const struct listing_item *item)
+/* Another present node with a sound card on which @item may run, or NULL. */
+static const char *find_survivor(const struct status *status, const struct listing_item *item)
 {
-    for (size_t i = 0; i < json_array_size(item->nodes); i++) {
-        const char *node = json_string_value(json_array_get(item->nodes, i));
+    for (size_t i = 0; i < status->node_count; i++) {
+        const struct status_node *node = &status->nodes[i];
+        bool can_run = listing_has_name(item->nodes, node->name) &&
+                       !problem_is_disk_failure(node->disk_problem);
 
-        if (!text_equals(node, item->node))
-            return node;
+        if (can_run && !text_equals(node->name, item->node))
+            return node->name;
     }
     return NULL;
 }
@@ -91,7 +93,7 @@ static void put_without_copy(struct html *html, const struct status *status,
                              const struct status_app *workload, const struct listing_item *item,
                              const char *name)
 {
-    const char *survivor = find_survivor(item);
+    const char *survivor = find_survivor(status, item);
 
     begin_entry(html, name, &waits);
     html_put(html, "Its data is on %s, and it waits while that Pi is off. ", item->node);
@@ -205,7 +207,8 @@ void page_app_failure(struct html *html, const struct page *page)
             put_workload(html, page, &status->apps[i]);
     html_raw(html, "</ul>");
     if (count == 0)
-        html_raw(html, "<p class=\"empty\">It has no process that keeps running.</p>");
+        html_raw(html, "<p class=\"empty\">No process of it keeps running, so none fails over. "
+                       "Any data stays on its Pi.</p>");
     else if (is_tie_breaker_silent(status))
         html_raw(html, "<p class=\"cause\"><b>The router does not answer. Until it does, no "
                        "virtual IP and no data fails over.</b></p>");

@@ -58,7 +58,7 @@ static void put_release(struct html *html, const struct page *page, const json_t
     html_badge(html, look.tone, look.symbol, result);
     html_put(html, " <b><bdi>%s</bdi></b>", page_json_text(release, "subject"));
     if (is_running)
-        html_raw(html, " <span class=\"tag\">runs now</span>");
+        html_raw(html, " <span class=\"tag\">current</span>");
     html_put(html, "</p><p class=\"reason\"><code>%.10s</code>, ", commit);
     put_time(html, page, release);
     if (source[0] != '\0')
@@ -107,6 +107,7 @@ static void put_point(struct html *html, const struct page *page, const json_t *
 {
     const json_t *places = json_object_get(point, "on");
     const char *id = page_json_text(point, "id");
+    bool is_one_file = json_object_get(point, "file") != NULL;
 
     html_put(html, "<li data-key=\"point-%s\"><p><b>", id);
     put_time(html, page, point);
@@ -116,7 +117,11 @@ static void put_point(struct html *html, const struct page *page, const json_t *
                  json_string_value(json_array_get(places, i)));
     html_raw(html, "</p>");
     put_parts(html, page, json_object_get(point, "parts"));
-    page_command(html, page, "Restore it", "points restore %s %s", page->app->name, id);
+    if (json_is_true(json_object_get(point, "lacksPart")))
+        html_raw(html, "<p class=\"cause\">A part of it is on no Pi that responds.</p>");
+    else
+        page_command(html, page, is_one_file ? "Restore its one file" : "Restore it",
+                     "points restore %s %s", page->app->name, id);
     html_raw(html, "</li>\n");
 }
 

@@ -122,6 +122,15 @@ static void an_unread_list_is_not_called_empty(void **state)
     assert_true(shows(empty));
 }
 
+static void a_point_that_lacks_a_part_is_not_offered(void **state)
+{
+    (void)state;
+    w.lines = "[{\"list\": \"points\", \"id\": \"one\", \"lacksPart\": true},"
+              " {\"list\": \"points\", \"id\": \"two\"}]";
+    assert_false(shows("points restore shop one"));
+    assert_true(shows("points restore shop two"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +140,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(its_database_fails_over_only_with_a_current_standby, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(an_unread_list_is_not_called_empty, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_point_that_lacks_a_part_is_not_offered, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

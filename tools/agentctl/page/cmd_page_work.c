@@ -53,6 +53,14 @@ static void print_releases(const struct timeline *timeline)
     }
 }
 
+static bool lacks_part(const struct timeline *timeline, const struct point *point)
+{
+    for (size_t i = 0; i < timeline->part_count; i++)
+        if (timeline_choose(timeline, point, &timeline->parts[i]).kind == SOURCE_MISSING)
+            return true;
+    return false;
+}
+
 static void print_points(const struct survey *survey)
 {
     const struct timeline *timeline = &survey->timeline;
@@ -63,7 +71,10 @@ static void print_points(const struct survey *survey)
         if (points_count_newer_of_kind(timeline, i) >= POINTS_SHOWN)
             continue;
         line = points_describe(timeline, &timeline->points[i]);
-        json_object_del(line, "file"); /* the name of a file is the app's data */
+        if (json_object_get(line, "file") != NULL) /* its name is the app's data */
+            json_object_set_new(line, "file", json_true());
+        json_object_set_new(line, "lacksPart",
+                            json_boolean(lacks_part(timeline, &timeline->points[i])));
         json_object_set_new(line, "made",
                             json_string(points_describe_reason(timeline->points[i].reason)));
         print_line("points", line);

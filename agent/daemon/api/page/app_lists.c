@@ -80,7 +80,7 @@ static void on_done(void *context, const struct uv_job_result *result)
 {
     bool has_succeeded = result->status == 0 && result->signal == 0;
 
-    end_reading(context, has_succeeded ? NULL : "agentctl could not read the list");
+    end_reading(context, has_succeeded ? NULL : "the program that reads it has failed");
 }
 
 static void start_reading(struct app_lists *lists, const struct status *status, const char *app,
@@ -109,7 +109,7 @@ static void start_reading(struct app_lists *lists, const struct status *status, 
     if (problem_is_disk_failure(status_disk_problem(status, status->self)))
         end_reading(lists, "the card of this Pi has failed. Open this page on another Pi");
     else if (uv_job_start(lists->self->loop, &spec, &lists->job, &err) != ERR_NONE)
-        end_reading(lists, "agentctl could not be started");
+        end_reading(lists, "the program that reads it cannot be started");
 }
 
 bool app_lists_refresh(struct app_lists *lists, const struct status *status, const char *app,
