@@ -116,7 +116,7 @@ static void test_messages(void **state)
     assert_string_equal(err.text, "the join token contains a space: copy it as one word");
     assert_int_equal(token_parse("covey1-AgAA5fcB6w", &back, &err), ERR_VERSION);
     assert_string_equal(err.text, "the join token is of version 2, this agent knows version 1: "
-                                  "install the release that the cluster runs");
+                                  "install the Covey that the cluster runs");
 }
 
 int main(void)
