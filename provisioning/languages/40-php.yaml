@@ -128,6 +128,8 @@ apache: |
         DirectoryIndex index.php index.html
         SetEnvIf X-Forwarded-Proto ^https$ HTTPS=on
         php_value session.save_path /tmp
+        # Debian leaves old sessions to a cron job, which does not see this folder.
+        php_value session.gc_probability 1
         php_value variables_order EGPCS
         php_value upload_max_filesize 64M
         php_value post_max_size 64M
