@@ -26,7 +26,8 @@ struct uv_instances_config { /* strings are borrowed for the life of the object 
     const struct platform *platform; /* whose results the placeholders name */
     const char *seccomp; /* path of agent-seccomp; NULL: no filter of system calls */
     void *report_context;
-    /* Gets the report_context, and a sentence about the data @folder. May be NULL. */
+    /* Gets the report_context, and a sentence about the data @folder or its process.
+     * May be NULL. */
     void (*report_conflict)(void *context, const char *folder, const char *text);
     /* The applied state or NULL, whose secrets are masked in quoted output. It gets the
      * report_context. May be NULL. */

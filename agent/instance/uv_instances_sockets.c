@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/core/event.h"
+#include "agent/desired/results.h"
 #include "agent/process/os_port.h"
 #include "agent/instance/uv_instances_inside.h"
 
@@ -150,6 +151,36 @@ static int pick_ports(struct run *run, const struct desired_workload *workload,
     if (config->guard == NULL)
         return ERR_NONE;
     return config->guard(config->guard_context, workload, run->known.ports, err);
+}
+
+_Static_assert(VALUE_PORTS_MAX <= OS_PORT_REDIRECTS_MAX, "each port can be redirected");
+
+void uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload,
+                                 struct instance_spec *spec)
+{
+    const struct uv_instances_config *config = &run->owner->config;
+    /* Another manifest may rely on its port to keep a second process away from its files. */
+    bool is_pushed = result_find_writable(workload) != NULL;
+    struct os_port_redirect redirects[VALUE_PORTS_MAX] = {0};
+    char warning[2 * ERR_TEXT_MAX];
+    size_t count = 0;
+    struct err err;
+
+    for (size_t i = 0; is_pushed && i < run->known.port_count; i++) {
+        struct os_port_redirect port = {workload->ports[i].port, run->known.ports[i].port};
+
+        if (port.declared != 0 && port.declared != port.given)
+            redirects[count++] = port;
+    }
+    if (os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, redirects, count,
+                                 &spec->cgroups, &err) == ERR_NONE) {
+        memcpy(spec->shim.cgroups, spec->cgroups.cgroups, sizeof spec->shim.cgroups);
+    } else if (config->report_conflict != NULL) { /* a program that reads $PORT runs all the same */
+        snprintf(warning, sizeof warning,
+                 "port %u is in use, and cannot be redirected: %s. Make the app listen on $PORT",
+                 (unsigned)redirects[0].declared, err.text);
+        config->report_conflict(config->report_context, run->name, warning);
+    }
 }
 
 int uv_instances_admit(const struct run *run, const struct desired *desired,

@@ -20,10 +20,11 @@
 #define CPU_QUOTA_LEAST_US 1000       /* likewise, min_cfs_quota_period */
 #define CPUACCT OS_CGROUP_CONTROLLERS /* v1 counts with another controller than it limits */
 #define HIERARCHIES (OS_CGROUP_CONTROLLERS + 1)
+#define UNIFIED HIERARCHIES /* that of v2, even without controllers: only it takes BPF programs */
 
 struct os_cgroup {
     int version;                          /* 2, 1, or 0 where neither can be used */
-    char folder[HIERARCHIES][PATH_BYTES]; /* the agent's, by controller; "": it is missing */
+    char folder[UNIFIED + 1][PATH_BYTES]; /* the agent's, by controller; "": it is missing */
 };
 
 static const char *const controllers[HIERARCHIES] = {
@@ -127,6 +128,7 @@ static bool open_v2(struct os_cgroup *c, const char *base)
 
     if (!find_mount("cgroup2", NULL, mount) || !make_base(mount, base, folder))
         return false;
+    memcpy(c->folder[UNIFIED], folder, sizeof folder);
     for (int i = 0; i < OS_CGROUP_CONTROLLERS; i++) {
         char enable[16];
         snprintf(enable, sizeof enable, "+%s", controllers[i]);
@@ -201,7 +203,7 @@ int os_cgroup_open(const char *base, struct os_cgroup **result, char missing[ERR
 
 void os_cgroup_close(struct os_cgroup *cgroup)
 {
-    for (int i = 0; cgroup != NULL && i < HIERARCHIES; i++)
+    for (int i = 0; cgroup != NULL && i <= UNIFIED; i++)
         if (cgroup->folder[i][0] != '\0')
             rmdir(cgroup->folder[i]);
     free(cgroup);
@@ -396,6 +398,27 @@ int os_cgroup_make(const struct os_cgroup *c, const char *instance,
     return ERR_NONE;
 }
 
+int os_cgroup_redirect_ports(const struct os_cgroup *c, const char *instance,
+                             const struct os_port_redirect *redirects, size_t count,
+                             struct os_cgroup_place *place, struct err *err)
+{
+    char path[PATH_BYTES];
+    int rc;
+
+    if (c->folder[UNIFIED][0] == '\0')
+        return count == 0 ? ERR_NONE : err_set(err, ERR_IO, "this machine has no cgroup v2");
+    group_path(c, UNIFIED, instance, path);
+    os_port_redirect_clear(path);
+    if (count == 0)
+        return ERR_NONE;
+    (void)mkdir(c->folder[UNIFIED], 0755); /* with v2 both exist */
+    (void)mkdir(path, 0755);
+    rc = os_port_redirect_set(path, redirects, count, err);
+    if (rc == ERR_NONE)
+        add_place(place, path);
+    return rc;
+}
+
 void os_cgroup_refused(const struct os_cgroup *c, const char *instance,
                        struct os_cgroup_usage *usage)
 {
@@ -445,7 +468,7 @@ bool os_cgroup_remove(const struct os_cgroup *c, const char *instance)
     char path[PATH_BYTES];
     bool gone = true;
 
-    for (int i = 0; i < HIERARCHIES; i++) {
+    for (int i = 0; i <= UNIFIED; i++) {
         if (c->folder[i][0] == '\0')
             continue;
         group_path(c, i, instance, path);

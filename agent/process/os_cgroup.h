@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/process/os_port_redirect.h"
 #include "agent/shim/shim.h"
 #include "proto/base/err.h"
 
@@ -80,6 +81,12 @@ void os_cgroup_place(const struct os_cgroup *cgroup, const char *instance,
  * are missing are left out. Errors: ERR_IO. */
 int os_cgroup_make(const struct os_cgroup *cgroup, const char *instance,
                    const struct os_cgroup_limits *limits, struct err *err);
+
+/* Replaces the instance's redirects. With cgroup v1 they need one more group, which is added to
+ * @place. Errors, only if there are redirects: ERR_IO. */
+int os_cgroup_redirect_ports(const struct os_cgroup *cgroup, const char *instance,
+                             const struct os_port_redirect *redirects, size_t count,
+                             struct os_cgroup_place *place, struct err *err);
 
 /* What cpu.max of cgroup v2 gets for a limit of @milli thousandths of a core; 0: none. */
 #define OS_CGROUP_CPU_TEXT 48

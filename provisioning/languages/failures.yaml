@@ -53,6 +53,25 @@ failures:
       pattern: '(KeyError: .|UndefinedValueError: |Set the |[Vv]ariable:? .?|[Mm]issing:? .?)([A-Z][A-Z0-9]*_[A-Z0-9_]+|TOKEN|SECRET)'
       note: 'It seems to need the variable \2: echo VALUE | ssh covey@PI config APP seal \2'
     - files: [process.log]
+      pattern: '(tcp|in use:?) (127\.0\.0\.1|localhost|::1):([0-9]+)(: bind|$)'
+      all: [port-in-use]
+      note: |
+        Another app has its port. To let both use it:
+          ssh covey@PI settings APP set source.proxy=true "ports='[{name: http}, {name: backend, port: \3}]'"
+    - all: [port-in-use, {files: [manifest], pattern: 'proxy\.sh'}]
+      note: |
+        Another app has its port. To let both use it, name its number:
+          ssh covey@PI settings APP set "ports='[{name: http}, {name: backend, port: NUMBER}]'"
+    - files: [process.log]
+      pattern: '(tcp |in use:? |Port |bind on address \()([][0-9.:'']*(:|, ))?([0-9]+)(: bind|$| is in use|\))'
+      all: [port-in-use]
+      note: |
+        Another app has its port. To let both use it: ssh covey@PI settings APP set "ports='[{name: http, port: \4}]'"
+    - all: [port-in-use]
+      note: |
+        Another app has its port. To let both use it, name its number:
+          ssh covey@PI settings APP set "ports='[{name: http, port: NUMBER}]'"
+    - files: [process.log]
       pattern: 'no such table|relation .* does not exist'
       note: |
         Its database has no tables. Name the command that creates them, which then runs before each new version:
@@ -104,6 +123,7 @@ failures:
           a file           ssh covey@PI files APP put PATH < FILE; ssh covey@PI start APP
           a setup command  ssh covey@PI run APP COMMAND; ssh covey@PI start APP
 
+port-in-use: [{files: [process.log], pattern: '[Aa]ddress (already )?in use'}]
 has-outdated-packages:
   - {files: [build.log], pattern: 'Failed (building wheel|to build)|metadata-generation-failed|subprocess-exited-with-error|ResolutionImpossible|No matching distribution'}
   - {files: [process.log], pattern: 'ImportError: cannot import name|AttributeError: module .(collections|inspect|asyncio|ssl|time)|No module named .[a-z0-9_.]*six\.moves|cannot set .is_timeout'}

@@ -213,38 +213,6 @@ static bool sets_field(const struct assignment *a, const char *name)
            text_equals(a->setting.keys[SETTING_FIELD], name);
 }
 
-/* A fixed port that both workloads have, or 0. */
-static unsigned find_shared_port(const struct desired_workload *a, const struct desired_workload *b)
-{
-    for (const struct desired_port *port = a->ports; port < a->ports + a->port_count; port++)
-        for (size_t i = 0; i < b->port_count; i++)
-            if (port->port != 0 && port->port == b->ports[i].port && port->udp == b->ports[i].udp)
-                return port->port;
-    return 0;
-}
-
-/* On one Pi the second workload gets another port, which its program may ignore. */
-static void warn_of_shared_ports(const struct request *r, const char *name)
-{
-    const struct desired_workload *w = NULL;
-    struct desired *next = NULL;
-    struct err ignored; /* the commit reports it */
-
-    if (apps_check_files(r->before, r->files, false, &next, &ignored) == ERR_NONE)
-        w = desired_workload(next, name);
-    for (size_t i = 0; w != NULL && i < next->workload_count; i++) {
-        const struct desired_workload *other = &next->workloads[i];
-
-        if (other != w && find_shared_port(w, other) != 0)
-            fprintf(stderr,
-                    VERDICT_PREFIX "warning: %s has port %u too. If both ignore $PORT, they cannot "
-                                   "run on one Pi, not even while the other Pi is off. Give one of "
-                                   "them another port, by its variable or in processes.web\n",
-                    other->name, find_shared_port(w, other));
-    }
-    desired_free(next);
-}
-
 /* A new package restarts no workload, but a program finds its libraries and extensions only when it
  * starts. Returns the exit status. */
 static int restart_for_packages(const struct request *r, const struct assignment *a)
@@ -285,9 +253,6 @@ static int commit_request(const struct context *context, struct request *r, cons
             change.is_for_routes = false;
     if (rc != ERR_NONE || edit_settings(r, r->before, &err) != ERR_NONE)
         return fail(&err);
-    for (size_t i = 0; i < r->count; i++)
-        if (sets_field(&r->assignments[i], "ports"))
-            warn_of_shared_ports(r, r->assignments[i].setting.keys[SETTING_OBJECT]);
     status = change_deploy(context, &change);
     if (status == 0)
         first_push_print_note(r->desired, r->app);

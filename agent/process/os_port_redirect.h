@@ -1,0 +1,25 @@
+/* Gives a program another port than the one that it binds, so that two with one fixed port can
+ * share a node. The kernel does that, by a BPF program on the process's cgroup. So it works for
+ * statically linked programs, outlasts agentd, and costs nothing for each packet. */
+#ifndef COVEY_PROCESS_OS_PORT_REDIRECT_H
+#define COVEY_PROCESS_OS_PORT_REDIRECT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/base/err.h"
+
+#define OS_PORT_REDIRECTS_MAX 8
+
+struct os_port_redirect {
+    uint16_t declared, given;
+};
+
+/* Replaces the redirects of the cgroup v2 at @group. Errors: ERR_IO. */
+int os_port_redirect_set(const char *group, const struct os_port_redirect *redirects, size_t count,
+                         struct err *err);
+
+/* Removes them. The group need not have any, and need not exist. */
+void os_port_redirect_clear(const char *group);
+
+#endif
