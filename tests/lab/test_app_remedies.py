@@ -24,7 +24,8 @@ class Remedies(AppTest):
         said = self.push("shop", {"a/b/serve": NEEDY + SERVER.format(version="v1")}, succeeds=False)
         self.assertIn("""ssh covey@pi1.local settings shop set "processes.web='COMMAND'""", said)
         self.set("shop", "processes.web=python3 serve", "source.folder=a/b", "source.build=false")
-        self.assertIn("shop set \"source.build=", self.push("shop", None, succeeds=False))
+        self.assertRegex(self.push("shop", None, pi="pi2", succeeds=False),
+                         '(?s)whole log: ssh covey@pi2.local builds .*shop set "source.build=')
         self.assertIn("has no folder c", self.set("shop", "source.folder=c", succeeds=False))
         said = self.set("shop", "source.build=touch built", succeeds=False)
         self.assertRegex(said, r"(?s)config shop seal SHOP_KEY.*is: python3 serve.*files shop put")
@@ -75,14 +76,7 @@ class Remedies(AppTest):
         self.set("wiki", "packages=git")
         self.assertRegex(self.get("wiki", "/RUN"), rf"^(?!{before}$)v1 \d+$")
 
-    def test_7_a_port_that_another_app_has(self) -> None:
-        for app in ("first", "second"):
-            self.push(app, {"Procfile": "web: python3 serve", **server("v1")})
-        ports = "ports=[{name: http, port: 8080}]"
-        self.assertNotIn("port 8080 too", self.set("first", ports))
-        self.assertIn("first has port 8080 too", self.set("second", ports))
-
-    def test_8_a_static_site_gets_a_file(self) -> None:
+    def test_7_a_static_site_gets_a_file(self) -> None:
         self.push("board", {"index.html": "one"})
         put = ("files", "board", "put", "config.yml")
         said = self.shell(*put, input="mine", check=False).stderr

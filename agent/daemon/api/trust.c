@@ -99,11 +99,11 @@ void api_get_repository(struct api *api, struct http_request *request)
 
     status_free(status);
     api_reply_json(request,
-                   json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:b}", "apiVersion", API_VERSION,
+                   json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:b, s:s}", "apiVersion", API_VERSION,
                              "kind", "Repository", "path", repo->path, "branch", repo->branch,
                              "mustBeSigned", (int)git_is_strict(repo), "pulls",
                              (int)remotes_are_read_only(&api->repository->remotes), "diskFailed",
-                             (int)has_failed));
+                             (int)has_failed, "node", api->self->name));
 }
 
 /* Builds the commit that reverts the branch to a revision. agentctl signs it and posts it back. */

@@ -105,7 +105,8 @@ static int receive_app(const struct context *context, const json_t *repository, 
     if (rc != ERR_NONE)
         return rc;
     if (realpath("/proc/self/exe", self) == NULL || setenv("COVEY_AGENTCTL", self, 1) != 0 ||
-        setenv("COVEY_SOCKET", context->socket, 1) != 0 || setenv(APP_VARIABLE, app, 1) != 0)
+        setenv("COVEY_SOCKET", context->socket, 1) != 0 || setenv(APP_VARIABLE, app, 1) != 0 ||
+        setenv(LOGIN_VARIABLE, member_string(repository, "node"), 1) != 0)
         return err_errno(err, ERR_IO, errno, "run git");
     status = os_push_git(argv);
     apps_leave_repository(&repo, in_use);

@@ -7,6 +7,7 @@
 #include "proto/base/id.h"
 #include "tools/agentctl/deploy/builds.h"
 #include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define FAILURE_LINES 30 /* of a log, in the output of git push */
 #define ID_PREFIX_MIN 4
@@ -168,7 +169,7 @@ static bool has_failed(const json_t *item, const char *workload)
 }
 
 void builds_print_failure(const struct context *context, const char *node, const char *workload,
-                          const char *prefix, struct text *output)
+                          const char *prefix, const char *shown_build, struct text *output)
 {
     json_t *list = fetch_list(context, node, NULL), *log;
     const json_t **items = sort_items(list);
@@ -178,9 +179,10 @@ void builds_print_failure(const struct context *context, const char *node, const
         i++;
     log = items != NULL && items[i] != NULL ? fetch_log(context, items[i], NULL) : NULL;
     if (log != NULL) {
-        print_last_lines(member_string(log, "log"), prefix);
+        if (!member_is(items[i], "id", shown_build))
+            print_last_lines(member_string(log, "log"), prefix);
         text_put(output, "%s", member_string(log, "log"));
-        fprintf(stderr, "%sthe whole log: agentctl builds %.8s --node %s\n", prefix,
+        fprintf(stderr, "%sthe whole log: %s builds %.8s --node %s\n", prefix, suggest_program(),
                 member_string(items[i], "id"), node);
         fprintf(stderr, "%sto try it again unchanged: git commit --allow-empty, and push\n",
                 prefix);

@@ -14,6 +14,7 @@
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/status_poll.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
 #define AWAY_MS 10000    /* the agent may be unreachable so long, as during its restart */
@@ -128,7 +129,7 @@ static void report_node(struct progress *p, const json_t *status, const char *no
             is_replaced |=
                 member_is(install, "node", node) || !member_is(holdup, "why", "Building");
     }
-    if (!is_replaced && !(p->is_brief && is_usual_holdup(holdup)))
+    if (!is_replaced && !(p->app != NULL && is_usual_holdup(holdup)))
         report_once(p, node, reason, true);
 }
 
@@ -251,8 +252,8 @@ void progress_print_pending(const char *commit, const char *why)
     fprintf(stderr,
             VERDICT_PREFIX VERDICT_PENDING_TEXT
             "%s\n" VERDICT_PREFIX
-            "the push is pending; to wait for it: agentctl wait healthy commit=%.10s\n",
-            why, commit);
+            "the push is pending; to wait for it: %s wait healthy commit=%.10s\n",
+            why, suggest_program(), commit);
 }
 
 /* Why a changed workload runs nowhere, if a node is away and the live ones have done their part.
@@ -296,8 +297,8 @@ static void print_set_aside(const struct progress *p, const json_t *status)
         fprintf(stderr,
                 VERDICT_PREFIX VERDICT_PENDING_TEXT
                 "another Pi got a push to %s at the same time, and this one is set aside. "
-                "See agentctl status\n",
-                app);
+                "See %s status\n",
+                app, suggest_program());
 }
 
 static void print_verdict(struct progress *p, const json_t *status)
@@ -319,7 +320,8 @@ static void print_verdict(struct progress *p, const json_t *status)
     } else if (p->verdict == VERDICT_SET_ASIDE) {
         print_set_aside(p, status);
     } else {
-        verdict_print_failure(p->context, p->record, VERDICT_PREFIX);
+        verdict_print_failure(p->context, p->record, VERDICT_PREFIX,
+                              build_output_shown_failure(p->builds));
     }
 }
 
@@ -350,13 +352,13 @@ static bool fetch_record(struct progress *p, const json_t *status, struct err *e
     return true;
 }
 
-/* A brief push says what goes on, and not what is missing, while the wait is of the usual kind. */
+/* The change of one app says what goes on, and not what is missing, while its wait is usual. */
 static const char *describe_wait(const struct progress *p)
 {
     const json_t *wait = json_object_get(p->record, "waitsFor");
     const char *message = member_string(wait, "message"), *colon = strchr(message, ':');
 
-    if (!p->is_brief)
+    if (p->app == NULL)
         return message;
     if (member_is(wait, "code", "NotReady") && may_be_starting(p))
         return "it is starting";
@@ -417,6 +419,9 @@ static const char *report_open(struct progress *p, const json_t *status, bool *h
         member_is(p->record, "state", "waiting") || member_is(p->record, "state", "building");
     const char *running = member_string(verdict_find_state(status, self), "commit");
     const char *reason = find_awaited(p, status);
+    /* An app waits at a gate while its new database is being checked. */
+    bool may_wait_for_own_app =
+        p->app != NULL && json_array_size(json_object_get(p->record, "apps")) > 1;
 
     *held = holder != NULL || is_at_gate;
     if (*held)
@@ -430,8 +435,8 @@ static const char *report_open(struct progress *p, const json_t *status, bool *h
     p->awaited_looks = reason != NULL ? p->awaited_looks + 1 : 0;
     if (p->awaited_looks >= AWAITED_LOOKS)
         return reason;
-    /* One app of the commit may wait for another that is being checked. */
-    if (member_is(p->record, "state", "checking") || strcmp(running, p->commit) == 0)
+    if (member_is(p->record, "state", "checking") || may_wait_for_own_app ||
+        strcmp(running, p->commit) == 0)
         report_apps(p, status, running);
     reason = *held ? NULL : report_port(p, status); /* at a gate, it is about an earlier push */
     if (reason == NULL)
@@ -523,7 +528,8 @@ enum verdict progress_follow_app(const struct context *context, const char *comm
 {
     /* An entry of the catalogue may have many workloads, which get ready one by one. */
     bool is_add = context->line != NULL && text_equals(context->line->name, "add");
-    struct progress p = {.context = context, .earlier = "", .app = app, .is_brief = !is_add};
+    bool is_brief = !is_add || option_given(context, "--for");
+    struct progress p = {.context = context, .earlier = "", .app = app, .is_brief = is_brief};
 
     return follow_push(&p, commit, seconds);
 }

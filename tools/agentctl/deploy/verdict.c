@@ -12,6 +12,7 @@
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/repeats.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define LOG_LINES 15      /* of the version that failed */
 #define LOG_COMPARED 300  /* lines among which repeated ones are looked for */
@@ -281,8 +282,8 @@ static void print_outcome(const struct context *context, const json_t *status, c
     char rest[ERR_TEXT_MAX];
 
     if (json_object_get(record, "waitsFor") != NULL) {
-        fprintf(stderr, "%scommit %.10s is being rolled back: see agentctl status\n", prefix,
-                commit);
+        fprintf(stderr, "%scommit %.10s is being rolled back: see %s status\n", prefix, commit,
+                suggest_program());
         return;
     }
     if (runs[0] == '\0')
@@ -333,25 +334,25 @@ static void warn_of_silent_nodes(const json_t *status, const char *commit, const
 
 /* Appends the log of what has failed to @output. */
 static void print_cause(const struct context *context, const json_t *record, const char *label,
-                        const char *prefix, struct text *output)
+                        const char *prefix, const char *shown_build, struct text *output)
 {
     const json_t *cause = json_object_get(record, "cause");
 
     if (member_string(cause, "message")[0] != '\0')
         fprintf(stderr, "%s%s%s\n", prefix, label, member_string(cause, "message"));
     else
-        fprintf(stderr,
-                "%s%sthe changes of commit %.10s were not ready in time: see agentctl events\n",
-                prefix, label, member_string(record, "commit"));
+        fprintf(stderr, "%s%sthe changes of commit %.10s were not ready in time: see %s events\n",
+                prefix, label, member_string(record, "commit"), suggest_program());
     print_log(context, cause, prefix, output);
     if (member_is(cause, "code", "Build"))
         builds_print_failure(context, member_string(cause, "node"),
-                             member_string(cause, "workload"), prefix, output);
+                             member_string(cause, "workload"), prefix, shown_build, output);
     print_earlier(context, record, prefix);
     failed_data_print(context, record, prefix);
 }
 
-void verdict_print_failure(const struct context *context, const json_t *record, const char *prefix)
+void verdict_print_failure(const struct context *context, const json_t *record, const char *prefix,
+                           const char *shown_build)
 {
     json_t *status = client_get(context, "/v1/status", NULL);
     const json_t *cause = json_object_get(record, "cause");
@@ -371,14 +372,14 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
                 prefix, commit, member_string(record, "replacedBy"), member_string(record, "app"));
         break;
     case VERDICT_UNHEALTHY:
-        print_cause(context, record, VERDICT_UNHEALTHY_TEXT, prefix, &output);
+        print_cause(context, record, VERDICT_UNHEALTHY_TEXT, prefix, shown_build, &output);
         fprintf(stderr,
-                "%scommit %.10s stays applied, and may still become ready. See agentctl status, "
+                "%scommit %.10s stays applied, and may still become ready. See %s status, "
                 "and push a fix\n",
-                prefix, commit);
+                prefix, commit, suggest_program());
         break;
     default:
-        print_cause(context, record, VERDICT_FAILED_TEXT, prefix, &output);
+        print_cause(context, record, VERDICT_FAILED_TEXT, prefix, shown_build, &output);
         if (member_true(record, "current"))
             print_outcome(context, status, record, prefix);
         warn_of_silent_nodes(status, commit, prefix);

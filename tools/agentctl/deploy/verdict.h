@@ -53,8 +53,9 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
 
 /* Prints to standard error why the commit has failed, the last log lines of what failed, and what
  * runs now. Each line begins with @prefix, and the first goes on with VERDICT_FAILED_TEXT, or with
- * VERDICT_UNHEALTHY_TEXT if the commit stays applied. */
-void verdict_print_failure(const struct context *context, const json_t *record, const char *prefix);
+ * VERDICT_UNHEALTHY_TEXT if the commit stays applied. @shown_build is as in builds.h. */
+void verdict_print_failure(const struct context *context, const json_t *record, const char *prefix,
+                           const char *shown_build);
 
 /* ---- the output of a push: progress.c ---- */
 

@@ -164,7 +164,7 @@ static int report_failure(const struct context *context, const struct condition 
         failed = verdict_fetch(context, status, later, &err);
     has_failed = verdict_has_failed(verdict_read(failed));
     if (has_failed)
-        verdict_print_failure(context, failed, "agentctl: ");
+        verdict_print_failure(context, failed, "agentctl: ", "");
     json_decref(failed);
     if (has_failed)
         return err_exit_status(ERR_DEGRADED);

@@ -9,6 +9,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/stored_points.h"
+#include "tools/agentctl/lib/suggest.h"
 
 static bool has_failed(const json_t *record)
 {
@@ -35,18 +36,21 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
     fprintf(out, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
             name, folder->node);
     if (copy != NULL)
-        fprintf(out, "The newest copy from before is on %s: agentctl data restore %s %s\n",
-                copy->node, name, copy->id);
+        fprintf(out, "The newest copy from before is on %s: %s data restore %s %s\n", copy->node,
+                suggest_program(), name, copy->id);
     else if (folder->before_update || folder->copies != NULL)
-        fprintf(out, "No copy from before is known: see agentctl data list %s\n", name);
+        fprintf(out, "No copy from before is known: see %s data list %s\n", suggest_program(),
+                name);
     else
-        fprintf(out, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
-                     "before each update; a pushed app gets that from agentctl protect\n");
+        fprintf(out,
+                "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
+                "before each update; a pushed app gets that from %s protect\n",
+                suggest_program());
     if (first != NULL && first != copy)
         fprintf(out,
                 "%searlier versions have failed on that folder too. The copy from before the first "
-                "of them is on %s: agentctl data restore %s %s\n",
-                prefix, first->node, name, first->id);
+                "of them is on %s: %s data restore %s %s\n",
+                prefix, first->node, suggest_program(), name, first->id);
 }
 
 /* The labels of the stored restore points of @app (points/timeline.h), the newest first. */
@@ -142,8 +146,8 @@ void failed_data_print(const struct context *context, const json_t *record, cons
             print_folder(stderr, folder, prefix);
     }
     if (member_true(record, "ranOnMoreData"))
-        fprintf(stderr, "%sit has run on more folders than its record holds: see agentctl data\n",
-                prefix);
+        fprintf(stderr, "%sit has run on more folders than its record holds: see %s data\n", prefix,
+                suggest_program());
     listing_free(&list);
     json_decref(named);
 }

@@ -151,21 +151,24 @@ static int become_command(const struct context *context, const struct access_row
 
     if (row->follows)
         end_with_connection();
-    if (realpath("/proc/self/exe", self) != NULL && setenv(LOGIN_VARIABLE, "1", 1) == 0 &&
+    if (realpath("/proc/self/exe", self) != NULL &&
         setenv("COVEY_SOCKET", context->socket, 1) == 0 && unsetenv("COVEY_HOST") == 0)
         execv(self, argv);
     return err_errno(err, ERR_IO, errno, "run agentctl");
 }
 
-static int read_signatures(const struct context *context, bool *are_needed, struct err *err)
+static int begin_login(const struct context *context, bool *needs_signatures, struct err *err)
 {
     json_t *repository = client_get(context, "/v1/repository", err);
+    int rc = ERR_NONE;
 
     if (repository == NULL)
         return err->code;
-    *are_needed = !json_is_false(json_object_get(repository, "mustBeSigned"));
+    *needs_signatures = !json_is_false(json_object_get(repository, "mustBeSigned"));
+    if (setenv(LOGIN_VARIABLE, member_string(repository, "node"), 1) != 0)
+        rc = err_errno(err, ERR_IO, errno, "run agentctl");
     json_decref(repository);
-    return ERR_NONE;
+    return rc;
 }
 
 int login_serve(const struct context *context, const struct access_key *key, int count,
@@ -184,7 +187,7 @@ int login_serve(const struct context *context, const struct access_key *key, int
         count--;
         words++;
     }
-    if (read_signatures(context, &request.needs_signatures, &err) != ERR_NONE)
+    if (begin_login(context, &request.needs_signatures, &err) != ERR_NONE)
         return fail(&err);
     wants_help = count == 0 || text_list_has(help_words, words[0]);
     if (wants_help && count <= 1)

@@ -2,10 +2,10 @@
 #ifndef COVEY_AGENTCTL_SHELL_OS_LOGIN_H
 #define COVEY_AGENTCTL_SHELL_OS_LOGIN_H
 
+#include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/shell/access.h"
 
 #define LOGIN_WORDS_MAX 256
-#define LOGIN_VARIABLE "COVEY_SSH_LOGIN" /* set for the command, whose reader has no agentctl */
 
 /* Returns the exit status, unless the command has replaced this process. */
 int login_serve(const struct context *context, const struct access_key *key, int count,

@@ -19,6 +19,7 @@ struct build_output {
     json_t *followed;             /* by the build's id: the offset in its log, until it has ended */
     char node[NODE_NAME_MAX + 1]; /* whose logs are shown; "": none so far */
     char last[PATH_SIZE];         /* the id of the build that printed last */
+    bool has_last_failed;
     mono_t due;
 };
 
@@ -107,6 +108,8 @@ static void follow_build(struct build_output *output, const json_t *build, struc
 
     while (put_part(output, build, &offset, out))
         ;
+    if (strcmp(output->last, id) == 0)
+        output->has_last_failed = member_is(build, "state", "failed");
     if (member_is(build, "state", "building"))
         json_object_set_new(output->followed, id, json_integer(offset));
     else
@@ -170,4 +173,9 @@ void build_output_poll(struct build_output *output, const json_t *status, const 
             poll_node(output, record, member_string(node, "name"), out))
             return;
     }
+}
+
+const char *build_output_shown_failure(const struct build_output *output)
+{
+    return output != NULL && output->has_last_failed ? output->last : "";
 }

@@ -17,4 +17,7 @@ void build_output_free(struct build_output *output);
 void build_output_poll(struct build_output *output, const json_t *status, const json_t *record,
                        struct text *out);
 
+/* The id of the failed build with whose last line the output ends, or "". */
+const char *build_output_shown_failure(const struct build_output *output);
+
 #endif

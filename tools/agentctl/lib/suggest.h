@@ -1,0 +1,11 @@
+/* How a suggested command begins. Somebody who has come through the login covey has no agentctl. */
+#ifndef COVEY_AGENTCTL_LIB_SUGGEST_H
+#define COVEY_AGENTCTL_LIB_SUGGEST_H
+
+/* That login sets it to its node's name, for a command and for the hooks of an app's push. */
+#define LOGIN_VARIABLE "COVEY_SSH_LOGIN"
+
+/* "ssh covey@pi2.local" or "agentctl". Use it only for the commands that the login has. */
+const char *suggest_program(void);
+
+#endif
