@@ -105,9 +105,11 @@ class Points(PointsTest):
         self.assertIn("No such file", self.inside("blog", 'cat "$HOME/note"'))
         self.assertEqual(self.state(), ["b"] * 3)
 
-        said = self.points("restore", "shop", self.a, "--file", "note", pi="pi2")
-        self.assertEqual(self.inside("shop", 'cd; touch note; cat note other'), "a\nkept")
-        self.shell(*advice(said))
+        for pi in ("pi1", "pi2"):  # on one of them, the files are apart from the database
+            self.shell("data", "move", "shop", pi, check=pi == "pi2")
+            said = self.points("restore", "shop", self.a, "--file", "note", pi="pi2")
+            self.assertEqual(self.inside("shop", 'cd; touch note; cat note other'), "a\nkept")
+            self.shell(*advice(said))
         repeated = "back to that time before"
         self.assertNotIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))
         self.assertIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))

@@ -226,23 +226,32 @@ static int fetch_snapshot(const struct call *call, const struct survey *survey, 
 }
 
 /* A Pi that needs signatures loads no dump for another, so the owner chooses the Pi there. */
-static bool stays_here(const struct context *context)
+static bool stays_here(const struct context *context, bool is_one_file)
 {
     json_t *repository = client_get(context, "/v1/repository", NULL);
     bool needs_signatures = member_true(repository, "mustBeSigned");
 
     json_decref(repository);
-    return needs_signatures && !option_given(context, "--file");
+    return needs_signatures && !is_one_file;
 }
 
 /* Beside the first database, its three dumps need not cross the network. Only the node of the files
  * can replace one of them. */
-static const char *choose_job_node(const struct context *context, const struct timeline *timeline)
+static const char *choose_job_node(const struct timeline *timeline, bool is_one_file)
 {
-    for (size_t i = 0; i < timeline->part_count && !option_given(context, "--file"); i++)
+    for (size_t i = 0; i < timeline->part_count && !is_one_file; i++)
         if (!part_is_folder(&timeline->parts[i]))
             return timeline->parts[i].item.node;
     return timeline->part_count > 0 ? timeline->parts[0].item.node : "";
+}
+
+/* The point that undoes the restore of one file has only that file. */
+static bool restores_one_file(const struct timeline *timeline, const json_t *order)
+{
+    const struct point *point = timeline_find(timeline, member_string(order, "point"));
+
+    return json_object_get(order, "file") != NULL ||
+           (point != NULL && json_object_get(point->label, "file") != NULL);
 }
 
 static int prepare_order(const struct call *call, const char *target, json_t *order,
@@ -252,6 +261,7 @@ static int prepare_order(const struct call *call, const char *target, json_t *or
     const char *node;
     json_t *states = NULL;
     int rc = survey_read(call->context, call->app, &survey, err);
+    bool is_one_file = restores_one_file(&survey.timeline, order);
 
     if (rc == ERR_NONE)
         rc = fetch_snapshot(call, &survey, order, err);
@@ -259,8 +269,9 @@ static int prepare_order(const struct call *call, const char *target, json_t *or
         rc = survey_read(call->context, target, &survey, err);
     if (rc == ERR_NONE)
         rc = points_ask(call->context, "state", target, json_object(), &states, err);
-    node = choose_job_node(call->context, &survey.timeline);
-    if (rc == ERR_NONE && json_object_get(states, node) != NULL && !stays_here(call->context))
+    node = choose_job_node(&survey.timeline, is_one_file);
+    if (rc == ERR_NONE && json_object_get(states, node) != NULL &&
+        !stays_here(call->context, is_one_file))
         json_object_set_new(order, "node", json_string(node));
     json_decref(states);
     survey_free(&survey);
