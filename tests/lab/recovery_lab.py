@@ -11,7 +11,6 @@ import flock
 import restic_key
 from app_lab import AppTest, Done
 from flock import eventually, fixture, run
-from offsite_lab import block
 
 LABEL = f"covey{os.getpid()}"
 
@@ -35,10 +34,11 @@ def digest_files(folder: Path) -> set[tuple[Path, str]]:
             for path in folder.rglob("*") if path.is_file()}
 
 
-def type_from_manual(test: AppTest, heading: str, **options: object) -> Done:
-    """The first command after this heading."""
-    line = block(heading, page="offsite-backups").splitlines()[0].replace("BACKUP", LABEL)
-    return test.shell(*shlex.split(line.partition("ssh covey@pi1.local ")[2]), **options)
+def type_from_manual(test: AppTest, verb: str, **options: object) -> Done:
+    """The guide's first command that begins with @verb."""
+    guide = (flock.ROOT / "docs/guides/offsite-backups.md").read_text()
+    line = re.search(f"ssh covey@pi1.local ({verb}.*)", guide)[1]
+    return test.shell(*shlex.split(line.replace("BACKUP", LABEL)), **options)
 
 
 def rebuild(test: AppTest, names: tuple[str, ...] = ("pi1", "pi2"),

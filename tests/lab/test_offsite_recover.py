@@ -45,7 +45,7 @@ class Recover(LinkTest):
         self.refuses("that is no destination", "add offsite E:/")
         self.refuses("Run this on pi1", f"add offsite usb:{LABEL}", pi="pi2")
         head = self.in_cluster("rev-parse", "main")
-        sheet = type_from_manual(self, "Set it up").stdout
+        sheet = type_from_manual(self, "add offsite").stdout
         cheapen_key(self.disk / "covey", sheet)
         self.assertEqual(self.shell("add", "offsite").stdout, sheet)
         self.assertEqual(self.in_cluster("rev-parse", "main~1"), head)
@@ -93,11 +93,11 @@ class Recover(LinkTest):
         self.check_refusals(sheet)
 
         from_windows = "\ufeff" + sheet.replace("\n", "\r\n")
-        done = type_from_manual(self, "After a fire", input=from_windows, timeout=BACKUP_S)
+        done = type_from_manual(self, "offsite recover", input=from_windows, timeout=BACKUP_S)
         self.assertIn("redis-notes.0 is on cellar", done.stderr)
         self.check_apps()
         self.assertIn("nothing is left to do",
-                      type_from_manual(self, "After a fire", input=sheet).stdout)
+                      type_from_manual(self, "offsite recover", input=sheet).stdout)
 
         eventually(lambda: "off-site backup is complete" in self.shell("events").stdout,
                    self.pi1.headline, BACKUP_S)
