@@ -90,6 +90,7 @@ class Faults(PointsTest):
         ssh = self.begin_waiting_restore()
         self.flock.power_on(self.pi2)
         eventually((self.pi2.state / "data/points/shop.hold").exists, "pi2 has no hold", 120)
+        eventually(lambda: self.pi2.app("shop"), "pi2 has not loaded its commit")
         self.assertFalse(any(self.pids("shop")))
         self.ask("ALTER DATABASE app_shop CONNECTION LIMIT -1")
         self.assertEqual(ssh.wait(), 0)
