@@ -86,6 +86,12 @@ class Remedies(AppTest):
         self.expect("board", "/", "two")
         self.assertEqual(self.get("board", "/config.yml"), "mine")
 
+    def test_8_start_tries_a_first_push_again_whose_settings_came_before_it(self) -> None:
+        self.set("bot", "processes.web=null", "processes.worker=cat token && exec sleep infinity")
+        self.push("bot", {"README": "It needs the file token."}, succeeds=False)
+        self.shell("files", "bot", "put", "token", input="abc\n")
+        self.assertIn("covey: ready:", self.shell("start", "bot").stderr)
+
 
 if __name__ == "__main__":
     flock.main()

@@ -59,6 +59,15 @@ bool verdict_has_app(const json_t *record, const char *app)
     return listing_has_name(json_object_get(record, "apps"), app);
 }
 
+bool verdict_has_earlier_version(const json_t *status, const json_t *record)
+{
+    const json_t *workloads = json_object_get(status, "apps");
+
+    /* The revision before an app's first push has only its settings. */
+    return member_string(record, "runs")[0] != '\0' &&
+           member_find(workloads, "app", member_string(record, "app")) != NULL;
+}
+
 bool verdict_has_failed(enum verdict verdict)
 {
     return verdict == VERDICT_ROLLED_BACK || verdict == VERDICT_UNDONE ||
@@ -223,13 +232,16 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
     return has_lines;
 }
 
-static void print_log(const struct context *context, const json_t *failure, const char *prefix,
-                      struct text *output)
+static void print_log(const struct context *context, const json_t *status, const json_t *record,
+                      const char *prefix, struct text *output)
 {
+    const json_t *failure = json_object_get(record, "cause");
     const char *log = member_string(failure, "log");
     /* No older version writes to the log of a release step, which has ended and so has flushed. */
     bool is_step = text_ends_with(log, ".release");
-    int64_t until = is_step ? INT64_MAX : member_time(failure, "until");
+    bool is_first =
+        name_valid(member_string(record, "app")) && !verdict_has_earlier_version(status, record);
+    int64_t until = is_step || is_first ? INT64_MAX : member_time(failure, "until");
 
     if (log[0] != '\0' && !member_is(failure, "code", "Start") &&
         !quote_log(context, log, member_string(failure, "node"), member_time(failure, "since"),
@@ -269,9 +281,8 @@ static void print_outcome(const struct context *context, const json_t *status, c
     const json_t *own =
         verdict_find_state(status, member_string(json_object_get(status, "self"), "name"));
     const char *commit = member_string(record, "commit"), *app = member_string(record, "app");
-    /* The revision before an app's first push has only its settings. */
-    bool has_workloads = member_find(json_object_get(status, "apps"), "app", app) != NULL;
-    const char *previous = has_workloads ? member_string(record, "runs") : "";
+    const char *previous =
+        verdict_has_earlier_version(status, record) ? member_string(record, "runs") : "";
     const char *runs = name_valid(app) ? previous : member_string(own, "commit");
     bool was_applied = member_true(record, "applied");
     /* While a commit waits at a gate, the reason is about that one. */
@@ -333,8 +344,9 @@ static void warn_of_silent_nodes(const json_t *status, const char *commit, const
 }
 
 /* Appends the log of what has failed to @output. */
-static void print_cause(const struct context *context, const json_t *record, const char *label,
-                        const char *prefix, const char *shown_build, struct text *output)
+static void print_cause(const struct context *context, const json_t *status, const json_t *record,
+                        const char *label, const char *prefix, const char *shown_build,
+                        struct text *output)
 {
     const json_t *cause = json_object_get(record, "cause");
 
@@ -343,7 +355,7 @@ static void print_cause(const struct context *context, const json_t *record, con
     else
         fprintf(stderr, "%s%sthe changes of commit %.10s were not ready in time: see %s events\n",
                 prefix, label, member_string(record, "commit"), suggest_program());
-    print_log(context, cause, prefix, output);
+    print_log(context, status, record, prefix, output);
     if (member_is(cause, "code", "Build"))
         builds_print_failure(context, member_string(cause, "node"),
                              member_string(cause, "workload"), prefix, shown_build, output);
@@ -372,14 +384,14 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
                 prefix, commit, member_string(record, "replacedBy"), member_string(record, "app"));
         break;
     case VERDICT_UNHEALTHY:
-        print_cause(context, record, VERDICT_UNHEALTHY_TEXT, prefix, shown_build, &output);
+        print_cause(context, status, record, VERDICT_UNHEALTHY_TEXT, prefix, shown_build, &output);
         fprintf(stderr,
                 "%scommit %.10s stays applied, and may still become ready. See %s status, "
                 "and push a fix\n",
                 prefix, commit, suggest_program());
         break;
     default:
-        print_cause(context, record, VERDICT_FAILED_TEXT, prefix, shown_build, &output);
+        print_cause(context, status, record, VERDICT_FAILED_TEXT, prefix, shown_build, &output);
         if (member_true(record, "current"))
             print_outcome(context, status, record, prefix);
         warn_of_silent_nodes(status, commit, prefix);

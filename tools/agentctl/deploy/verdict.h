@@ -51,6 +51,9 @@ void verdict_put_log_line(const char *prefix, const char *at, const char *end, s
 bool verdict_print_log(const struct context *context, const char *log, const char *node,
                        int64_t since, int64_t until, const char *prefix);
 
+/* Whether the app of @record had a version to go back to. */
+bool verdict_has_earlier_version(const json_t *status, const json_t *record);
+
 /* Prints to standard error why the commit has failed, the last log lines of what failed, and what
  * runs now. Each line begins with @prefix, and the first goes on with VERDICT_FAILED_TEXT, or with
  * VERDICT_UNHEALTHY_TEXT if the commit stays applied. @shown_build is as in builds.h. */

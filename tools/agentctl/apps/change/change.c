@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/deploy/verdict.h"
@@ -312,17 +313,29 @@ int change_await_open(const struct context *context, const char *app, bool *was_
     return follow_last_change(context, app, &last);
 }
 
-/* A later push may be open or have failed, although the settings have passed. */
+static bool has_manifest(const json_t *commit, const char *app)
+{
+    char path[DESIRED_PATH_MAX];
+
+    generated_path(app, path);
+    return json_object_get(json_object_get(commit, "files"), path) != NULL;
+}
+
+/* A later push may be open or have failed, although the settings have passed. Those from before an
+ * app's first push have passed with nothing to run, which does not count. */
 static int find_last_setting(const struct context *context, const struct file_change *change,
                              struct last_change *last, struct err *err)
 {
     json_t *good = NULL;
     int rc = find_last_change(context, change->app, last, err);
+    bool is_first_push;
 
     if (rc != ERR_NONE || last->state == LAST_PASSED || last->good[0] == '\0')
         return rc;
     rc = fetch_files(context, last->good, &good, err);
-    if (rc == ERR_NONE && file_sets_agree_in_settings(good, change->before, change->app))
+    is_first_push = has_manifest(change->before, change->app) && !has_manifest(good, change->app);
+    if (rc == ERR_NONE && !is_first_push &&
+        file_sets_agree_in_settings(good, change->before, change->app))
         last->state = LAST_PASSED;
     json_decref(good);
     return rc;

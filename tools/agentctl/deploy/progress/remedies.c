@@ -4,17 +4,9 @@
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
+#include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/manifest/link_advice.h"
 #include "tools/agentctl/manifest/recipe.h"
-
-static bool has_earlier_version(const json_t *status, const json_t *record)
-{
-    const json_t *workloads = json_object_get(status, "apps");
-
-    /* The revision before an app's first push has only its settings. */
-    return member_string(record, "runs")[0] != '\0' &&
-           member_find(workloads, "app", member_string(record, "app")) != NULL;
-}
 
 void remedies_print(const struct context *context, const json_t *status, const json_t *record,
                     const char *log, const char *prefix)
@@ -25,7 +17,7 @@ void remedies_print(const struct context *context, const json_t *status, const j
     struct text notes = {0}, lines = {0};
     json_t *branch, *files, *evidence;
 
-    if (!name_valid(app) || has_earlier_version(status, record))
+    if (!name_valid(app) || verdict_has_earlier_version(status, record))
         return;
     branch = client_get(context, "/v1/files?rev=branch", NULL);
     files = json_object_get(branch, "files");
