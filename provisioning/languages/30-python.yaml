@@ -37,6 +37,10 @@ build:
       install: |
         python -m venv "$TMPDIR/tools"
         tools=$TMPDIR/tools/bin
+  - - all: [old-pyyaml]
+      install: |
+        printf 'Cython<3\n' >"$TMPDIR/old.txt"
+        export PIP_CONSTRAINT=${PIP_CONSTRAINT:-$TMPDIR/old.txt} PIP_BUILD_CONSTRAINT=${PIP_BUILD_CONSTRAINT:-$TMPDIR/old.txt}
   - - {setting: install, install: '( \1 )'}
     - {files: [requirements.txt], install: pip install -r requirements.txt}
     # Only pip asks piwheels, whose wheels have other hashes than those in a lock file.
@@ -51,7 +55,7 @@ build:
         "$tools/pip" install uv
         "$tools/uv" sync --python .venv/bin/python --frozen --no-dev --inexact --compile-bytecode --link-mode copy
     - files: [poetry.lock]
-      when: 32-bit
+      all: [needs-pip]
       buildPackages: gcc, libc6-dev, python3-dev, libffi-dev
       install: |
         "$tools/pip" install poetry poetry-plugin-export
@@ -60,7 +64,7 @@ build:
     - files: [poetry.lock]
       install: |
         "$tools/pip" install poetry
-        "$tools/poetry" install --only main --no-root --compile
+        PYTHONWARNINGS=ignore "$tools/poetry" install --only main --no-root --compile
     - files: [Pipfile]
       install: |
         "$tools/pip" install pipenv
@@ -103,12 +107,26 @@ build:
             ! -name '*.pyc' ! -name '*.lock' -print | grep -q .
         then echo 'from *' >>"$TMPDIR/dependencies"; fi
   - - {setting: build, value: '( \1 )'}
+  - - {all: [collected-files], value: 'cp \p "$TMPDIR/committed.json"'}
   # Settings often insist on these variables, which collectstatic does not use.
   - - all: [django, {files: ["**/*.py"], except: not-the-app, pattern: 'STATIC_ROOT|django_(on_)?heroku|STORAGES?\b'}]
       value: |
         SECRET_KEY=build DJANGO_SECRET_KEY=build DATABASE_URL=sqlite://:memory: python \p collectstatic --no-input ||
           echo "collectstatic has failed, so static files may be missing"
+  # Its author may have collected files whose sources are not in the repository, and the new list lacks those.
+  - - all: [collected-files]
+      value: |
+        python -c 'import json, sys
+        old, new = (json.load(open(path)) for path in sys.argv[1:])
+        new["paths"] = {**old["paths"], **new["paths"]}
+        json.dump(new, open(sys.argv[2], "w"))' "$TMPDIR/committed.json" \p || true
+collected-files: [{files: ["**/staticfiles.json"], except: not-the-app, all: [django]}]
 django: [{files: [manage.py, "*/manage.py"], except: not-the-app, pattern: "django|DJANGO"}]
+# These versions have no wheel for today's Python, and do not compile with Cython 3. Only pip can be told so.
+old-pyyaml:
+  - {files: [requirements.txt, "requirements/*.txt"], pattern: '^[Pp]y[Yy][Aa][Mm][Ll] *[=~]= *5\.4'}
+  - {files: [poetry.lock], pattern: '^name = "[Pp]y[Yy][Aa][Mm][Ll]"[[:space:]]+version = "5\.4'}
+needs-pip: [{when: 32-bit}, old-pyyaml]
 is-package:
   - {files: [pyproject.toml], pattern: '^\[(build-system|project\.scripts|tool\.setuptools)'}
   - {files: [setup.py]}
@@ -161,6 +179,12 @@ web:
   - {files: [app.py, main.py, server.py], all: [binds-localhost], value: python \f.py, proxy: true}
   - {files: [app.py, main.py, server.py, bot.py], value: python \f.py}
   - {files: [gunicorn.conf.py], pattern: '^wsgi_app *=', value: 'gunicorn --bind $HOST:$PORT', then: gunicorn}
+  - files: ["*/wsgi.py"]
+    except: not-the-app
+    pattern: '^application *= *get_wsgi_application'
+    all: [{files: [manage.py]}]
+    value: python manage.py migrate --no-input && gunicorn \m
+    then: gunicorn
   - files: [wsgi.py, "*/wsgi.py", "src/*/wsgi.py"]
     except: not-the-app
     pattern: '^(application|app) *='
@@ -189,6 +213,12 @@ web:
     unless: [node-start]
     value: gunicorn \m:\1
     then: gunicorn
+  - all: [entry-point, bot-library]
+    unless: [node-start, may-listen]
+    install: '[ -e .venv/bin/\2 ] || pip install --use-pep517 --editable .'
+    value: '\2'
+    worker: true
+    then: worker
   - {all: [entry-point], unless: [node-start], value: '\2', then: own-commands}
 started-script:
   - files: ["Dockerfile*"]
@@ -201,6 +231,7 @@ entry-point:
     pattern: '^\[(project|tool\.poetry)\.scripts\][[:space:]]+"?([A-Za-z0-9_-]+)"? *=.*[[:space:]]($|\[)'
   - files: [setup.py]
     pattern: '(console_scripts)[^[]*\[[[:space:]]*["'']([A-Za-z0-9_-]+) *=[^]"'']*["''],?[[:space:]]*\]'
+  - {files: [setup.py], pattern: '\b(scripts) *= *\[["'']([A-Za-z0-9_-]+)["'']\]'}
 has-commands: [{files: [pyproject.toml, setup.py, setup.cfg], pattern: '^\[(project|tool\.poetry)\.scripts\]|console_scripts'}]
 own-commands: {install: '[ -e .venv/bin/\2 ] || pip install --use-pep517 --editable .'}
 usual-script:
@@ -275,6 +306,12 @@ needs-threads:
       - {files: [gunicorn.conf.py], pattern: '^(threads|worker_class)'}
       - {files: [Procfile], pattern: 'gunicorn.* (-c|--config)'}
       - {files: [Procfile], pattern: '^web', unless: [has-streams]}
+      - one-request-at-a-time
+# Its author runs it so, and it may not be safe with threads.
+one-request-at-a-time:
+  - files: ["**/uwsgi*.ini"]
+    except: not-the-app
+    unless: [has-streams, {files: ["**/uwsgi*.ini"], pattern: '^ *(threads|processes|workers|gevent) *= *([^1 ]|1[0-9])'}]
 flask:
   - files: [app.py, main.py, server.py, wsgi.py, "*.py"]
     except: not-the-app
@@ -299,6 +336,11 @@ drops-tables: [{files: ["*.py", "src/*/*.py", "*.sql", "*/*.sql"], except: not-t
 rules:
   # gunicorn touches a temporary file every second, which would wear out the card.
   - {all: [needs-threads], env: [GUNICORN_CMD_ARGS=--worker-tmp-dir /dev/shm --threads 64]}
+  - all: [one-request-at-a-time]
+    unless: [{when: processes}]
+    note: >-
+      as in \p, it serves one request at a time. If it is safe with threads, run:
+      ssh covey@PI config APP set GUNICORN_CMD_ARGS=--threads=8
   - {unless: [needs-threads], env: [GUNICORN_CMD_ARGS=--worker-tmp-dir /dev/shm]}
   - files: [app.py, main.py, server.py]
     pattern: '^(from|import) (flask|fastapi|streamlit)([ .,]|$)'

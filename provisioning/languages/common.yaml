@@ -45,8 +45,13 @@ rules:
   - all: [example-configuration]
     unless: [{when: front-end}]
     note: '\p is an example. If the app needs such a file, run after this push: ssh covey@PI files APP put PATH < FILE'
-  - all: [mentions-cron]
+  - all: [crontab]
     unless: [{when: front-end}]
+    note: |
+      \p has a scheduled job, which does not run: \3
+        ssh covey@PI settings APP set "jobs.NAME.schedule='\1'" "jobs.NAME.command='COMMAND'"
+  - all: [mentions-cron]
+    unless: [{when: front-end}, crontab]
     note: >-
       \p mentions cron. For a scheduled job, run:
       ssh covey@PI settings APP set jobs.NAME.schedule=@hourly "jobs.NAME.command='COMMAND'"
@@ -81,6 +86,10 @@ rules:
 example-configuration:
   - files: ["*config*example*", "*config*sample*", "example*config*", "sample*config*", "*settings*example*", "*settings*sample*",
             "config*.dist*", "config*template*", "config/*example*", "config/*sample*"]
+crontab:
+  - files: ["**/*crontab*", "**/cronjob*", "**/*.cron", "*/cron*/*", "*/*/cron*/*"]
+    except: not-the-app
+    pattern: '^([0-9*/,-]+( +[0-9*/,-]+){4}) +([[:print:]]+)'
 mentions-cron: [{files: ["README.m*", "readme.m*", "README.rs*"], pattern: '[Cc]ron ?(tab|job)|\* \* \* +[a-z/]'}]
 listens-on-localhost:
   - files: ["*.js", "*.mjs", "src/*.js", "src/*.ts"]

@@ -33,7 +33,12 @@ failures:
         Its packages may be too old for this Python, or for each other. To take their newest versions, and skip those that fail:
           ssh covey@PI settings APP set "source.install='grep -o ^[A-Za-z0-9][][A-Za-z0-9_.,-]* requirements.txt | xargs -n1 pip install; true'"
     - files: [process.log]
-      pattern: 'No module named .([A-Za-z0-9_]+)'
+      pattern: 'variable DJANGO_SETTINGS_MODULE|No module named .[a-z0-9_]+\.settings'
+      note: |
+        Django does not find its settings. Name their module, such as shop.settings.base for shop/settings/base.py:
+          ssh covey@PI config APP set DJANGO_SETTINGS_MODULE=MODULE
+    - files: [process.log]
+      pattern: 'No module named .([A-Za-z0-9_.]+)'
       note: |
         The module \1 is missing. If the app's list of packages lacks it, add the package that has it:
           ssh covey@PI settings APP set "source.build='pip install PACKAGE'"
@@ -49,8 +54,7 @@ failures:
     - files: [build.log, process.log]
       pattern: '(sh|line [0-9]+|: [0-9]+): (git|make|curl|ffmpeg|npm|unzip|sqlite3): (command )?not found'
       note: 'It needs \2: ssh covey@PI settings APP set packages=\2'
-    - files: [process.log]
-      pattern: '(KeyError: .|UndefinedValueError: |Set the |[Vv]ariable:? .?|[Mm]issing:? .?)([A-Z][A-Z0-9]*_[A-Z0-9_]+|TOKEN|SECRET)'
+    - all: [misses-variable]
       note: 'It seems to need the variable \2: echo VALUE | ssh covey@PI config APP seal \2'
     - files: [process.log]
       pattern: '(tcp|in use:?) (127\.0\.0\.1|localhost|::1):([0-9]+)(: bind|$)'
@@ -123,6 +127,11 @@ failures:
           a file           ssh covey@PI files APP put PATH < FILE; ssh covey@PI start APP
           a setup command  ssh covey@PI run APP COMMAND; ssh covey@PI start APP
 
+misses-variable:
+  - files: [process.log]
+    pattern: '(KeyError|UndefinedValueError|[Ss]et the|\b[Ss]et|[Vv]ariables?|[Mm]issing|configure[ a-z]*):? ["''`$]?([A-Z][A-Z0-9]*_[A-Z0-9_]+|TOKEN|SECRET)'
+  - files: [process.log]
+    pattern: '(^|[ "''`$])([A-Z][A-Z0-9]*_[A-Z0-9_]+)["''`]? [a-z ]*(required|missing|not set|not defined|must)'
 port-in-use: [{files: [process.log], pattern: '[Aa]ddress (already )?in use'}]
 has-outdated-packages:
   - {files: [build.log], pattern: 'Failed (building wheel|to build)|metadata-generation-failed|subprocess-exited-with-error|ResolutionImpossible|No matching distribution'}

@@ -345,6 +345,31 @@ class Languages(unittest.TestCase):
                   r">=16 \(package.json\) and >=20.19 \(for vite in package.json\)")
         self.gets(python("Django==6.0"), r">=3.12 \(for Django 6 in requirements.txt\)")
 
+    def test_a_committed_list_of_static_files_keeps_its_entries(self) -> None:
+        script = self.gets({
+            **DJANGO, "a/settings.py": "STATIC_ROOT = 's'",
+            "manage.py": f"{DJANGO['manage.py']}; import os; os.rename('b', 's/staticfiles.json')",
+            "s/staticfiles.json": '{"paths": {"a": 1, "b": 1}}', "b": '{"paths": {"b": 2}}'}, "cp")
+        steps = script[script.index("cp s/static"):].partition("|| true")[0]
+        self.call(self.app, "env", f"TMPDIR={self.top}", "sh", "-ec",
+                  steps.replace("python ", "python3 "))
+        self.assertEqual((self.app / "s/staticfiles.json").read_text(),
+                         '{"paths": {"a": 1, "b": 2}}')
+
+    def test_what_its_author_has_prepared(self) -> None:
+        self.gets({**DJANGO, "manage.py": "import django",
+                   "a/wsgi.py": "application = get_wsgi_application()"}, "migrate.*gunicorn a.wsgi")
+        self.gets({**python("flask"), "docker/uwsgi.ini": "enable-threads = true"},
+                  "one request at a time", lacks="threads 64")
+        self.gets({**python("flask"), "uwsgi.ini": "threads = 4"}, "threads 64")
+        self.gets({**python("flask"), "docker/etc/crontabs/www": "0 8 * * * ./cli daily\n"},
+                  r"(?s)not run: ./cli daily.*schedule='0 8 \* \* \*'")
+        self.gets({**FLASK, "pyproject.toml": "",
+                   "poetry.lock": 'name = "pyyaml"\nversion = "5.4.1"'},
+                  "(?s)Cython<3.*poetry. export", "--bits", "64")
+        self.gets({"setup.py": 'setup(install_requires=["matrix-nio"], scripts=["remind"])'},
+                  '(?s)as a worker.*remind"')
+
     def test_32_bits(self) -> None:
         libraries = python("Pillow==11", "cffi", "numpy>=2", "psycopg2-binary")
         self.gets(libraries, "(?s)libopenjp2.*libopenblas0.*libpq-dev.*libffi-dev", "--bits", "32")

@@ -233,6 +233,15 @@ static void test_a_failure_gets_its_command(void **state)
         {"process.log", "KeyError: 'SECRET_KEY$(a)'", "seal SECRET_KEY\n"},
         {"process.log", "connect ECONNREFUSED 127.0.0.1:6379", "add redis --for APP\n"},
         {"process.log", "OperationalError: no such table: user", "has no tables"},
+        {"process.log", "define the environment variable SHOP_API_KEY", "seal SHOP_API_KEY"},
+        {"process.log", "The SECRET_KEY setting must not be empty.", "seal SECRET_KEY"},
+        {"process.log", "Please configure a random SECRET_KEY with", "seal SECRET_KEY"},
+        {"process.log", "No module named 'a.settings.local'", "set DJANGO_SETTINGS_MODULE="},
+        {"process.log", "EADDRINUSE: address already in use :::3000\n", "http, port: 3000}"},
+        {"process.log", "address already in use 0.0.0.0:3000\n", "http, port: 3000}"},
+        {"process.log", "address already in use 127.0.0.1:3000\n", "backend, port: 3000}"},
+        {"process.log", "Address already in use\nPort 5000 is in use", "http, port: 5000}"},
+        {"process.log", "[Errno 98] Address already in use", "http, port: NUMBER}"},
     };
 
     (void)state;
