@@ -178,7 +178,8 @@ class Faults(flock.FlockTest):
         # pi2 never sees the next commit on the remote.
         self.assertEqual(self.pi2.kill(signal.SIGTERM), 0)
         removed = self.change()
-        eventually(lambda: self.later.json("remote").get("remoteCommit") == removed, "not pushed")
+        for pi in (self.pi1, self.later):  # or a push that is under way would publish it again
+            eventually(lambda pi=pi: pi.json("remote").get("remoteCommit") == removed, "not pushed")
         self.host.git("update-ref", "refs/heads/main", kept)
         eventually(lambda: "was rewritten" in self.pi1.text("status"), self.pi1.headline)
         self.pi2.start()

@@ -8,7 +8,7 @@ import threading
 
 import flock
 from flock import CLUSTER, eventually, workload
-from link_lab import PLAIN, LinkTest
+from link_lab import PLAIN, PSQL, LinkTest
 from test_secret import Flock
 
 RELEASE = 'release=$(sed -n "s/^VERSION_ID=//p" /etc/os-release)\n'
@@ -284,7 +284,9 @@ class Pair(LinkTest):
         number = 0
         while not stop.is_set():
             number += 1
-            said = self.sql("shop", f"INSERT INTO notes VALUES ({number}) RETURNING n")
+            # psql would wait for minutes for an address that no Pi holds.
+            said = self.inside("shop", f'timeout 10 {PSQL} -qAtXw "$DATABASE_URL" '
+                                       f'-c "INSERT INTO notes VALUES ({number}) RETURNING n"')
             if said == str(number):
                 acknowledged.append(number)
 

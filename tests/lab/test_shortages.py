@@ -12,6 +12,7 @@ from control_groups import find_groups
 from flock import eventually
 from shortage_lab import LARGEST, MIB, SERVER, STOPPED, WEB, CardTest, Shortage
 
+FIRST_PID_NAMESPACE = 0xEFFFFFFC  # PROC_PID_INIT_INO of the kernel
 HUNGRY = "python3 -c 'bytearray(200 << 20)'"
 REMEDY = "raise resources.limits.memory"
 NOTE = "echo $$ >~/%s; exec sleep 1d"
@@ -65,9 +66,12 @@ class LargeChild(Shortage):
     def test_its_server_lives_on_and_each_kill_is_an_event(self):
         pi = self.deploy(1, "resources: {limits: {memory: 64Mi}}")
         server = self.inside("echo $PPID")
-        for _ in range(2):
+        # The kernel's log has the process ids of the first namespace.
+        has_same_pids = Path("/proc/self/ns/pid").stat().st_ino == FIRST_PID_NAMESPACE
+        for count in ("", " (2 kills"):
             child = self.inside(f"{HUNGRY} & echo $!; wait").split()[0]
-            event = f"python3 (pid {child}) was killed out of memory, at its limit of 64 MiB"
+            event = (f"python3 (pid {child}" if has_same_pids else "") + (
+                f") was killed out of memory, at its limit of 64 MiB: {REMEDY}{count}")
             eventually(lambda event=event: pi.has_event("guest.0", event), pi.events)
         self.assertEqual(self.inside("echo $PPID"), server)
 
