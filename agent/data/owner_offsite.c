@@ -212,22 +212,36 @@ static void start_job(void *context, struct queued_job *job)
     (void)uv_jobs_run(runner->jobs, job, &spec);
 }
 
+/* Only this node takes @command, and the reader may have asked another one for the status. */
+static void advise(const struct offsite_runner *runner, const char *words, const char *command,
+                   struct problem *problem)
+{
+    advice_set(&problem->next, "%s", words);
+    advice_add_command(&problem->next, "ssh covey@%s.local offsite %s", runner->self->name,
+                       command);
+}
+
 static void report_repository(struct offsite_runner *runner, bool is_overdue)
 {
-    static const struct problem mending = {
-        .what = "the off-site repository is damaged",
-        .next = {"The next backup repairs it, or now: {}", {"agentctl offsite repair"}}};
-    static const struct problem overdue = {.what = "the off-site backup is overdue",
-                                           .next = {": see {}", {"agentctl offsite"}}};
-    static const struct problem lacking = {
-        .what = "some off-site snapshots lack files that no Pi has, so none is thinned out",
-        .next = {"To delete those: {}", {"agentctl offsite forget damaged"}}};
     enum offsite_damage damage = os_offsite_read_damage(runner->self->config->state_dir);
-    const struct problem *lateness = is_overdue ? &overdue : &no_problem;
+    struct problem backup = {0}, snapshots = {0};
 
+    if (damage == OFFSITE_MENDING) {
+        problem_describe(&backup, "the off-site repository is damaged");
+        advise(runner, "The next backup repairs it, or now: {}", "repair", &backup);
+    } else if (is_overdue) {
+        problem_describe(&backup, "the off-site backup is overdue");
+        advise(runner, ": see {}", "list", &backup);
+    }
+    if (damage == OFFSITE_LACKING) {
+        problem_describe(
+            &snapshots,
+            "some off-site snapshots lack files that no Pi has, so none is thinned out");
+        advise(runner, "To delete those: {}", "forget damaged", &snapshots);
+    }
     if (runner->problem[0] == '\0')
-        publish_trouble(runner, TROUBLE_BACKUP, damage == OFFSITE_MENDING ? &mending : lateness);
-    publish_trouble(runner, TROUBLE_DAMAGE, damage == OFFSITE_LACKING ? &lacking : &no_problem);
+        publish_trouble(runner, TROUBLE_BACKUP, &backup);
+    publish_trouble(runner, TROUBLE_DAMAGE, &snapshots);
 }
 
 static void follow_schedule(struct offsite_runner *runner)
@@ -281,10 +295,10 @@ void offsite_runner_check(struct offsite_runner *runner)
 
 static json_t *open_secret(const struct self *self, const struct desired *desired, struct err *err)
 {
-    const struct desired_secret *secret = desired_secret(desired, desired->offsite->secret);
+    const struct desired_secret *secret = offsite_find_secret(desired);
     json_t *values = json_object();
 
-    for (size_t i = 0; i < secret->data.count; i++) {
+    for (size_t i = 0; secret != NULL && i < secret->data.count; i++) {
         const char *key = secret->data.pairs[i].name;
         char reference[PATH_MAX];
         char *value = NULL;
@@ -309,7 +323,8 @@ json_t *offsite_runner_settings(const struct offsite_runner *runner, bool is_opt
 {
     const struct desired *desired = node_desired(runner->self->node);
     const struct desired_offsite *offsite = desired != NULL ? desired->offsite : NULL;
-    json_t *secret = offsite != NULL ? open_secret(runner->self, desired, err) : NULL;
+    bool needs_secret = offsite != NULL || (is_optional && desired != NULL);
+    json_t *secret = needs_secret ? open_secret(runner->self, desired, err) : NULL;
     uint64_t rate = 0;
 
     if (offsite == NULL)

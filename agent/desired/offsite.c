@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/desired/desired.h"
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/id.h"
 
@@ -79,6 +80,15 @@ bool offsite_is_for(const struct desired_offsite *offsite, const char *name, boo
 {
     return offsite != NULL && holds_key &&
            (offsite->node == NULL || strcmp(offsite->node, name) == 0);
+}
+
+const struct desired_secret *offsite_find_secret(const struct desired *desired)
+{
+    const struct desired_secret *left = desired_secret(desired, OFFSITE_NAME);
+
+    if (desired->offsite != NULL)
+        return desired_secret(desired, desired->offsite->secret);
+    return left != NULL && strcmp(left->file, OFFSITE_SECRET_FILE) == 0 ? left : NULL;
 }
 
 uint64_t offsite_hash(const struct desired_offsite *offsite)

@@ -70,7 +70,8 @@ set_tests_properties(lab.offsite_faults PROPERTIES TIMEOUT 1200)
 covey_schedule(SLOTS 2 TESTS lab.offsite_faults=200 lab.offsite_servers=200)
 set_tests_properties(lab.offsite_recover PROPERTIES TIMEOUT 1200)
 set_tests_properties(lab.offsite_older PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 2 TESTS lab.offsite_recover=200 lab.offsite_older=150 lab.offsite_partly=200)
+covey_schedule(SLOTS 2 TESTS lab.offsite_recover=200 lab.offsite_older=150 lab.offsite_partly=200
+  lab.offsite_end=60)
 covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 lab.faults=60
   lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=150 lab.serving=45)
 set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)

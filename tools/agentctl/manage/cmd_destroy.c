@@ -7,6 +7,7 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/manifest/yaml_text.h"
+#include "tools/agentctl/offsite/end.h"
 
 #define INSTEAD "Delete the app's folder in a clone of the cluster's repository, and push that."
 
@@ -157,7 +158,7 @@ static void remove_logs_to(struct removal *r)
     arena_free(&arena);
 }
 
-static int plan_removal(const struct context *context, struct removal *r, struct err *err)
+static int read_branch(const struct context *context, struct removal *r, struct err *err)
 {
     json_t *repository = NULL;
     int rc =
@@ -167,8 +168,13 @@ static int plan_removal(const struct context *context, struct removal *r, struct
     if (rc != ERR_NONE)
         return rc;
     r->desired = fetch_desired(context, "/v1/files?rev=branch", &r->before, err);
-    if (r->desired == NULL)
-        return err->code;
+    return r->desired != NULL ? ERR_NONE : err->code;
+}
+
+static int plan_removal(const struct context *context, struct removal *r, struct err *err)
+{
+    int rc;
+
     r->applied = fetch_desired(context, "/v1/files", NULL, NULL);
     if (check_app(r, err) != ERR_NONE)
         return err->code;
@@ -238,6 +244,18 @@ static int commit_removal(const struct context *context, const struct removal *r
     return change_deploy(context, &change);
 }
 
+static int remove_app(const struct context *context, struct removal *r)
+{
+    struct err err;
+
+    if (plan_removal(context, r, &err) != ERR_NONE ||
+        print_consequences(context, r, &err) != ERR_NONE)
+        return fail(&err);
+    if (!option_given(context, "--yes") && !confirm("Remove the app?"))
+        return fail_with(ERR_USAGE, "nothing was changed. Add --yes to remove %s", r->app);
+    return commit_removal(context, r);
+}
+
 static int cmd_destroy(const struct context *context, int argc, char **argv)
 {
     struct removal r = {.app = argv[0]};
@@ -249,13 +267,12 @@ static int cmd_destroy(const struct context *context, int argc, char **argv)
     if (manifest_check_reserved(r.app, &err) != ERR_NONE)
         return fail(&err);
     snprintf(r.folder, sizeof r.folder, "apps/%s", r.app);
-    if (plan_removal(context, &r, &err) != ERR_NONE ||
-        print_consequences(context, &r, &err) != ERR_NONE)
+    if (read_branch(context, &r, &err) != ERR_NONE)
         status = fail(&err);
-    else if (!option_given(context, "--yes") && !confirm("Remove the app?"))
-        status = fail_with(ERR_USAGE, "nothing was changed. Add --yes to remove %s", r.app);
+    else if (offsite_is_named(r.desired, r.app))
+        status = offsite_end(context, r.before, r.desired);
     else
-        status = commit_removal(context, &r);
+        status = remove_app(context, &r);
     desired_free(r.applied);
     desired_free(r.desired);
     json_decref(r.before);
@@ -277,7 +294,8 @@ const struct command destroy_command = {
     .arguments = "APP [--yes]",
     .summary = "remove an app, and keep its data",
     .help = "Says what happens to the app's data, and commits the removal of apps/APP. It is\n"
-            "refused while another app needs this one. Only agentctl data remove deletes data.\n",
+            "refused while another app needs this one. Only agentctl data remove deletes data.\n"
+            "destroy offsite ends the off-site backups. The snapshots and the password stay.\n",
     .examples = "  agentctl destroy shop\n",
     .options = destroy_options,
     .run = cmd_destroy,

@@ -178,13 +178,13 @@ static bool remove_entry(struct patcher *patcher, struct text *file, const struc
     return done;
 }
 
-int settings_file_unset(struct text *file, const char *path, const char *const *keys,
-                        struct err *err)
+static int unset_field(struct text *file, const char *path, document_finder *find,
+                       const char *const *keys, struct err *err)
 {
     const struct tree_document *documents = NULL;
     struct patcher patcher = {0};
     int rc = tree_parse(&patcher.arena, path, file->data, file->size, &documents, err);
-    const struct tree_node *root = rc == ERR_NONE ? settings_find(documents) : NULL, *field = root;
+    const struct tree_node *root = rc == ERR_NONE ? find(documents) : NULL, *field = root;
 
     for (const char *const *key = keys; *key != NULL; key++)
         field = tree_get(field, *key);
@@ -198,6 +198,12 @@ int settings_file_unset(struct text *file, const char *path, const char *const *
     return rc;
 }
 
+int settings_file_unset(struct text *file, const char *path, const char *const *keys,
+                        struct err *err)
+{
+    return unset_field(file, path, settings_find, keys, err);
+}
+
 static const struct tree_node *find_cluster(const struct tree_document *documents)
 {
     while (documents != NULL && strcmp(tree_text(documents->root, "kind"), "Cluster") != 0)
@@ -209,6 +215,12 @@ int settings_file_set_cluster(struct text *file, const char *path, const char *c
                               const char *value, struct err *err)
 {
     return set_field(file, path, find_cluster, keys, value, err);
+}
+
+int settings_file_unset_cluster(struct text *file, const char *path, const char *const *keys,
+                                struct err *err)
+{
+    return unset_field(file, path, find_cluster, keys, err);
 }
 
 /* The entry of @spec whose braces keep manifest_set_variable from editing its env, or NULL. */

@@ -20,9 +20,11 @@ int settings_file_set(struct text *file, const char *path, const char *const *ke
 int settings_file_unset(struct text *file, const char *path, const char *const *keys,
                         struct err *err);
 
-/* As settings_file_set, for the Cluster document in @file. */
+/* As the two above, for the Cluster document in @file. */
 int settings_file_set_cluster(struct text *file, const char *path, const char *const *keys,
                               const char *value, struct err *err);
+int settings_file_unset_cluster(struct text *file, const char *path, const char *const *keys,
+                                struct err *err);
 
 /* Sets the variable @name for all workloads of the manifest @generated, or removes it if @value is
  * NULL. Errors: as above. */

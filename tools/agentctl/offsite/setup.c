@@ -15,8 +15,6 @@
 #include "tools/agentctl/offsite/sheet.h"
 
 #define CLUSTER_FILE "cluster.yaml"
-#define SECRET_NAME "offsite"
-#define SECRET_FILE "apps/offsite/secret.yaml"
 /* Has the password of a new repository until a commit has it, for a command that is typed again. */
 #define NEW_PASSWORD OFFSITE_FOLDER "/new-password"
 
@@ -27,6 +25,7 @@ struct setup {
     struct file_change change;
     bool is_same_place; /* as the applied commit has */
     bool is_unchanged;
+    bool has_password; /* a sealed one could be opened, perhaps of backups that have ended */
 };
 
 /* ---- the credentials ---- */
@@ -70,6 +69,11 @@ static int complete_sheet(struct setup *setup, const json_t *request, struct err
                        "s3:https://HOST/BUCKET");
     setup->is_same_place = text_equals(repository, offsite->repository);
     setup->is_unchanged = setup->is_same_place && json_equal(secret, sealed);
+    setup->has_password = json_object_get(sealed, OFFSITE_PASSWORD) != NULL;
+    if (setup->has_password &&
+        !member_is(secret, OFFSITE_PASSWORD, member_string(sealed, OFFSITE_PASSWORD)))
+        offsite_say(offsite, "This password differs from the sealed one. Keep the old recovery "
+                             "sheet for any snapshots that need it.");
     if (json_object_get(secret, OFFSITE_PASSWORD) == NULL)
         rc = add_new_password(offsite, secret, err);
     return rc == ERR_NONE ? sheet_check(setup->sheet, err) : rc;
@@ -142,7 +146,7 @@ static int edit_cluster(struct setup *setup, struct err *err)
     struct text file = read_file(setup, CLUSTER_FILE);
     int rc = old != NULL
                  ? offsite_replace_setting(&file, "repository", old->repository, repository, err)
-                 : add_setting(&file, "secret", SECRET_NAME, err);
+                 : add_setting(&file, "secret", OFFSITE_NAME, err);
 
     if (rc == ERR_NONE && old == NULL)
         rc = add_setting(&file, "repository", repository, err);
@@ -155,15 +159,15 @@ static int edit_cluster(struct setup *setup, struct err *err)
 static int edit_secret(struct setup *setup, struct err *err)
 {
     const struct desired_offsite *settings = setup->desired->offsite;
-    const char *name = settings != NULL ? settings->secret : SECRET_NAME;
+    const char *name = settings != NULL ? settings->secret : OFFSITE_NAME;
     const struct desired_secret *old = desired_secret(setup->desired, name);
-    const char *path = old != NULL ? old->file : SECRET_FILE;
+    const char *path = old != NULL ? old->file : OFFSITE_SECRET_FILE;
     struct text file = read_file(setup, path);
     char *document = NULL;
     int rc = secret_seal_values(setup->offsite->context, name,
                                 json_object_get(setup->sheet, "secret"), &document, err);
 
-    if (rc == ERR_NONE && settings == NULL && file.size > 0)
+    if (rc == ERR_NONE && settings == NULL && file.size > 0 && !setup->has_password)
         rc = err_set(err, ERR_EXISTS,
                      "%s may have the password of earlier backups. Name it in spec.offsite, or "
                      "remove it from the cluster's repository",
