@@ -63,6 +63,22 @@ static bool lacks_backup(const struct data *data, const struct desired_workload 
            data->core->desired->offsite == NULL;
 }
 
+/* What is known of the folder on @unused, as a clause or "". */
+static const char *compare_unused(const struct data *data, const struct data_claim *claim,
+                                  const struct peer *unused)
+{
+    const struct value_current copy = current_read_copy(data, claim->node, claim->instance);
+    const struct value_folder former = current_read_folder(data, unused->id, claim->instance);
+    /* With an interval, the record is still from the time when that folder was in use. */
+    bool is_final = former.interval_s == 0 && former.copied != 0;
+
+    if (!copy.is_used)
+        return "";
+    if (is_final && node_id_equal(copy.origin, unused->id) && former.copied == copy.fingerprint)
+        return ", from which every write was copied";
+    return ", which may have writes that the copy lacked";
+}
+
 static void describe_kept(const struct data *data, const struct status *status,
                           const struct desired_workload *w, struct status_data *out)
 {
@@ -90,12 +106,10 @@ static void describe_kept(const struct data *data, const struct status *status,
         advice_set(&out->details.next, "See {}");
         advice_add_command(&out->details.next, "agentctl data");
     } else if (unused != NULL) {
-        bool is_from_copy = current_read_copy(data, claim->node, claim->instance).is_used;
-
         out->problem = STATUS_DATA_UNUSED;
         problem_describe(&out->details, "%s uses its folder on %s, and %s has another one%s",
                          claim->instance, claim->node_name, unused->head.name,
-                         is_from_copy ? ", which may have writes that the copy lacked" : "");
+                         compare_unused(data, claim, unused));
         advice_set(&out->details.next, "Both are kept: {} lists them for you to choose");
         advice_add_command(&out->details.next, "agentctl data");
     } else if (holder != NULL && !is_selected(holder, w)) {

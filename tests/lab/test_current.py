@@ -95,6 +95,8 @@ class Moves(CurrentTest):
         card_lab.make_read_only(other)
         self.assert_runs_on(home, "notes.0", "notes-worker.0")
         self.expect("notes", "/notes", " ".join([*rows, "last"]))
+        eventually(lambda: "every write was copied" in home.ctl("status").stdout,
+                   lambda: home.ctl("status").stdout)
 
 
 class Restore(CurrentTest):

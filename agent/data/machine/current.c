@@ -270,7 +270,7 @@ static void restart_watch(struct current_task *task, bool is_own)
     task->move = (struct current_move){0};
     task->fingerprint = 0;
     task->scan_at = task->pace.next_at = MONO_ZERO;
-    task->has_compared = task->has_warned = false;
+    task->has_compared = task->has_warned = task->is_stuck = false;
     current_publish_watch(task);
 }
 
@@ -288,7 +288,9 @@ static void advance(struct current_task *task)
 {
     const struct node *node = task->machine->node;
     bool is_own = has_folder(task->machine, task->instance);
-    bool is_outdated = is_own != (task->watch.watched_since != 0) ||
+    bool is_watched = task->watch.watched_since != 0 && !task->is_stuck;
+    bool has_card_recovered = task->is_stuck && !node_yields(node);
+    bool is_outdated = is_own != is_watched || has_card_recovered ||
                        task->epoch != data_epoch(node, task->instance);
 
     if (is_outdated && task->transfer != NULL)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/node_troubles.h"
 #include "agent/data/machine/current_task.h"
 #include "proto/base/backoff.h"
 
@@ -237,6 +238,33 @@ static void on_compared(void *context, uint64_t fingerprint)
         task->work = CURRENT_CHANGING;
 }
 
+static void on_stuck_scanned(void *context, uint64_t fingerprint)
+{
+    struct current_task *task = context;
+
+    task->work = CURRENT_IDLE;
+    if (*task->machine->stopping || find_successor(task).folder == 0)
+        return;
+    task->is_stuck = true;
+    task->watch =
+        (struct value_folder){.watched_since = data_wall(task->machine), .copied = fingerprint};
+    current_publish_watch(task);
+}
+
+/* A read-only card cannot set a former folder aside. Its fingerprint lets the status say whether
+ * the folder has writes that its successor lacks. */
+static void scan_stuck_folder(struct current_task *task)
+{
+    struct data_machine *machine = task->machine;
+    struct err err;
+
+    if (task->is_stuck || find_successor(task).folder == 0)
+        return;
+    if (machine->io->scan(machine->context, task->instance, on_stuck_scanned, task, &err) ==
+        ERR_NONE)
+        task->work = CURRENT_SCANNING;
+}
+
 static void start_failover(struct current_task *task)
 {
     struct data_machine *machine = task->machine;
@@ -260,6 +288,8 @@ void current_tidy(struct current_task *task)
     enum data_fate fate = has_copy ? node_judge_current(machine->node, task->instance) : DATA_STAYS;
     struct err err;
 
+    if (node_yields(machine->node) && node_disk_problem(machine->node) == PROBLEM_DISK_READ_ONLY)
+        scan_stuck_folder(task);
     if (!mono_reached(data_now(machine), task->change_at) || node_yields(machine->node) ||
         node_is_folder_busy(machine->node, task->instance))
         return;

@@ -47,6 +47,7 @@ struct current_task {
     bool is_keeping;   /* this node's former folder is becoming the copy, beside any other work */
     bool has_warned;   /* of a change that has failed */
     bool has_compared; /* this node's former folder with the copy that has replaced it */
+    bool is_stuck;     /* that folder is on a read-only card, and .watch has only its fingerprint */
 };
 
 /* ---- current.c ---- */
