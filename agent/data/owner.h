@@ -28,7 +28,7 @@ void data_runner_enter(
 /* A claim whose instance a node without claims (release 0.1) could start elsewhere, or NULL. */
 const struct data_claim *data_find_unpinned(const struct self *self);
 
-/* The "expected" argument of listing_make (listing.h). NULL: out of memory. */
-json_t *data_expected(const struct self *self);
+/* The "expected" argument of listing_make (listing.h). NULL: out of memory, or no @status. */
+json_t *data_expected(const struct self *self, const struct status *status);
 
 #endif

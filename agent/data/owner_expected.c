@@ -208,10 +208,9 @@ static json_t *describe_instance(const struct self *self, const struct status *s
     return json;
 }
 
-json_t *data_expected(const struct self *self)
+json_t *data_expected(const struct self *self, const struct status *status)
 {
     const struct desired *desired = node_desired(self->node);
-    struct status *status = self_status(self);
     json_t *items = status != NULL ? json_array() : NULL;
     size_t count = 0;
     const struct data_claim *claims = node_claims(self->node, &count);
@@ -226,6 +225,5 @@ json_t *data_expected(const struct self *self)
     for (size_t i = 0; items != NULL && i < count; i++)
         if (claims[i].state != DATA_RELEASED)
             json_array_append_new(items, describe_instance(self, status, claims[i].instance));
-    status_free(status);
     return items;
 }

@@ -301,6 +301,7 @@ static void put_inside(struct html *html, const struct page *page, const struct 
 {
     const struct status *status = page->status;
     const struct page_look *look;
+    struct page summarized = *page;
     struct summary summary;
     char title[NODE_NAME_MAX + sizeof status->headline];
     char now[24];
@@ -322,7 +323,8 @@ static void put_inside(struct html *html, const struct page *page, const struct 
              "update: <a href=\"\">reload</a> to refresh it.</p></noscript>\n<main id=\"page\">");
     drop_final_quote(summary.cause);
     put_headline(html, page, look, &summary);
-    view->put(html, page);
+    summarized.summary = &summary;
+    view->put(html, &summarized);
     put_foot(html, page);
 }
 

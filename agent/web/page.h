@@ -54,7 +54,8 @@ struct page {                    /* what is shown; all of it borrowed */
     bool logs;                     /* the last lines of workloads may be asked for */
     const char *key;               /* that the reader has unlocked them with, or NULL */
     bool has_wrong_key;
-    const struct page_app *app; /* if not NULL, its view is shown instead of any other */
+    const struct page_app *app;    /* if not NULL, its view is shown instead of any other */
+    const struct summary *summary; /* page_render sets it for the views */
 };
 
 bool page_has_app(const struct status *status, const char *app); /* whether it has a view */

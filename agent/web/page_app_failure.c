@@ -1,4 +1,5 @@
 /* What happens to an app, and to the servers that it uses, if a Pi fails now. */
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/data/listing.h"
@@ -89,6 +90,36 @@ static void put_with_copy(struct html *html, const struct desired_workload *w,
     end_entry(html);
 }
 
+static bool has_trouble(const struct status *status, const char *subject)
+{
+    for (size_t i = 0; i < status->trouble_count; i++)
+        if (strcmp(status->troubles[i].subject, subject) == 0)
+            return true;
+    return false;
+}
+
+static bool is_copying_failing(const struct status *status, const struct listing_item *item)
+{
+    char subject[RECORD_KEY_MAX];
+
+    snprintf(subject, sizeof subject, "backup/current/%.100s", item->name);
+    return listing_has_name(item->nodes, item->node) && has_trouble(status, subject);
+}
+
+/* A move needs one more round of copying, and a failover needs a recent one. */
+static void put_with_old_copy(struct html *html, const struct listing_item *item, const char *name)
+{
+    char behind[LISTING_BEHIND_TEXT];
+
+    begin_entry(html, name, &waits);
+    html_put(html,
+             "Its files are on %s, and it waits while that Pi is off. It has no current copy, "
+             "because copying fails. The last copy on %s is <span data-calm>%s</span>.",
+             item->node, item->current.node, listing_describe_current(&item->current, behind));
+    put_way_out(html, item->current.node, "To see why", "alerts", "");
+    end_entry(html);
+}
+
 static void put_without_copy(struct html *html, const struct status *status,
                              const struct status_app *workload, const struct listing_item *item,
                              const char *name)
@@ -101,8 +132,7 @@ static void put_without_copy(struct html *html, const struct status *status,
         html_raw(html, workload->is_backup_unknown ? "No Pi that responds has a backup."
                                                    : "It has no backup.");
     } else {
-        html_raw(html, "Last backup: ");
-        html_time(html, status->now, workload->last_backup, "");
+        page_last_backup(html, status, workload);
         html_raw(html, ".");
     }
     if (workload->last_backup != 0 && survivor != NULL)
@@ -140,10 +170,13 @@ static void put_instances(struct html *html, const struct page *page,
     for (size_t i = 0; i < json_array_size(page->app->instances); i++) {
         const struct listing_item item = listing_read_item(json_array_get(page->app->instances, i));
         const char *name = w->replicas > 1 ? item.name : w->name;
+        bool has_copy = item.claim.exists && listing_has_name(item.nodes, item.current.node);
 
         if (strcmp(item.workload, w->name) != 0)
             continue;
-        if (item.claim.exists && listing_has_name(item.nodes, item.current.node)) {
+        if (has_copy && is_copying_failing(page->status, &item)) {
+            put_with_old_copy(html, &item, name);
+        } else if (has_copy) {
             put_with_copy(html, w, &item, name);
         } else if (item.claim.exists) {
             put_without_copy(html, page->status, workload, &item, name);
@@ -176,14 +209,6 @@ static void put_workload(struct html *html, const struct page *page,
             put_pair(html, &status->pairs[i]);
 }
 
-static bool is_tie_breaker_silent(const struct status *status)
-{
-    for (size_t i = 0; i < status->trouble_count; i++)
-        if (strcmp(status->troubles[i].subject, "tie-breaker") == 0)
-            return true;
-    return false;
-}
-
 void page_app_failure(struct html *html, const struct page *page)
 {
     const struct status *status = page->status;
@@ -209,7 +234,7 @@ void page_app_failure(struct html *html, const struct page *page)
     if (count == 0)
         html_raw(html, "<p class=\"empty\">No process of it keeps running, so none fails over. "
                        "Any data stays on its Pi.</p>");
-    else if (is_tie_breaker_silent(status))
+    else if (has_trouble(status, "tie-breaker"))
         html_raw(html, "<p class=\"cause\"><b>The router does not answer. Until it does, no "
                        "virtual IP and no data fails over.</b></p>");
     html_raw(html, "</section>\n");

@@ -129,10 +129,11 @@ void page_trend(struct html *html, const struct page *page, enum history_metric 
     snprintf(span, sizeof span, sparkline.minutes < 120 ? "%u min" : "%u hours",
              sparkline.minutes < 120 ? sparkline.minutes : (sparkline.minutes + 59) / 60);
     html_put(html,
-             "<p class=\"trend\" data-calm><span>%s</span> <b>%u%s</b>"
+             "<p class=\"trend\" data-calm><span>%s%s%s</span> <b>%u%s</b>"
              "<svg viewBox=\"0 -1 %u %d\" preserveAspectRatio=\"none\" role=\"img\">"
              "<title>the last %s: %s %u%s</title><path d=\"%s\"/></svg></p>",
-             trend->name, trend->is_count ? sparkline.sum : (unsigned)sparkline.newest, trend->unit,
+             trend->name, trend->is_count ? " in " : "", trend->is_count ? span : "",
+             trend->is_count ? sparkline.sum : (unsigned)sparkline.newest, trend->unit,
              sparkline.count, HEIGHT + 2, span, trend->is_count ? "total" : "at most",
              trend->is_count ? sparkline.sum : sparkline.highest, trend->unit, path);
     html->calm = false;

@@ -111,7 +111,7 @@ static void put_link(struct html *html, const char *url, const char *name)
 }
 
 /* Writes one link per workload: its first route that a browser can open. Routes with host names
- * come first, and show their URL. */
+ * come first, and show their URL. The view of an app has room for all of those. */
 static void put_links(struct html *html, const struct page *page, const char *app)
 {
     const json_t *routes = json_object_get(page->routes, "items");
@@ -120,6 +120,7 @@ static void put_links(struct html *html, const struct page *page, const char *ap
         const struct status_app *a = &page->status->apps[i];
         char url[PAGE_URL_MAX];
         const json_t *route;
+        bool has_link = false;
         size_t k;
         if (strcmp(a->app, app) != 0 || a->off)
             continue;
@@ -130,14 +131,19 @@ static void put_links(struct html *html, const struct page *page, const char *ap
         }
         json_array_foreach(routes, k, route)
         {
+            bool has_host;
+
             if (strcmp(page_json_text(route, "workload"), a->name) != 0 ||
                 !page_route_url(page->status, route, url))
                 continue;
+            has_host = strcmp(url, page_json_text(route, "at")) == 0;
+            if (has_link && (page->app == NULL || !has_host))
+                break;
             if (outage_is_total(outage_find(page->status, a)))
                 html_put(html, "<span class=\"quiet what\">%s</span>", url);
             else
-                put_link(html, url, strcmp(url, page_json_text(route, "at")) == 0 ? url : a->name);
-            break;
+                put_link(html, url, has_host ? url : a->name);
+            has_link = true;
         }
     }
 }
@@ -161,14 +167,26 @@ static void put_release(struct html *html, const struct status *status, const st
     }
 }
 
+void page_last_backup(struct html *html, const struct status *status, const struct status_app *app)
+{
+    /* The backup of a folder that has not changed since has the present time, whatever its age. */
+    bool lacks_nothing = app->last_backup != 0 && app->last_backup == status->now;
+
+    html_raw(html, "Last backup: ");
+    if (lacks_nothing)
+        html_raw(html, "up to date");
+    else
+        html_time(html, status->now, app->last_backup,
+                  app->is_backup_unknown ? "unknown" : "none yet");
+}
+
 static void put_backups(struct html *html, const struct status *status, const struct tile *tile)
 {
     const struct status_app *oldest = tile->backed_up;
 
     if (oldest != NULL) {
-        html_raw(html, "<p class=\"quiet\">Last backup: ");
-        html_time(html, status->now, oldest->last_backup,
-                  oldest->is_backup_unknown ? "unknown" : "none yet");
+        html_raw(html, "<p class=\"quiet\">");
+        page_last_backup(html, status, oldest);
         html_raw(html, "</p>");
     }
     if (tile->database != NULL)

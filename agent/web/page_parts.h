@@ -50,6 +50,9 @@ void page_trend(struct html *html, const struct page *page, enum history_metric 
 /* A bar with one segment per half hour, and the share of samples in which @app was up. */
 void page_availability(struct html *html, const struct page *page, const char *app);
 
+/* page_overview.c: "Last backup: 5 min ago". */
+void page_last_backup(struct html *html, const struct status *status, const struct status_app *app);
+
 /* page_door.c */
 void page_door(struct html *html, const struct page *page);
 /* Where a browser finds what @route leads to; false: it speaks something else, no address is

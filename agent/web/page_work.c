@@ -94,6 +94,8 @@ static void put_usage(struct html *html, const struct page *page, const struct s
         html_put(html, "%u.%u", (unsigned)(cpu / 10), (unsigned)(cpu % 10));
         html->calm = false;
         html_raw(html, " %");
+    } else if (sum_usage(page, i, "cpuMicros") >= 0) { /* a share needs a second sample */
+        html_raw(html, "<span class=\"quiet\">measuring</span>");
     }
     html_raw(html, "</td><td role=\"cell\" data-label=\"Memory\" class=\"number\" data-calm>");
     if (memory >= 0) {
@@ -329,18 +331,16 @@ static size_t find_first_alike(const struct status *status, const struct summary
 }
 
 /* Nodes that have the same trouble share one entry. */
-static void put_troubles(struct html *html, const struct status *status)
+static void put_troubles(struct html *html, const struct status *status,
+                         const struct summary *summary)
 {
-    struct summary summary;
-
-    summary_make(status, NULL, &summary);
-    if (status->trouble_count == summary.covered_count)
+    if (status->trouble_count == summary->covered_count)
         return;
     html_card(html, "troubles", "Troubles");
     html_raw(html, "<ul class=\"plain\">\n");
     for (size_t i = 0; i < status->trouble_count; i++) {
         const struct status_trouble *t = &status->troubles[i];
-        if (find_first_alike(status, &summary, i) != i)
+        if (find_first_alike(status, summary, i) != i)
             continue;
         html_put(html, "<li data-key=\"trouble-%s-%s\">", t->subject, t->node_name);
         html_badge(html, "warn", "warn", "trouble");
@@ -419,7 +419,7 @@ void page_alerts(struct html *html, const struct page *page)
     if (all > 0)
         html_raw(html, "</ul></section>\n");
     if (own == 0)
-        put_troubles(html, page->status);
+        put_troubles(html, page->status, page->summary);
 }
 
 void page_drift(struct html *html, const struct status *status)

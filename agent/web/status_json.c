@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/health/summary.h"
 #include "agent/core/machine/pair.h"
 #include "agent/data/listing.h"
 #include "proto/base/rfc3339.h"
@@ -470,8 +471,11 @@ static json_t *failure(const struct value_failure *f, const struct value_culprit
 json_t *status_json(const struct status *status)
 {
     char id[NODE_ID_TEXT];
+    struct summary summary;
     json_t *document;
 
+    if (!status->is_brief || status->trouble_count > 0)
+        summary_make(status, NULL, &summary);
     node_id_format(status->self, id);
     document = json_pack(
         "{s:s, s:s, s:o, s:s, s:o, s:o, s:{s:o, s:s}, s:I, s:b, s:o, s:o, s:o, s:o, s:o}",
@@ -482,13 +486,13 @@ json_t *status_json(const struct status *status)
         status_json_nodes(status), "vips", status_json_vips(status), "apps",
         status_json_apps(status), "drift", drifts(status), "waitingForK3s", foreign(status));
     if (document != NULL && !status->is_brief)
-        json_object_set_new(document, "summary", status_json_summary(status));
+        json_object_set_new(document, "summary", status_json_summary(status, &summary));
     if (document != NULL && status->failure != NULL)
         json_object_set_new(document, "failure", failure(status->failure, &status->culprit));
     if (document != NULL && status->revision_count > 0)
         json_object_set_new(document, "revisions", status_json_revisions(status));
     if (document != NULL && status->trouble_count > 0)
-        json_object_set_new(document, "troubles", status_json_troubles(status));
+        json_object_set_new(document, "troubles", status_json_troubles(status, &summary));
     if (document != NULL && status->install_count > 0)
         json_object_set_new(document, "installs", status_json_installs(status));
     if (document != NULL && status->data_count > 0)

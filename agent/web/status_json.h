@@ -18,8 +18,9 @@ json_t *status_json_vips(const struct status *status);
 void status_json_add_app(const struct status *status, const struct status_app *app, json_t *item);
 json_t *status_json_revisions(const struct status *status);
 json_t *status_json_pairs(const struct status *status);
-json_t *status_json_summary(const struct status *status);
-json_t *status_json_troubles(const struct status *status);
+struct summary;
+json_t *status_json_summary(const struct status *status, const struct summary *summary);
+json_t *status_json_troubles(const struct status *status, const struct summary *summary);
 json_t *status_json_installs(const struct status *status);
 json_t *status_json_paths(const struct status *status);
 /* Whether @pod ("owner": "Deployment/web") belongs to that object of k3s. */

@@ -15,13 +15,10 @@ void status_json_add_commands(const struct advice *advice, json_t *item)
     }
 }
 
-json_t *status_json_troubles(const struct status *status)
+json_t *status_json_troubles(const struct status *status, const struct summary *summary)
 {
     json_t *items = json_array();
-    struct summary summary = {0};
 
-    if (status->trouble_count > 0)
-        summary_make(status, NULL, &summary);
     for (size_t i = 0; items != NULL && i < status->trouble_count; i++) {
         const struct status_trouble *t = &status->troubles[i];
         json_t *item = json_pack(
@@ -30,7 +27,7 @@ json_t *status_json_troubles(const struct status *status)
             status_json_time(t->value.since), "code", problem_code_name(t->details.code));
 
         status_json_add_commands(&t->details.next, item);
-        if (summary_covers(&summary, t))
+        if (summary_covers(summary, t))
             json_object_set_new(item, "inSummary", json_true());
         json_array_append_new(items, item);
     }
@@ -51,24 +48,23 @@ json_t *status_json_installs(const struct status *status)
     return items;
 }
 
-json_t *status_json_summary(const struct status *status)
+json_t *status_json_summary(const struct status *status, const struct summary *summary)
 {
     char next[ADVICE_MAX];
-    struct summary s;
     json_t *item;
 
-    summary_make(status, NULL, &s);
-    summary_write_next(&s, NULL, next);
-    item = json_pack("{s:s, s:o, s:o, s:o, s:o}", "state", summary_state_name(s.state), "cause",
-                     status_json_text(s.cause), "affected", status_json_text(s.affected), "next",
-                     status_json_text(next), "also", status_json_text(s.also));
-    if (s.code != NULL) {
-        json_object_set_new(item, "code", json_string(s.code));
-        json_object_set_new(item, "subject", status_json_text(s.subject));
+    summary_write_next(summary, NULL, next);
+    item =
+        json_pack("{s:s, s:o, s:o, s:o, s:o}", "state", summary_state_name(summary->state), "cause",
+                  status_json_text(summary->cause), "affected", status_json_text(summary->affected),
+                  "next", status_json_text(next), "also", status_json_text(summary->also));
+    if (summary->code != NULL) {
+        json_object_set_new(item, "code", json_string(summary->code));
+        json_object_set_new(item, "subject", status_json_text(summary->subject));
     }
     for (size_t i = 0; i < SUMMARY_STEPS; i++)
-        status_json_add_commands(&s.next[i], item);
-    summary_write_next(&s, status->self_name, next);
+        status_json_add_commands(&summary->next[i], item);
+    summary_write_next(summary, status->self_name, next);
     if (next[0] != '\0')
         json_object_set_new(item, "nextOverSsh", status_json_text(next));
     return item;

@@ -60,6 +60,9 @@ class AppView(PointsTest):
             f"[...{card(name)}.querySelectorAll('.command')].map((c) => c.innerText)")
         flock.run(self.ssh, *shlex.split(next(c for c in commands if part in c))[1:], input="")
 
+    def test_0_the_first_answer_has_the_usage(self):
+        self.assertRegex(self.fetch(self.url("apps/welcome")), r'"Memory"[^>]*><span>\d')
+
     def test_1_the_commands_on_the_page_work(self):
         self.shell("add", "postgres", "--for", "shop")
         self.push("shop", {**MIGRATES, "version": "one"})

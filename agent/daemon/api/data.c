@@ -94,9 +94,9 @@ static void add_absent_nodes(const struct status *status, json_t *answers)
 
 static json_t *make_list(const struct api *api, const json_t *answers, bool all)
 {
-    json_t *expected = api->self->node != NULL ? data_expected(api->self) : NULL;
     json_t *list = json_pack("{s:s, s:s}", "apiVersion", API_VERSION, "kind", "DataList");
     struct status *status = self_status(api->self);
+    json_t *expected = status != NULL ? data_expected(api->self, status) : NULL;
     json_t *of_all_nodes = json_array();
 
     for (size_t i = 0; i < json_array_size(answers); i++)

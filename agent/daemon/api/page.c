@@ -90,12 +90,12 @@ static void gather_events(struct api *api, struct page_data *data)
     }
 }
 
-/* Returns false if memory runs out. */
-static bool gather_page(struct api *api, struct page_data *data)
+/* Takes over @status, a result of self_status. Returns false if memory has run out. */
+static bool gather_page(struct api *api, struct status *status, struct page_data *data)
 {
     struct page *page = &data->page;
 
-    data->status = self_status(api->self);
+    data->status = status;
     data->routes = data->status != NULL ? api_routes(api, data->status) : NULL;
     *page = (struct page){.status = data->status,
                           .self_name = api->self->name,
@@ -137,7 +137,8 @@ static char *render_view(struct api *api, const char *view, size_t *size, uint64
     char *html = NULL;
 
     (void)refresh_view(api, view, NULL);
-    if (gather_page(api, &data) && page_render(&data.page, view, &html, size, digest) != ERR_NONE)
+    if (gather_page(api, self_status(api->self), &data) &&
+        page_render(&data.page, view, &html, size, digest) != ERR_NONE)
         html = NULL;
     release_page(&data);
     return html;
@@ -184,9 +185,11 @@ static void take_key(const struct api *api, const struct http_request *request, 
     page->logs = page->logs || page->key != NULL;
 }
 
-static void reply_app(struct api *api, struct http_request *request, const char *name)
+/* Takes over @status. */
+static void reply_app(struct api *api, struct http_request *request, struct status *status,
+                      const char *name)
 {
-    json_t *instances = data_expected(api->self);
+    json_t *instances = data_expected(api->self, status);
     const struct page_app app = {name, instances,
                                  app_lists_get(&api->app_lists, name, has_key(api, request))};
     struct page_data data;
@@ -194,8 +197,7 @@ static void reply_app(struct api *api, struct http_request *request, const char 
     char *html;
     size_t size;
 
-    (void)api_refresh_usage(api, NULL);
-    is_gathered = gather_page(api, &data) && instances != NULL;
+    is_gathered = gather_page(api, status, &data) && instances != NULL;
     take_key(api, request, &data.page);
     data.page.app = &app;
     if (is_gathered && page_render(&data.page, request->path, &html, &size, NULL) == ERR_NONE)
@@ -213,12 +215,16 @@ static void get_app(struct api *api, struct http_request *request)
 
     if (status == NULL)
         return;
-    if (!page_has_app(status, name))
+    /* The usage arrives while a first request waits for the lists. */
+    (void)api_refresh_usage(api, NULL);
+    if (!page_has_app(status, name)) {
         uv_http_text(request, 404, "there is no app %.64s. /apps lists them\n", name);
-    else if (app_lists_refresh(&api->app_lists, status, name, has_key(api, request)))
+    } else if (app_lists_refresh(&api->app_lists, status, name, has_key(api, request))) {
         http_retry_in(request, RETRY_MS);
-    else
-        reply_app(api, request, name);
+    } else {
+        reply_app(api, request, status, name);
+        return;
+    }
     status_free(status);
 }
 
@@ -241,7 +247,8 @@ void api_log_page(struct api *api, struct http_request *request, const char *nam
         .name = name, .search = search != NULL ? search : "", .lines = lines, .problem = problem};
     bool whole = http_query(request, "follow") == NULL;
     struct page_data data = {0};
-    bool is_gathered = !whole || (gather_page(api, &data) && data.status != NULL);
+    bool is_gathered =
+        !whole || (gather_page(api, self_status(api->self), &data) && data.status != NULL);
     char *html = NULL;
     size_t size;
 

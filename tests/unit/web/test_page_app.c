@@ -20,6 +20,7 @@ static struct world {
     struct status status;
     struct listing_item item;
     const char *lines;
+    json_t *routes, *usage;
 } w;
 
 static int set_up(void **state)
@@ -53,6 +54,8 @@ static int tear_down(void **state)
 {
     (void)state;
     json_decref(w.item.nodes);
+    json_decref(w.routes);
+    json_decref(w.usage);
     return 0;
 }
 
@@ -61,7 +64,8 @@ static bool shows(const char *text)
     json_t *instances = json_pack("[o]", listing_write_item(&w.item));
     json_t *lines = w.lines != NULL ? json_loads(w.lines, 0, NULL) : NULL;
     const struct page_app app = {"shop", instances, lines};
-    const struct page page = {.status = &w.status, .app = &app};
+    const struct page page = {
+        .status = &w.status, .app = &app, .routes = w.routes, .usage = w.usage};
     char *html = NULL;
     bool is_shown;
     size_t size;
@@ -96,6 +100,14 @@ static void an_app_with_files_fails_over_only_with_a_copy_and_the_setting(void *
     w.workloads[1].backup.failover_s = 0;
     assert_true(shows("waits</span> <b>shop"));
     assert_true(shows(">ssh covey@pi2.local data restore shop<"));
+
+    w.workloads[1].backup.failover_s = 90;
+    w.status.troubles =
+        &(struct status_trouble){.subject = "backup/current/shop.0", .node_name = "pi1"};
+    w.status.trouble_count = 1;
+    assert_true(shows("waits</span> <b>shop"));
+    assert_true(shows("It has no current copy"));
+    assert_false(shows("loses nothing"));
 }
 
 static void its_database_fails_over_only_with_a_current_standby(void **state)
@@ -131,6 +143,36 @@ static void a_point_that_lacks_a_part_is_not_offered(void **state)
     assert_true(shows("points restore shop two"));
 }
 
+static void every_domain_is_shown(void **state)
+{
+    (void)state;
+    w.routes = json_pack("{s:[{s:s, s:s}, {s:s, s:s}]}", "items", "workload", "shop", "at",
+                         "https://shop.local/", "workload", "shop", "at", "https://store.local/");
+    assert_true(shows(">https://shop.local/<"));
+    assert_true(shows(">https://store.local/<"));
+}
+
+static void the_backup_of_an_idle_folder_has_no_age(void **state)
+{
+    (void)state;
+    w.apps[1].has_backups = true;
+    w.apps[1].last_backup = w.status.now = 1700000000;
+    assert_true(shows("Last backup: up to date"));
+    w.status.now++;
+    assert_true(shows("Last backup: <time"));
+}
+
+static void the_first_sample_leaves_no_cell_empty(void **state)
+{
+    (void)state;
+    w.status.instances =
+        &(struct status_instance){.name = "shop.0", .node_name = "pi1", .node_alive = true};
+    w.status.instance_count = w.apps[1].count = 1;
+    assert_false(shows("measuring"));
+    w.usage = json_pack("{s:{s:{s:i}}}", "pi1", "shop.0", "cpuMicros", 5);
+    assert_true(shows("measuring"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +184,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_unread_list_is_not_called_empty, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_point_that_lacks_a_part_is_not_offered, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(every_domain_is_shown, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_backup_of_an_idle_folder_has_no_age, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_first_sample_leaves_no_cell_empty, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
