@@ -381,6 +381,7 @@ void uv_instances_found(void *context, enum os_shim_found kind, const struct shi
         return;
     instance_note_read(record->note, &run->known);
     os_cgroup_refused(instances->keeper.cgroup, run->name, &run->before);
+    run->memory_limit = os_cgroup_memory_limit(instances->keeper.cgroup, run->name);
     run->found = true;
     run->started = record->pid != 0;
     /* Before the node hears of it: that may want it stopped within that call. */

@@ -102,7 +102,7 @@ void uv_instances_hook(struct uv_instances *instances, const struct effect_hook 
 struct instance_stats {
     char name[INSTANCE_MAX];
     struct os_cgroup_usage usage;
-    uint64_t memory_limit; /* 0: none, or not known since a restart of the agent */
+    uint64_t memory_limit; /* 0: none, or not known */
     uint64_t log_lines;    /* of this run; as its shim said last */
     uint64_t log_bytes;
     uint64_t log_dropped;

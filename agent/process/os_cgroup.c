@@ -433,6 +433,18 @@ void os_cgroup_refused(const struct os_cgroup *c, const char *instance,
     (void)read_count(c, OS_CGROUP_PIDS, instance, "pids.events", "max", &usage->pids_refused);
 }
 
+uint64_t os_cgroup_memory_limit(const struct os_cgroup *c, const char *instance)
+{
+    const char *name = c->version == 2 ? "memory.max" : "memory.limit_in_bytes";
+    /* Without a limit, v2 has "max", which is read as 0. v1 has the most pages that the kernel can
+     * count, which is just below 8 TiB on 32 bits. */
+    const uint64_t unlimited = UINT64_C(1) << 42;
+    uint64_t bytes = 0;
+
+    (void)read_count(c, OS_CGROUP_MEMORY, instance, name, NULL, &bytes);
+    return bytes < unlimited ? bytes : 0;
+}
+
 bool os_cgroup_last_killed(const struct os_cgroup *c, const char *instance, char *text, size_t size)
 {
     const char *base = strrchr(c->folder[OS_CGROUP_MEMORY], '/');

@@ -98,6 +98,9 @@ void os_cgroup_usage(const struct os_cgroup *cgroup, const char *instance,
 void os_cgroup_refused(const struct os_cgroup *cgroup, const char *instance,
                        struct os_cgroup_usage *usage);
 
+/* The memory limit that the instance's group has, in bytes. 0: none, or not known. */
+uint64_t os_cgroup_memory_limit(const struct os_cgroup *cgroup, const char *instance);
+
 /* Names the instance's process that was last killed for memory, as "convert (pid 812)". False: it
  * is not known, and @text is unchanged. */
 bool os_cgroup_last_killed(const struct os_cgroup *cgroup, const char *instance, char *text,

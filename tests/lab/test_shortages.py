@@ -66,6 +66,9 @@ class LargeChild(Shortage):
     def test_its_server_lives_on_and_each_kill_is_an_event(self):
         pi = self.deploy(1, "resources: {limits: {memory: 64Mi}}")
         server = self.inside("echo $PPID")
+        pi.kill()  # the next agent must find the limit of a process that it has not started
+        pi.start()
+        eventually(lambda: re.search(r"guest\.0 .* 64 MiB", pi.ctl("top").stdout), pi.events)
         # The kernel's log has the process ids of the first namespace.
         has_same_pids = Path("/proc/self/ns/pid").stat().st_ino == FIRST_PID_NAMESPACE
         for count in ("", " (2 kills"):
