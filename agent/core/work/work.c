@@ -243,8 +243,9 @@ void work_begin_tick(struct work *work)
 }
 
 /* All failures are forgotten, because a database that it needs may still be starting. A job's tries
- * are counted, a trial is judged by them, and a pair has short delays anyway. */
-static void review_backoff(const struct work *work, struct process *process)
+ * are counted, a trial is judged by them, and a pair has short delays anyway. *@obstacles is
+ * measured for the first process that needs it, since in most ticks none does. */
+static void review_backoff(const struct work *work, struct process *process, int64_t *obstacles)
 {
     const struct desired_workload *w = process->instance->workload;
     struct supervise *m = &process->machine;
@@ -252,18 +253,21 @@ static void review_backoff(const struct work *work, struct process *process)
 
     if (!waits || w == NULL || w->cron || w->pair != NULL)
         return;
-    if (obstacles_measure(work->flock) < process->obstacles &&
-        commits_find_trial(work->commits, w) == NULL)
+    if (*obstacles < 0)
+        *obstacles = obstacles_measure(work->flock);
+    if (*obstacles < process->obstacles && commits_find_trial(work->commits, w) == NULL)
         supervise_clear_backoff(m, work->core->now);
 }
 
 void work_tick(struct work *work)
 {
+    int64_t obstacles = -1;
+
     if (mono_reached(work->core->now, jobs_deadline(work)))
         work->dirty = true;
     for (size_t i = 0; i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];
-        review_backoff(work, instance->process);
+        review_backoff(work, instance->process, &obstacles);
         process_tick(work, instance->process);
         if (instance->next != NULL)
             process_tick(work, instance->next);
