@@ -44,7 +44,7 @@ BEYOND = re.compile(
             r"the workload has no file",
             r"expected exactly one of content and source",
             r"there is no file apps/",
-            r"already has the same host and path",
+            r"cannot have the same host and path",
             r"octal permissions",
             r"relative path without",
             r"expected base64",

@@ -213,10 +213,17 @@ bool data_find_wait(const struct data *data, const struct data_claim *claim, str
 bool data_describe_wait(const struct data *data, const struct data_claim *claim, char *text,
                         size_t size)
 {
+    char whole[ADVICE_MAX];
     struct problem why;
 
     if (!data_find_wait(data, claim, &why))
         return false;
+    problem_write(&why, whole, sizeof whole);
+    /* A cut in the middle would leave a command without its condition. The status has it all. */
+    if (strlen(whole) >= size) {
+        advice_set(&why.next, "See {}");
+        advice_add_command(&why.next, "agentctl status");
+    }
     problem_write(&why, text, size);
     return true;
 }

@@ -319,6 +319,9 @@ enum prerequisite_state prerequisites_check(const struct work *work,
 {
     enum prerequisite_state state = prerequisites_check_node(work, w, reason, size);
 
+    /* Nothing is checked for such a job (may_run_here), so no result is to come. */
+    if (state == PREREQUISITE_UNKNOWN && w->cron && w->schedule.suspend)
+        snprintf(reason, size, "waits, because its app is stopped or the job is suspended");
     if (fillers_include(work->flock, w)) {
         snprintf(reason, size, FILLER_REASON);
         return PREREQUISITE_BLOCKED;

@@ -49,10 +49,10 @@ static int expected(struct parser *p, const char *what)
 static int out_of_field(struct parser *p, const struct field *f, size_t at)
 {
     p->at = at;
-    return err_set(p->err, ERR_INVALID,
-                   "schedule \"%.*s\", position %zu: expected a %s from %u to %u%s%s",
-                   CRON_TEXT_MAX, p->text, p->at + 1, f->name, f->low, f->high,
-                   f->names != NULL ? " or a name as " : "", f->names != NULL ? f->names[0] : "");
+    return err_set(
+        p->err, ERR_INVALID, "schedule \"%.*s\", position %zu: expected %s %s from %u to %u%s%s",
+        CRON_TEXT_MAX, p->text, p->at + 1, f == &fields[HOUR] ? "an" : "a", f->name, f->low,
+        f->high, f->names != NULL ? " or a name as " : "", f->names != NULL ? f->names[0] : "");
 }
 
 static bool digit(char c)

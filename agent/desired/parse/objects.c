@@ -168,15 +168,16 @@ int secret_read(const struct object *object)
     return spec->data.count > 32 ? object_uses(object, "spec.encryptedData", SCHEMA_0_3) : 0;
 }
 
-static bool shares_host(const struct desired_route *a, const struct desired_route *b)
+static const char *find_shared_host(const struct desired_route *a, const struct desired_route *b)
 {
     for (const char *const *x = a->hosts; *x != NULL; x++)
         if (text_list_has(b->hosts, *x))
-            return true;
-    return false;
+            return *x;
+    return NULL;
 }
 
-/* Two routes for one host and path: nobody could say which is meant. */
+/* Two routes for one host and path: nobody could say which is meant. A commit does not
+ * show which of them was there first, so the message names both. */
 static int check_route(struct build *build, const struct desired_route *routes, size_t index)
 {
     const struct desired_route *a = &routes[index];
@@ -184,10 +185,13 @@ static int check_route(struct build *build, const struct desired_route *routes, 
     for (size_t i = 0; i < index; i++) {
         const struct desired_route *b = &routes[i];
         bool both = a->vip == NULL || b->vip == NULL || strcmp(a->vip, b->vip) == 0;
-        if (both && strcmp(a->path, b->path) == 0 && shares_host(a, b))
-            return report_add(&build->report, ERR_INVALID, a->file, a->line,
-                              "spec.hosts: the Route %s (%s:%d) already has the same host and path",
-                              b->name, b->file, b->line);
+        const char *host = find_shared_host(a, b);
+
+        if (both && strcmp(a->path, b->path) == 0 && host != NULL)
+            return report_add(
+                &build->report, ERR_INVALID, a->file, a->line,
+                "spec.hosts: the Routes %s and %s (%s:%d) cannot have the same host and path: %s%s",
+                a->name, b->name, b->file, b->line, host, a->path);
     }
     return 0;
 }

@@ -99,6 +99,8 @@ static void test_a_mistake_gets_the_nearest_setting(void **state)
     for (size_t i = 0; i < COUNT(cases); i++)
         if (apply(NULL, cases[i][0], NULL, &err) != ERR_USAGE || !strstr(err.text, cases[i][1]))
             fail_msg("%s: %s", cases[i][0], err.text);
+    assert_int_equal(apply(NULL, "jobs.mail.schedule=0 25 * * *", NULL, &err), ERR_USAGE);
+    assert_true(text_ends_with(err.text, "expected an hour from 0 to 23"));
 }
 
 static void test_a_limited_key_stays_in_its_app(void **state)

@@ -82,6 +82,15 @@ static void no_loss_is_advised_while_the_node_with_the_copies_is_off(void **stat
     assert_true(advises(node, &claim, "no copy is known"));
 }
 
+static void a_long_reason_is_not_cut_within_its_advice(void **state)
+{
+    const struct data_claim claim = {"a-workload-with-a-name-that-is-too-long-for-one-record.0",
+                                     "pi2", .node = pi2, .folder = 7, .state = DATA_KEPT};
+
+    assert_true(advises(*state, &claim, ". See agentctl status"));
+    assert_false(advises(*state, &claim, "..."));
+}
+
 static bool shows_cut(const struct node *node)
 {
     struct status *status;
@@ -138,6 +147,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(no_loss_is_advised_while_another_folder_may_exist),
         TEST(no_loss_is_advised_while_the_node_with_the_copies_is_off),
+        TEST(a_long_reason_is_not_cut_within_its_advice),
         TEST(a_cut_counts_once_the_peer_could_have_withdrawn_it),
         TEST(a_commit_that_was_never_good_is_awaited_too),
         TEST(no_restore_is_advised_before_the_peer_is_heard),

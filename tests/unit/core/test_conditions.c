@@ -247,6 +247,9 @@ static void the_next_step_of_an_alert_has_real_names(void **state)
         {{"K3sBackupOverdue", STATUS_OK,
           .trouble = {"backup/k3s-overdue", "pi2", .value.what = "is late"}},
          "Run agentctl data, then agentctl data backup NAME to see why."},
+        /* The trouble itself names the command that finds what is large. */
+        {{"AppFillsDisk", STATUS_FAILED, .trouble = {"filler/web", "pi2", .value.what = "fills"}},
+         "Delete what is not needed. Then run agentctl apps to see whether it has started again."},
     };
 
     (void)state;

@@ -258,6 +258,16 @@ static void a_cron_run_waits_too(void **state)
     assert_string_equal(job->published.reason, "");
 }
 
+static void a_stopped_job_awaits_no_check(void **state)
+{
+    (void)state;
+    push(WEB("one") "---\napiVersion: covey.dev/v1\nkind: CronWorkload\nmetadata: {name: job}\n"
+                    "spec:\n  schedule: '@daily'\n  suspend: true\n  command: [job]\n" PACKAGES);
+    wait_s(1);
+    assert_string_equal(instance_find(&node->work, "job.0")->published.reason,
+                        "waits, because its app is stopped or the job is suspended");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -274,6 +284,7 @@ int main(void)
         TEST(only_a_node_that_may_run_it_installs),
         TEST(a_workload_stops_while_its_mount_is_gone),
         TEST(a_cron_run_waits_too),
+        TEST(a_stopped_job_awaits_no_check),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

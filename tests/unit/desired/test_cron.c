@@ -115,7 +115,7 @@ static void errors_name_the_position_and_what_was_expected(void **state)
         {"", "position 1: expected minute"},
         {"* * * *", "position 8: expected day of the week"},
         {"60 * * * *", "position 1: expected a minute from 0 to 59"},
-        {"* 24 * * *", "position 3: expected a hour from 0 to 23"},
+        {"* 24 * * *", "position 3: expected an hour from 0 to 23"},
         {"* * 0 * *", "position 5: expected a day of the month from 1 to 31"},
         {"* * * 13 *", "position 7: expected a month from 1 to 12 or a name as jan"},
         {"* * * * 8", "position 9: expected a day of the week from 0 to 7 or a name as sun"},

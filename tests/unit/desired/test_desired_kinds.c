@@ -127,8 +127,8 @@ static void routes_are_checked(void **state)
                                  "  service: {name: web}\n---\n" DOC(
                                      "Route",
                                      "s") "  hosts: [b.local, a.local]\n  service: {name: web}\n")),
-            "apps/web/r.yaml:17: spec.hosts: the Route r (apps/web/r.yaml:10) already has the same "
-            "host and path",
+            "apps/web/r.yaml:17: spec.hosts: the Routes s and r (apps/web/r.yaml:10) cannot have "
+            "the same host and path: a.local/",
             NULL);
     refused(
         FILES(FILE_OF("apps/web/r.yaml", WEB "---\n" DOC("Route", "r") "  hosts: [A.local]\n"

@@ -262,6 +262,16 @@ static int check_by_schema(const struct schema_field *field, const struct tree_n
     return err_set(err, ERR_USAGE, "%s", found.text + strcspn(found.text, " ") + 1);
 }
 
+/* A schedule that has kept a space was quoted well enough. */
+static int refuse_schedule(const char *key, const char *schedule, const struct err *why,
+                           struct err *err)
+{
+    if (strchr(schedule, ' ') != NULL)
+        return err_set(err, ERR_USAGE, "%s: %.200s", key, why->text);
+    return err_set(err, ERR_USAGE, "%s: %.200s. Over ssh, quote it twice: \"%s='0 3 * * *'\"", key,
+                   why->text, key);
+}
+
 /* A map is merged with the generated one, so it may lack required fields. So may the entry that
  * removes one of a list, which only the check of the whole commit understands. */
 /* NOLINTNEXTLINE(misc-no-recursion): the depth of the schema bounds it */
@@ -278,8 +288,7 @@ static int check_value(const struct schema_field *field, const struct tree_node 
     snprintf(inner, sizeof inner, "%s%s%s", path, path[0] != '\0' ? "." : "", field->name);
     if (strcmp(field->name, "schedule") == 0 && node->kind == TREE_SCALAR &&
         cron_parse(node->text, &schedule, &why) != ERR_NONE)
-        return err_set(err, ERR_USAGE, "%s: %.200s. Over ssh, quote it twice: \"%s='0 3 * * *'\"",
-                       inner, why.text, inner);
+        return refuse_schedule(inner, node->text, &why, err);
     if (field->type != SCHEMA_OBJECT || node->kind != TREE_MAP)
         return check_by_schema(field, node, path, patcher, err);
     for (const struct tree_node *child = node->first; child && rc == ERR_NONE; child = child->next)
