@@ -238,7 +238,7 @@ static int cmd_import(const struct context *context, int argc, char **argv)
 
 static const struct command_option import_options[] = {
     {"--name", "NAME", .help = "the app's name; default: that of DIR"},
-    {"--debian", "RELEASE", .help = "the Pis' Debian, for its toolchains: 12 (default) or 13"},
+    {"--debian", "VERSION", .help = "the Pis' Debian, for its toolchains: 12 (default) or 13"},
     {"--bits", "BITS", .help = "of the Pis' OS, 32 or 64; by default the manifest suits both"},
     {"--release", "0.4|0.5", .help = "write the manifest of that Covey, while a Pi still runs it"},
     {"--convert", .help = "split an edited manifest into a generated one and settings.yaml"},
