@@ -208,6 +208,12 @@ static void reply_app(struct api *api, struct http_request *request, struct stat
     json_decref(instances);
 }
 
+/* Whether the nodes have been asked for a first sample. That query has a time limit. */
+static bool awaits_usage(const struct api *api)
+{
+    return api->usage == NULL && os_clock_now().ms < api->usage_due_ms;
+}
+
 static void get_app(struct api *api, struct http_request *request)
 {
     const char *name = request->path + strlen(PAGE_APP_PATH);
@@ -215,11 +221,11 @@ static void get_app(struct api *api, struct http_request *request)
 
     if (status == NULL)
         return;
-    /* The usage arrives while a first request waits for the lists. */
     (void)api_refresh_usage(api, NULL);
     if (!page_has_app(status, name)) {
         uv_http_text(request, 404, "there is no app %.64s. /apps lists them\n", name);
-    } else if (app_lists_refresh(&api->app_lists, status, name, has_key(api, request))) {
+    } else if (app_lists_refresh(&api->app_lists, status, name, has_key(api, request)) ||
+               awaits_usage(api)) {
         http_retry_in(request, RETRY_MS);
     } else {
         reply_app(api, request, status, name);

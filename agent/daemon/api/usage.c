@@ -129,9 +129,11 @@ bool api_refresh_usage(struct api *api, struct http_request *request)
     if (api->self->node == NULL || api->self->revoked || api->self->stopping ||
         now < api->usage_due_ms)
         return false;
-    api->usage_due_ms =
-        now + (api->usage == NULL || now - api->usage_due_ms > OUTDATED_MS - 2 * PAGE_MS ? FIRST_MS
-                                                                                         : PAGE_MS);
+    if (now - api->usage_due_ms > OUTDATED_MS - 2 * PAGE_MS) {
+        json_decref(api->usage);
+        api->usage = NULL;
+    }
+    api->usage_due_ms = now + (api->usage == NULL ? FIRST_MS : PAGE_MS);
     api_query_nodes(api, request, "usage", json_object(), NULL, cache_usage);
     return true;
 }
