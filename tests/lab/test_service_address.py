@@ -69,9 +69,12 @@ class ServiceAddress(AppTest):
         self.flock.apply(python("api", API, HTTP) | python("greeter", GREETER, {"tcpSocket": {}}))
         home = self.host_of("api")
         other = self.flock.other(home)
+        # Each case gets a new process, because the proxy closes a connection that stays idle.
         self.flock.apply(python(
             "page", PAGE, HTTP, 8090, nodeSelector={"covey.dev/node": other.name},
-            env=[{"name": "API", "value": "${service:api/main}"},
+            updateStrategy={"order": "StopFirst"},
+            env=[{"name": "CASE", "value": self.id()},
+                 {"name": "API", "value": "${service:api/main}"},
                  {"name": "GREETER", "value": "${service:greeter/main}"}]))
         self.url = f"http://{flock.ADDRESS[other.name]}:8090/call"
         self.assertEqual(self.call(), f"{home.name} ann hello")
