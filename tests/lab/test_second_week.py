@@ -139,6 +139,12 @@ class SecondWeek(AppTest):
         self.shell("cron", "run", "clock-tick", "--wait", "--timeout", "60", pi=home.name)
         self.assertEqual(self.piped("run clock cat ticks", pi=home.name), b"ran\nran\n")
 
+        self.flock.power_on(other)
+        self.flock.settle()
+        self.flock.power_off(home)
+        eventually(lambda: "clock-tick may miss its runs: clock" in other.text("cron"),
+                   lambda: other.text("cron"))
+
 
 if __name__ == "__main__":
     flock.main()

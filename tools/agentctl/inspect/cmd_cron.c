@@ -28,6 +28,20 @@ static void print_run(struct table *table, const json_t *run)
     table_cell(table, TABLE_PLAIN, "%s", member_string(run, "ended"));
 }
 
+/* A job whose data is on a Pi that is off has no instance that could say so. */
+static void print_absent_apps(const json_t *workloads)
+{
+    for (size_t i = 0; i < json_array_size(workloads); i++) {
+        const json_t *job = json_array_get(workloads, i);
+        const json_t *app = member_find(workloads, "name", member_string(job, "app"));
+        bool is_scheduled = member_string(job, "nextRun")[0] != '\0';
+        const char *reason = member_string(app, "pending");
+
+        if (is_scheduled && member_integer(app, "ready") == 0 && reason[0] != '\0')
+            printf("\n%s may miss its runs: %s\n", member_string(job, "name"), reason);
+    }
+}
+
 static void print_cron(const struct context *context, const json_t *document)
 {
     static const char *const columns[] = {"NAME",    "TICK", "NODE",  "STATE",
@@ -54,6 +68,7 @@ static void print_cron(const struct context *context, const json_t *document)
     }
     table_print(table);
     (void)cron_print_waits(document, "\n");
+    print_absent_apps(json_object_get(document, "items"));
 }
 
 static int cmd_cron(const struct context *context, int argc, char **argv)
