@@ -91,7 +91,7 @@ const char *instance_explain_end(struct run *run, const struct shim_record *reco
                  now.pids_refused - run->before.pids_refused);
     else if (quote_error(run, record, text, size))
         return text;
-    else if (record->left > 0 && record->exit != SHIM_EXIT_SIGNAL)
+    else if (record->left > 0 && record->exit != SHIM_EXIT_SIGNAL && record->exit_value == 0)
         snprintf(text, size,
                  "and left %d process%s behind, which had to be killed: a workload must stay in "
                  "the foreground",

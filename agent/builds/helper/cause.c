@@ -29,13 +29,22 @@ static bool is_located_error(const char *line)
     return strcasestr(at, "warning:") == NULL && !text_starts_with(at, ": note:");
 }
 
+/* Poetry quotes the exception of a package's build, as in "    | ImportError: ...". */
+static bool quotes_exception(const char *line)
+{
+    const char *quote = line + strspn(line, " ");
+    const char *ending = strstr(quote, "Error: ");
+
+    return text_starts_with(quote, "| ") && ending != NULL && strchr(quote + 2, ' ') > ending;
+}
+
 /* "ERROR: ...", "collect2: error: ...", "npm ERR! ..." or "npm error ...". An indented line quotes
  * source code, but some versions of pnpm put a space before their "ERR_PNPM_...". */
 static bool reports_error(const char *line)
 {
     const char *second = line + strcspn(line, " ");
 
-    if (strstr(line, "ERR_PNPM_") != NULL)
+    if (strstr(line, "ERR_PNPM_") != NULL || quotes_exception(line))
         return true;
     return line[0] != ' ' &&
            (strcasestr(line, "error:") != NULL || text_starts_with(second, " ERR! ") ||

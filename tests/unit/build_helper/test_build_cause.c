@@ -33,6 +33,8 @@ static void the_most_useful_line_is_chosen(void **state)
          "ERROR: Could not find a version that satisfies the requirement flask==99 (from versions: "
          "0.1, 0.2)\nERROR: No matching distribution found for flask==99\n",
          "ERROR: No matching distribution found for flask==99"},
+        {"  | raise Error: x\n  | ImportError: no name\n  - Installing b\n",
+         "  | ImportError: no name"},
         {"npm error code ETARGET\nnpm error notarget No matching version found for express@99.\n"
          "npm error notarget In most cases\n",
          "npm error notarget No matching version found for express@99."},

@@ -288,8 +288,10 @@ static void print_outcome(const struct context *context, const json_t *status, c
     /* While a commit waits at a gate, the reason is about that one. */
     bool has_note = was_applied && verdict_names(own, "givenUp", commit) &&
                     member_is(own, "next", "") && !member_is(own, "reason", "");
-    /* Nobody pushes an entry of the catalogue, and add says itself what to do next. */
-    bool is_add = context->line != NULL && text_equals(context->line->name, "add");
+    static const char *const advising[] = {"add", "config", "settings", "start", NULL};
+    /* These commands push nothing, and say themselves what to do next. */
+    bool has_advice = context->line != NULL && context->line->name != NULL &&
+                      text_list_has(advising, context->line->name);
     char rest[ERR_TEXT_MAX];
 
     if (json_object_get(record, "waitsFor") != NULL) {
@@ -309,7 +311,7 @@ static void print_outcome(const struct context *context, const json_t *status, c
         text_join(rest, sizeof rest, ". ", "%s", member_string(own, "reason"));
     fprintf(stderr, "%scommit %.10s was %s, and %s%s\n", prefix, commit,
             was_applied ? "rolled back" : "not applied", rest,
-            is_add ? "" : ". Push a fix on top of it");
+            has_advice ? "" : ". Push a fix on top of it");
 }
 
 /* Somebody who pushes only an app has no clone of the cluster's repository. */
