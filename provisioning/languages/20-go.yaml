@@ -29,6 +29,9 @@ build:
       value: go install ./\d
     - {value: go install ./...}
 names-programs: [{when: processes, unless: [{files: [Procfile], pattern: '\./\.web'}]}]
-programs: find . -name node_modules -prune -o -type f -executable -newer "$TMPDIR/start" -print
+# Among several programs, the one with the module's name is the app.
+programs: >-
+  ls -d "./bin/$(go list -m | sed -E 's,/v[0-9]+$,,; s,.*/,,')" 2>/dev/null ||
+  find . -name node_modules -prune -o -type f -executable -newer "$TMPDIR/start" -print
 path: [bin]
 inheritEnv: GOFLAGS, GOPROXY, GOPRIVATE, GOSUMDB, GONOSUMDB, GOEXPERIMENT

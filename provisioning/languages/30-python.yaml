@@ -2,7 +2,9 @@ name: Python
 detect:
   - {files: [requirements.txt, pyproject.toml, Pipfile, setup.py, "requirements/*.txt"]}
   - {files: [Procfile], pattern: '^[a-z]+: *python ', unless: [{files: [package.json, composer.json]}]}
-  - {setting: install, all: [{files: ["**/*.py"]}], unless: [{files: [package.json]}]}
+  - setting: install
+    all: [{files: ["**/*.py"]}]
+    unless: [{files: [package.json]}, program-in-folder]
   - {files: [app.py, main.py, server.py], unless: [{all: [node-start], unless: [{when: processes}]}]}
 unless: [declared-site, node-process, {when: front-end}, {files: [Procfile], pattern: '^web: *(vendor/bin/)?heroku-php-'}]
 toolchain: python
@@ -127,6 +129,10 @@ old-pyyaml:
   - {files: [requirements.txt, "requirements/*.txt"], pattern: '^[Pp]y[Yy][Aa][Mm][Ll] *[=~]= *5\.4'}
   - {files: [poetry.lock], pattern: '^name = "[Pp]y[Yy][Aa][Mm][Ll]"[[:space:]]+version = "5\.4'}
 needs-pip: [{when: 32-bit}, old-pyyaml]
+program-in-folder:
+  - files: ["*/requirements.txt", "*/pyproject.toml", "*/Pipfile", "*/package.json"]
+    except: not-the-app
+    unless: [{files: ["*.py"]}, {setting: folder}]
 is-package:
   - {files: [pyproject.toml], pattern: '^\[(build-system|project\.scripts|tool\.setuptools)'}
   - {files: [setup.py]}
@@ -350,19 +356,19 @@ rules:
     pattern: '^[a-z]+:(.*[ &;])?(gunicorn|uvicorn) '
     unless: [{files: [requirements.txt], pattern: '^(gunicorn|uvicorn)', unless: [{setting: install}]}]
     install: '[ -e .venv/bin/\2 ] || pip install \2'
-  # These lists install only the dependencies, but a process may name a command of the app's own package.
-  - all: [has-commands, {files: [Procfile]}, {files: [requirements.txt, poetry.lock, Pipfile]}]
+  # These lists install only the dependencies, but a process, a job or "run" may name a command of the app's own package.
+  - all: [has-commands, {files: [requirements.txt, poetry.lock, Pipfile]}]
     install: pip install --no-deps --use-pep517 --editable . || echo "the commands of the app's package are missing"
   - uses: celery|rq|huey|dramatiq|arq|django.q2?|django.rq
     unless: [has-worker]
     note: >-
       it uses \1, but no worker runs. To add one, run: ssh covey@PI settings APP set "processes.worker='COMMAND'"
   - files: ["**/*.py"]
-    pattern: '\b(CELERY_BROKER_URL|BROKER_URL)\b'
+    pattern: '["''](CELERY_BROKER_URL|BROKER_URL)["'']'
     except: not-the-app
     note: '\p reads \1. If the app has no broker yet, run: ssh covey@PI add redis --for APP --as \1'
   - files: ["**/*.py"]
-    pattern: '\bCELERY_RESULT_BACKEND\b'
+    pattern: '["'']CELERY_RESULT_BACKEND["'']'
     except: not-the-app
     note: '\p reads CELERY_RESULT_BACKEND. To set it, run: ssh covey@PI add redis --for APP --as CELERY_RESULT_BACKEND'
   - files: [alembic.ini]

@@ -2,7 +2,9 @@ name: PHP
 detect:
   - {files: [composer.json, index.php, public/index.php, web/index.php]}
   - {files: [Procfile], pattern: '^(php:|web: *(vendor/bin/)?heroku-php-)'}
-  - {all: [scripts], unless: [node-start, node-build, {when: processes}]}
+  - files: [public_html/index.php, www/index.php, htdocs/index.php, public/index.html, index.html, www/index.html, "*.php"]
+    all: [scripts]
+    unless: [node-start, node-build, {when: processes}]
 unless: [declared-site, {when: front-end, all: [node-build]}]
 scripts: [{files: ["**/*.php", "**/*.phtml"], except: not-the-app}]
 dependencies: [{files: [composer.json, composer.lock], pattern: '"require" *: *[{]([^}]|[[:space:]])*"ext-(\1)"'}]

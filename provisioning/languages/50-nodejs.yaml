@@ -14,6 +14,7 @@ version:
   - {files: [.tool-versions], pattern: '^node(js)? +([[:graph:]]+)', value: '\2'}
   - {all: [latest], value: ">=22"}
   - {all: [needs-node-20], value: ">=20.19", note: '\1'}
+  - {all: [locks-node-22], unless: [names-version], value: ">=22", note: a package}
   - {uses: astro, value: ">=22.12", note: astro}
   - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?12', value: ">=20", note: better-sqlite3}
   - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?1[3-9]', value: ">=22.13", note: better-sqlite3}
@@ -23,6 +24,7 @@ version:
 needs-node-20:
   - {files: [package.json], pattern: '"(vite)" *: *"[~^>=]*([7-9]|[1-9][0-9]|latest)'}
   - {uses: vite|next|nuxt|@angular/core, unless: [names-version]}
+locks-node-22: [{files: [package-lock.json], pattern: '"node": ">= ?22[0-9.]*"'}]
 names-version:
   - {files: [.nvmrc, .node-version]}
   - {files: [.tool-versions], pattern: '^node'}

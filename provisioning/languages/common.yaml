@@ -90,7 +90,7 @@ crontab:
   - files: ["**/*crontab*", "**/cronjob*", "**/*.cron", "*/cron*/*", "*/*/cron*/*"]
     except: not-the-app
     pattern: '^([0-9*/,-]+( +[0-9*/,-]+){4}) +([[:print:]]+)'
-mentions-cron: [{files: ["README.m*", "readme.m*", "README.rs*"], pattern: '[Cc]ron ?(tab|job)|\* \* \* +[a-z/]'}]
+mentions-cron: [{files: ["README.m*", "readme.m*", "README.rs*"], pattern: '\b[Cc]ron(tab|jobs?)?\b|\* \* \* +[a-z/]'}]
 listens-on-localhost:
   - files: ["*.js", "*.mjs", "src/*.js", "src/*.ts"]
     except: not-the-app
@@ -110,7 +110,7 @@ reads-database-url:
 # A link's URL begins with postgresql://. This app compares with the other name, and never with that one.
 needs-short-scheme:
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
-    pattern: '(case|[=!]=|[Ww]ith\(|HasPrefix\([^,]*,) *["'']postgres(:|://)?["'']'
+    pattern: '((case|[=!]=) *["'']postgres(:|://)?|([Ww]ith\(|HasPrefix\([^,]*,) *["'']postgres(:|://))["'']'
     except: not-the-app
     unless:
       - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
@@ -259,12 +259,12 @@ proxy-configuration: |
             return
           fi
           export BACKEND=http://$host:$port FRONT_STRIPS=$FRONT_STRIPS
-          [ "$FRONT_SITE" ] || export FRONT_SITE=/nonexistent
+          # A front end without a site has put its files where the program serves them.
+          [ -e "$FRONT_SITE" ] || export FRONT_SITE=/nonexistent
           /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/proxy.conf
           kill $$
         }
-        # A front end without a site has put its files where the program serves them.
-        if [ "$PORT_BACKEND" ] && { [ -z "$FRONT_SITE" ] || [ -e "$FRONT_SITE" ]; }; then
+        if [ "$PORT_BACKEND" ]; then
           export HOST=127.0.0.1 PORT=$PORT_BACKEND
           earlier=$(listeners)
           run_proxy "$earlier" &

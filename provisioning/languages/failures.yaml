@@ -5,8 +5,10 @@ detect: [{files: [manifest], pattern: '^# Do not edit: each push derives'}]
 # In each of these steps, the first rule that matches counts.
 failures:
   - - files: [build.log]
-      pattern: 'cannot tell what to run: the build made [0-9]+ programs \(([A-Za-z0-9_./-]+)'
-      note: 'Name its program, for example: ssh covey@PI settings APP set processes.web=\1'
+      pattern: 'cannot tell what to run: the build made [0-9]+ programs \(([A-Za-z0-9_./ -]+)'
+      note: |
+        Its programs are: \1
+        Name the server among them: ssh covey@PI settings APP set processes.web=PROGRAM
     - files: [build.log]
       pattern: 'the build has made no site'
       note: |
@@ -24,6 +26,9 @@ failures:
       pattern: 'Requires-Python >= ?(3\.1[2-9])'
       all: [{files: [build.log], pattern: 'No matching distribution'}]
       note: 'A package may need a newer Python: ssh covey@PI settings APP set source.version=\1'
+    - files: [process.log]
+      pattern: '^SyntaxError: (f-string|invalid syntax|expected)|cannot import name .* from .typing. '
+      note: 'It may need a newer Python: ssh covey@PI settings APP set source.version=3.13'
     - files: [process.log]
       pattern: 'No module named .pkg_resources'
       note: |
@@ -117,6 +122,8 @@ failures:
           Redis            ssh covey@PI add redis --for APP --as REDIS_URL
           Debian packages  ssh covey@PI settings APP set packages=NAME,NAME
           start command    ssh covey@PI settings APP set "processes.web='COMMAND'"
+          a fixed port     ssh covey@PI settings APP set "ports='[{name: http, port: NUMBER}]'"
+          language version ssh covey@PI settings APP set source.version=NUMBER
           no web server    ssh covey@PI settings APP set processes.web=null "processes.worker='COMMAND'"
           only a job       ssh covey@PI settings APP set processes.web=null jobs.main.schedule=@hourly "jobs.main.command='COMMAND'"
           a migration      ssh covey@PI settings APP set "processes.release='COMMAND'"

@@ -370,6 +370,19 @@ class Languages(unittest.TestCase):
         self.gets({"setup.py": 'setup(install_requires=["matrix-nio"], scripts=["remind"])'},
                   '(?s)as a worker.*remind"')
 
+    def test_an_added_worker_leaves_the_language_and_the_web_process(self) -> None:
+        self.gets({"server.js": "app.listen(port)", "client/lib/demo.php": "<?php",
+                   **settings(processes={"redis": "redis-server"})}, "node server.js")
+
+    def test_an_install_command_runs_in_the_folder_of_the_program(self) -> None:
+        self.gets({**inside("server", python("flask")), **settings(source={"install": "own"})},
+                  r"(?s)cd \S*server.*\( own \)")
+
+    def test_a_locked_package_can_need_a_newer_node(self) -> None:
+        self.gets({**package(), "package-lock.json": '"node": ">=22.19.0"'}, "pinned 22")
+        self.gets({**package(), "package-lock.json": '"node": "^18 || >=22"'}, "npm ci",
+                  lacks="pinned")
+
     def test_32_bits(self) -> None:
         libraries = python("Pillow==11", "cffi", "numpy>=2", "psycopg2-binary")
         self.gets(libraries, "(?s)libopenjp2.*libopenblas0.*libpq-dev.*libffi-dev", "--bits", "32")

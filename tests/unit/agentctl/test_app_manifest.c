@@ -228,7 +228,7 @@ static void test_a_failure_gets_its_command(void **state)
         {"build.log", "npm error code ERESOLVE", "LEGACY_PEER_DEPS=true"},
         {"build.log", "Error: pg_config executable not found.", "packages=build-essential"},
         {"build.log", "cannot tell what to run: the build made 2 programs (./bin/a ./bin/b)",
-         "web=./bin/a\n"},
+         "are: ./bin/a ./bin/b\n"},
         {"build.log", "sh: 1: git: not found", "set packages=git"},
         {"process.log", "KeyError: 'SECRET_KEY$(a)'", "seal SECRET_KEY\n"},
         {"process.log", "connect ECONNREFUSED 127.0.0.1:6379", "add redis --for APP\n"},
@@ -241,7 +241,8 @@ static void test_a_failure_gets_its_command(void **state)
         {"process.log", "address already in use 0.0.0.0:3000\n", "http, port: 3000}"},
         {"process.log", "address already in use 127.0.0.1:3000\n", "backend, port: 3000}"},
         {"process.log", "Address already in use\nPort 5000 is in use", "http, port: 5000}"},
-        {"process.log", "[Errno 98] Address already in use", "http, port: NUMBER}"},
+        {"process.log", "[Errno 98] Address already in use", "name its number"},
+        {"process.log", "SyntaxError: f-string: unmatched '('", "source.version=3.13"},
     };
 
     (void)state;
