@@ -34,8 +34,9 @@ class Remedies(AppTest):
         self.expect("shop", "/SHOP_KEY", "v1 key")
 
     def test_2_a_worker_outlasts_its_failure_and_a_rollback(self) -> None:
-        self.push("blog", {"Procfile": "web: python3 serve", **server("v1")})
-        self.push("blog", server("v2"))
+        self.assertIn("ssh covey@pi1.local run blog COMMAND",
+                      self.push("blog", {"Procfile": "web: python3 serve", **server("v1")}))
+        self.assertNotIn("COMMAND", self.push("blog", server("v2")))
         self.assertNotIn("README", self.set("blog", WORKER, succeeds=False))
         self.config("blog", "set", "MAILBOX=inbox")
         eventually(lambda: "inbox" in self.shell("logs", "blog-mail").stdout, "no worker runs")

@@ -15,7 +15,7 @@ class Advised(AppTest):
 
     def obey(self, said: str) -> str:
         """Runs the advised command as a shell and ssh would."""
-        words = shlex.split(re.findall(r"ssh covey@pi\d.local (settings .*)", said)[-1])
+        words = shlex.split(re.findall(r"ssh covey@pi\d.local (settings .*)", said)[0])
         return flock.run(self.ssh, "covey@pi1", *words).stderr
 
 
@@ -56,7 +56,7 @@ class SamePort(Advised):
                                    "serve": FIXED.format(family=family, host=host)},
                              succeeds=app == "first")
             if app != "first":
-                self.obey(said.partition("Its command is")[0])
+                self.obey(said)
         self.shell("restart", "first")
         self.shell("restart", "second")
         for app in apps:

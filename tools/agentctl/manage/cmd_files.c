@@ -7,6 +7,7 @@
 
 #include "agent/sys/os_file.h"
 #include "proto/base/id.h"
+#include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/lib/app_workloads.h"
 #include "tools/agentctl/manage/os_app_transfer.h"
 #include "tools/agentctl/shell/one_off.h"
@@ -48,7 +49,8 @@ static int run_transfer(const struct context *context, const char *app, const ch
         return fail_with(ERR_VERSION, "files needs Covey 0.6 on the Pi that has the data of %s",
                          app);
     if (status == 0 && is_put && !context->quiet)
-        printf("%s has %s now.\n", app, path);
+        printf("%s has %s now.\nIf it runs, and reads that only at its start: %s restart %s\n", app,
+               path, suggest_program(), app);
     return status;
 }
 

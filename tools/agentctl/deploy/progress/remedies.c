@@ -8,22 +8,20 @@
 #include "tools/agentctl/manifest/link_advice.h"
 #include "tools/agentctl/manifest/recipe.h"
 
-void remedies_print(const struct context *context, const json_t *status, const json_t *record,
-                    const char *log, const char *prefix)
+/* @log_name is that by which the rules know @log, or NULL if nothing has failed. */
+static void print_advice(const struct context *context, const json_t *status, const char *app,
+                         const char *log_name, const char *log, const char *prefix)
 {
-    const char *app = member_string(record, "app");
-    bool is_build = member_is(json_object_get(record, "cause"), "code", "Build");
     char path[DESIRED_PATH_MAX], host[RECIPE_HOST_MAX];
     struct text notes = {0}, lines = {0};
     json_t *branch, *files, *evidence;
 
-    if (!name_valid(app) || verdict_has_earlier_version(status, record))
-        return;
     branch = client_get(context, "/v1/files?rev=branch", NULL);
     files = json_object_get(branch, "files");
     generated_path(app, path);
-    evidence = json_pack("{s:s, s:o}", "manifest", member_string(files, path),
-                         is_build ? "build.log" : "process.log", json_string_nocheck(log));
+    evidence = json_pack("{s:s}", "manifest", member_string(files, path));
+    if (log_name != NULL)
+        json_object_set_new(evidence, log_name, json_string_nocheck(log));
     recipe_explain_failure(evidence, &notes);
     snprintf(host, sizeof host, "%s.local", member_string(json_object_get(status, "self"), "name"));
     settings_path(app, path);
@@ -34,4 +32,23 @@ void remedies_print(const struct context *context, const json_t *status, const j
     text_free(&notes);
     json_decref(evidence);
     json_decref(branch);
+}
+
+void remedies_print(const struct context *context, const json_t *status, const json_t *record,
+                    const char *log, const char *prefix)
+{
+    const char *app = member_string(record, "app");
+    bool is_build = member_is(json_object_get(record, "cause"), "code", "Build");
+
+    if (name_valid(app) && !verdict_has_earlier_version(status, record))
+        print_advice(context, status, app, is_build ? "build.log" : "process.log", log, prefix);
+}
+
+void remedies_print_next_steps(const struct context *context, const char *app)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+
+    if (status != NULL)
+        print_advice(context, status, app, NULL, NULL, VERDICT_PREFIX);
+    json_decref(status);
 }
