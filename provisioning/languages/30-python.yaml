@@ -29,6 +29,11 @@ build:
       install: ${download:python}/bin/python3 -m venv .venv
       build: export CC=gcc CXX=g++
     - {install: python3 -m venv .venv, packages: python3, buildPackages: python3-venv}
+  # The build has no Git history from which these could take the app's version.
+  - - files: [pyproject.toml, setup.py, setup.cfg]
+      pattern: 'setuptools.scm|hatch.vcs'
+      value: |
+        [ -e PKG-INFO ] || printf 'Metadata-Version: 2.1\nName: app\nVersion: 0.0.0\n' >PKG-INFO
   - - value: |
         . .venv/bin/activate
         export MAX_CONCURRENCY=${BUILD_JOBS:-1} CMAKE_BUILD_PARALLEL_LEVEL=${BUILD_JOBS:-1}
@@ -428,6 +433,7 @@ rules:
     all: [{files: [requirements.txt]}]
     note: 'warning: \p is not used, because the app has a requirements.txt too. Delete the one that is out of date'
   - files: [pdm.lock, pylock.toml, environment.yml]
+    unless: [{files: [requirements.txt]}]
     note: 'warning: \p is not used. Export it to a requirements.txt'
   - all: [prepares-in-main, drops-tables]
     unless: [{when: processes}]

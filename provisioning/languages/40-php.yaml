@@ -12,8 +12,9 @@ build:
   - - packages: >-
         apache2-bin, media-types, libapache2-mod-php, php-cli, php-curl, php-mbstring, php-mysql, php-pgsql,
         php-sqlite3, php-xml, php-zip
-  # Without its list, Composer would replace the libraries that the app has chosen to commit.
-  - - files: [vendor/autoload.php]
+  - - {setting: install, value: '( \1 )', buildPackages: composer, inheritEnv: COMPOSER_*}
+    # Without its list, Composer would replace the libraries that the app has chosen to commit.
+    - files: [vendor/autoload.php]
       unless: [{files: [vendor/composer/installed.json]}]
       packages: php-gd
       note: the committed folder vendor is used as it is. To install from composer.lock, delete it

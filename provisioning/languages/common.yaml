@@ -149,7 +149,7 @@ refused:
         only a job     ssh covey@PI settings APP set processes.web=null jobs.main.schedule=@hourly "jobs.main.command='COMMAND'"
         a site         ssh covey@PI settings APP set processes.static=FOLDER (or processes.php=FOLDER)
         its folder     ssh covey@PI settings APP set source.folder=FOLDER
-        its packages   ssh covey@PI settings APP set "source.install='pip install NAME'"
+        its packages   ssh covey@PI settings APP set "source.install='COMMAND'"
 
 worker:
   note: >-
@@ -184,6 +184,9 @@ back-ends:
 named-back-ends:
   - files: ["back*/requirements.txt", "back*/pyproject.toml", "back*/package.json", "back*/go.mod",
             server/requirements.txt, server/pyproject.toml, server/package.json, server/go.mod]
+  # A folder of this name may also hold functions for a hosting service, to which the site forwards nothing.
+  - files: [api/requirements.txt, api/pyproject.toml, api/package.json, api/go.mod]
+    all: [{files: ["vite.config.*", package.json, vue.config.js], pattern: 'proxy"? *:'}]
 # The top has a command, but not the packages that it needs.
 only-starts-a-folder:
   - files: [Procfile]
@@ -332,6 +335,8 @@ site:
   value: ROOT=$PWD/.site /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/apache.conf
   packages: apache2-bin, media-types
   build: |
+    set -- .site/*.html
+    [ -f .site/index.html ] || [ $# != 1 ] || [ ! -f "$1" ] || ln -s "./${1#.site/}" .site/index.html
     [ -f .site/index.html ] || { echo "error: the folder $(readlink .site) has no index.html"; exit 1; }
   spec: site-configuration
   scratch: true

@@ -383,6 +383,20 @@ class Languages(unittest.TestCase):
         self.gets({**package(), "package-lock.json": '"node": "^18 || >=22"'}, "npm ci",
                   lacks="pinned")
 
+    def test_an_install_command_replaces_composer(self) -> None:
+        self.gets({"index.php": "", "composer.json": "{}", **settings(source={"install": "own"})},
+                  r"\( own \)", lacks="composer install")
+
+    def test_a_site_has_the_api_to_which_it_forwards(self) -> None:
+        files = {**package(VITE), **PAGE, **inside("api", python("flask"))}
+        self.gets(files, "static site", lacks="gunicorn")
+        self.gets({**files, "vite.config.js": "proxy: {}"}, "gunicorn app:app")
+
+    def test_the_only_page_of_a_site_is_its_index(self) -> None:
+        script = self.gets({"Procfile": "static: .", "my board.html": "page"}, "apache")
+        self.call(self.app, "sh", "-ec", script)
+        self.assertEqual((self.app / "index.html").read_text(), "page")
+
     def test_32_bits(self) -> None:
         libraries = python("Pillow==11", "cffi", "numpy>=2", "psycopg2-binary")
         self.gets(libraries, "(?s)libopenjp2.*libopenblas0.*libpq-dev.*libffi-dev", "--bits", "32")
