@@ -89,8 +89,7 @@ test('one glance leads to everything', async (t) => {
   await page.getByText('1 of 1 ready').waitFor();
   assert.match(await page.getByRole('link', { name: 'web' }).last().getAttribute('href'), /^http:\/\/10\.77\.0\.2\d\d:5000\/$/);
   await page.getByRole('link', { name: 'lab' }).first().click();
-  await page.getByRole('link', { name: 'Last lines of its log' }).click();
-  await page.getByText('web.0').first().waitFor();
+  await page.getByRole('region', { name: /log/i }).first().getByText('web.0').first().waitFor();
 });
 
 test('a workload shows its usage, and its log is followed and searched', async (t) => {

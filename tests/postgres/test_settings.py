@@ -54,6 +54,7 @@ class Settings(WithServers):
     def carry(self) -> None:
         """One probe of each server."""
         self.primary.hook("ready", script="postgres.sh")
+        self.primary.sql("CHECKPOINT")  # the probe does not wait until its write is in the log
         self.primary.hook("pair")  # waits until the standby has replayed everything
         self.standby.hook("ready", script="postgres.sh")
 
