@@ -90,7 +90,7 @@ class ServiceAddress(AppTest):
     def calling(self, pi):
         """No call may fail meanwhile, and the page on @pi must keep its process."""
         answers, done = set(), threading.Event()
-        pid = pi.instances("page")["page.0"]["pid"]
+        before = pi.instances("page")["page.0"]
 
         def call():
             while not done.is_set():
@@ -105,7 +105,7 @@ class ServiceAddress(AppTest):
             thread.join()
         self.assertLessEqual(answers, {"pi1 ann hello", "pi2 ann hello"})
         page = pi.instances("page")["page.0"]
-        self.assertEqual((page["pid"], page["restarts"]), (pid, 0))
+        self.assertEqual((page["pid"], page["restarts"]), (before["pid"], before["restarts"]))
 
     def await_move(self, old, new):
         eventually(lambda: not any(name.startswith("api.") for name, _ in old.processes()),
