@@ -49,8 +49,9 @@ static int run_transfer(const struct context *context, const char *app, const ch
         return fail_with(ERR_VERSION, "files needs Covey 0.6 on the Pi that has the data of %s",
                          app);
     if (status == 0 && is_put && !context->quiet)
-        printf("%s has %s now.\nIf it runs, and reads that only at its start: %s restart %s\n", app,
-               path, suggest_program(), app);
+        printf("%s has %s now.\nIf it reads that only at its start: %s restart %s (or start, if it "
+               "does not run)\n",
+               app, path, suggest_program(), app);
     return status;
 }
 

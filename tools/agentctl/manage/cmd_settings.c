@@ -127,8 +127,12 @@ static int generate_again(const struct request *r, const json_t *base, const cha
     const char *commit = member_string(base, "commit");
     struct import import = {.name = r->app, .settings = settings};
     struct import_changes changes = {0};
-    int rc = apps_plan_push(r->context, commit, commit, &import, &changes, err);
+    char path[DESIRED_PATH_MAX];
+    int rc;
 
+    generated_path(r->app, path);
+    import.is_repeated = json_object_get(r->files, path) != NULL;
+    rc = apps_plan_push(r->context, commit, commit, &import, &changes, err);
     if (rc == ERR_NONE && json_object_set_new(r->files, changes.manifest_path,
                                               json_string(changes.manifest.data)) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
