@@ -147,6 +147,14 @@ web:
   - all: [django-project, {uses: channels|daphne}, {files: ["*/asgi.py", "*/*/asgi.py"]}]
     value: python \p migrate --no-input && uvicorn \1.asgi:application --app-dir \d --host $HOST --port $PORT
     then: uvicorn
+  # Without a database, Django's migrate fails.
+  - files: ["*/wsgi.py", "*/*/wsgi.py"]
+    except: not-the-app
+    pattern: 'DJANGO_SETTINGS_MODULE.,[[:space:]]*.([A-Za-z0-9_]+)\.settings'
+    all: [{files: ["**/*.py"], pattern: ^INSTALLED_APPS}]
+    unless: [{files: ["**/*.py"], pattern: 'DATABASES|django\.db|django_(on_)?heroku'}]
+    value: gunicorn \1.wsgi --pythonpath \d/..
+    then: gunicorn
   - {all: [django-project, {files: [manage.py]}], value: 'python manage.py migrate --no-input && gunicorn \1.wsgi', then: gunicorn}
   - {all: [django-project], value: 'cd \d && python manage.py migrate --no-input && gunicorn \1.wsgi', then: gunicorn}
   # Flask-SocketIO chooses its server by the installed packages, as it does for its author.
@@ -226,11 +234,10 @@ web:
     then: gunicorn
   - all: [entry-point, bot-library]
     unless: [node-start, may-listen]
-    install: '[ -e .venv/bin/\2 ] || pip install --use-pep517 --editable .'
     value: '\2'
     worker: true
     then: worker
-  - {all: [entry-point], unless: [node-start], value: '\2', then: own-commands}
+  - {all: [entry-point], unless: [node-start], value: '\2'}
 started-script:
   - files: ["Dockerfile*"]
     pattern: '^(CMD|ENTRYPOINT) .*python[0-9.]*[", ]+(-u[", ]+)?(\./|/app/|/usr/src/app/)?([A-Za-z0-9_][A-Za-z0-9_/-]*\.py)[]" ]*$'
@@ -243,8 +250,8 @@ entry-point:
   - files: [setup.py]
     pattern: '(console_scripts)[^[]*\[[[:space:]]*["'']([A-Za-z0-9_-]+) *=[^]"'']*["''],?[[:space:]]*\]'
   - {files: [setup.py], pattern: '\b(scripts) *= *\[["'']([A-Za-z0-9_-]+)["'']\]'}
-has-commands: [{files: [pyproject.toml, setup.py, setup.cfg], pattern: '^\[(project|tool\.poetry)\.scripts\]|console_scripts'}]
-own-commands: {install: '[ -e .venv/bin/\2 ] || pip install --use-pep517 --editable .'}
+installs-from-list: [{setting: install}, {files: [requirements.txt, uv.lock, poetry.lock, Pipfile]}]
+has-commands: [{files: [pyproject.toml, setup.py, setup.cfg], pattern: '^\[(project|tool\.poetry)\.scripts\]|console_scripts|\bscripts *='}]
 usual-script:
   - files: [run.py, src/main.py, src/bot.py, app/main.py, bot/main.py]
     pattern: '^if __name__'
@@ -362,7 +369,7 @@ rules:
     unless: [{files: [requirements.txt], pattern: '^(gunicorn|uvicorn)', unless: [{setting: install}]}]
     install: '[ -e .venv/bin/\2 ] || pip install \2'
   # These lists install only the dependencies, but a process, a job or "run" may name a command of the app's own package.
-  - all: [has-commands, {files: [requirements.txt, poetry.lock, Pipfile]}]
+  - all: [has-commands, installs-from-list]
     install: pip install --no-deps --use-pep517 --editable . || echo "the commands of the app's package are missing"
   - uses: celery|rq|huey|dramatiq|arq|django.q2?|django.rq
     unless: [has-worker]
@@ -448,7 +455,7 @@ rules:
   - all: [django]
     unless: [{files: ["**/*.py"], except: not-the-app, pattern: '^[^#]*(WhiteNoise|ServeStatic|django_(on_)?heroku|dj_static)'}]
     build: |
-      for file in $(grep -ls '^application *=' \d/*/[aw]sgi.py); do cat >>"$file" <<'END'
+      for file in $(grep -ls '^application *=' \d/*/[aw]sgi.py \d/*/*/[aw]sgi.py); do cat >>"$file" <<'END'
 
       def _serve_static_files(application):  # added by Covey
           from django.conf import settings

@@ -175,6 +175,7 @@ web:
     worker: true
     then: worker
   - {files: [package.json], key: "scripts.start:prod", all: [server-library], value: "npm run start:prod"}
+  - {files: [package.json], key: scripts.serve, pattern: '\b(node|tsx) ', all: [server-library], value: npm run serve}
   - {all: [started-script, opens-no-port], value: 'node \3', worker: true, then: worker}
   - {all: [started-script], value: 'node \3'}
   - {all: [main-script, bot-library, opens-no-port], value: node ., worker: true, then: worker}
@@ -259,6 +260,13 @@ rules:
     unless: [{files: [Procfile], pattern: '^release|migrate'}]
     note: >-
       to run its migrations before each new version: ssh covey@PI settings APP set "processes.release='npm run \1'"
+  - files: ["vite.config.*", "*/vite.config.*", "webpack*.js", "*/webpack*.js"]
+    except: not-the-app
+    pattern: 'process\.env\.([A-Z0-9_]+_(URL|HOST|ORIGIN))'
+    all: [node-build]
+    note: >-
+      \p reads \1 during the build. To set it there, run:
+      ssh covey@PI settings APP set "build.env='[{name: \1, value: VALUE}]'"
   # These compile themselves where they find no binary to download.
   - {uses: better-sqlite3|sqlite3|bcrypt|argon2|node-pty, buildPackages: "python3, python3-setuptools, make, g++"}
   - {when: 32-bit, uses: canvas, buildPackages: "python3, make, g++, pkg-config, libcairo2-dev, libpango1.0-dev"}

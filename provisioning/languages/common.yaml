@@ -32,6 +32,12 @@ rules:
     note: >-
       warning: package.json's build script is not run, because the app has another language. If the app needs its result,
       run: ssh covey@PI settings APP set source.frontEnd=.
+  - files: [package.json]
+    pattern: '"(build[:-][a-z:-]+)" *:'
+    unless: [node-build, {setting: build}]
+    note: >-
+      warning: package.json's script \1 is not run. If the app needs its result, run:
+      ssh covey@PI settings APP set build.packages=npm "source.build='npm install && npm run \1'"
   - files: ["*/package.json"]
     key: scripts.build
     pattern: 'vite|webpack|react-scripts|vue-cli|ng build|rollup|parcel|esbuild|tailwind'
@@ -135,7 +141,11 @@ unclear:
     pattern: DJANGO_SETTINGS_MODULE
     unless: [{files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}]
     refuse: '\p needs Django, but no file lists the app''s packages. Where the app works, run "pip freeze > requirements.txt", and commit that file'
+  - files: ["*/index.php"]
+    except: not-the-app
+    note: 'If the folder \d has its pages, run: ssh covey@PI settings APP set processes.php=\d'
   - files: ["*.php"]
+    unless: [{files: ["*/index.php"], except: not-the-app}]
     refuse: >-
       the app has no index.php. Give its first page that name. Or commit a Procfile with the line "php: .", which serves
       this whole folder, and open /\p

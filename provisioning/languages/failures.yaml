@@ -38,7 +38,8 @@ failures:
         Its packages may be too old for this Python, or for each other. To take their newest versions, and skip those that fail:
           ssh covey@PI settings APP set "source.install='grep -o ^[A-Za-z0-9][][A-Za-z0-9_.,-]* requirements.txt | xargs -n1 pip install; true'"
     - files: [process.log]
-      pattern: 'variable DJANGO_SETTINGS_MODULE|No module named .[a-z0-9_]+\.settings'
+      pattern: 'variable DJANGO_SETTINGS_MODULE|No module named .[a-z0-9_]+(\.settings|_conf\b)'
+      all: [{files: [process.log], pattern: '[Dd]jango|DJANGO'}]
       note: |
         Django does not find its settings. Name their module, such as shop.settings.base for shop/settings/base.py:
           ssh covey@PI config APP set DJANGO_SETTINGS_MODULE=MODULE

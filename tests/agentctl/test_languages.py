@@ -397,6 +397,18 @@ class Languages(unittest.TestCase):
         self.call(self.app, "sh", "-ec", script)
         self.assertEqual((self.app / "index.html").read_text(), "page")
 
+    def test_django_without_a_database_has_no_migrations(self) -> None:
+        files = {**DJANGO, "a/wsgi.py": DJANGO["manage.py"], "a/settings.py": "INSTALLED_APPS = []"}
+        self.gets(files, "gunicorn a.wsgi", lacks="migrate")
+        self.gets({**files, "a/local.py": "DATABASES = {}"}, "migrate")
+
+    def test_scripts_with_other_names(self) -> None:
+        files = package({"serve": "ts-node a.ts", "build": "b"}, dependencies={"express": "4"})
+        self.gets({**files, "vite.config.ts": "process.env.API_URL"},
+                  "(?s)name: API_URL.*npm run serve")
+        self.gets({**python("flask"), **package({"build:css": "a"})}, "build:css is not run")
+        self.refuses({"config.php": "", "server/index.php": ""}, "processes.php=server")
+
     def test_32_bits(self) -> None:
         libraries = python("Pillow==11", "cffi", "numpy>=2", "psycopg2-binary")
         self.gets(libraries, "(?s)libopenjp2.*libopenblas0.*libpq-dev.*libffi-dev", "--bits", "32")

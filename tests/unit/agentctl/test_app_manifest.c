@@ -236,7 +236,7 @@ static void test_a_failure_gets_its_command(void **state)
         {"process.log", "define the environment variable SHOP_API_KEY", "seal SHOP_API_KEY"},
         {"process.log", "The SECRET_KEY setting must not be empty.", "seal SECRET_KEY"},
         {"process.log", "Please configure a random SECRET_KEY with", "seal SECRET_KEY"},
-        {"process.log", "No module named 'a.settings.local'", "set DJANGO_SETTINGS_MODULE="},
+        {"process.log", "django/conf\nNo module named 'a.settings.local'", "set DJANGO_SETTINGS_MODULE="},
         {"process.log", "EADDRINUSE: address already in use :::3000\n", "http, port: 3000}"},
         {"process.log", "address already in use 0.0.0.0:3000\n", "http, port: 3000}"},
         {"process.log", "address already in use 127.0.0.1:3000\n", "backend, port: 3000}"},
