@@ -409,6 +409,10 @@ class Languages(unittest.TestCase):
         self.gets({**python("flask"), **package({"build:css": "a"})}, "build:css is not run")
         self.refuses({"config.php": "", "server/index.php": ""}, "processes.php=server")
 
+    def test_a_setting_of_the_build_before_the_first_push(self) -> None:
+        early = settings(workloads={"shop": {"build": {"packages": ["gcc"]}}})
+        self.gets({**python("flask"), **early}, "wrote apps/shop/shop.yaml")
+
     def test_32_bits(self) -> None:
         libraries = python("Pillow==11", "cffi", "numpy>=2", "psycopg2-binary")
         self.gets(libraries, "(?s)libopenjp2.*libopenblas0.*libpq-dev.*libffi-dev", "--bits", "32")

@@ -419,6 +419,14 @@ static int plan_update(struct planner *p, struct err *err)
     return state == GENERATED_INTACT ? plan_generated(p, err) : plan_without_checksum(p, err);
 }
 
+/* A setting of the build names the source too, and may come before the first push. */
+static bool is_deployed(const struct planner *p, const struct sources *sources)
+{
+    bool has_only_settings = p->settings != NULL && p->manifest[0] == '\0';
+
+    return !has_only_settings && sources_is_built(sources, p->changes->source);
+}
+
 int import_plan(const struct git_repo *repo, const char *head, const struct import *import,
                 struct import_changes *changes, struct err *err)
 {
@@ -451,8 +459,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     if (rc == ERR_NONE)
         rc = git_find_sources(repo, head, &sources, err);
     if (rc == ERR_NONE)
-        rc = sources_is_built(&sources, changes->source) ? plan_update(&p, err)
-                                                         : plan_first(&p, err);
+        rc = is_deployed(&p, &sources) ? plan_update(&p, err) : plan_first(&p, err);
     if (changes->manifest.failed || changes->settings.failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && brings_code)
