@@ -458,6 +458,7 @@ rules:
       for file in $(grep -ls '^application *=' \d/*/[aw]sgi.py \d/*/*/[aw]sgi.py); do cat >>"$file" <<'END'
 
       def _serve_static_files(application):  # added by Covey
+          import pathlib
           from django.conf import settings
           from django.contrib.staticfiles import handlers
           from django.http import Http404
@@ -469,9 +470,8 @@ rules:
                   try:
                       return super().serve(request)
                   except Http404:
-                      if not settings.STATIC_ROOT:
-                          raise
-                      return static.serve(request, self.file_path(request.path), settings.STATIC_ROOT)
+                      root = settings.STATIC_ROOT or pathlib.Path(__file__).resolve().parents[1] / "static"
+                      return static.serve(request, self.file_path(request.path), root)
           return Handler(application)
       application = _serve_static_files(application)
       END

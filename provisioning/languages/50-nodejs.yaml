@@ -260,7 +260,7 @@ rules:
     unless: [{files: [Procfile], pattern: '^release|migrate'}]
     note: >-
       to run its migrations before each new version: ssh covey@PI settings APP set "processes.release='npm run \1'"
-  - files: ["vite.config.*", "*/vite.config.*", "webpack*.js", "*/webpack*.js"]
+  - files: ["vite.config.*", "webpack*.js"]
     except: not-the-app
     pattern: 'process\.env\.([A-Z0-9_]+_(URL|HOST|ORIGIN))'
     all: [node-build]
