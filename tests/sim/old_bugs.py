@@ -40,6 +40,12 @@ BUGS = {
         "->usable = flock_usable(work->flock, peer)",
         "->usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
     ),
+    "restart-without-a-workload": Bug(
+        "unit.shutdown",
+        "agent/core/work/process/process.c",
+        "process->instance->workload != NULL && work->starts",
+        "process != NULL && work->starts",
+    ),
     "pi-with-a-new-address-is-off": Bug(
         "sim.swapped",
         "agent/core/flock/absence.c",

@@ -111,6 +111,25 @@ static void dependents_stop_first_and_nothing_starts_again(void **state)
         assert_false(supervise_alive(&node->work.instances[i]->process->machine));
 }
 
+static void a_process_that_is_no_longer_placed_here_is_not_restarted(void **state)
+{
+    struct node_event killed = {.type = NODE_EXITED,
+                                .instance = {"b.0", .pid = 9, .exit = {SUPERVISE_EXIT_SIGNAL, 9}}};
+
+    (void)state;
+    shut_down(APP("a", "  dependsOn: [b]\n") APP("b", ""));
+    flock_drain(&node->flock, true);
+    /* A process that has been stable is restarted without a delay. */
+    for (int waited_ms = 0; waited_ms < SUPERVISE_STABLE_MS; waited_ms += 5000)
+        run();
+    assert_null(instance_find(&node->work, "b.0")->workload);
+    step(killed, node->core.now);
+    assert_string_equal(starting, "");
+    assert_null(instance_find(&node->work, "b.0"));
+    tell(NODE_EXITED, "a.0");
+    assert_true(node_has_shut_down(node));
+}
+
 static void a_node_without_a_commit_is_done_at_once(void **state)
 {
     (void)state;
@@ -123,6 +142,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(dependents_stop_first_and_nothing_starts_again, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_process_that_is_no_longer_placed_here_is_not_restarted,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_node_without_a_commit_is_done_at_once, set_up, tear_down),
     };
 

@@ -260,6 +260,7 @@ static void run_supervise_effect(struct work *work, struct process *process,
 
     switch (from->type) {
     case SUPERVISE_DO_START:
+        assert(process->instance->workload != NULL);
         /* The generation depends on the environment, which may have changed since the request. */
         if (!process->instance->workload->cron)
             process->machine.run_generation = process->rendering.generation;
@@ -332,11 +333,18 @@ static bool is_stop_cancelled(const struct supervise_out *out)
            (out->to == SUPERVISE_RUNNING || out->to == SUPERVISE_READY);
 }
 
+/* During a shutdown, a process runs on although it is no longer placed here. It then has no
+ * workload from which it could start again. */
+static bool can_start_now(const struct work *work, const struct process *process)
+{
+    return process->instance->workload != NULL && work->starts < WORK_STARTS_PER_TICK;
+}
+
 void process_step(struct work *work, struct process *process, const struct supervise_event *event)
 {
     struct supervise_out out;
 
-    process->machine.throttled = work->starts >= WORK_STARTS_PER_TICK;
+    process->machine.throttled = !can_start_now(work, process);
     supervise_step(&process->machine, work->core->now, event, work->core->rng, &out);
     report_step(work, process, event, &out);
     for (size_t i = 0; i < out.effects; i++)
@@ -428,12 +436,14 @@ void work_probe(struct work *work, const struct node_event_probe *event)
         process_publish(work, process);
 }
 
-/* Whether only WORK_STARTS_PER_TICK has kept @process from starting. */
+/* Whether @process waits only for a tick with room for another start. */
 static bool is_throttled(const struct work *work, const struct process *process)
 {
     const struct supervise *m = &process->machine;
 
-    return m->state == SUPERVISE_WAITING && m->throttled && m->permitted && !work->core->left &&
+    if (process->instance->workload == NULL || work->core->left)
+        return false;
+    return m->state == SUPERVISE_WAITING && m->throttled && m->permitted &&
            (m->leased || !m->policy.needs_lease);
 }
 
@@ -442,7 +452,7 @@ void process_tick(struct work *work, struct process *process)
     struct supervise_event tick = {.type = SUPERVISE_TICK};
     struct health_out out;
 
-    if (is_throttled(work, process) && work->starts < WORK_STARTS_PER_TICK)
+    if (is_throttled(work, process) && can_start_now(work, process))
         process_step(work, process, &(struct supervise_event){.type = SUPERVISE_PERMIT});
     if (supervise_notice_ends(&process->machine, work->core->now))
         draining_check(work, process);
