@@ -33,11 +33,14 @@ static void print_absent_apps(const json_t *workloads)
 {
     for (size_t i = 0; i < json_array_size(workloads); i++) {
         const json_t *job = json_array_get(workloads, i);
-        const json_t *app = member_find(workloads, "name", member_string(job, "app"));
-        bool is_scheduled = member_string(job, "nextRun")[0] != '\0';
-        const char *reason = member_string(app, "pending");
+        const json_t *app;
+        const char *reason;
 
-        if (is_scheduled && member_integer(app, "ready") == 0 && reason[0] != '\0')
+        if (member_is(job, "nextRun", ""))
+            continue;
+        app = member_find(workloads, "name", member_string(job, "app"));
+        reason = member_string(app, "pending");
+        if (member_integer(app, "ready") == 0 && reason[0] != '\0')
             printf("\n%s may miss its runs: %s\n", member_string(job, "name"), reason);
     }
 }
