@@ -129,7 +129,7 @@ build:
         json.dump(new, open(sys.argv[2], "w"))' "$TMPDIR/committed.json" \p || true
 collected-files: [{files: ["**/staticfiles.json"], except: not-the-app, all: [django]}]
 django: [{files: [manage.py, "*/manage.py"], except: not-the-app, pattern: "django|DJANGO"}]
-# These versions have no wheel for today's Python, and do not compile with Cython 3. Only pip can be told so.
+# These versions have no wheel for today's Python, and do not compile with Cython 3. Only pip takes constraints for a build.
 old-pyyaml:
   - {files: [requirements.txt, "requirements/*.txt"], pattern: '^[Pp]y[Yy][Aa][Mm][Ll] *[=~]= *5\.4'}
   - {files: [poetry.lock], pattern: '^name = "[Pp]y[Yy][Aa][Mm][Ll]"[[:space:]]+version = "5\.4'}
@@ -383,6 +383,10 @@ rules:
     pattern: '["'']CELERY_RESULT_BACKEND["'']'
     except: not-the-app
     note: '\p reads CELERY_RESULT_BACKEND. To set it, run: ssh covey@PI add redis --for APP --as CELERY_RESULT_BACKEND'
+  - files: ["Dockerfile*", "docker/Dockerfile*"]
+    pattern: '^FROM .*python:?(3\.1[2-9])'
+    when: debian
+    note: '\p has Python \1. If the app needs that version, run: ssh covey@PI settings APP set source.version=\1'
   - files: [alembic.ini]
     unless: [{files: [Procfile], pattern: '^release|alembic'}]
     note: >-

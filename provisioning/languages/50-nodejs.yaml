@@ -267,6 +267,11 @@ rules:
     note: >-
       \p reads \1 during the build. To set it there, run:
       ssh covey@PI settings APP set "build.env='[{name: \1, value: VALUE}]'"
+  - files: ["Dockerfile*", "docker/Dockerfile*"]
+    pattern: '^FROM .*node:(2[2-9])'
+    when: debian
+    unless: [{when: front-end}]
+    note: '\p has Node.js \1. If the app needs that version, run: ssh covey@PI settings APP set source.version=\1'
   # These compile themselves where they find no binary to download.
   - {uses: better-sqlite3|sqlite3|bcrypt|argon2|node-pty, buildPackages: "python3, python3-setuptools, make, g++"}
   - {when: 32-bit, uses: canvas, buildPackages: "python3, make, g++, pkg-config, libcairo2-dev, libpango1.0-dev"}

@@ -16,6 +16,14 @@ rules:
   - files: [Dockerfile, Containerfile, heroku.yml]
     unless: [{when: front-end}]
     note: '\p is not built. If the app needs its commands, variables or packages, see: ssh covey@PI help settings'
+  # Many authors write these facts nowhere else.
+  - all: [image-command]
+    unless: [{when: front-end}, {when: processes}]
+    note: '\p starts it with: \1'
+  - files: ["Dockerfile*", "docker/Dockerfile*"]
+    pattern: '^(ENV)?[[:blank:]]+(DJANGO_SETTINGS_MODULE|FLASK_APP)[ =]"?([A-Za-z0-9_.:]+)([" ]|$)'
+    unless: [{when: front-end}]
+    note: '\p sets \2. To set it too, run: ssh covey@PI config APP set \2=\3'
   - files: [Aptfile]
     note: 'warning: Aptfile is not read. List its packages in the app''s settings (docs/reference/settings.md)'
   - files: [app.json]
@@ -89,6 +97,9 @@ rules:
     note: >-
       warning: the app seems to take DATABASE_URL only if it begins with postgres://.
       If it is to use PostgreSQL, run once: ssh covey@PI add postgres --for APP --scheme postgres
+image-command:
+  - {files: ["Dockerfile*", "docker/Dockerfile*"], pattern: '^(CMD [[:print:]]*)'}
+  - {files: ["Dockerfile*", "docker/Dockerfile*"], pattern: '^(ENTRYPOINT [[:print:]]*)'}
 example-configuration:
   - files: ["*config*example*", "*config*sample*", "example*config*", "sample*config*", "*settings*example*", "*settings*sample*",
             "config*.dist*", "config*template*", "config/*example*", "config/*sample*"]
@@ -134,9 +145,10 @@ unclear:
   - files: ["*/requirements.txt", "*/pyproject.toml", "*/go.mod", "*/Cargo.toml", "*/composer.json", "*/package.json"]
     except: not-the-app
     note: 'If the app is in the folder \d, run: ssh covey@PI settings APP set source.folder=\d'
-  - files: ["Dockerfile*", "docker/Dockerfile*"]
-    pattern: '^((CMD|ENTRYPOINT) [[:print:]]*)'
-    note: '\p has: \1'
+  - {all: [image-command], note: '\p has: \1'}
+  - files: [pyproject.toml, setup.cfg, setup.py]
+    pattern: '(^\[project\.scripts\]|^\[tool\.poetry\.scripts\]|console_scripts[ "'':=[]+)[[:space:]]*["'']?([A-Za-z0-9_-]+)"? *='
+    note: '\p installs commands, of which the first is: \2'
   - files: [manage.py]
     pattern: DJANGO_SETTINGS_MODULE
     unless: [{files: [requirements.txt, pyproject.toml, Pipfile, setup.py]}]

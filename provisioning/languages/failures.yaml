@@ -130,6 +130,7 @@ failures:
           only a job       ssh covey@PI settings APP set processes.web=null jobs.main.schedule=@hourly "jobs.main.command='COMMAND'"
           also a worker    ssh covey@PI settings APP set "processes.worker='COMMAND'"
           also a job       ssh covey@PI settings APP set jobs.NAME.schedule=@hourly "jobs.NAME.command='COMMAND'"
+          pages it writes  ssh covey@PI settings APP set packages=busybox "processes.web='busybox httpd -f -p \$HOST:\$PORT -h FOLDER'"
           a migration      ssh covey@PI settings APP set "processes.release='COMMAND'"
           install command  ssh covey@PI settings APP set "source.install='COMMAND'"
           build command    ssh covey@PI settings APP set "source.build='COMMAND'"

@@ -105,6 +105,18 @@ class Languages(unittest.TestCase):
         self.gets({**package(VITE), "Procfile": "static: www"}, r"run build\s+ln -s www .site")
         self.refuses({**PAGE, "Procfile": "static: ../.."}, 'expected "static: FOLDER"')
 
+    def test_the_push_quotes_what_only_a_dockerfile_says(self) -> None:
+        image = {"Dockerfile": "FROM python:3.13\nENV DJANGO_SETTINGS_MODULE=a.live\nCMD serve -x\n"}
+        self.gets({**DJANGO, **image},
+                  "(?s)source.version=3.13.*with: CMD serve -x.*set DJANGO_SETTINGS_MODULE=a.live")
+        self.gets({**package(), "Dockerfile": "FROM node:24-slim"}, "set source.version=24")
+        self.refuses({"pyproject.toml": '[project.scripts]\nbot = "a:b"\ntool = "a:c"\n'},
+                     "the first is: bot")
+
+    def test_a_job_keeps_the_only_program(self) -> None:
+        self.gets({"go.mod": "", **settings(processes={"web": None})}, r'ln -s "\$1" .web',
+                  lacks="cannot tell what to run")
+
     def test_an_unclear_app_is_told_its_choices(self) -> None:
         self.refuses({"Dockerfile": ""}, "(?s)builds no images.*Procfile.*k3s")
         self.refuses({"api/go.mod": "", "jobs/go.mod": ""}, "settings shop set source.folder=api")

@@ -247,6 +247,9 @@ static int follow_recipe(struct app *app, struct err *err)
     bool runs_only_program = programs != NULL && web == NULL && !app->names_processes;
     bool names_only_program = programs != NULL && plan->edition == EDITION_CURRENT &&
                               procfile != NULL && strstr(procfile, ONLY_PROGRAM) != NULL;
+    bool needs_only_program = runs_only_program || names_only_program;
+    /* When a setting replaces the web process, a job or "run" may still name that program. */
+    bool keeps_only_program = programs != NULL && tree_get(app->platform->processes, "web") != NULL;
     int rc;
 
     if (!is_known && !runs_only_program)
@@ -258,7 +261,7 @@ static int follow_recipe(struct app *app, struct err *err)
     add_variables(plan, recipe);
     if (rule_text(recipe, "toolchain") != NULL)
         recipe_choose_toolchain(app);
-    if (runs_only_program || names_only_program)
+    if (needs_only_program || keeps_only_program)
         text_put(&plan->script, "touch \"$TMPDIR/start\"\n");
     rc = follow_steps(app, err);
     if (rc == ERR_NONE)
@@ -269,8 +272,10 @@ static int follow_recipe(struct app *app, struct err *err)
         rc = recipe_apply_matching(app, rule_first(app->common, "rules"), err);
     if (plan->script.size == 0)
         text_put(&plan->script, "true # there is nothing to compile\n");
-    if (runs_only_program || names_only_program)
+    if (needs_only_program)
         link_only_program(plan, programs);
+    else if (keeps_only_program)
+        text_put(&plan->script, "set -- $(%s)\n[ $# != 1 ] || ln -s \"$1\" .web\n", programs);
     if (runs_only_program)
         text_put(&plan->web, ONLY_PROGRAM);
     return rc;
