@@ -110,6 +110,7 @@ struct membership {
     bool leaving;
     uint64_t root;
     uint32_t health;
+    mono_t resumed; /* when the last pause of this process ended */
     struct rtt rtt; /* of all members together, for those that were not measured yet */
     struct gap gap; /* the longest that a member survived */
     uint16_t sequence;

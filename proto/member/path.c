@@ -89,8 +89,10 @@ static void rtt_guess(struct rtt *r, int rtt)
 void path_measure(struct membership *m, struct member *p, uint32_t sequence)
 {
     int rtt = (uint16_t)((uint16_t)m->now.ms - (uint16_t)sequence);
+    /* Such an answer has waited here, and the local health allows for that pause already. */
+    bool spans_own_pause = mono_diff(m->now, m->resumed) < rtt;
 
-    if (rtt > RTT_MAX_MS)
+    if (rtt > RTT_MAX_MS || spans_own_pause)
         return;
     if ((uint32_t)rtt <= path_rto(m, p) && m->health > 0)
         m->health--;

@@ -310,6 +310,7 @@ void doubts_tick(struct membership *m)
 void doubts_after_pause(struct membership *m, int64_t late)
 {
     raise_health(m);
+    m->resumed = m->now;
     for (size_t i = 0; i < m->doubt_count; i++) {
         struct doubt *d = &m->doubts[i];
         d->probes = late > 2 * (int64_t)m->config.period_ms ? 0 : d->probes / 2;

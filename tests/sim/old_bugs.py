@@ -46,6 +46,12 @@ BUGS = {
         "process->instance->workload != NULL && work->starts",
         "process != NULL && work->starts",
     ),
+    "own-pause-as-round-trip": Bug(
+        "unit.member",
+        "proto/member/path.c",
+        "mono_diff(m->now, m->resumed) < rtt",
+        "false",
+    ),
     "pi-with-a-new-address-is-off": Bug(
         "sim.swapped",
         "agent/core/flock/absence.c",

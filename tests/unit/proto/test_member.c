@@ -224,6 +224,22 @@ static void an_earlier_life_of_our_own_is_reported(void **state)
     assert_true(membership_incarnation(f->m) == (9ull << 32) + 6);
 }
 
+static void a_pause_of_this_process_is_no_round_trip(void **state)
+{
+    struct fixture *f = *state;
+    struct member_view before, after;
+
+    admit(f, PEER);
+    ping(f, PEER);
+    warm_up(f, PEER, 30);
+    pass(f, 1200);
+    assert_int_equal(membership_find(f->m, (node_id){PEER}, &before), ERR_NONE);
+    f->now = mono_add(f->now, 5000);
+    answer(f, PEER);
+    assert_int_equal(membership_find(f->m, (node_id){PEER}, &after), ERR_NONE);
+    assert_int_equal(after.rto_ms, before.rto_ms);
+}
+
 static void a_pause_of_this_process_accuses_nobody(void **state)
 {
     struct fixture *f = *state;
@@ -427,6 +443,7 @@ int main(void)
         TEST(a_packet_of_any_kind_is_life),
         TEST(own_suspicion_is_refuted_for_three_seconds),
         TEST(an_earlier_life_of_our_own_is_reported),
+        TEST(a_pause_of_this_process_is_no_round_trip),
         TEST(a_pause_of_this_process_accuses_nobody),
         TEST(who_left_returns_by_a_higher_incarnation_only),
         TEST(a_good_bye_is_repeated_then_silence),
