@@ -455,6 +455,15 @@ static void renew_plan(struct commits *commits, struct group *group)
     gate->before = commits->fallback;
 }
 
+/* A newer commit may have taken an app out of @group, and the rest may be invalid without it. Only
+ * at a gate can the two be joined again, so the group stays there until its mixture is loaded. */
+static bool may_begin_trial(const struct commits *commits, const struct group *group)
+{
+    bool is_stored = strcmp(commits->store.has, group->commit) == 0;
+
+    return is_stored && !state_is_loading(group->gate.wanted);
+}
+
 void gates_open(struct commits *commits, struct group *group)
 {
     assert(group->phase == GROUP_AT_GATE);
@@ -469,7 +478,7 @@ void gates_open(struct commits *commits, struct group *group)
         pass_first_gate(commits, group);
     if (group->state == CANDIDATE_AWAITING_CANARY && !awaits_canary(commits, group))
         group_set_state(commits, group, CANDIDATE_STORING);
-    if (group->state == CANDIDATE_STORING && strcmp(commits->store.has, group->commit) == 0)
+    if (group->state == CANDIDATE_STORING && may_begin_trial(commits, group))
         group_set_state(commits, group, CANDIDATE_TRYING);
 }
 
