@@ -203,9 +203,8 @@ int git_advance(const struct git_repo *repo, const char *old, const char *new, s
     if (rc != ERR_NONE)
         return rc;
     snprintf(ref, sizeof ref, "refs/heads/%s", repo->branch);
+    (void)git_unlock(repo);
     rc = git_do(repo, &call, ERR_IO, err, what);
-    if (rc == ERR_IO && git_unlock(repo))
-        rc = git_do(repo, &call, ERR_IO, err, what);
     if (rc == ERR_IO && !stands_at(repo, from))
         rc = err_set(err, ERR_CONFLICT, "cannot %s %s: it is not (or no longer) at %s", what,
                      repo->branch, from);

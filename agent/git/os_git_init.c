@@ -25,6 +25,8 @@ static const struct {
     /* A push stays one pack: fewer writes to flash than an object each, and synced as a whole. */
     {"receive.unpackLimit", "1"},
     {"core.fsync", "committed"},
+    /* Another push holds the lock during that sync, for which Git's 100 ms are often too short. */
+    {"core.filesRefLockTimeout", "5000"},
     /* Memory of a small Pi. */
     {"pack.threads", "1"},
     {"pack.windowMemory", "16m"},
