@@ -61,6 +61,7 @@ class Remedies(AppTest):
         self.push("report", {"write": "printf done >result"})
         self.shell("cron", "run", "report-main", "--wait")
         self.assertEqual(self.shell("run", "report", "cat", "result").stdout, "done")
+        self.assertIn("under these names: report-main", self.shell("logs", "report").stderr)
         said = self.push("report", {"write": "true"})
         self.assertNotRegex(said, "warning|note:|untried|probe|not applied")
 

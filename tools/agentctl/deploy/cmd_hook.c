@@ -326,6 +326,7 @@ static int post_receive(const struct context *context)
     char unsupported[2 + KUBE_CHECK_COUNT_TEXT] = "; ";
     struct context patient = *context;
     struct err err;
+    int rc;
 
     if (follow) /* without an answer, the push would end without its verdict */
         patient.timeout_s = SYNC_S;
@@ -334,7 +335,10 @@ static int post_receive(const struct context *context)
         unlink(COUNT_FILE);
     else
         unsupported[0] = '\0';
-    if (client_post(&patient, "/v1/sync", NULL, &document, &err) != ERR_NONE)
+    rc = client_post(&patient, "/v1/sync", NULL, &document, &err);
+    if (rc == ERR_TIMEOUT && !follow)
+        fprintf(stderr, "covey: accepted here; it waits for the agent to load it%s\n", unsupported);
+    else if (rc != ERR_NONE)
         fprintf(stderr, "covey: accepted, but not applied yet: %s%s\n", err.text, unsupported);
     else if (has_commit && member_string(document, "commit")[0] != '\0' &&
              !member_is(document, "commit", commit)) /* it may have failed already */

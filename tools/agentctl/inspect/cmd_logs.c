@@ -11,6 +11,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_workloads.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define LINES_DEFAULT 100
 #define LINES_MAX 10000
@@ -453,6 +454,9 @@ static int cmd_logs(const struct context *context, int argc, char **argv)
 
     if (status == 0)
         status = run(&logs);
+    /* Who has pushed an app has not chosen the names of its workloads. */
+    if (status == 0 && getenv(LOGIN_VARIABLE) != NULL && !context->json && !logs.raw)
+        app_workloads_name_other_logs(context, logs.app);
     (void)end_search(&logs, ERR_IO, NULL);
     free(logs.cursor);
     json_decref(logs.problems);

@@ -265,6 +265,9 @@ static int make_commit(const struct context *context, struct file_change *change
 
     for (int tries = 0; rc == BRANCH_MOVED && tries < APP_COMMIT_TRIES_MAX; tries++) {
         free_attempt(attempt);
+        if (warns && tries == 1)
+            fputs(VERDICT_PREFIX "another change came first; this one waits for its turn\n",
+                  stderr);
         if (tries == 0)
             attempt->head = json_incref(change->before);
         else if (fetch_files(&patient, "branch", &attempt->head, err) != ERR_NONE)
