@@ -375,6 +375,12 @@ rules:
     unless: [has-worker]
     note: >-
       it uses \1, but no worker runs. To add one, run: ssh covey@PI settings APP set "processes.worker='COMMAND'"
+  - files: ["*.y*ml", "*.sh", "*.conf", "fly.to*"]
+    pattern: '\b(celery [A-Za-z0-9_.:= -]*worker[A-Za-z0-9_.:= -]*)'
+    unless: [has-worker]
+    note: '\p starts a worker with: \1'
+  - all: [django, {files: ["**/urls.py"], except: not-the-app, pattern: '^[^#]*admin\.site\.urls'}]
+    note: 'for its first administrator, run: ssh -t covey@PI run APP python \p createsuperuser'
   - files: ["**/*.py"]
     pattern: '["''](CELERY_BROKER_URL|BROKER_URL)["'']'
     except: not-the-app

@@ -103,6 +103,8 @@ image-command:
 example-configuration:
   - files: ["*config*example*", "*config*sample*", "example*config*", "sample*config*", "*settings*example*", "*settings*sample*",
             "config*.dist*", "config*template*", "config/*example*", "config/*sample*"]
+  - files: ["*.example.*", "*/*.example.*", "*.sample.*", "*/*.sample.*", "*/*.py.example"]
+    except: not-the-app
 crontab:
   - files: ["**/*crontab*", "**/cronjob*", "**/*.cron", "*/cron*/*", "*/*/cron*/*"]
     except: not-the-app

@@ -48,6 +48,7 @@ failures:
       note: |
         The module \1 is missing. If the app's list of packages lacks it, add the package that has it:
           ssh covey@PI settings APP set "source.build='pip install PACKAGE'"
+        If it is a file of settings that you are to write: ssh covey@PI files APP put PATH < FILE
     - files: [build.log, process.log]
       pattern: 'ERR_REQUIRE_ESM|ERR_UNKNOWN_BUILTIN_MODULE|code EBADENGINE|engine "node" is incompatible|ERR_PNPM_UNSUPPORTED_ENGINE|node: bad option|(File|crypto) is not defined'
       note: 'It may need a newer Node.js: ssh covey@PI settings APP set source.version=22'

@@ -113,6 +113,12 @@ class Languages(unittest.TestCase):
         self.refuses({"pyproject.toml": '[project.scripts]\nbot = "a:b"\ntool = "a:c"\n'},
                      "the first is: bot")
 
+    def test_the_push_names_what_is_left_to_do(self) -> None:
+        self.gets({**python("celery"), "render.yaml": 'startCommand: "celery --app a worker"'},
+                  "render.yaml starts a worker with: celery --app a worker\n")
+        self.gets({**DJANGO, "a/urls.py": "path('a/', admin.site.urls)", "a/local.example.py": ""},
+                  "(?s)run shop python manage.py createsuperuser.*local.example.py is an example")
+
     def test_a_job_keeps_the_only_program(self) -> None:
         self.gets({"go.mod": "", **settings(processes={"web": None})}, r'ln -s "\$1" .web',
                   lacks="cannot tell what to run")
