@@ -380,7 +380,9 @@ rules:
     unless: [has-worker]
     note: '\p starts a worker with: \1'
   - all: [django, {files: ["**/urls.py"], except: not-the-app, pattern: '^[^#]*admin\.site\.urls'}]
-    note: 'for its first administrator, run: ssh -t covey@PI run APP python \p createsuperuser'
+    note: >-
+      for its first administrator, run: ssh covey@PI run APP env DJANGO_SUPERUSER_PASSWORD=PASSWORD
+      python \p createsuperuser --noinput --username NAME --email ADDRESS
   - files: ["**/*.py"]
     pattern: '["''](CELERY_BROKER_URL|BROKER_URL)["'']'
     except: not-the-app

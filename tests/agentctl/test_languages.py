@@ -117,7 +117,7 @@ class Languages(unittest.TestCase):
         self.gets({**python("celery"), "render.yaml": 'startCommand: "celery --app a worker"'},
                   "render.yaml starts a worker with: celery --app a worker\n")
         self.gets({**DJANGO, "a/urls.py": "path('a/', admin.site.urls)", "a/local.example.py": ""},
-                  "(?s)run shop python manage.py createsuperuser.*local.example.py is an example")
+                  "(?s)run shop .* manage.py createsuperuser.*local.example.py is an example")
 
     def test_a_job_keeps_the_only_program(self) -> None:
         self.gets({"go.mod": "", **settings(processes={"web": None})}, r'ln -s "\$1" .web',
