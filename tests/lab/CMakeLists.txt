@@ -94,13 +94,14 @@ covey_schedule(SLOTS 1 TESTS lab.release_records=100)
 covey_schedule(SLOTS 2 TESTS lab.restore_points=300 lab.restore_points_offsite=90)
 covey_schedule(SLOTS 2 TESTS lab.restore_points_faults=150)
 set_tests_properties(lab.restore_points lab.restore_points_faults PROPERTIES TIMEOUT 1800)
-add_test(NAME lab.whole_nodes COMMAND ${SYSTEM_PYTHON} -B
-         ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> nodes)
-add_test(NAME lab.whole_points COMMAND ${SYSTEM_PYTHON} -B
-         ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> points)
-set_tests_properties(lab.whole_nodes lab.whole_points PROPERTIES LABELS lab)
-covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800 lab.whole_nodes=1200 lab.whole_points=900)
-set_tests_properties(lab.whole_commands lab.whole_nodes lab.whole_points PROPERTIES TIMEOUT 3600)
+foreach(module IN ITEMS databases operations offsite points nodes)
+  add_test(NAME lab.whole_${module} COMMAND ${SYSTEM_PYTHON} -B
+           ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> ${module})
+  set_tests_properties(lab.whole_${module} PROPERTIES LABELS lab TIMEOUT 3600)
+  covey_schedule(SLOTS 2 TESTS lab.whole_${module}=900)
+endforeach()
+covey_schedule(SLOTS 2 TESTS lab.whole_commands=900)
+set_tests_properties(lab.whole_commands PROPERTIES TIMEOUT 3600)
 
 # covey_short_form(SUBJECT CASE...): these cases of a journey are also the test lab.SUBJECT.short, so
 # that the default run tries the wiring of that subject.

@@ -24,8 +24,7 @@ from whole_lab import LONG_S, Lab, Point, Row
 
 MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations,
            "offsite": whole_offsite, "points": whole_points, "nodes": whole_nodes}
-APART = ("nodes", "points")  # lab.whole_nodes and lab.whole_points
-DEFAULT = ["Table", *(name for name in MODULES if name not in APART)]
+DEFAULT = ["Table", "commits"]  # each other module is a test of its own, such as lab.whole_nodes
 ROWS = [row for module in MODULES.values() for row in module.ROWS]
 EXCLUDED = {name: why for module in MODULES.values() for name, why in module.EXCLUDED.items()}
 # They change nothing in the cluster. Some write a file of the user's.
