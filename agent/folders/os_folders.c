@@ -17,6 +17,7 @@
 
 #define USED " used\n"
 #define ID_DIGITS (DATA_FOLDER_TEXT - 1)
+#define SECONDS_TEXT 24
 #define DEPTH_MAX 16 /* a folder with deeper directories counts as having files */
 
 int os_folders_write_file(const char *path, const void *bytes, size_t size, struct err *err)
@@ -51,7 +52,7 @@ static int write_id(const char *path, uint64_t id, bool used, struct err *err)
 }
 
 struct paths {
-    char folder[PATH_MAX], id[PATH_MAX];
+    char folder[PATH_MAX], id[PATH_MAX], replaced[PATH_MAX];
 };
 
 static int format_paths(struct paths *paths, const char *state_dir, const char *instance,
@@ -59,6 +60,8 @@ static int format_paths(struct paths *paths, const char *state_dir, const char *
 {
     int rc = os_path_format(paths->folder, err, "%s/instances/%s", state_dir, instance);
 
+    if (rc == ERR_NONE)
+        rc = os_path_format(paths->replaced, err, "%s/data/replaced/%s", state_dir, instance);
     return rc == ERR_NONE ? os_path_format(paths->id, err, "%s/data/ids/%s", state_dir, instance)
                           : rc;
 }
@@ -230,9 +233,10 @@ int os_folders_identify(const char *state_dir, const char *instance, uint64_t id
     return rc == ERR_NONE ? write_id(paths.id, id, folder.has_files, err) : rc;
 }
 
-/* Moves the folder to the first free name from the present time on. Its id goes there first. */
+/* Moves the folder to the first free name from the present time on. Its id goes there first, and
+ * that name into the file @record, unless this is NULL. */
 static int move_aside(const char *state_dir, const struct data_folder *folder, const char *from,
-                      struct err *err)
+                      const char *record, struct err *err)
 {
     char to[PATH_MAX], id_path[PATH_MAX];
     int64_t seconds = os_clock_wall_ms() / 1000;
@@ -247,6 +251,11 @@ static int move_aside(const char *state_dir, const struct data_folder *folder, c
         rc = os_path_format(id_path, err, "%s.id", to);
     if (rc == ERR_NONE)
         rc = write_id(id_path, folder->id, folder->was_used, err);
+    if (rc == ERR_NONE && record != NULL) {
+        const char *name = strrchr(to, '/') + 1;
+
+        rc = os_folders_write_file(record, name, strlen(name), err);
+    }
     return rc == ERR_NONE ? move_folder(from, to, err) : rc;
 }
 
@@ -256,7 +265,7 @@ int os_folders_put_aside(const char *state_dir, const char *instance, const char
     struct data_folder folder = {.id = id, .was_used = true};
 
     snprintf(folder.instance, sizeof folder.instance, "%s", instance);
-    return move_aside(state_dir, &folder, path, err);
+    return move_aside(state_dir, &folder, path, NULL, err);
 }
 
 /* Best effort: what stays is set aside. */
@@ -269,7 +278,9 @@ static void remove_layers(const char *folder)
             (void)os_folder_remove(path, NULL);
 }
 
-int os_folders_set_aside(const char *state_dir, const char *instance, struct err *err)
+/* @record is as for move_aside. */
+static int set_aside(const char *state_dir, const char *instance, const char *record,
+                     struct err *err)
 {
     struct data_folder folder;
     struct paths paths;
@@ -282,11 +293,16 @@ int os_folders_set_aside(const char *state_dir, const char *instance, struct err
     if (folder.exists && !folder.has_files)
         remove_layers(paths.folder);
     if (os_lstat(paths.folder, &info) == 0 && rmdir(paths.folder) != 0)
-        rc = move_aside(state_dir, &folder, paths.folder, err);
+        rc = move_aside(state_dir, &folder, paths.folder, record, err);
     if (rc == ERR_NONE && unlink(paths.id) != 0 && errno != ENOENT)
         return err_errno(err, ERR_IO, errno, "remove %s", paths.id);
     /* Last: a pair's folder without its mark would pass for a single workload's. */
     return rc == ERR_NONE ? os_marks_save(state_dir, instance, &(struct pair_mark){0}, err) : rc;
+}
+
+int os_folders_set_aside(const char *state_dir, const char *instance, struct err *err)
+{
+    return set_aside(state_dir, instance, NULL, err);
 }
 
 int64_t os_folders_last_aside(const char *state_dir, const char *instance)
@@ -321,29 +337,80 @@ uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const 
                : 0;
 }
 
+/* Renames @staged, or a new empty folder for NULL, to be the folder, of which there is none. */
+static int put_in_place(const struct paths *paths, const char *staged, uint64_t id, struct err *err)
+{
+    /* The id comes first: a folder with files and no id would pass for the claimed one. */
+    int rc = write_id(paths->id, id, false, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (staged == NULL)
+        return make_folder(paths->folder, err);
+    rc = os_folder_make_parents(paths->folder, 0711, true, err);
+    return rc == ERR_NONE ? move_folder(staged, paths->folder, err) : rc;
+}
+
+static int forget_replaced(const struct paths *paths, struct err *err)
+{
+    if (unlink(paths->replaced) == 0)
+        return os_file_sync_parent(AT_FDCWD, paths->replaced, err);
+    return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "remove %s", paths->replaced);
+}
+
 int os_folders_install(const char *state_dir, const char *instance, const char *staged, uint64_t id,
                        struct err *err)
 {
+    /* A pair's copy loses its mark, without which it must not come back. */
+    bool may_come_back = os_marks_load(state_dir, instance).role == PAIR_ROLE_NONE;
+    bool keeps_id, used;
     struct paths paths;
     struct stat info;
     int rc = format_paths(&paths, state_dir, instance, err);
 
     if (rc == ERR_NONE && staged != NULL && (os_stat(staged, &info) != 0 || !S_ISDIR(info.st_mode)))
         return err_set(err, ERR_NOTFOUND, "%s is not a directory", staged);
-    /* The folder itself is chosen: only its identity changes. */
-    if (rc == ERR_NONE && staged != NULL && strcmp(staged, paths.folder) == 0)
-        return write_id(paths.id, id, false, err);
     if (rc == ERR_NONE)
-        rc = os_folders_set_aside(state_dir, instance, err);
-    /* The id comes first: a folder with files and no id would pass for the claimed one. */
-    if (rc == ERR_NONE)
-        rc = write_id(paths.id, id, false, err);
+        rc = forget_replaced(&paths, err);
     if (rc != ERR_NONE)
         return rc;
-    if (staged == NULL)
-        return make_folder(paths.folder, err);
-    rc = os_folder_make_parents(paths.folder, 0711, true, err);
-    return rc == ERR_NONE ? move_folder(staged, paths.folder, err) : rc;
+    /* The folder itself is chosen: only its identity changes. */
+    if (staged != NULL && strcmp(staged, paths.folder) == 0)
+        return write_id(paths.id, id, false, err);
+    keeps_id = read_id(paths.id, &used) == id;
+    rc = set_aside(state_dir, instance, may_come_back ? paths.replaced : NULL, err);
+    if (rc == ERR_NONE)
+        rc = put_in_place(&paths, staged, id, err);
+    /* A folder with another id takes effect only when the claim names that. */
+    return rc == ERR_NONE && keeps_id ? forget_replaced(&paths, err) : rc;
+}
+
+int os_folders_undo_install(const char *state_dir, const char *instance, uint64_t claimed,
+                            struct err *err)
+{
+    char name[SECONDS_TEXT], old[PATH_MAX];
+    struct data_folder folder;
+    struct paths paths;
+    bool has_claimed, is_claimed_aside;
+    int rc = format_paths(&paths, state_dir, instance, err);
+
+    if (rc != ERR_NONE || os_file_read_into(AT_FDCWD, paths.replaced, 0, name, sizeof name) <= 0)
+        return ERR_NOTFOUND;
+    rc = os_path_format(old, err, "%s/data/aside/%s/%s", state_dir, instance, name);
+    if (rc != ERR_NONE)
+        return rc;
+    os_folders_read(state_dir, instance, &folder);
+    has_claimed = folder.exists && folder.id == claimed;
+    is_claimed_aside =
+        os_folders_aside_id(state_dir, instance, name) == claimed && access(old, F_OK) == 0;
+    if (has_claimed || !is_claimed_aside) {
+        (void)forget_replaced(&paths, NULL);
+        return ERR_NOTFOUND;
+    }
+    rc = os_folders_set_aside(state_dir, instance, err);
+    if (rc == ERR_NONE)
+        rc = put_in_place(&paths, old, claimed, err);
+    return rc == ERR_NONE ? forget_replaced(&paths, err) : rc;
 }
 
 /* ---- claims ---- */

@@ -3,6 +3,7 @@
  *   instances/INSTANCE/             the folder, which is the program's $HOME
  *   data/ids/INSTANCE               its identity: the id, and " used" once it has had files
  *   data/aside/INSTANCE/SECONDS/    a folder that was set aside, with SECONDS.id beside it
+ *   data/replaced/INSTANCE          the SECONDS of the folder that the last install set aside
  *   data/marks/INSTANCE             the role of a pair's copy (os_marks.h); it goes with the folder
  *   data/claims                     the cluster's claims (claims.h)
  *
@@ -51,6 +52,12 @@ uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const 
  * ERR_NOTFOUND (@staged; nothing has changed), ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
 int os_folders_install(const char *state_dir, const char *instance, const char *staged, uint64_t id,
                        struct err *err);
+
+/* Puts the folder with the id @claimed back, if an install has set it aside and was interrupted
+ * before it took effect. Errors: ERR_NOTFOUND (there is nothing to undo; no message), ERR_IO,
+ * ERR_NOSPACE, ERR_LIMIT. */
+int os_folders_undo_install(const char *state_dir, const char *instance, uint64_t claimed,
+                            struct err *err);
 
 /* Replaces the file @path durably, and makes its directories if need be. */
 int os_folders_write_file(const char *path, const void *bytes, size_t size, struct err *err);

@@ -138,6 +138,22 @@ bool folders_await_scan(const struct folders *folders)
     return folders->changes != folders->scanned_changes;
 }
 
+static void undo_interrupted_install(struct folders *folders, const struct data_claim *claim)
+{
+    struct err err;
+    int rc = os_folders_undo_install(state_dir(folders), claim->instance, claim->folder, &err);
+
+    if (rc == ERR_NONE)
+        journal_report(
+            folders->journal, EFFECT_WARNING, "data",
+            "%s has its previous data folder again, because its replacement was interrupted",
+            claim->instance);
+    else if (rc != ERR_NOTFOUND)
+        journal_report(folders->journal, EFFECT_ERROR, "data",
+                       "%s. The previous folder of %s stays set aside: see agentctl data", err.text,
+                       claim->instance);
+}
+
 bool folders_load_claims(struct folders *folders, struct claims *claims)
 {
     bool synced = false;
@@ -148,6 +164,12 @@ bool folders_load_claims(struct folders *folders, struct claims *claims)
         journal_report(folders->journal, EFFECT_ERROR, "data",
                        "%s. Kept workloads wait until another node reports where their data is",
                        err.text);
+    for (size_t i = 0; i < claims->count; i++) {
+        const struct data_claim *claim = &claims->items[i];
+
+        if (claim->state == DATA_KEPT && node_id_equal(claim->node, folders->self->identity.id))
+            undo_interrupted_install(folders, claim);
+    }
     return rc == ERR_NONE && synced;
 }
 

@@ -34,7 +34,8 @@ struct folders {
 };
 
 /* Reads the stored claims into @claims (claims_free). A damaged file is reported; the peers
- * replace it. Returns whether the claims were synced with the cluster. */
+ * replace it. Puts back each claimed folder whose replacement was interrupted. Returns whether the
+ * claims were synced with the cluster. */
 bool folders_load_claims(struct folders *folders, struct claims *claims);
 /* Reports all folders to the node and starts to watch them. Call it before peers are admitted. */
 void folders_open(struct folders *folders);

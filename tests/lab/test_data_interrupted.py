@@ -118,6 +118,22 @@ class Interrupted(data_lab.DataTest):
         self.ends_on(self.source)
         eventually(lambda: not list(self.target.state.glob("data/staging/*")), "it stays staged")
 
+    def test_the_pi_loses_power_before_it_stores_the_new_claim(self):
+        """That moment is too short to hit, so the claims from before are put back."""
+        claims = self.source.state / "data/claims"
+        before = claims.read_bytes()
+        (self.folder / "old").touch()
+        self.power_off(self.target)
+        self.flock.must(self.source, "data", "new", "rows")
+        self.power_off(self.source)
+        claims.write_bytes(before)
+        (self.source.state / "logs/rows.0/log").unlink()  # it has rows of the new folder
+        self.power_on(self.source)
+        self.power_on(self.target)
+        self.assertTrue((self.folder / "old").exists())
+        self.see_each_other()
+        self.assertIs(self.kept("rows"), self.source)
+
     def test_the_pi_loses_power_during_a_restore(self):
         self.must("data", "backup", "rows")
         (self.folder / "slow").touch()

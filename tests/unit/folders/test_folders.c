@@ -131,6 +131,38 @@ static void installing_sets_every_earlier_folder_aside(void **state)
     assert_int_equal(check(6), DATA_FLAG_NONE);
 }
 
+static void replace_used_folder(uint64_t id)
+{
+    OK(os_folders_install(STATE, NAME, NULL, 5, &err));
+    write_file(HOME "/file");
+    OK(os_folders_install(STATE, NAME, NULL, id, &err));
+}
+
+static void an_install_without_its_claim_is_undone(void **state)
+{
+    (void)state;
+    for (int has_new_folder = 0; has_new_folder < 2; has_new_folder++) {
+        replace_used_folder(6);
+        if (!has_new_folder)
+            assert_int_equal(rmdir(HOME), 0);
+        assert_int_equal(check(5), DATA_FLAG_MISSING);
+        OK(os_folders_undo_install(STATE, NAME, 5, &err));
+        assert_int_equal(check(5), DATA_FLAG_NONE);
+        assert_int_equal(access(HOME "/file", F_OK), 0);
+    }
+}
+
+static void a_finished_install_is_not_undone_when_its_folder_is_deleted(void **state)
+{
+    (void)state;
+    for (uint64_t id = 5; id <= 6; id++) {
+        replace_used_folder(id);
+        assert_int_equal(rmdir(HOME), 0);
+        assert_int_equal(os_folders_undo_install(STATE, NAME, id, &err), ERR_NOTFOUND);
+        assert_false(scan().exists);
+    }
+}
+
 static void damaged_claims_are_not_loaded(void **state)
 {
     struct claims claims;
@@ -175,6 +207,8 @@ int main(void)
         TEST(a_deleted_or_emptied_folder_is_refused),
         TEST(a_late_identity_does_not_replace_a_newer_one),
         TEST(installing_sets_every_earlier_folder_aside),
+        TEST(an_install_without_its_claim_is_undone),
+        TEST(a_finished_install_is_not_undone_when_its_folder_is_deleted),
         TEST(damaged_claims_are_not_loaded),
         TEST(a_mark_survives_a_torn_write_and_goes_with_its_folder),
     };
