@@ -89,8 +89,8 @@ void claim_lose(struct leases *l, mono_t now, struct claim *c, enum lease_reason
     c->closed_by = mono_add(c->end, l->fence);
     l->out->persist = true; /* no resume of what is given up */
     l->lapsed = l->lapsed || reason == LEASE_WHY_EXPIRED || reason == LEASE_WHY_ISOLATED;
-    for (int i = 0; !l->lapsed && i < l->set.count; i++)
-        pauses_expect_nothing(l, i);
+    if (!l->lapsed)
+        pauses_given_up(l, now);
     c->close_number = lease_op(l, c, LEASE_CLOSE);
     lease_changed(l, now, c, LEASE_LOST, reason);
 }

@@ -303,6 +303,7 @@ void standby_end(struct claim *c);
 void standby_recheck(struct leases *l, mono_t now, const struct leases_event *ev);
 
 /* pauses.c. A @voter of -1 is ignored. */
+void pauses_given_up(struct leases *l, mono_t now);         /* a lease, before its end */
 void pauses_heard(struct leases *l, mono_t now, int voter); /* any frame of it */
 /* A lease of length @term was renewed by or for @voter, so its next frame is due soon. */
 void pauses_renewed(struct leases *l, mono_t now, int voter, uint32_t term);

@@ -45,6 +45,14 @@ void pauses_expect_nothing(struct leases *l, int voter)
         l->pauses[voter].expected_until = MONO_ZERO;
 }
 
+/* The renewals may end with the lease. That does not explain a silence that has begun before. */
+void pauses_given_up(struct leases *l, mono_t now)
+{
+    for (int i = 0; i < l->set.count; i++)
+        if (mono_before(now, l->pauses[i].expected_until))
+            pauses_expect_nothing(l, i);
+}
+
 void pauses_heard(struct leases *l, mono_t now, int voter)
 {
     struct pauses *pauses;
