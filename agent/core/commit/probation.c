@@ -239,6 +239,7 @@ static void view_peers(const struct commits *commits, const struct group *group,
         }
         view->peers_missed = view->peers_missed || !candidate_runs(progress.state);
         view->peers_ready = view->peers_ready && peer_has_tried(progress);
+        view->peers_at_gate = view->peers_at_gate || candidate_is_at_gate(progress.state);
         is_awaited_canary = is_awaited_canary || progress.state == CANDIDATE_AWAITING_CANARY;
         /* An agent that has just started publishes no commit until it has read its branch. */
         view->peers_trying = view->peers_trying || peer->commit.commit[0] == '\0' ||

@@ -34,9 +34,12 @@ static mono_t stable_from(const struct rollout *r)
 static enum rollout_verdict out_of_time(struct rollout *r, mono_t now,
                                         const struct rollout_view *view)
 {
-    /* What it waits for may be on a node that is away: not the commit's fault. */
-    if (view->blocked && view->peers_away && r->extensions < ROLLOUT_EXTENSIONS) {
+    bool is_peer_late = r->was_peer_away || view->peers_at_gate;
+
+    /* What it waits for may be on a node that has not had its time: not the commit's fault. */
+    if (view->blocked && is_peer_late && r->extensions < ROLLOUT_EXTENSIONS) {
         r->extensions++;
+        r->was_peer_away = view->peers_away;
         restart_timeout(r, now);
         return ROLLOUT_NO_CHANGE;
     }
@@ -81,6 +84,7 @@ enum rollout_verdict rollout_look(struct rollout *r, mono_t now, const struct ro
     r->stable_at = view->stable_at;
     r->fails_at = view->fails_at;
     r->waits = view->waits;
+    r->was_peer_away = r->was_peer_away || view->peers_away;
     if ((view->peers_timed & ~r->peers_timed) != 0)
         r->peers_deadline = mono_add(now, r->timeout_ms);
     r->peers_timed = view->peers_timed;

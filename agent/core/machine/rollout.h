@@ -41,14 +41,15 @@ struct rollout_view {
     bool peers_wait;   /* a present peer has it and waits for its turn */
     bool peers_good;   /* a present peer calls it good */
     bool peers_away;   /* a node that belongs to the flock is not here */
-    bool peers_missed; /* such a node has not tried it, or any node lacks it or is drained */
-    bool has_way_back; /* another commit is good */
-    bool drained;      /* any node, also this one, is drained */
-    bool untried;      /* no present node runs a workload that this very commit changed */
-    mono_t peers_left; /* the latest of those who have it went away without having tried it; 0 ms:
-                        * nobody has */
-    mono_t stable_at;  /* what is ready has not run long enough before this time; 0 ms: it has */
-    mono_t fails_at;   /* what is not ready has failed at this time; 0 ms: at the timeout */
+    bool peers_at_gate; /* a present peer has it, but does not run it yet */
+    bool peers_missed;  /* such a node has not tried it, or any node lacks it or is drained */
+    bool has_way_back;  /* another commit is good */
+    bool drained;       /* any node, also this one, is drained */
+    bool untried;       /* no present node runs a workload that this very commit changed */
+    mono_t peers_left;  /* the latest of those who have it went away without having tried it; 0 ms:
+                         * nobody has */
+    mono_t stable_at;   /* what is ready has not run long enough before this time; 0 ms: it has */
+    mono_t fails_at;    /* what is not ready has failed at this time; 0 ms: at the timeout */
     uint64_t peers_timed; /* one bit for each peer whose health timeout is running */
 };
 
@@ -63,6 +64,7 @@ struct rollout {
     bool waits, can_roll_back;  /* likewise */
     uint64_t peers_timed;       /* likewise */
     mono_t peers_deadline;      /* the end of the timeout that began last on one of those */
+    bool was_peer_away;         /* at any time since the last extension */
     unsigned extensions;
 };
 

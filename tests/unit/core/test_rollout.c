@@ -208,6 +208,7 @@ static void who_is_left_alone_does_not_call_good_what_others_were_trying(void **
 static void what_waits_for_a_node_that_is_away_gets_more_time(void **state)
 {
     static const struct rollout_view away = {.blocked = true, .peers_away = true};
+    static const struct rollout_view back = {.blocked = true};
     struct rollout r = after_a_good_one();
     (void)state;
 
@@ -215,6 +216,12 @@ static void what_waits_for_a_node_that_is_away_gets_more_time(void **state)
     for (int i = 1; i <= ROLLOUT_EXTENSIONS; i++)
         assert_int_equal(look(&r, at(i * TIMEOUT), &away), ROLLOUT_NO_CHANGE);
     assert_int_equal(look(&r, at((ROLLOUT_EXTENSIONS + 1) * TIMEOUT), &away), ROLLOUT_BECOMES_BAD);
+
+    /* The node returns just before the deadline. */
+    rollout_begin(&r, at(0), TIMEOUT, true);
+    assert_int_equal(look(&r, at(TIMEOUT - 1), &away), ROLLOUT_NO_CHANGE);
+    assert_int_equal(look(&r, at(TIMEOUT), &back), ROLLOUT_NO_CHANGE);
+    assert_int_equal(look(&r, at(2 * TIMEOUT), &back), ROLLOUT_BECOMES_BAD);
 }
 
 static void who_waits_for_its_turn_has_the_whole_time_from_then_on(void **state)
