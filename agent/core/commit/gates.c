@@ -93,6 +93,74 @@ static bool follow_rest(struct commits *commits, struct group *group)
     return true;
 }
 
+static bool uses_app(const struct desired *head, const struct desired_workload *w, const char *app)
+{
+    for (size_t i = 0; w->secrets != NULL && w->secrets[i] != NULL; i++) {
+        const struct desired_secret *secret = desired_secret(head, w->secrets[i]);
+
+        if (secret != NULL && strcmp(secret->app, app) == 0)
+            return true;
+    }
+    for (size_t i = 0; w->needs != NULL && w->needs[i] != NULL; i++) {
+        const struct desired_workload *needed = desired_workload(head, w->needs[i]);
+
+        if (needed != NULL && strcmp(needed->app, app) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* An app that comes later although it uses nothing of @rest is the server of a link that ends. */
+static bool is_former_server(const struct desired *head, const char *later, const char *rest)
+{
+    bool has_workload = false;
+
+    for (size_t i = 0; i < head->workload_count; i++) {
+        if (strcmp(head->workloads[i].app, later) != 0)
+            continue;
+        if (uses_app(head, &head->workloads[i], rest))
+            return false;
+        has_workload = true;
+    }
+    return has_workload;
+}
+
+/* Rule 11. An untried app may yet fail on a node that has not run it, and its good revision then
+ * needs the link again. Returns such an app whose link @group would end, or NULL. */
+static const struct app *find_untried_client(const struct commits *commits,
+                                             const struct group *group)
+{
+    const struct app *app = group_first_app(commits, group);
+    const struct app *client =
+        app != NULL ? revisions_find_untried_rest(&commits->revisions, app, app_at_gate(app))
+                    : NULL;
+    const struct group *rest = client != NULL ? groups_find(commits, app_untried(client)) : NULL;
+
+    if (rest == NULL || group->proven ||
+        !is_former_server(commits->head->desired, app->name, client->name))
+        return NULL;
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const struct peer *peer = &commits->flock->peers[i];
+
+        if (peer_applies_commits(peer) && !peer_has_tried(exchange_progress(commits, peer, rest)))
+            return client;
+    }
+    return NULL;
+}
+
+static bool awaits_client(const struct commits *commits, struct group *group)
+{
+    const struct app *client = find_untried_client(commits, group);
+    char text[VALUE_REASON_MAX];
+
+    if (client == NULL)
+        return false;
+    shorten_format(text, sizeof text, "it waits until every node has tried the change of %s",
+                   client->name);
+    show(group, VALUE_HOLDUP_WAITING, text);
+    return true;
+}
+
 /* Whether a group other than @group has an open change of the app @name. */
 static bool is_open_elsewhere(const struct commits *commits, const struct group *group,
                               const char *name)
@@ -107,20 +175,12 @@ static bool is_open_elsewhere(const struct commits *commits, const struct group 
 static const char *find_needed_app(const struct commits *commits, const struct group *group,
                                    const struct desired_workload *w)
 {
-    const struct desired *head = commits->head->desired;
+    const struct revisions *all = &commits->revisions;
 
-    for (size_t i = 0; w->secrets != NULL && w->secrets[i] != NULL; i++) {
-        const struct desired_secret *secret = desired_secret(head, w->secrets[i]);
-
-        if (secret != NULL && is_open_elsewhere(commits, group, secret->app))
-            return secret->app;
-    }
-    for (size_t i = 0; w->needs != NULL && w->needs[i] != NULL; i++) {
-        const struct desired_workload *needed = desired_workload(head, w->needs[i]);
-
-        if (needed != NULL && is_open_elsewhere(commits, group, needed->app))
-            return needed->app;
-    }
+    for (const struct app *app = all->apps; app < all->apps + all->count; app++)
+        if (is_open_elsewhere(commits, group, app->name) &&
+            uses_app(commits->head->desired, w, app->name))
+            return app->name;
     return NULL;
 }
 
@@ -473,6 +533,8 @@ void gates_open(struct commits *commits, struct group *group)
             handle_invalid(commits, group);
         return;
     }
+    if (group->state == CANDIDATE_WAITING && awaits_client(commits, group))
+        return;
     renew_plan(commits, group);
     if (is_at_first_gate(commits, group) && !gates_needs_placing(commits, group))
         pass_first_gate(commits, group);

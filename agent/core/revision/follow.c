@@ -137,6 +137,17 @@ const struct app *revisions_find_awaited(const struct revisions *all, const stru
     return awaited;
 }
 
+const struct app *revisions_find_untried_rest(const struct revisions *all, const struct app *app,
+                                              const struct candidate *c)
+{
+    if (!is_deployed_later(app, c))
+        return NULL;
+    for (const struct app *other = all->apps; other < all->apps + all->count; other++)
+        if (app_untried(other) != NULL && app_untried(other)->group == hash64_string(c->commit))
+            return other;
+    return NULL;
+}
+
 static void grant(struct revisions *all, const struct change *change, struct app *app,
                   enum request request, bool as_whole)
 {

@@ -124,6 +124,9 @@ void revisions_follow(struct revisions *all, const struct change *change,
  * and is open or has failed; else NULL. */
 const struct app *revisions_find_awaited(const struct revisions *all, const struct app *app,
                                          const struct candidate *c);
+/* Likewise, one that has passed with an untried workload. */
+const struct app *revisions_find_untried_rest(const struct revisions *all, const struct app *app,
+                                              const struct candidate *c);
 /* The .inputs of a failure of the app @culprit, as it is in @head. */
 uint64_t revisions_hash_inputs(const struct desired *head, uint64_t culprit);
 uint64_t revisions_hash_settings(const struct desired *head); /* a part of that */
