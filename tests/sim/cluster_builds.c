@@ -233,6 +233,19 @@ static bool can_run(const struct machine *m, const struct desired_workload *w)
     return m->head >= 0 && (w->result_count == 0 || m->builds.result_count > 0);
 }
 
+/* That may be an older version, or on the node for which the stop was decided a moment ago. */
+static bool serves_elsewhere(const struct cluster *c, const struct program *stopped)
+{
+    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
+        for (const struct program *p = m->processes; p < m->processes + PROCESSES_MAX; p++) {
+            bool serves = p->state == PROCESS_RUNNING && !p->stopping && process_healthy(m, p);
+
+            if (serves && p != stopped && strcmp(p->name, stopped->name) == 0)
+                return true;
+        }
+    return false;
+}
+
 void builds_check_move(struct machine *m, const struct program *stopped)
 {
     struct cluster *c = m->cluster;
@@ -244,6 +257,8 @@ void builds_check_move(struct machine *m, const struct program *stopped)
         return;
     if (flock_self(&m->node->flock)->facts.draining ||
         !work_may_run(&m->node->work, instance->workload, m->id))
+        return;
+    if (serves_elsewhere(c, stopped))
         return;
     to = &c->machines[world_index(c, instance->moved_to)];
     if (node_id_equal(to->id, instance->moved_to) && !can_run(to, instance->workload))

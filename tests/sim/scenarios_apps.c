@@ -48,9 +48,13 @@ static void push(struct apps_run *r, size_t app, enum cluster_fault fault)
 
 static bool is_settled(const struct apps_run *r)
 {
-    for (size_t i = 0; i < CLUSTER_APPS; i++)
-        if (cluster_app_serves(r->cluster, i) == 0)
+    for (size_t i = 0; i < CLUSTER_APPS; i++) {
+        unsigned serving = cluster_app_serves(r->cluster, i);
+
+        /* After a rollback, a process runs on until the earlier version is built again. */
+        if (serving == 0 || serving > cluster_app_applied(r->cluster, i))
             return false;
+    }
     return cluster_common_commit(r->cluster) >= 0;
 }
 
