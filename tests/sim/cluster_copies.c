@@ -76,6 +76,10 @@ static void read_source(struct copy_job *job)
 
     if (request->kind == COPY_DUMP)
         return;
+    if (from->node != NULL &&
+        copy_check_last_round(request, node_is_stopped(from->node, request->name),
+                              &job->result.err) != ERR_NONE)
+        return;
     if (copy_source_is_copy(request->source)) /* the one that the operator has chosen */
         job->content = strtoull(strrchr(request->source, '/') + 1, NULL, 10);
     else if (text_ends_with(request->source, COPY_EXPORT_SUFFIX) && from->data.exported == 0)

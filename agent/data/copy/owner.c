@@ -293,6 +293,8 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
 
     if (rc == ERR_NONE && order.send && !copy_source_shared(order.request.source))
         rc = err_set(&err, ERR_DENIED, "another node may ask only for data folders and copies");
+    if (rc == ERR_NONE && order.send && node != NULL)
+        rc = copy_check_last_round(&order.request, node_is_stopped(node, order.request.name), &err);
     if (rc == ERR_NONE && !order.send && node != NULL)
         rc = copy_check_sender(&order.request, peer, node_claim(node, order.request.name), &err);
     if (rc == ERR_NONE)
