@@ -9,8 +9,10 @@
 
 #include "agent/git/os_git_leftovers.h"
 #include "agent/runtime/task.h"
+#include "agent/sys/os_file.h"
 #include "agent/trust/trust.h"
 
+#define CHECK_BRANCH_MS 30000
 #define TIDY_COMMITS 16 /* commits between runs of git_tidy */
 
 static struct git_hooks hooks_of(const struct repository *repository)
@@ -240,4 +242,50 @@ void repository_retry(struct repository *repository)
         return;
     repository->failed = false;
     uv_sync_branch(repository->sync);
+}
+
+struct branch_check {
+    struct repository *repository;
+    char head[COMMIT_TEXT + 2]; /* with its line break */
+};
+
+/* Git writes this file whenever it moves the branch, and reading it needs no process. */
+static void read_branch_file(void *value, struct store *store)
+{
+    struct branch_check *check = value;
+    const struct git_repo *repo = &check->repository->repo;
+    char path[PATH_MAX];
+
+    (void)store;
+    if (os_path_format(path, NULL, "%s/refs/heads/%s", repo->path, repo->branch) == ERR_NONE)
+        (void)os_file_read_into(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, check->head,
+                                sizeof check->head);
+    check->head[COMMIT_TEXT - 1] = '\0';
+}
+
+static void on_branch_read(void *value)
+{
+    const struct branch_check *check = value;
+    struct repository *repository = check->repository;
+    bool has_moved = check->head[0] != '\0' && strcmp(check->head, repository->checked) != 0;
+
+    repository->check_at_ms = uv_now(repository->self->loop) + CHECK_BRANCH_MS;
+    if (!has_moved || repository->self->stopping)
+        return;
+    memcpy(repository->checked, check->head, COMMIT_TEXT);
+    if (strcmp(check->head, uv_sync_applied(repository->sync)) != 0)
+        uv_sync_branch(repository->sync);
+}
+
+void repository_check_branch(struct repository *repository)
+{
+    const struct self *self = repository->self;
+    struct branch_check check = {.repository = repository};
+    bool is_due = uv_now(self->loop) >= repository->check_at_ms;
+
+    if (!is_due || self->node == NULL || self->stopping)
+        return;
+    if (task_start(repository->git, read_branch_file, on_branch_read, &check, sizeof check, NULL) ==
+        ERR_NONE)
+        repository->check_at_ms = UINT64_MAX;
 }

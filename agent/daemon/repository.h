@@ -28,6 +28,8 @@ struct repository {
     char tidied[COMMIT_TEXT]; /* the last commit that was counted */
     unsigned untidy;          /* commits since the repository was tidied */
     bool failed;              /* a commit could not be stored; see repository_retry */
+    uint64_t check_at_ms;     /* of the branch, by the loop's clock; UINT64_MAX: one is under way */
+    char checked[COMMIT_TEXT]; /* where the last check has found the branch */
 };
 
 /* Opens or creates the repository. Open persist and set the borrowed members first. */
@@ -35,6 +37,10 @@ int repository_open(struct repository *repository, struct err *err);
 
 /* Retries a commit that could not be stored, for example on a full disk. */
 void repository_retry(struct repository *repository);
+
+/* Syncs the branch if it has moved. A push does that from its last hook, but Git may die before
+ * that hook, as when its connection breaks. Call this periodically. */
+void repository_check_branch(struct repository *repository);
 
 /* Syncs the branch, after fetching the remotes if @remotes is set. Calls idle when done. */
 void repository_sync(struct repository *repository, bool remotes);

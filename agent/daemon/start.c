@@ -94,6 +94,7 @@ static void on_periodic(uv_timer_t *timer)
     watch_status(agent);
     trust_request_keys(&agent->trust);
     repository_retry(&agent->repository);
+    repository_check_branch(&agent->repository);
     k3s_sync(agent->k3s);
     os_backup_format_warning(agent->self.config->state_dir, os_clock_wall_ms() / 1000,
                              agent->self.name, agent->self.backup, sizeof agent->self.backup);

@@ -57,6 +57,14 @@ class Faults(Lab):
             self.push("cut", None)
             self.assertEqual(self.get("cut"), text)
 
+    def test_3_git_dies_before_its_last_hook(self) -> None:
+        self.pull()
+        self.flock.write({"README.md": "no hook reports this"})
+        self.flock.git("push", "--receive-pack=git -c core.hooksPath=/dev/null receive-pack",
+                       self.pi1.repository, "main")
+        eventually(lambda: self.head()[:10] in self.shell("history").stdout,
+                   "the agent does not load the commit", LONG_S)
+
     def test_4_an_overtaken_rollback_is_made_again_and_only_once(self) -> None:
         ROLLBACK.prepare(self)
         with self.open_relay(ROLLBACK, HAS_TURN) as relay:
