@@ -106,9 +106,9 @@ class Languages(unittest.TestCase):
         self.refuses({**PAGE, "Procfile": "static: ../.."}, 'expected "static: FOLDER"')
 
     def test_the_push_quotes_what_only_a_dockerfile_says(self) -> None:
-        image = {"Dockerfile": "FROM python:3.13\nENV DJANGO_SETTINGS_MODULE=a.live\nCMD serve -x\n"}
+        image = {"Dockerfile": "FROM python:3.13\nENV DJANGO_SETTINGS_MODULE=a.web\nCMD serve -x\n"}
         self.gets({**DJANGO, **image},
-                  "(?s)source.version=3.13.*with: CMD serve -x.*set DJANGO_SETTINGS_MODULE=a.live")
+                  "(?s)source.version=3.13.*with: CMD serve -x.*set DJANGO_SETTINGS_MODULE=a.web")
         self.gets({**package(), "Dockerfile": "FROM node:24-slim"}, "set source.version=24")
         self.refuses({"pyproject.toml": '[project.scripts]\nbot = "a:b"\ntool = "a:c"\n'},
                      "the first is: bot")
