@@ -106,6 +106,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         break;
     case EFFECT_START:
         data_machine_note_start(executor->data, effect->start.instance);
+        copier_note_start(executor->copier);
         point_runner_note_start(&executor->points, effect->start.instance);
         if (folders_allow_start(executor->folders, &effect->start))
             uv_instances_start(executor->instances, &effect->start);

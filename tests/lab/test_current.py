@@ -1,13 +1,17 @@
 """A pushed SQLite app with a current copy, under writes: it moves, is restored, and fails over."""
 
 import json
+import os
+import re
 import signal
+from pathlib import Path
 
 import card_lab
 import flock
 from flock import eventually
 from safe_lab import SafeTest
 from test_safe_app import version
+from wifi_lab import FLOWING, shape
 
 WORKER = """import os, time
 while True:
@@ -15,15 +19,25 @@ while True:
         log.write(".")
     time.sleep(1)
 """
+SAVES_AT_EXIT = """import os, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+signal.sigwait([signal.SIGTERM])
+with open(os.environ["HOME"] + "/saved", "wb") as file:
+    file.write(os.urandom(20_000_000))
+"""
+ONLY_GOSSIP = """add table bridge cut
+add chain bridge cut forward { type filter hook forward priority 0; }
+add rule bridge cut forward meta l4proto tcp drop
+"""
 
 
 class CurrentTest(SafeTest):
     make = card_lab.Flock
 
-    def deploy(self, app: str, worker: bool = False) -> str:
+    def deploy(self, app: str, worker: str = "") -> str:
         files = version("text", "create table if not exists notes(text)")
         if worker:
-            files |= {"Procfile": files["Procfile"] + "worker: python3 work\n", "work": WORKER}
+            files |= {"Procfile": files["Procfile"] + "worker: python3 work\n", "work": worker}
         said = self.push(app, files)
         self.expect(app, "/", "text")
         return said
@@ -65,7 +79,7 @@ class Moves(CurrentTest):
         return ""
 
     def test_a_reboot_a_drain_and_a_read_only_card_lose_nothing(self):
-        self.assertIn("failoverAfterSeconds", self.deploy("notes", worker=True))
+        self.assertIn("failoverAfterSeconds", self.deploy("notes", worker=WORKER))
         rows = []
         for _ in self.flock.pis:
             self.await_all_good()
@@ -97,6 +111,33 @@ class Moves(CurrentTest):
         self.expect("notes", "/notes", " ".join([*rows, "last"]))
         eventually(lambda: "every write was copied" in home.ctl("status").stdout,
                    lambda: home.ctl("status").stdout)
+
+
+class InterruptedMove(CurrentTest):
+    def test_its_last_round_is_cancelled_before_the_app_runs_again(self):
+        """That round takes no snapshots, so it must not read what a running app writes."""
+        self.deploy("notes", worker=SAVES_AT_EXIT)
+        self.add("notes", "first")
+        self.await_copy("notes")
+        home = self.home("notes")
+        other = self.flock.other(home)
+        shape(self.flock, home.name, "wlan0", "rate 4mbit burst 64k")
+        self.flock.must(home, "drain")
+        eventually(lambda: list(other.state.glob("data/current/notes.0/?/*saved*")), home.events)
+        sender = int(flock.run("pgrep", "--parent", str(home.process.pid), "--full",
+                               "agent-data accept").stdout)
+        os.kill(sender, signal.SIGSTOP)
+        self.flock.inside("ap", "nft", "-f", "-", input=ONLY_GOSSIP)  # so the hold expires
+
+        self.assert_runs_on(home, "notes.0")
+        pending = re.search(r"ShdPnd:\s*(\w+)", Path(f"/proc/{sender}/status").read_text())
+        self.assertTrue(int(pending[1], 16) & 1 << (signal.SIGTERM - 1))
+
+        os.kill(sender, signal.SIGCONT)
+        shape(self.flock, home.name, "wlan0", FLOWING)
+        self.flock.heal()
+        self.assert_runs_on(other, "notes.0")
+        self.expect("notes", "/notes", "first")
 
 
 class Restore(CurrentTest):
@@ -175,7 +216,7 @@ class Redis(CurrentTest):
 
 class Failover(CurrentTest):
     def test_an_app_starts_from_its_copy_but_not_while_the_router_is_off(self):
-        self.deploy("notes", worker=True)
+        self.deploy("notes", worker=WORKER)
         self.pull()
         self.flock.apply({"apps/notes/settings.yaml": json.dumps({
             "apiVersion": "covey.dev/v1", "kind": "Settings",

@@ -30,6 +30,8 @@ struct copy_job {
     char input[COPY_LINE_MAX]; /* agent-data's first line */
     /* The name of which a peer sends this node a copy; "": the job does something else. */
     char receives[INSTANCE_MAX];
+    /* The instance for whose move this node sends the last round; "": it does something else. */
+    char needs_stopped[INSTANCE_MAX];
     bool is_current; /* it changes a current copy, and no other */
 };
 
@@ -306,6 +308,8 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
     job->is_current = order.request.kind == COPY_CURRENT;
     if (!order.send && !job->is_current)
         memcpy(job->receives, order.request.name, sizeof job->receives);
+    if (order.send && copy_is_last_round(&order.request))
+        memcpy(job->needs_stopped, order.request.name, sizeof job->needs_stopped);
     job->connection = uv_link_detach(ticket);
     if (job->connection < 0)
         fail_job(job, "", ERR_UNREACHABLE, "the connection was lost");
@@ -337,6 +341,14 @@ void copier_open(struct copier *copier, struct uv_instances *instances)
     if (os_path_format(path, NULL, "%s/data", copier->self->config->state_dir) == ERR_NONE &&
         access(path, F_OK) == 0)
         (void)copier_run(copier, "sweep", "", NULL, &err);
+}
+
+void copier_note_start(struct copier *copier)
+{
+    for (struct copy_job *job = copier->jobs; job != NULL; job = job->next)
+        if (job->needs_stopped[0] != '\0' &&
+            !node_is_stopped(copier->self->node, job->needs_stopped))
+            copier_cancel(job);
 }
 
 static bool has_lost_address(const struct copy_job *job)

@@ -74,6 +74,9 @@ void copier_open(struct copier *copier, struct uv_instances *instances);
 bool copier_take_event(struct copier *copier, const struct node_event *event);
 /* Serves a peer's request that starts with "copy ". */
 void copier_serve(void *copier, node_id peer, const char *line, struct link_request *ticket);
+/* Call it before any process starts. The last round of a move takes no snapshots, so it is
+ * cancelled if its folder is in use again. */
+void copier_note_start(struct copier *copier);
 void copier_check(struct copier *copier); /* call periodically */
 void copier_close(struct copier *copier); /* ends all jobs */
 

@@ -301,9 +301,14 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
     return check_order(order, err);
 }
 
+bool copy_is_last_round(const struct copy_request *request)
+{
+    return request->kind == COPY_CURRENT && !request->live;
+}
+
 int copy_check_last_round(const struct copy_request *request, bool is_stopped, struct err *err)
 {
-    if (request->kind != COPY_CURRENT || request->live || is_stopped)
+    if (!copy_is_last_round(request) || is_stopped)
         return ERR_NONE;
     return err_set(err, ERR_CONFLICT, "%s has started again, because the move was interrupted",
                    request->name);

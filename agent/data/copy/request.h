@@ -106,6 +106,7 @@ void copy_clean_text(char *out, size_t size, const char *text);
 /* Reads "CODE MESSAGE" into @err and returns the code, which is never ERR_NONE. */
 int copy_read_error(const char *text, struct err *err);
 
+bool copy_is_last_round(const struct copy_request *request); /* of a move */
 /* The last round of a move takes no snapshots, so its sender refuses it (ERR_CONFLICT) unless the
  * instance @is_stopped. Otherwise a torn database could replace the current copy. */
 int copy_check_last_round(const struct copy_request *request, bool is_stopped, struct err *err);

@@ -208,6 +208,17 @@ static void only_the_claimed_folder_is_stored_as_a_copy(void **state)
     assert_int_equal(copy_check_sender(&request, (node_id){2}, &claim, NULL), ERR_NONE);
 }
 
+static void only_a_stopped_app_is_read_without_snapshots(void **state)
+{
+    struct copy_request request = {.kind = COPY_CURRENT, .name = "a.0"};
+
+    (void)state;
+    assert_int_equal(copy_check_last_round(&request, true, NULL), ERR_NONE);
+    assert_int_equal(copy_check_last_round(&request, false, NULL), ERR_CONFLICT);
+    request.live = true;
+    assert_int_equal(copy_check_last_round(&request, false, NULL), ERR_NONE);
+}
+
 static void a_current_copy_names_its_claim(void **state)
 {
     struct copy_order order = {.request = {"instances/a.0", .kind = COPY_CURRENT, .name = "a.0",
@@ -231,6 +242,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_claimed_folder_is_stored_as_a_copy),
+        cmocka_unit_test(only_a_stopped_app_is_read_without_snapshots),
         cmocka_unit_test(a_peer_may_ask_only_for_data),
         cmocka_unit_test(a_target_cannot_leave_its_directory),
         cmocka_unit_test(only_a_request_for_history_needs_the_new_line),
