@@ -190,9 +190,20 @@ static bool runs_now(const struct status *status, const struct status_app *app)
 {
     for (size_t i = app->first; i < app->first + app->count; i++) {
         uint8_t state = status->instances[i].value.state;
-        if (state >= VALUE_STARTING && state <= VALUE_STOPPING)
+        bool has_process = state >= VALUE_STARTING && state <= VALUE_STOPPING;
+
+        if (has_process && status->instances[i].node_alive)
             return true;
     }
+    return false;
+}
+
+/* A dead node's last records stay until it returns, and must not keep a stopped app listed. */
+static bool is_on_living_node(const struct status *status, const struct status_app *app)
+{
+    for (size_t i = app->first; i < app->first + app->count; i++)
+        if (status->instances[i].node_alive)
+            return true;
     return false;
 }
 
@@ -248,7 +259,7 @@ static void fill_apps(const struct work *work, struct status *status)
             if (status->instances[k].node_alive && status->instances[k].value.state == VALUE_READY)
                 out->ready++;
         out->off = w->cron ? w->schedule.suspend && !runs_now(status, out)
-                           : w->replicas == 0 && out->count == 0;
+                           : w->replicas == 0 && !is_on_living_node(status, out);
         fill_singleton(work, w, status, out);
     }
 }

@@ -148,6 +148,19 @@ class Suspend(flock.FlockTest):
         self.assertEqual([text.count("not placed") for text in (apps, status, page)], [1, 1, 1])
         self.assertRegex(self.pi1.ctl("routes").stdout, r"(?m)^http://silent.local/ +silent .* off$")
 
+    def test_6_an_app_is_off_although_a_dead_pi_ran_it_last(self):
+        def run(replicas):
+            self.flock.push({"apps/both/both.yaml": fixture("both", ["sleep", "1d"],
+                                                            replicas=replicas)})
+
+        self.pi2.start()
+        run(2)
+        eventually(lambda: "pi2" in [i["node"] for i in self.pi1.instances("both").values()],
+                   self.pi1.headline)
+        self.flock.power_off(self.pi2)
+        run(0)
+        eventually(lambda: self.pi1.app("both")["off"], lambda: self.pi1.app("both"))
+
 
 if __name__ == "__main__":
     flock.main()
