@@ -162,7 +162,7 @@ int git_count(const struct git_repo *repo, const char *commit, int64_t *count, s
     return rc;
 }
 
-bool git_unlock(const struct git_repo *repo)
+void git_unlock(const struct git_repo *repo)
 {
     char path[DESIRED_PATH_MAX + REF_MAX + 8];
     struct stat st;
@@ -170,11 +170,11 @@ bool git_unlock(const struct git_repo *repo)
 
     snprintf(path, sizeof path, "%s/refs/heads/%s.lock", repo->path, repo->branch);
     if (os_lstat(path, &st) != 0)
-        return false;
+        return;
     /* From the future: the clock was set back since. */
     if (st.st_mtime <= now && now - st.st_mtime < STALE_LOCK_S)
-        return false;
-    return unlink(path) == 0;
+        return;
+    (void)unlink(path);
 }
 
 /* Whether the branch stands at @old; what cannot be read does. */
@@ -203,7 +203,7 @@ int git_advance(const struct git_repo *repo, const char *old, const char *new, s
     if (rc != ERR_NONE)
         return rc;
     snprintf(ref, sizeof ref, "refs/heads/%s", repo->branch);
-    (void)git_unlock(repo);
+    git_unlock(repo);
     rc = git_do(repo, &call, ERR_IO, err, what);
     if (rc == ERR_IO && !stands_at(repo, from))
         rc = err_set(err, ERR_CONFLICT, "cannot %s %s: it is not (or no longer) at %s", what,

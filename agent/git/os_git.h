@@ -189,8 +189,8 @@ int git_bundle_apply(const struct git_repo *repo, const char *bundle, size_t siz
 int git_advance(const struct git_repo *repo, const char *old, const char *new, struct err *err);
 
 /* A git that was killed leaves the branch locked for ever: removes such a lock, unless it is so
- * young that somebody may be at work. True if there was one. */
-bool git_unlock(const struct git_repo *repo);
+ * young that somebody may be at work. */
+void git_unlock(const struct git_repo *repo);
 
 /* Packs and drops what is old and unused, if there is enough of it (git gc --auto). */
 int git_tidy(const struct git_repo *repo, struct err *err);

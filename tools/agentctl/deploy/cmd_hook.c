@@ -260,7 +260,7 @@ static int pre_receive(const struct context *context)
     int rc = this_repository(path, branch, &err);
 
     if (rc == ERR_NONE)
-        (void)git_unlock(&repo); /* Git takes the lock after this hook */
+        git_unlock(&repo); /* Git takes the lock after this hook */
     while (rc == ERR_NONE && fgets(line, sizeof line, stdin) != NULL) {
         free(report);
         report = NULL;
