@@ -11,6 +11,7 @@ import signal
 import sys
 import unittest
 from collections.abc import Callable
+from pathlib import Path
 
 import flock
 import whole_commits
@@ -37,6 +38,11 @@ CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", 
 
 
 class Table(unittest.TestCase):
+    def test_ctest_runs_every_module(self) -> None:
+        cmake = Path(__file__).with_name("CMakeLists.txt").read_text()
+        listed = re.search(r"foreach\(module IN ITEMS (.*)\)", cmake)[1].split()
+        self.assertCountEqual(listed, set(MODULES) - set(DEFAULT))
+
     def list_commands(self) -> set[str]:
         """With their subcommands: the lower-case words that begin a choice of the usage."""
         def ask(*words: str) -> str:
