@@ -102,7 +102,7 @@ BUGS = {
     ),
     "build-blocks-other-apps": Bug(
         "sim.revision-rules",
-        "agent/core/commit/gates.c",
+        "agent/core/commit/gates/gates.c",
         "!commits->may_lack_verdicts;",
         "!commits->may_lack_verdicts && !unbuilt_is_waiting(commits->groups);",
     ),

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "agent/desired/results.h"
 #include "proto/base/earlier.h"
 #include "proto/base/text.h"

@@ -7,7 +7,7 @@
 
 #include "agent/core/commit/app_releases.h"
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "agent/core/commit/older.h"
 #include "agent/desired/protection.h"
 

@@ -42,7 +42,7 @@ struct rollout_view {
     bool peers_good;   /* a present peer calls it good */
     bool peers_away;   /* a node that belongs to the flock is not here */
     bool peers_at_gate; /* a present peer has it, but does not run it yet */
-    bool peers_missed;  /* such a node has not tried it, or any node lacks it or is drained */
+    bool peers_missed;  /* an absent node has not tried it, or any node lacks it or is drained */
     bool has_way_back;  /* another commit is good */
     bool drained;       /* any node, also this one, is drained */
     bool untried;       /* no present node runs a workload that this very commit changed */

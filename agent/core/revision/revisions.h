@@ -21,7 +21,7 @@
  *  9. A revision that is good on one node is proven, and cannot fail on another.
  * 10. Nodes with the same head agree on the groups, and on what runs in place of a failed one.
  *
- * Links (follow.c, and commit/gates.c)
+ * Links (follow.c, and commit/gates/dependencies.c)
  * 11. An app that the trailer "Deploy-Later" names is a group of its own. If it needs the rest of
  *     the commit, it waits for that verdict, and fails and is tried again with the rest. */
 #ifndef COVEY_CORE_REVISION_REVISIONS_H

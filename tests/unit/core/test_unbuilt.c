@@ -1,9 +1,8 @@
-/* A commit that waits for its builds (agent/core/commit/gates.c, agent/core/work/builds/builds.c).
- */
+/* A commit that waits for its builds (agent/core/commit/gates, agent/core/work/builds). */
 #include <stdio.h>
 
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "agent/core/node_parts.h"
 #include "tests/unit/desired_fixture.h"
 #include "tests/unit/mixing.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "agent/core/flock/waits.h"
 #include "agent/core/work/one_off/one_off.h"
 #include "agent/core/work/release/release.h"

@@ -4,7 +4,7 @@
 #ifndef COVEY_CORE_WORK_RELEASE_RELEASE_H
 #define COVEY_CORE_WORK_RELEASE_RELEASE_H
 
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "agent/core/work/work.h"
 
 /* ---- release.c: when and where a step runs ---- */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "proto/base/shorten.h"
 
 /* Whether a node could run @w, if it ran nothing else: a @usable one, or one away or drained. */

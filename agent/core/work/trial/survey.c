@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/commit/exchange.h"
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "agent/core/work/trial/trial.h"
 
 struct survey survey_group(const struct work *work, const char *workload, const char *app,

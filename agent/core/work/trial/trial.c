@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "agent/core/commit/exchange.h"
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/gates/gates.h"
 #include "agent/core/work/builds/builds.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/probes.h"
