@@ -42,6 +42,7 @@ class Cost:
     seconds: float = 0
     wire_bytes: int = 0
     agentd_mib: float = 0  # the larger agent's peak
+    private_mib: float = 0  # the same without the pages of its program and libraries
     helpers_mib: float = 0  # the peak of agent-data and rsync on both Pis together
     rsync_mib: float = 0  # rsync's share at that peak
     failovers: int = 0
@@ -157,6 +158,8 @@ class Bench:
                 if ours + rsync > cost.helpers_mib:
                     cost.helpers_mib, cost.rsync_mib = ours + rsync, rsync
                 cost.agentd_mib = max(cost.agentd_mib, *(memory_kib(pid) / 1024 for pid in agents))
+                private_kib = max(memory_kib(pid, "RssAnon") for pid in agents)
+                cost.private_mib = max(cost.private_mib, private_kib / 1024)
 
         epoch, sent, began = self.epoch(), self.wire_bytes(), time.monotonic()
         threading.Thread(target=watch, daemon=True).start()
@@ -196,6 +199,7 @@ def measure_bulk(bench: Bench, report: Report, size: int) -> None:
         report.add(what, size / MB / cost.seconds, "MB/s", peer=peer, least=0.8 * peer)
         report.add("  caused a failover (1: yes)", cost.failovers, "", peer=rsync.failovers, goal=0)
         report.add("  agentd, at most", cost.agentd_mib, "MiB", goal=10)
+        report.add("  of which private", cost.private_mib, "MiB", goal=4)
     report.add("ten times the bytes: time", copy.seconds / tenth.seconds, "times", goal=10)
     report.add(
         "  memory of agent-data and rsync", copy.helpers_mib, "MiB", goal=1.1 * tenth.helpers_mib
