@@ -1,11 +1,22 @@
 """agentctl doctor: each fault that can be made here is found, and nothing is said without one."""
 
+import http.server
 import json
 import os
+import socketserver
+import threading
 import unittest
 
 import flock
 from flock import CLUSTER, VIP, Flock, eventually, main, run
+
+
+class FixedStatus(http.server.BaseHTTPRequestHandler):
+    """An agent in a state that a real one keeps only for a moment."""
+
+    def do_GET(self):
+        self.wfile.write(b"HTTP/1.1 200 -\r\nContent-Type: application/json\r\n\r\n"
+                         + json.dumps(self.server.status).encode())
 
 
 class Doctor(unittest.TestCase):
@@ -24,9 +35,9 @@ class Doctor(unittest.TestCase):
     def tearDownClass(cls):
         cls.flock.down()
 
-    def doctor(self, *before, root=None):
+    def doctor(self, *before, root=None, socket="agent.sock"):
         """The findings by name. @before: words in front of agentctl."""
-        command = [*before, flock.programs / "agentctl", "--socket", self.pi.run / "agent.sock",
+        command = [*before, flock.programs / "agentctl", "--socket", self.pi.run / socket,
                    "-o", "json", "doctor"]
         environment = {**os.environ, "COVEY_DOCTOR_ROOT": str(root)} if root else None
         result = run(*self.pi.inside(*command), check=False, env=environment)
@@ -58,6 +69,18 @@ class Doctor(unittest.TestCase):
                      "fence", "front-door"):
             self.expect(findings, name, "ok")
         self.expect(findings, "power-save", "skipped", "not a WiFi")
+
+    def test_the_command_for_the_pool_is_named_as_soon_as_one_pi_knows_it(self):
+        fix = "agentctl pool 10.78.5.210-10.78.5.230"
+        reports = [{"subject": "network", "node": "pi1"},
+                   {"subject": "network", "node": "pi2", "commands": [{"command": fix}]}]
+        agent = self.enterContext(
+            socketserver.UnixStreamServer(str(self.pi.run / "fixed.sock"), FixedStatus))
+        threading.Thread(target=agent.serve_forever, daemon=True).start()
+        self.addCleanup(agent.shutdown)
+        for troubles in (reports, reports[::-1]):
+            agent.status = {**self.pi.status(), "troubles": troubles}
+            self.expect(self.doctor(socket="fixed.sock"), "pool", "bad", fix)
 
     def test_no_haproxy(self):
         findings = self.doctor("env", "PATH=/usr/bin:/bin")

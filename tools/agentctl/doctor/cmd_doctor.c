@@ -99,33 +99,51 @@ static void look_at_isolation(json_t *items, const json_t *status)
         add(items, "isolation", DOCTOR_OK, "", "no virtual IP depends on only two voters", "");
 }
 
-/* What the nodes report about their network and their router. */
-static void look_at_network(json_t *items, const json_t *status)
+static void describe_trouble(const json_t *trouble, char text[DOCTOR_TEXT_MAX])
 {
+    snprintf(text, DOCTOR_TEXT_MAX, "%s: %s", member_string(trouble, "node"),
+             member_string(trouble, "what"));
+}
+
+static void look_at_router(json_t *items, const json_t *status)
+{
+    char text[DOCTOR_TEXT_MAX];
     const json_t *trouble;
-    bool is_outside = false;
     size_t i;
 
     json_array_foreach(json_object_get(status, "troubles"), i, trouble)
     {
-        const char *subject = member_string(trouble, "subject");
-        const json_t *fix = json_array_get(json_object_get(trouble, "commands"), 0);
-        char text[DOCTOR_TEXT_MAX];
-
-        snprintf(text, sizeof text, "%s: %s", member_string(trouble, "node"),
-                 member_string(trouble, "what"));
-        if (strcmp(subject, "router") == 0)
-            add(items, "router", DOCTOR_WARNING,
-                "Pairs and singletons do not fail over until the router has been tested", text,
-                "switch both Pis on, and connect them to the same router");
-        if (strcmp(subject, "network") != 0 || is_outside)
+        if (!member_is(trouble, "subject", "router"))
             continue;
-        is_outside = true;
-        add(items, "pool", DOCTOR_BAD, "Clients cannot reach the virtual IPs", text,
-            fix != NULL ? member_string(fix, "command") : "connect all Pis to the same network");
+        describe_trouble(trouble, text);
+        add(items, "router", DOCTOR_WARNING,
+            "Pairs and singletons do not fail over until the router has been tested", text,
+            "switch both Pis on, and connect them to the same router");
     }
-    if (!is_outside)
+}
+
+/* A node names the command that moves the pool once it has seen all others in its network. The
+ * nodes get there one by one, so a report with that command is preferred. */
+static void look_at_pool(json_t *items, const json_t *status)
+{
+    const json_t *trouble, *report = NULL, *fix = NULL;
+    char text[DOCTOR_TEXT_MAX];
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
+    {
+        if (fix != NULL || !member_is(trouble, "subject", "network"))
+            continue;
+        report = trouble;
+        fix = json_array_get(json_object_get(trouble, "commands"), 0);
+    }
+    if (report == NULL) {
         add(items, "pool", DOCTOR_OK, "", "no virtual IP is outside the Pis' network", "");
+        return;
+    }
+    describe_trouble(report, text);
+    add(items, "pool", DOCTOR_BAD, "Clients cannot reach the virtual IPs", text,
+        fix != NULL ? member_string(fix, "command") : "connect all Pis to the same network");
 }
 
 static void look_at_members(json_t *items, const json_t *status)
@@ -218,7 +236,8 @@ static json_t *look_at_agent(const struct context *context, json_t *items)
     look_at_members(items, status);
     look_for_foreign(items, status);
     look_at_isolation(items, status);
-    look_at_network(items, status);
+    look_at_router(items, status);
+    look_at_pool(items, status);
     if (is_in_cluster(status))
         look_for_open(context, items);
     return status;
