@@ -60,6 +60,21 @@ bool wire_find_address(struct wire *wire, node_id id, struct addr *at)
     return at->family != 0;
 }
 
+/* Sends a HELLO also to the address in the signed record of @to. A replay of a lost datagram can
+ * give two nodes a wrong address for each other. While they hear other members, it may be that
+ * neither broadcasts. */
+static void repeat_hello(struct wire *wire, node_id to, const struct channel_out *out)
+{
+    for (size_t i = 0; i < out->count; i++) {
+        const struct channel_datagram *d = &out->datagrams[i];
+        bool is_hello = envelope_kind(d->bytes, d->len) == ENVELOPE_HELLO;
+        const struct value_head *head = is_hello ? node_peer(wire->self->node, to) : NULL;
+
+        if (head != NULL && head->addr.family != 0 && !addr_equal(&head->addr, &d->to))
+            wire_send_raw(wire, &head->addr, d->bytes, d->len);
+    }
+}
+
 void wire_send(struct wire *wire, const struct effect_send *send)
 {
     struct addr to = send->addr;
@@ -83,6 +98,7 @@ void wire_send(struct wire *wire, const struct effect_send *send)
     out.count = 0;
     channel_seal(wire->channel, os_clock_now(), send->to, &to, body, len, &out);
     wire_send_sealed(wire, &out, is_lease(send->msg.type));
+    repeat_hello(wire, send->to, &out);
 }
 
 /* A message about records goes to the backlog if it @must_wait. */

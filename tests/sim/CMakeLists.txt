@@ -39,6 +39,9 @@ covey_simulation(flock 4 120 sim_crowd)
 add_executable(sim_keys sim_keys.c keys_world.c keys_life.c ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(sim_keys PRIVATE covey_keys m)
 covey_simulation(keys 8 60 sim_keys)
+# Replays give two nodes a wrong address for each other.
+add_test(NAME sim.keys-misdirected COMMAND sim_keys --scenario chaos --seeds 837284748-837284748)
+set_tests_properties(sim.keys-misdirected PROPERTIES LABELS sim TIMEOUT 300)
 
 add_executable(sim_backup sim_backup.c ${CMAKE_SOURCE_DIR}/agent/data/copy/retention.c)
 target_link_libraries(sim_backup PRIVATE covey_core)

@@ -237,6 +237,17 @@ void world_step(struct world *w, size_t machine, const struct keyring_event *eve
     carry_out(w, machine, event->from);
 }
 
+/* As link/datagram.c does it. A node's record has the address of the machine with its card. */
+static void repeat_hello(struct world *w, size_t from, size_t to, const struct channel_out *out)
+{
+    for (size_t i = 0; i < out->count; i++) {
+        const struct channel_datagram *d = &out->datagrams[i];
+
+        if (d->to.ip[3] != to && envelope_kind(d->bytes, d->len) == ENVELOPE_HELLO)
+            simnet_send(w->net, from, to, d->bytes, d->len, d->len + UDP_OVERHEAD);
+    }
+}
+
 static void say(struct world *w, size_t machine, size_t to)
 {
     struct machine *m = &w->machines[machine];
@@ -252,6 +263,7 @@ static void say(struct world *w, size_t machine, size_t to)
                      sizeof ping, &out) == ERR_NONE)
         w->counts.sent++;
     send_out(w, machine, &out, false);
+    repeat_hello(w, machine, to, &out);
 }
 
 static void ping_somebody(struct world *w, size_t machine)
