@@ -161,6 +161,16 @@ class Suspend(flock.FlockTest):
         run(0)
         eventually(lambda: self.pi1.app("both")["off"], lambda: self.pi1.app("both"))
 
+    def test_7_a_suspended_job_is_off_once_the_pi_of_its_run_is_dead(self):
+        self.flock.power_on(self.pi2)
+        self.flock.settle(self.flock.push({"apps/paused/paused.yaml": fixture(
+            "paused", ["sleep", "1d"], kind="CronWorkload", schedule="@daily", suspend=True,
+            nodeSelector={"covey.dev/node": "pi2"})}))
+        self.flock.must(self.pi1, "cron", "run", "paused")
+        eventually(lambda: not self.pi1.app("paused")["off"], lambda: self.pi1.app("paused"))
+        self.flock.power_off(self.pi2)
+        eventually(lambda: self.pi1.app("paused")["off"], lambda: self.pi1.app("paused"))
+
 
 if __name__ == "__main__":
     flock.main()
