@@ -447,16 +447,16 @@ class Flock:
         lab("lab_host_up", self.prefix, pi.name)
         pi.start()
 
-    def cut(self, one=None, others=None):
+    def cut(self, one=None, others=None, only=""):
         """The access point carries nothing between these Pis (pi1 and pi2), but each still reaches
-        the gateway."""
+        the gateway. @only: an nftables match for the frames to drop, instead of all."""
         one = one or self.pi1
         rules = ("add table bridge cut\nadd chain bridge cut forward "
                  "{ type filter hook forward priority 0; }\n")
         for other in others or [self.pi2]:
             for a, b in ((one, other), (other, one)):
                 rules += (f"add rule bridge cut forward iifname port-{a.name} "
-                          f"oifname port-{b.name} drop\n")
+                          f"oifname port-{b.name} {only} drop\n")
         self.inside("ap", "nft", "-f", "-", input=rules)
 
     def heal(self):

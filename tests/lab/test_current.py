@@ -25,10 +25,6 @@ signal.sigwait([signal.SIGTERM])
 with open(os.environ["HOME"] + "/saved", "wb") as file:
     file.write(os.urandom(20_000_000))
 """
-ONLY_GOSSIP = """add table bridge cut
-add chain bridge cut forward { type filter hook forward priority 0; }
-add rule bridge cut forward meta l4proto tcp drop
-"""
 
 
 class CurrentTest(SafeTest):
@@ -127,7 +123,7 @@ class InterruptedMove(CurrentTest):
         sender = int(flock.run("pgrep", "--parent", str(home.process.pid), "--full",
                                "agent-data accept").stdout)
         os.kill(sender, signal.SIGSTOP)
-        self.flock.inside("ap", "nft", "-f", "-", input=ONLY_GOSSIP)  # so the hold expires
+        self.flock.cut(only="meta l4proto tcp")  # so the hold expires
 
         self.assert_runs_on(home, "notes.0")
         pending = re.search(r"ShdPnd:\s*(\w+)", Path(f"/proc/{sender}/status").read_text())
