@@ -179,7 +179,7 @@ def main() -> int:
     for name in [options.only] if options.only else names:
         with Flock("bench-lag", options.build, options.keep) as flock:
             parts[name](flock)
-    return int(report.end("", options.json))
+    return int(report.end("peer", options.json))
 
 
 if __name__ == "__main__":

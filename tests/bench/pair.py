@@ -16,6 +16,7 @@ import time
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import NamedTuple
 
 from report import SMOKE, Report, median, parse_options, run_main
 
@@ -54,7 +55,7 @@ PROGRAMS = {
     "smartbiz-api": ("smartbiz-api",),
     "agentd, or Patroni and etcd": ("agentd", "patroni", "etcd"),
 }
-IPV4_TCP = b"\x08\x06"  # bytes 12 and 23 of a frame
+IPV4_TCP, IPV4_UDP = b"\x08\x06", b"\x08\x11"  # bytes 12 and 23 of a frame
 TCP_FLAGS, SYN = 47, 2  # that byte's place in such a frame, and its value in a connection's first
 PORT, DIRECT_PORT = 8000, 8001  # of smartbiz-api on the database's address, and on the primary's
 ORDERS_LUA = """
@@ -65,16 +66,6 @@ request = function()
         string.format('{"customer_id":1,"article_id":%d,"quantity":1}', 1 + n % 64))
 end
 """
-
-
-def idle_bytes(systems: list[System], seconds: float) -> list[float]:
-    """Per second, sent and received by pi1 of each system, with all headers."""
-    began, before = time.monotonic(), [system.count_bytes("pi1") for system in systems]
-    time.sleep(seconds)
-    return [
-        (system.count_bytes("pi1") - count) / (time.monotonic() - began)
-        for system, count in zip(systems, before, strict=True)
-    ]
 
 
 class Shop:
@@ -220,8 +211,34 @@ def count_tcp_bytes(frames: list[bytes]) -> tuple[int, int]:
     return old, new
 
 
+class Traffic(NamedTuple):
+    """Bytes per second that pi1 has sent and received, with all headers."""
+
+    covey: float
+    patroni: float
+    # These are parts of Covey's.
+    replication: float
+    logins: float
+    datagrams: float
+
+
+def measure_traffic(covey: Covey, patroni: Patroni, seconds: int) -> Traffic:
+    time.sleep(seconds)  # for the gossip about the last change to end
+    systems = (covey, patroni)
+    before = [system.count_bytes("pi1") for system in systems]
+    capture, began = Capture(covey.cluster, covey.cluster.pi1), time.monotonic()
+    time.sleep(seconds)
+    frames, elapsed = capture.take(), time.monotonic() - began
+    capture.socket.close()
+    totals = [
+        system.count_bytes("pi1") - count for system, count in zip(systems, before, strict=True)
+    ]
+    datagrams = sum(len(frame) for frame in frames if frame[12:24:11] == IPV4_UDP)
+    return Traffic(*(count / elapsed for count in (*totals, *count_tcp_bytes(frames), datagrams)))
+
+
 def measure_idle(
-    report: Report, covey: Covey, patroni: Patroni, before: float, seconds: int
+    report: Report, covey: Covey, patroni: Patroni, before: Traffic, seconds: int
 ) -> None:
     """The cluster has one other virtual IP. A Pi renews all its leases in the same messages, so the
     pair's lease costs more on the Pi that holds none."""
@@ -231,16 +248,12 @@ def measure_idle(
         holder = cluster.named(front["owner"] or "pi1")
         cluster.make_primary(holder if together else cluster.other(holder))
         covey.paired()
-        time.sleep(seconds / 2)  # for the gossip about the new roles to end
-        capture, began = Capture(cluster, cluster.pi1), time.monotonic()
-        paired, peer = idle_bytes([covey, patroni], seconds)
-        replication, logins = count_tcp_bytes(capture.take())
-        captured_s = time.monotonic() - began
-        capture.socket.close()
+        paired = measure_traffic(covey, patroni, seconds)
         what = f"idle traffic added, primary on {where}"
-        report.add(what, paired - before, "B/s", goal=500, peer=peer)
-        report.add("  of which replication", replication / captured_s, "B/s")
-        report.add("  of which new TCP connections", logins / captured_s, "B/s")
+        report.add(what, paired.covey - before.covey, "B/s", goal=500, peer=paired.patroni)
+        report.add("  of which replication", paired.replication, "B/s")
+        report.add("  of which new TCP connections", paired.logins, "B/s")
+        report.add("  of which leases and gossip", paired.datagrams - before.datagrams, "B/s")
 
 
 def measure_orders(report: Report, ours: Shop, theirs: Shop, seconds: int) -> None:
@@ -329,7 +342,7 @@ def main() -> int:
         covey = stack.enter_context(contextlib.closing(Covey()))
         patroni.start()
         covey.start_without_database()
-        before = idle_bytes([covey], idle_s)[0]
+        before = measure_traffic(covey, patroni, idle_s)
         covey.start()
         patroni.create_database()
         measure_idle(report, covey, patroni, before, idle_s)
