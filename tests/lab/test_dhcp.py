@@ -126,5 +126,23 @@ class Dhcp(pair_lab.PairTest):
         self.all_is_well("10.78.5.215")
 
 
+class LateRoute(flock.FlockTest):
+    def change_route(self, verb: str) -> None:
+        for pi in self.flock.pis:
+            self.flock.inside(pi.name, "ip", "route", verb, "default", "via", "10.77.0.1")
+
+    def await_result(self, result: str) -> None:
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: pi.vip().get("gatewayRegister") == result, pi.vip, 60)
+
+    def test_the_router_is_tested_once_the_pis_have_a_route_to_it(self) -> None:
+        """Its first test is due while they have none, and so gives no result."""
+        self.change_route("del")
+        self.flock.apply({"cluster.yaml": CLUSTER, "apps/x/front.yaml": flock.VIP})
+        self.await_result("none")
+        self.change_route("add")
+        self.await_result("kept")
+
+
 if __name__ == "__main__":
     flock.main()

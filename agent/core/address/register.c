@@ -13,6 +13,7 @@
 #define TEST_KEPT_MS (3600 * 1000)    /* retest after a pass: the gateway may be replaced */
 #define TEST_LOST_MS (10 * 60 * 1000) /* retest after a failure: frames may have been lost */
 #define TEST_LAST_MS 10000            /* between the second and the third failed test */
+#define TEST_CANCELLED_MS 10000       /* retest if no result arrives; no test takes this long */
 #define MISSING_MS 8000               /* a gateway that is silent this long counts as missing */
 
 /* Whether this node is one of @low to @high voters. */
@@ -237,8 +238,9 @@ void register_tick(struct addresses *addresses)
     if (vip == NULL || !votes_among(addresses, 2, 3) || !knows_peers_router(addresses) ||
         router_find_dissent(addresses) != NULL)
         return;
-    /* Retry then if no result arrives. */
-    addresses->register_at = mono_add(addresses->core->now, TEST_LOST_MS);
+    /* A test is cancelled without a result if the gateway's route or MAC is unknown just then. A
+     * pair has no tie-breaker until a test passes, so the next one must come soon. */
+    addresses->register_at = mono_add(addresses->core->now, TEST_CANCELLED_MS);
     effect = outbox_add(addresses->outbox, EFFECT_GATEWAY_TEST);
     effect->gateway.lease = vip->singleton != 0 ? vip->singleton : vip->lease;
     effect->gateway.unheld = vip->singleton != 0;
