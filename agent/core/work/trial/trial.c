@@ -372,6 +372,9 @@ static struct evidence examine_instance(const struct work *work, const struct in
     else
         item.why = installing ? WHY_INSTALLING : WHY_STARTING;
     item.since = mono_max(instance->placed_at, prerequisites_delayed_at(work, instance->workload));
+    /* What it has waited for may have returned with a node just before the deadline. */
+    if (item.why == WHY_STARTING)
+        item.since = mono_max(item.since, find_time_after_peers(work, true, 0));
     describe_unready(work, instance, &item);
     if (item.why == WHY_STARTING)
         serving_examine_listener(work, instance, &item);
