@@ -98,11 +98,16 @@ bool os_send_all(int fd, const void *bytes, size_t size)
 bool os_file_set(int dir, const char *path, const char *text)
 {
     int fd = openat(dir, path, O_WRONLY | O_CLOEXEC);
-    bool written = fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text);
+    ssize_t written;
 
-    if (fd >= 0)
-        close(fd);
-    return written;
+    if (fd < 0)
+        return false;
+    /* Any signal interrupts the write of a memory limit of cgroup v1, despite SA_RESTART. */
+    do
+        written = write(fd, text, strlen(text));
+    while (written < 0 && errno == EINTR);
+    close(fd);
+    return written == (ssize_t)strlen(text);
 }
 
 int os_fd_read(int fd, const char *name, size_t max, struct text *out, struct err *err)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
@@ -95,12 +96,47 @@ static void reading_has_a_limit(void **state)
     assert_string_equal(buffer, "fou");
 }
 
+static int full_pipe;
+
+static void empty_pipe(int number)
+{
+    int saved = errno;
+    char bytes[4096];
+
+    (void)number;
+    while (read(full_pipe, bytes, sizeof bytes) == (ssize_t)sizeof bytes)
+        continue;
+    errno = saved;
+}
+
+/* The write blocks until the signal's handler has made room, so the signal interrupts it. */
+static void setting_a_file_survives_a_signal(void **state)
+{
+    const struct itimerval soon = {.it_value.tv_usec = 20000};
+    const struct sigaction interrupt = {.sa_handler = empty_pipe};
+    char bytes[4096] = {0};
+
+    (void)state;
+    assert_int_equal(mkfifo("pipe", 0600), 0);
+    full_pipe = open("pipe", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    while (write(full_pipe, bytes, sizeof bytes) > 0)
+        continue;
+    assert_int_equal(sigaction(SIGALRM, &interrupt, NULL), 0);
+    assert_int_equal(setitimer(ITIMER_REAL, &soon, NULL), 0);
+    assert_true(os_file_set(AT_FDCWD, "pipe", "max"));
+    assert_int_equal(read(full_pipe, bytes, sizeof bytes), 3);
+    assert_string_equal(bytes, "max");
+    close(full_pipe);
+    unlink("pipe");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(replacing_sets_the_mode_and_follows_no_link),
         cmocka_unit_test(a_failed_write_keeps_the_old_file),
         cmocka_unit_test(reading_has_a_limit),
+        cmocka_unit_test(setting_a_file_survives_a_signal),
     };
 
     return cmocka_run_group_tests(tests, enter_folder, remove_folder);
