@@ -78,7 +78,20 @@ class DemoTest(unittest.TestCase):
         print(f"$ {command}\n{output}", end="", flush=True)
         return output, int(status)
 
+    def print_cluster(self) -> None:
+        """The demo deletes its logs when it ends."""
+        for pi in ("pi1", "pi2"):
+            self.type(f"demo ctl {pi} status; demo ctl {pi} events -n 100 --node {pi}")
+            self.type(f"curl http://{pi}.local:8800/metrics | grep _lag_")
+
     def follow(self, command: str, quoted: str) -> None:
+        try:
+            self.compare(command, quoted)
+        except AssertionError:
+            self.print_cluster()
+            raise
+
+    def compare(self, command: str, quoted: str) -> None:
         complaint = f"the page says that {command} prints:\n{quoted}"
         if QUESTION.fullmatch(command):
             eventually(lambda: matches(command, quoted, self.type(command)[0]), complaint,
