@@ -65,13 +65,16 @@ lab_host_up() {
         ip -n "$1-ap" link set "port-$host" master br0 arp off up
 }
 
-# lab_up PREFIX: the whole network.
+# lab_up PREFIX: the whole network. All namespaces share the kernel's ARP table, and from 128 entries
+# on it drops the unused ones. With gc_stale at a day, another lab cannot make this router forget a
+# virtual IP during a takeover.
 lab_up() {
     local host
     ip netns add "$1-ap" &&
         ip -n "$1-ap" -batch - <<<"link set lo up
             link add br0 address $(lab_mac ap) type bridge forward_delay 0 mcast_snooping 0
             address add $(lab_address ap)/24 dev br0
+            ntable change name arp_cache dev br0 gc_stale 86400000
             link set br0 up" || return
     for host in "${LAB_PIS[@]}" client; do
         lab_host_up "$1" "$host" || return
