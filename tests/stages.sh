@@ -18,7 +18,8 @@ NOT_UNDER_QEMU=(unit.git unit.trial unit.cron)
 ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
     lab.{passwords,stateful,offsite,offsite_fire,push,remote,agent_build,safe_app,once}
     lab.{links,links_queues,links_single,restore_points}
-    postgres.{archive,rewind,hooks,switch_on,dumps,loading,query_limits,links} smartbiz.api unit.git)
+    postgres.{archive,archive_pair,rewind,hooks,switch_on,dumps,loading,query_limits,links}
+    smartbiz.api unit.git)
 
 # Journeys use more processor time than the short tests, so they get three slots per core.
 journey_slots=$((slots * 3 / 5))

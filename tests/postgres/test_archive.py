@@ -1,4 +1,4 @@
-"""The log archive on real PostgreSQL servers, without agents:
+"""The log archive on a real PostgreSQL server, without agents:
 
 /usr/bin/python3 tests/postgres/test_archive.py build/debug/bin [TestCase.test_name ...]"""
 
@@ -21,6 +21,9 @@ ROWS_AT = """sh $CONFIG_DIR/db.sh export shop --at $1 >dump 2>said || { cat said
 pg_restore --data-only --table=t -f - dump | sed -n '/^COPY/,/^\\\\/p' | sed '1d;$d'"""
 NOISE = """SELECT FROM pg_logical_emit_message(true, 'noise',
     (SELECT string_agg(sha512(random()::text::bytea), '') FROM generate_series(1, %d * 16384)))"""
+IS_ALL_STORED = """SELECT
+    pg_walfile_name(restart_lsn + 1) = pg_walfile_name(pg_current_wal_lsn() + 1)
+    FROM pg_replication_slots WHERE slot_name = 'covey_archive'"""
 CLONE_NEWNS = 0x20000
 DAY_S = 86400
 
@@ -69,6 +72,11 @@ def finish_segment(server: Server) -> Path:
     stored = server.home / f"archive/files/{name}.zst"
     until(server, stored.exists)
     return stored
+
+
+def wait_until_stored(server: Server) -> None:
+    """These servers have no wal_keep_size, so a restart loses a segment that is not stored yet."""
+    until(server, lambda: server.sql(IS_ALL_STORED) == "t")
 
 
 def drop_from_pg_wal(segment: Path, *servers: Server) -> None:
@@ -139,6 +147,7 @@ class WithArchive(WithServers):
     def begin_history(self, server: Server) -> None:
         until(server, lambda: spans(server) and problem(server) == "")
         write(server, "CREATE TABLE t (a text)")
+        wait_until_stored(server)
 
 
 class Single(WithArchive):
@@ -167,6 +176,7 @@ class Single(WithArchive):
         self.assertEqual(rows_at(server, first), "a")
         server.shell("sh $CONFIG_DIR/db.sh import shop <dump")
         imported = add(server, "c")
+        wait_until_stored(server)
         cut_power(server)
         server.start("postgres.sh")
         self.assertEqual(rows_at(server, second), "ab")
@@ -206,6 +216,21 @@ class Single(WithArchive):
         self.assertEqual(verify(server)[0], 0)
         until(server, lambda: problem(server) == "")
 
+    def test_a_moment_just_after_the_last_mark_before_a_gap_is_refused(self) -> None:
+        server = self.start()
+        ((begin, _),) = spans(server)
+        until(server, lambda: spans(server)[0][1] > begin)
+        self.assertEqual(verify(server)[0], 0)  # which writes a mark
+        finish_segment(server)
+        add(server, "a")
+        lost = finish_segment(server)
+        add(server, "b")
+        drop_from_pg_wal(lost, server)
+        lost.unlink()
+        end = spans(server)[0][1]
+        self.assertEqual(rows_at(server, end), "")
+        self.assertEqual(refusal(server, end + 0.5)[0], 3)
+
     def test_a_log_that_ends_early_fails_the_replay(self) -> None:
         server = self.start()
         add(server, "a")
@@ -228,6 +253,7 @@ class Single(WithArchive):
         add(server, "c")
         self.assertEqual(rows_at(server, moment - 20 * DAY_S), "a")
         self.assertEqual(rows_at(server, moment - 6 * DAY_S), "ab")
+        wait_until_stored(server)
         server.stop()
         make_earlier_boot(server, -8 * DAY_S)
         server.start("postgres.sh")
@@ -255,7 +281,7 @@ class Single(WithArchive):
         server.hook("init", script="postgres.sh")
         server.start("postgres.sh")
         until(server, lambda: "over half of the limit of 1 MB" in problem(server))
-        self.assertIn("has no base backup yet", refusal(server, time.time())[1])
+        self.assertIn("has no usable base backup", refusal(server, time.time())[1])
 
     def test_a_nearly_full_card_stops_only_the_archive(self) -> None:
         server = self.start(card_mb=400)
@@ -286,66 +312,6 @@ class Single(WithArchive):
         server.start("postgres.sh")
         until(server, lambda: (server.home / "archive.former").exists() and spans(server))
         self.assertEqual(rows_at(server, add(server, "b")), "b")
-
-
-class Pair(WithArchive):
-    def start(self) -> tuple[Server, Server]:
-        one, two = self.new_server(), self.new_server()
-        one.lead()
-        self.begin_history(one)
-        two.follow(one)
-        one.hook("pair")
-        return one, two
-
-    def test_the_history_outlives_both_cards(self) -> None:
-        one, two = self.start()
-        moments = {"a": add(one, "a")}
-        cut_power(one)
-        two.hook("alone")
-        moments["ab"] = add(two, "b")
-        drop_from_pg_wal(finish_segment(two), two)
-        moments["abc"] = add(two, "c")
-        new = self.new_server()
-        new.follow(two)
-        two.hook("pair")
-        moments["abcd"] = add(two, "d")
-        cut_power(two)
-        new.hook("alone")
-        write(new, "DELETE FROM t")
-        self.assertEqual([rows_at(new, moment) for moment in moments.values()], list(moments))
-        self.assertEqual(len(spans(new)), 1)
-        self.assertEqual(verify(new)[0], 0)
-
-    def test_what_a_former_primary_wrote_alone_is_left_out(self) -> None:
-        one, two = self.start()
-        add(one, "a")
-        two.stop()
-        one.hook("alone")
-        diverged = add(one, "x")
-        finish_segment(one)
-        cut_power(one)
-        two.lead()
-        moment = add(two, "b")
-        one.follow(two)
-        two.hook("pair")
-        two.stop()
-        one.hook("alone")
-        self.assertEqual([rows_at(one, diverged), rows_at(one, moment)], ["a", "ab"])
-
-    def test_each_pi_repairs_the_other(self) -> None:
-        one, two = self.start()
-        moment = add(one, "a")
-        (base,) = files(one, "*.tar.zst")
-        whole = base.read_bytes()
-        until(two, (two.home / "archive/files" / base.name).exists)
-        for server in (one, two):
-            copy = server.home / "archive/files" / base.name
-            copy.write_bytes(whole[:-1])
-            self.assertEqual(verify(one)[0], int(server is one))
-            finish_segment(one)
-            until(two, lambda copy=copy: copy.exists() and copy.read_bytes() == whole)
-            self.assertEqual(rows_at(one, moment), "a")
-        until(two, lambda: problem(one) == problem(two) == "")
 
 
 if __name__ == "__main__":

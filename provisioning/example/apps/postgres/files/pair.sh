@@ -357,7 +357,7 @@ follow() {
     touch "$data/standby.signal"
     sync "$data/standby.signal" "$data" "$HOME"
     if [ "$clean" != yes ] && [ -d "$CONFIG_DIR/archive" ]; then
-        timeout $ARCHIVE_S sh "$CONFIG_DIR/archive/exchange.sh" run || echo "the log archive is copied later"
+        timeout $ARCHIVE_S sh "$CONFIG_DIR/archive/exchange.sh" first || echo "the log archive is copied later"
     fi
 }
 

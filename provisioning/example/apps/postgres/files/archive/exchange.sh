@@ -1,17 +1,36 @@
 #!/bin/sh
 # Gives each Pi of a pair the files of the log archive that only the other has, over the standby's login to the primary.
 #   exchange.sh run           on the standby
+#   exchange.sh first         on a standby that has just copied or rewound its data
 #   exchange.sh admit KB      on the primary: fails unless a file of that size fits
 #   exchange.sh accept NAME   on the primary: takes the file that has arrived
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$CONFIG_DIR/archive/common.sh"
 CHUNK_BYTES=196608 # one is in flight at a time, so that commits and leases do not queue behind a file
 QUIET_S=15         # a longer exchange is reported
+STORE_S=10         # the longest wait for the primary to store its finished segments
 part=$archive/exchange.part
 
 on_primary() { # statements on standard input
     { echo "SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = panic;" && cat; } |
         sh "$CONFIG_DIR/pair.sh" admin
+}
+
+# The copy for a new standby finishes a segment that the standby never receives. The primary stores it about a second
+# later, and then advances its slot. Without that segment, none of the earlier history could be replayed up to now.
+wait_until_stored() {
+    on_primary <<SQL
+DO \$\$
+DECLARE
+    finished numeric := div(pg_current_wal_flush_lsn() - '0/0', $SEGMENT_BYTES) * $SEGMENT_BYTES;
+BEGIN
+    FOR tenth IN 1..$((STORE_S * 10)) LOOP
+        PERFORM FROM pg_replication_slots WHERE slot_name = 'covey_archive' AND restart_lsn - '0/0' < finished;
+        EXIT WHEN NOT FOUND;
+        PERFORM pg_sleep(0.1);
+    END LOOP;
+END \$\$;
+SQL
 }
 
 # Both print lines "SIDE file NAME BYTES", "SIDE live SEGMENT" and "SIDE NAME TEXT".
@@ -111,7 +130,8 @@ EOF
 
 case ${1:-} in
 run) [ "$days" = 0 ] || run ;;
+first) [ "$days" = 0 ] || { wait_until_stored && run; } ;;
 admit) admit "$2" ;;
 accept) accept "$2" ;;
-*) fail "usage: exchange.sh run" 2 ;;
+*) fail "usage: exchange.sh run|first" 2 ;;
 esac

@@ -129,11 +129,14 @@ function print_spans(    b, from, to) {
 }
 
 # The times of marks are rounded up, so the search goes on for a second more.
-function print_plan(moment,    b, m, to) {
+function print_plan(moment, has_fraction,    b, m, to) {
     if (moment >= time[marks])
         moment = time[marks] - 1
     for (b = bases; b >= 1; b--) {
         if (moment < time[first[b]] || moment >= time[last[b]])
+            continue
+        # The last mark before a gap was made during this second, and the commits after it are out of reach.
+        if (has_fraction && !is_open[b] && moment == time[last[b]] - 1)
             continue
         for (m = first[b]; time[m + 1] <= moment && at[m + 1] < position; m++)
             continue
@@ -156,7 +159,8 @@ END {
     } else if (question == "spans") {
         print_spans()
     } else if (question == "plan") {
-        print_plan(argument + 0)
+        split(argument, part, ".")
+        print_plan(part[1] + 0, part[2] + 0 > 0)
     } else if (question == "last") {
         for (m = marks; m >= 1 && at[m] >= position; m--)
             continue

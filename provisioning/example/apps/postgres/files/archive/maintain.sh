@@ -13,6 +13,11 @@ note() { # NAME
     cat "$NOTES/$1" 2>/dev/null || :
 }
 
+# psql indents the advice that follows its error, and the advice alone says nothing.
+last_error() { # of the messages on standard input
+    grep '^[^[:space:]]' | tail -n 1
+}
+
 list_bases() { # also sets the fields of the newest one
     sample
     index bases >"$NOTES/bases"
@@ -122,7 +127,7 @@ describe_gap() {
     elif [ "$is_open" = 1 ]; then
         echo "the log archive has a gap before $(format_time "$shortfall"). To accept that: run ${INSTANCE%.*} rm archive/promised"
     else
-        echo "the log archive on this Pi is incomplete$(sed -n '$s/^/: /p' "$NOTES/exchange-error" 2>/dev/null)"
+        echo "the log archive on this Pi is incomplete$(note exchange-error | last_error | sed 's/^/: /')"
     fi
 }
 
@@ -135,7 +140,7 @@ describe_problem() {
     elif [ -e "$NOTES/store-failed" ] && [ "$room_kb" -lt $SEGMENT_KB ]; then
         echo "no log is archived, because the card is nearly full. Make room"
     elif [ -e "$NOTES/store-failed" ]; then
-        echo "no log is archived: $(tail -n 1 "$NOTES/errors" | grep . || echo "the archive is full. Raise ARCHIVE_MAX_MB")"
+        echo "no log is archived: $(note errors | last_error | grep . || echo "the archive is full. Raise ARCHIVE_MAX_MB")"
     elif [ -n "$shortfall" ] && is_cut_by_limit; then
         echo "the log archive reaches back only to $(format_time "$shortfall"). Raise ARCHIVE_MAX_MB ($((limit_kb / 1024)) now), or lower ARCHIVE_DAYS"
     elif [ -n "$shortfall" ]; then
@@ -167,7 +172,7 @@ replay() {
         echo "$contents" >"$NOTES/replayed"
     else
         sample 2>/dev/null # if the server has stopped, the request stays for its next start
-        error=$(echo "$said" | tail -n 1)
+        error=$(echo "$said" | last_error)
         touch "$archive/unreplayable"
         [ -e "$NOTES/suspect" ] || echo "$newest" >"$NOTES/suspect"
     fi

@@ -142,7 +142,7 @@ has_archive() {
 
 refuse_time() { # TIME
     spans=$(index spans | while read -r from to; do printf ', and %s to %s' "$(format_time "$from")" "$(format_time "$to")"; done)
-    [ -n "$spans" ] || fail "PostgreSQL's log archive has no base backup yet. See: status" 3
+    [ -n "$spans" ] || fail "PostgreSQL's log archive has no usable base backup. See: status" 3
     fail "PostgreSQL cannot go back to $(format_time "$1"). Its log archive has ${spans#, and }" 3
 }
 
@@ -155,7 +155,7 @@ export_database() { # DATABASE TIME
     extend_log >/dev/null
     sample
     read -r base moment from to skew <<EOF
-$(index plan "$seconds")
+$(index plan "$2")
 EOF
     [ -n "$base" ] || refuse_time "$2"
     hold_files "$base"
