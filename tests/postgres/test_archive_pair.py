@@ -30,6 +30,11 @@ def add_standby(primary: Server, standby: Server) -> None:
 
 
 class Pair(WithArchive):
+    def setUp(self) -> None:
+        # The default wal_keep_size keeps the segments that a server has not stored at its start.
+        self.settings = self.folder / "files/settings.conf"
+        self.settings.write_text("")
+
     def start(self) -> tuple[Server, Server]:
         one, two = self.new_server(), self.new_server()
         one.lead()
@@ -38,6 +43,7 @@ class Pair(WithArchive):
         return one, two
 
     def test_the_history_outlives_both_cards(self) -> None:
+        self.settings.write_text("wal_keep_size = 0\n")  # for drop_from_pg_wal
         one, two = self.start()
         moments = {"a": add(one, "a")}
         cut_power(one)
@@ -68,8 +74,8 @@ class Pair(WithArchive):
             os.kill(recorder, signal.SIGCONT)
         self.assertEqual(follow.returncode, 0)
         cut_power(one)
-        two.shell("echo wal_keep_size = 128MB >>data/postgresql.auto.conf")  # as on a Pi
         two.lead()
+        self.assertEqual(two.sql("SHOW wal_keep_size"), "128MB")
         self.assertEqual(rows_at(two, moment), "a")
 
     def test_a_standby_says_why_it_cannot_complete_its_archive(self) -> None:
