@@ -117,9 +117,18 @@ class Dumps(WithServers):
                     (self.source.home / "data/postmaster.pid").write_text(text)
                     shutil.chown(self.source.home / "data/postmaster.pid", "postgres")
                     self.source.start("postgres.sh")
+                    owner = (self.source.home / "data/postmaster.pid").read_text().split()[0]
+                    self.assertEqual(int(owner), self.source.process.pid)
             finally:
                 other.kill()
-        with self.source.begin("run", "postgres.sh") as second:
+
+    def test_a_second_start_fails_and_leaves_no_process(self) -> None:
+        """The first server has no recorder, so that of the second could take the free slot."""
+        self.target.env["ARCHIVE_DAYS"] = "0"
+        self.target.hook("init", script="postgres.sh")
+        self.target.start("postgres.sh")
+        del self.target.env["ARCHIVE_DAYS"]
+        with self.target.begin("run", "postgres.sh") as second:
             second.wait(WAIT_S)  # the archive's recorder keeps the output open until then
             self.assertIn('"postmaster.pid" already exists', second.communicate(timeout=WAIT_S)[0])
 

@@ -126,6 +126,11 @@ check_settings() {
     [ "$days" != 0 ] || { report '' && exit; }
 }
 
+# The lock file may be that of another server, beside which this one fails to start.
+is_ready() { # PID
+    grep -qs '^ready' "$data/postmaster.pid" && [ "$(head -n 1 "$data/postmaster.pid" 2>/dev/null)" = "$1" ]
+}
+
 beside() { # PID
     check_settings
     NOTES=$(mktemp -d) # in memory
@@ -135,7 +140,7 @@ beside() { # PID
     failures=0
     while [ -e "/proc/$1" ]; do
         sleep 0.2
-        grep -qs '^ready' "$data/postmaster.pid" || continue
+        is_ready "$1" || continue
         if ! command -v zstd >/dev/null; then # an upgrade from Covey 0.5 installs it, and restarts no server
             report "no log is archived, because this Pi lacks zstd. Upgrade Covey on it" || :
             sleep 1
