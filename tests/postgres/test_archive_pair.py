@@ -87,6 +87,18 @@ class Pair(WithArchive):
         until(two, lambda: "incomplete" in problem(two))
         self.assertIn("Connection refused", problem(two))
 
+    def test_a_standby_that_keeps_the_higher_limits_of_its_primary_archives(self) -> None:
+        """Such a server is a child of pair.sh, which every other server replaces."""
+        one, two = self.start()
+        two.stop()
+        self.settings.write_text("max_connections = 10\n")
+        two.follow(one, clean="yes")
+        self.assertIn("keeps the primary's higher limits", two.log.read_text())
+        add(one, "a")
+        segment = finish_segment(one)
+        add(one, "b")
+        until(two, lambda: files(two, segment.name))
+
     def test_what_a_former_primary_wrote_alone_is_left_out(self) -> None:
         one, two = self.start()
         add(one, "a")

@@ -127,8 +127,11 @@ check_settings() {
 }
 
 # The lock file may be that of another server, beside which this one fails to start.
+# In run_raised of pair.sh, the server is a child of PID.
 is_ready() { # PID
-    grep -qs '^ready' "$data/postmaster.pid" && [ "$(head -n 1 "$data/postmaster.pid" 2>/dev/null)" = "$1" ]
+    grep -qs '^ready' "$data/postmaster.pid" || return 1
+    owner=$(head -n 1 "$data/postmaster.pid" 2>/dev/null)
+    [ "$owner" = "$1" ] || grep -qsx "PPid:[[:space:]]*$1" "/proc/$owner/status"
 }
 
 beside() { # PID
