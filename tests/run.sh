@@ -178,7 +178,7 @@ mkdir -p "$results"
 
 case $mode in
 default) step "On two cores this takes about 8 minutes after the build. --ci and --all run more." ;;
-ci) step "The tests of CI. On two cores they take about 25 minutes, and an hour the first time." ;;
+ci) step "The tests of CI. On two cores they take about 35 minutes, and an hour the first time." ;;
 all) step "All tests. On two cores they take an estimated four hours." ;;
 esac
 # shellcheck disable=SC2046 # one word each
