@@ -121,6 +121,9 @@ reboot() {
     # Not in the middle of another program's installation.
     apt_get check
     ! grep -qE "$BUSY" "$said" || fail "cannot reboot"
+    # A Pi's new bootloader is put in place by this service, which otherwise runs only after the
+    # reboot, and so would need a second one. Other machines lack it, and an owner may disable it.
+    systemctl try-restart rpi-eeprom-update.service &>/dev/null 9>&-
     patiently systemctl reboot || fail "cannot reboot"
     finish ready
 }

@@ -1,5 +1,6 @@
 #include "agent/system/os_outdated.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,17 +15,50 @@
 
 #define REBOOT_REQUIRED "/run/reboot-required"
 #define KERNEL "vmlinuz-"
-#define PROXY_FOLDER "door" /* OS_DOOR_FOLDER */
-#define ANCESTORS_MAX 64    /* between a process and its shim */
+#define PACKAGE_FILES "/var/lib/dpkg/info/" /* dpkg writes PACKAGE.list at each installation */
+#define PROXY_FOLDER "door"                 /* OS_DOOR_FOLDER */
+#define ANCESTORS_MAX 64                    /* between a process and its shim */
 
 /* ---- reboots ---- */
+
+/* Unix seconds from which on an installation needs a reboot. */
+static int64_t find_boot_time(const struct os_outdated *check)
+{
+    int64_t booted = (os_clock_wall_ms() - os_clock_now().ms) / 1000;
+
+    return booted > check->since ? booted : check->since;
+}
+
+/* Raspberry Pi OS's packages of firmware do not create REBOOT_REQUIRED. */
+static void find_firmware(struct os_outdated *check)
+{
+    int64_t since = find_boot_time(check);
+    DIR *folder = opendir(PACKAGE_FILES);
+    const struct dirent *entry;
+
+    check->firmware[0] = '\0';
+    if (folder == NULL)
+        return;
+    while ((entry = readdir(folder)) != NULL) {
+        char package[OUTDATED_NAME_MAX], path[PATH_MAX];
+        struct stat info;
+
+        if (!text_ends_with(entry->d_name, ".list"))
+            continue;
+        /* "NAME.list" or "NAME:ARCHITECTURE.list" */
+        snprintf(package, sizeof package, "%.*s", (int)strcspn(entry->d_name, ":."), entry->d_name);
+        snprintf(path, sizeof path, PACKAGE_FILES "%s", entry->d_name);
+        if (outdated_is_firmware(package) && os_stat(path, &info) == 0 && info.st_ctime >= since)
+            memcpy(check->firmware, package, sizeof package);
+    }
+    closedir(folder);
+}
 
 /* A kernel that was installed before this boot, and does not run, would not run after the next one
  * either. */
 static void find_kernel(struct os_outdated *check)
 {
-    int64_t booted = (os_clock_wall_ms() - os_clock_now().ms) / 1000;
-    int64_t since = booted > check->since ? booted : check->since;
+    int64_t since = find_boot_time(check);
     struct utsname running;
     glob_t kernels;
     struct stat info;
@@ -47,7 +81,7 @@ static void find_reboot(struct os_outdated *check)
     char *name = check->found.reboot_for;
     struct stat info;
 
-    name[0] = '\0';
+    memcpy(name, check->firmware, OUTDATED_NAME_MAX);
     if (os_stat(REBOOT_REQUIRED, &info) != 0 || info.st_ctime < check->since) {
         find_kernel(check);
         return;
@@ -59,7 +93,7 @@ static void find_reboot(struct os_outdated *check)
         snprintf(name, OUTDATED_NAME_MAX, "an updated package");
 }
 
-/* ---- the folders of the mapped files ---- */
+/* ---- the watched folders ---- */
 
 static void watch_folder_of(struct os_outdated *check, const char *path)
 {
@@ -101,31 +135,63 @@ static bool is_ignored(const struct os_outdated *check, const char *path)
            text_starts_with(path, "/dev/") || text_starts_with(path, "/tmp/");
 }
 
-static bool runs_replaced_file(struct os_outdated *check, pid_t pid)
+/* Writes the name of a replaced @file that @pid has mapped. False: it has none. */
+static bool find_replaced_file(struct os_outdated *check, pid_t pid, bool only_packaged,
+                               char file[OUTDATED_NAME_MAX])
 {
     char line[PATH_MAX];
-    bool is_outdated = false;
     FILE *maps;
 
+    file[0] = '\0';
     snprintf(line, sizeof line, "/proc/%d/maps", (int)pid);
     maps = fopen(line, "re");
     while (maps != NULL && fgets(line, sizeof line, maps) != NULL) {
         bool is_deleted = false;
         const char *path = outdated_read_mapping(line, &is_deleted);
 
-        if (path == NULL || is_ignored(check, path))
+        if (path == NULL || is_ignored(check, path) ||
+            (only_packaged && !outdated_is_packaged(path)))
             continue;
         watch_folder_of(check, path);
         /* A compiler at run time deletes its files too, but nothing takes their place. */
         if (!is_deleted || !(outdated_is_packaged(path) || access(path, F_OK) == 0))
             continue;
-        is_outdated = true;
-        if (check->found.file[0] == '\0')
-            snprintf(check->found.file, OUTDATED_NAME_MAX, "%s", strrchr(path, '/') + 1);
+        if (file[0] == '\0')
+            snprintf(file, OUTDATED_NAME_MAX, "%s", strrchr(path, '/') + 1);
     }
     if (maps != NULL)
         fclose(maps);
-    return is_outdated;
+    return file[0] != '\0';
+}
+
+/* A container has its own libraries, and its own namespace of process ids. */
+static bool is_on_this_node(const struct os_outdated *check, pid_t pid)
+{
+    const char *kind = check->since != 0 ? "net" : "pid";
+    struct stat own, its;
+    char path[48];
+
+    snprintf(path, sizeof path, "/proc/self/ns/%s", kind);
+    if (os_stat(path, &own) != 0)
+        return false;
+    snprintf(path, sizeof path, "/proc/%d/ns/%s", (int)pid, kind);
+    return os_stat(path, &its) == 0 && its.st_dev == own.st_dev && its.st_ino == own.st_ino;
+}
+
+/* A process chooses its name itself, so only its first plain characters are taken. */
+static void read_name(pid_t pid, char name[OUTDATED_NAME_MAX])
+{
+    char path[32];
+    size_t length = 0;
+
+    memset(name, 0, OUTDATED_NAME_MAX);
+    snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
+    (void)os_file_read_into(AT_FDCWD, path, 0, name, OUTDATED_NAME_MAX - 1);
+    while (isalnum((unsigned char)name[length]) || name[length] == '-' || name[length] == '_')
+        length++;
+    name[length] = '\0';
+    if (length == 0)
+        snprintf(name, OUTDATED_NAME_MAX, "process %d", (int)pid);
 }
 
 static pid_t read_parent(pid_t pid)
@@ -185,13 +251,33 @@ static bool find_shim(const struct shims *shims, pid_t pid, struct shim *shim)
     return false;
 }
 
+/* sshd, wpa_supplicant or a user's shell. A program that a user has compiled again is no reason for
+ * a reboot. The first one that is found decides, so the further ones are not read. */
+static void check_other_process(struct os_outdated *check, pid_t pid)
+{
+    char file[OUTDATED_NAME_MAX];
+
+    if (check->found.other[0] != '\0' || !is_on_this_node(check, pid) ||
+        !find_replaced_file(check, pid, true, file))
+        return;
+    read_name(pid, check->found.other);
+    memcpy(check->found.file, file, sizeof file);
+}
+
 static void check_process(struct os_outdated *check, const struct shims *shims, pid_t pid)
 {
+    char file[OUTDATED_NAME_MAX];
     struct shim shim;
     bool has_shim = find_shim(shims, pid, &shim);
 
-    if ((!has_shim && pid != getpid()) || !runs_replaced_file(check, pid))
+    if (!has_shim && pid != getpid()) {
+        check_other_process(check, pid);
         return;
+    }
+    if (!find_replaced_file(check, pid, false, file))
+        return;
+    if (check->found.file[0] == '\0')
+        memcpy(check->found.file, file, sizeof file);
     if (!has_shim)
         check->found.agent = true;
     else if (shim.workload[0] == '\0')
@@ -224,10 +310,15 @@ static void check_processes(struct os_outdated *check)
  * folder therefore costs one more reading. */
 void os_outdated_check(struct os_outdated *check, bool is_forced)
 {
-    uint64_t digest = digest_folders(check);
+    bool has_found = check->found.file[0] != '\0' || check->firmware[0] != '\0';
+    uint64_t digest;
 
-    if (is_forced || check->found.file[0] != '\0' || digest != check->folders_digest)
+    watch_folder_of(check, PACKAGE_FILES);
+    digest = digest_folders(check);
+    if (is_forced || has_found || digest != check->folders_digest) {
         check_processes(check);
+        find_firmware(check);
+    }
     check->folders_digest = digest;
     find_reboot(check);
 }

@@ -1,6 +1,7 @@
-/* Finds what needs a restart after an update. A reboot follows from Debian's /run/reboot-required
- * and from the kernels in /boot. A restart follows from the deleted files in /proc/PID/maps, as in
- * needrestart. These calls block. */
+/* Finds what needs a restart after an update. A reboot follows from Debian's /run/reboot-required,
+ * from the kernels in /boot, and from the firmware that dpkg has installed since the boot. A
+ * restart follows from the deleted files in /proc/PID/maps, as in needrestart. These calls block.
+ */
 #ifndef COVEY_SYSTEM_OS_OUTDATED_H
 #define COVEY_SYSTEM_OS_OUTDATED_H
 
@@ -14,16 +15,19 @@ struct os_outdated {
     /* Set by the caller. */
     const char *run_dir, *state_dir;
     const char *programs; /* the path of one of Covey's programs; their upgrade restarts nothing */
-    int64_t since;        /* Unix seconds: older reasons for a reboot do not count; 0: all do */
+    /* 0 on a machine of its own. An agent that shares one sets its start, in Unix seconds. Older
+     * reasons for a reboot then do not count, nor do processes outside its network namespace. */
+    int64_t since;
 
     struct outdated found;
-    char folders[OUTDATED_FOLDERS_MAX]; /* of the mapped files; each path ends with a zero */
+    char firmware[OUTDATED_NAME_MAX];   /* a package; "": none was installed since the boot */
+    char folders[OUTDATED_FOLDERS_MAX]; /* that are watched; each path ends with a zero */
     size_t folders_size;
     uint64_t folders_digest; /* of their change times */
 };
 
-/* Updates .found. Unless @is_forced, it reads the processes only if a watched folder has changed,
- * or if one of them was outdated. */
+/* Updates .found. Unless @is_forced, it reads the processes and dpkg's folder only if a watched
+ * folder has changed, or if it has found something there. */
 void os_outdated_check(struct os_outdated *check, bool is_forced);
 
 #endif

@@ -45,6 +45,19 @@ bool outdated_is_successor(const char *release, const char *running)
            strverscmp(release, running) >= 0;
 }
 
+/* raspi-firmware, firmware-brcm80211, bluez-firmware, rpi-eeprom, intel-microcode. */
+bool outdated_is_firmware(const char *package)
+{
+    return text_starts_with(package, "firmware-") || text_ends_with(package, "-firmware") ||
+           text_ends_with(package, "-microcode") || strcmp(package, "rpi-eeprom") == 0 ||
+           strcmp(package, "wireless-regdb") == 0;
+}
+
+bool outdated_needs_reboot(const struct outdated *outdated)
+{
+    return outdated->reboot_for[0] != '\0' || outdated->other[0] != '\0';
+}
+
 void outdated_add_workload(struct outdated *outdated, const char *name)
 {
     for (size_t i = 0; i < outdated->workload_count; i++)
@@ -64,6 +77,11 @@ void outdated_describe(const struct outdated *outdated, char *text, size_t size)
     text[0] = '\0';
     if (outdated->reboot_for[0] != '\0') {
         snprintf(text, size, "it needs a reboot for %s", outdated->reboot_for);
+        return;
+    }
+    if (outdated->other[0] != '\0') {
+        snprintf(text, size, "it needs a reboot, because %s still runs a replaced %s",
+                 outdated->other, outdated->file);
         return;
     }
     for (; count < outdated->workload_count && count < NAMES_SHOWN; count++)

@@ -11,8 +11,11 @@
 #define OUTDATED_WORKLOADS_MAX 32 /* that are listed; a reboot restarts any further ones */
 
 struct outdated {
-    char reboot_for[OUTDATED_NAME_MAX]; /* a package or a kernel; "": no reboot is needed */
-    char file[OUTDATED_NAME_MAX];       /* one of the replaced files that are in use */
+    char reboot_for[OUTDATED_NAME_MAX]; /* a package or a kernel; "": none asks for a reboot */
+    /* A process that is not a workload, HAProxy or agentd, and runs .file. Only a reboot restarts
+     * it, because Covey cannot tell what depends on it. "": there is none. */
+    char other[OUTDATED_NAME_MAX];
+    char file[OUTDATED_NAME_MAX]; /* one of the replaced files that are in use */
     bool agent, proxy;
     size_t workload_count;
     char workloads[OUTDATED_WORKLOADS_MAX][NODE_NAME_MAX + 1];
@@ -30,7 +33,12 @@ bool outdated_is_packaged(const char *path);
  * older. Raspberry Pi OS installs the kernels of several models side by side. */
 bool outdated_is_successor(const char *release, const char *running);
 
+/* Whether Debian's @package has code that a device or the processor loads at the boot. */
+bool outdated_is_firmware(const char *package);
+
 void outdated_add_workload(struct outdated *outdated, const char *name);
+
+bool outdated_needs_reboot(const struct outdated *outdated);
 
 /* "shop needs a restart, because libssl.so.3 was replaced", or "" if nothing is needed. */
 void outdated_describe(const struct outdated *outdated, char *text, size_t size);

@@ -292,7 +292,7 @@ static int make_view(const struct updater *updater, bool is_complete, struct sys
         .is_helper_busy = updater->job != NULL,
         .agent = updater->host.find_agent_state(updater->host.context),
         .needs = {.checked_at = updater->checked_at,
-                  .reboot = outdated->reboot_for[0] != '\0',
+                  .reboot = outdated_needs_reboot(outdated),
                   .agent = outdated->agent,
                   .programs = outdated->proxy || outdated->workload_count > 0}};
     return system_view_fill(updater->self->node, &updater->update.value, is_complete, view);

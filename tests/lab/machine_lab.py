@@ -35,6 +35,7 @@ ENTER = """cd {folder}
 mount --bind run /run
 mount --bind boot /boot
 mount -t tmpfs tmpfs /var/lib/dpkg/updates
+[ ! -d packages ] || mount --bind packages /var/lib/dpkg/info
 mount --bind boot_id /proc/sys/kernel/random/boot_id
 mount --bind bin /usr/local/sbin
 for name in $(ls bin); do [ ! -e /usr/bin/$name ] || mount --bind bin/$name /usr/bin/$name; done

@@ -13,6 +13,15 @@ from machine_lab import Machine
 
 TURN_S = 4 * flock.WAIT_S
 RELEASE_PLAN = "Inst base-files [12.4+deb12u11] (13.8+deb13u1 Debian:13.1/stable [arm64])\n"
+# It replaces its library as dpkg does, once that is loaded.
+SERVICE = """mount -t tmpfs tmpfs $1
+cp $2 $1/libz.so.1
+(until grep -q $1/libz /proc/$$/maps; do sleep 0.1; done; cp $2 $1/new; mv $1/new $1/libz.so.1) &
+LD_PRELOAD=$1/libz.so.1 exec sleep infinity"""
+
+
+def find_libz():
+    return next(Path("/usr/lib").glob("*/libz.so.1"))
 
 
 class Machines(flock.Flock):
@@ -36,7 +45,7 @@ class System(flock.FlockTest):
 
     @classmethod
     def replace_library(cls):
-        shutil.copy(next(Path("/usr/lib").glob("*/libz.so.1")), f"{cls.library}.dpkg-new")
+        shutil.copy(find_libz(), f"{cls.library}.dpkg-new")
         os.rename(f"{cls.library}.dpkg-new", cls.library)
 
     def setUp(self):
@@ -130,6 +139,14 @@ class System(flock.FlockTest):
         self.assertEqual(self.pi1.ctl("system", "update", "--limit", "soon").status, 2)
         self.says("All good")
 
+    def test_4_nothing_is_announced_while_a_pi_is_off(self):
+        self.flock.power_off(self.pi2)
+        eventually(lambda: self.pi1.member("pi2")["state"] == "dead", self.pi1.headline)
+        result = self.pi1.ctl("system", "update")
+        self.assertEqual((result.status, result.stdout), (4, ""))
+        self.assertRegex(result.stderr, r"\Aagentctl: pi2 is not responding")
+        self.flock.power_on(self.pi2)
+
     def test_5_it_stops_at_a_pi_that_is_not_healthy(self):
         broken = self.flock.folder / "pi2.broken"
         self.pi1.offer_update()
@@ -169,6 +186,53 @@ class System(flock.FlockTest):
         for verb in ("update", "cancel"):
             self.assertEqual(self.pi1.ctl_as_nobody("system", verb).status, 5)
         self.assertEqual(self.pi1.ctl_as_nobody("system").status, 0)
+
+
+class WithPackages(Machine):
+    def __init__(self, cluster, name):
+        super().__init__(cluster, name)
+        (self.machine / "packages").mkdir()
+
+
+class MachinesWithPackages(flock.Flock):
+    make_pi = WithPackages
+
+
+class OutsideOfCovey(flock.FlockTest):
+    make = MachinesWithPackages
+
+    def start_service(self, pi, folder):
+        """A process of the Pi that Covey has not started. Its library in @folder is replaced."""
+        service = subprocess.Popen(pi.inside("unshare", "--mount", "sh", "-ec", SERVICE, "sh",
+                                             folder, find_libz()))
+        self.addCleanup(service.wait)
+        self.addCleanup(service.kill)
+        eventually(lambda: "(deleted)" in Path(f"/proc/{service.pid}/maps").read_text(),
+                   "its library is not replaced")
+
+    def update_with_reboot_of_pi2(self):
+        for pi in self.flock.pis:
+            (pi.machine / "calls").write_text("")
+        self.flock.must(self.pi1, "system", "update", "--no-wait")
+        self.pi2.shut_down()
+        self.flock.power_on(self.pi2)
+        eventually(lambda: self.pi1.get("/v1/system")["outcome"] == "finished"
+                   and "All good" in self.pi1.headline(), lambda: self.pi1.text("system"), TURN_S)
+        self.assertNotIn("systemctl reboot", self.pi1.calls())
+
+    def test_a_service_with_a_replaced_library_causes_a_reboot(self):
+        self.start_service(self.pi1, "/home")  # a user's own program
+        self.start_service(self.pi2, "/usr/local/lib")
+        (self.pi2.machine / "packages/zlib1g:arm64.list").touch()
+        eventually(lambda: "pi2: it needs a reboot, because sleep still runs a replaced libz.so.1"
+                   in self.pi1.headline(), self.pi1.headline)
+        self.update_with_reboot_of_pi2()
+
+    def test_new_firmware_causes_a_reboot(self):
+        self.pi1.offer_update("touch /var/lib/dpkg/info/libssl3:arm64.list")
+        self.pi2.offer_update("touch /var/lib/dpkg/info/rpi-eeprom.list")
+        self.update_with_reboot_of_pi2()
+        self.assertIn("try-restart rpi-eeprom-update.service\nsystemctl reboot", self.pi2.calls())
 
 
 if __name__ == "__main__":

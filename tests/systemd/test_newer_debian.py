@@ -8,8 +8,8 @@ import json
 import re
 
 import test_install
-from new_cards import STORES, NewCards, covey, read_status
-from test_install import WAIT_S, await_answer, eventually, main, on_pc, pis, request
+from new_cards import STORES, NewCards, covey
+from test_install import WAIT_S, await_answer, describe, eventually, main, on_pc, pis, request
 
 QUEUE = "/api/queues/%2F/kept"
 
@@ -48,21 +48,25 @@ class NewerDebian(NewCards):
             f"{QUEUE}/get", {"count": 100000, "ackmode": "ack_requeue_true", "encoding": "auto"})
         return stored
 
-    def await_needs(self, needs):
-        def read_needs():
-            return set(re.findall("needs? a (restart|reboot)", read_status("pi1")))
+    def await_reboot_reasons(self, pattern):
+        def read_reasons():
+            nodes = json.loads(on_pc("ssh -n pi1 agentctl -o json system").stdout)["nodes"]
+            return "; ".join(node["needs"] for node in nodes)
 
-        eventually(lambda: read_needs() == needs, lambda: read_status("pi1"), WAIT_S)
+        eventually(lambda: re.fullmatch(pattern, read_reasons()), read_reasons, WAIT_S)
 
     def update_systems(self):
-        """pi1 runs a replaced libssl, and pi2 asks for a reboot."""
+        """pi1 runs a replaced libcrypto, in sshd too, and pi2 asks for a reboot."""
         on_pc("ssh -n pi1 'cd /usr/lib/*-linux-gnu && "
-              "sudo cp libssl.so.3 libssl.new && sudo mv libssl.new libssl.so.3'")
+              "sudo cp libcrypto.so.3 new && sudo mv new libcrypto.so.3'")
         on_pc("ssh -n pi2 sudo touch /run/reboot-required")
-        self.await_needs({"restart", "reboot"})
-        covey("system update", "pi1")
-        self.await_needs(set())
+        self.await_reboot_reasons(".* a replaced libcrypto.so.3; it needs a reboot for .*")
+        covey("system update --no-wait", "pi1")
+        eventually(lambda: '"finished"' in on_pc("ssh -n pi1 agentctl -o json system",
+                                                 check=False).stdout, describe, 2 * WAIT_S)
+        self.await_reboot_reasons("; ")
         on_pc("ssh -n pi2 test ! -e /run/reboot-required")
+        on_pc("ssh -n pi1 'sudo sh -c \"! grep -l libcrypto.*deleted /proc/*/maps\"'")
 
     def test_from_two_cards_of_debian_12_to_two_of_13(self):
         self.install()

@@ -40,6 +40,18 @@ static void test_kernels(void **state)
     assert_false(outdated_is_successor("6.1.0-18-rt-arm64", "6.1.0-9-arm64"));
 }
 
+static void test_firmware(void **state)
+{
+    static const char *const names[] = {"raspi-firmware", "firmware-brcm80211", "bluez-firmware",
+                                        "rpi-eeprom",     "amd64-microcode",    "wireless-regdb"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        assert_true(outdated_is_firmware(names[i]));
+    assert_false(outdated_is_firmware("libssl3"));
+    assert_false(outdated_is_firmware("python3-firmware-tools"));
+}
+
 static void expect_text(const struct outdated *outdated, const char *expected)
 {
     char text[160];
@@ -62,6 +74,10 @@ static void test_sentences(void **state)
         outdated_add_workload(&outdated, names[i]);
     expect_text(&outdated, "a, b, c, 2 more, HAProxy and agentd need a restart, because "
                            "libssl.so.3 was replaced");
+    assert_false(outdated_needs_reboot(&outdated));
+    strcpy(outdated.other, "sshd");
+    expect_text(&outdated, "it needs a reboot, because sshd still runs a replaced libssl.so.3");
+    assert_true(outdated_needs_reboot(&outdated));
     strcpy(outdated.reboot_for, "dbus");
     expect_text(&outdated, "it needs a reboot for dbus");
 }
@@ -71,6 +87,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_mappings),
         cmocka_unit_test(test_kernels),
+        cmocka_unit_test(test_firmware),
         cmocka_unit_test(test_sentences),
     };
 

@@ -4,6 +4,7 @@
 
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define PATH "/v1/system"
 #define POLL_MS 500
@@ -62,8 +63,8 @@ static void print_progress(const json_t *update, json_t *shown)
         printf("%s: %s\n", name, phase);
         if (member_true(node, "self") && strcmp(phase, "draining") == 0)
             printf("If %s reboots, this connection ends, and the update goes on. To see its "
-                   "result, run: agentctl system\n",
-                   name);
+                   "result, run: %s system\n",
+                   name, suggest_program());
         json_object_set_new(shown, name, json_string(phase));
     }
     fflush(stdout);
@@ -138,8 +139,6 @@ static int begin_update(const struct context *context)
 
     if (limit != NULL && (limit_s < 1 || limit_s > LIMIT_MAX_S))
         return usage("system", "--limit needs a time of at most a day, such as 30m");
-    if (!is_silent)
-        data_warn_downtime(context);
     rc = client_post(context, PATH "/update",
                      limit != NULL ? json_pack("{s:I}", "limitSeconds", limit_s) : json_object(),
                      &update, &err);
@@ -149,6 +148,7 @@ static int begin_update(const struct context *context)
         rc = member_is(update, "outcome", "open") ? ERR_NONE : rc;
     }
     if (rc == ERR_NONE && !is_silent) {
+        data_warn_downtime(context);
         if (!member_true(update, "healthyBefore"))
             printf("The cluster is unhealthy already (agentctl status), so the update stops only "
                    "if that gets worse.\n");
