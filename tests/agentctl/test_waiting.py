@@ -2,6 +2,7 @@
 
 import http.server
 import json
+import os
 import socketserver
 import subprocess
 import sys
@@ -9,6 +10,7 @@ import tempfile
 import threading
 import time
 import unittest
+from unittest import mock
 
 PROGRAM = sys.argv.pop(1)
 NODE = {"id": "2", "name": "pi2", "state": "dead"}
@@ -68,6 +70,11 @@ class Waiting(unittest.TestCase):
     def test_a_push_waits_longer_than_other_requests(self):
         self.count_posts("--timeout 1 hook post-receive")
         self.assertIn(b"accepted here", self.said)
+
+    def test_a_push_that_does_not_wait_is_no_error_on_a_busy_pi(self):
+        with mock.patch.dict(os.environ, GIT_PUSH_OPTION_COUNT="1", GIT_PUSH_OPTION_0="no-wait"):
+            self.count_posts("--timeout 1 hook post-receive")
+        self.assertIn(b"accepted here; it waits for the agent to load it", self.said)
 
     def test_no_restore_is_advised_for_a_pair(self):
         self.assertTrue(self.is_revoked())

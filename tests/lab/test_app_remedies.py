@@ -1,5 +1,6 @@
 """An app that Covey cannot start by itself gets there by the commands that its push names."""
 
+import re
 import shlex
 
 import flock
@@ -64,6 +65,17 @@ class Remedies(AppTest):
         self.assertIn("under these names: report-main", self.shell("logs", "report").stderr)
         said = self.push("report", {"write": "true"})
         self.assertNotRegex(said, "warning|note:|untried|probe|not applied")
+
+    def test_4_the_pages_that_a_job_writes_are_served_as_advised(self) -> None:
+        said = self.push("pages", {"Procfile": "web: false", "out/index.html": "old"},
+                         succeeds=False)
+        advice = re.search(r"pages it writes +ssh covey@\S+ (.*)", said)[1]
+        # The user's shell removes the outer quotes, and ssh joins the words.
+        flock.run("sh", "-c", f"{self.ssh} covey@pi1 {advice.replace('FOLDER', 'out')}")
+        self.set("pages", "jobs.main.schedule=@yearly",
+                 "jobs.main.command=printf new >out/index.html")
+        self.shell("cron", "run", "pages-main", "--wait")
+        self.expect("pages", "/", "new")
 
     def test_5_an_app_that_expects_redis_on_localhost(self) -> None:
         self.set("queue", "packages=redis-server", "processes.redis=redis-server --bind 127.0.0.1",

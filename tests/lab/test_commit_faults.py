@@ -2,10 +2,12 @@
 answer that is lost, a commit that is overtaken, and a server that fails."""
 
 import os
+import re
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from pathlib import Path
 
 import flock
 from app_lab import server
@@ -13,6 +15,7 @@ from flock import eventually
 from whole_commits import ROLLBACK, SET, push_site
 from whole_lab import COMMITTED, LONG_S, Lab, Point
 
+GIT_DEFAULT_SLEEPS = 10  # their lengths grow, so that fewer of them fit into its 100 ms
 HAS_TURN = Point("its turn", lambda lab: lab.relay.posts[-1:] == [{}])
 
 
@@ -102,6 +105,32 @@ class Faults(Lab):
         self.assertEqual(status, 7, said)
         self.assertIn("it is not known whether", said)
         self.assertNotRegex(said, "committed as|with the password")
+
+    def test_6_an_overtaken_setting_says_that_it_waits(self) -> None:
+        self.need(push_site)
+        with self.open_relay(SET, HAS_TURN) as relay:
+            command = self.start(SET, "settings site set resources.limits.pids=99", relay)
+            eventually(relay.check, "the setting asks for no turn", LONG_S)
+            self.push("first", {"index.html": "first"})
+            relay.released.set()
+            status, said = self.finish(command)
+        self.assertEqual(status, 0, said)
+        self.assertIn("another change came first; this one waits for its turn", said)
+
+    def test_6_git_waits_for_the_lock_of_a_push_that_is_being_synced(self) -> None:
+        lock = self.pi1.repository / "refs/waiting.lock"
+        lock.touch()
+        with subprocess.Popen(["git", "-c", "safe.directory=*", "-C", self.pi1.repository,
+                               "update-ref", "refs/waiting", "main"]) as git:
+            def count_sleeps() -> int:
+                status = Path(f"/proc/{git.pid}/status").read_text()
+                return int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", status)[1])
+
+            eventually(lambda: git.poll() is not None or count_sleeps() > GIT_DEFAULT_SLEEPS,
+                       "Git does not try again")
+            lock.unlink()
+        self.assertEqual(git.returncode, 0)
+        self.in_cluster("update-ref", "-d", "refs/waiting")
 
     def test_7_a_failed_setting_is_not_called_done(self) -> None:
         self.push("picky", {**server("v1"), "Procfile": 'web: test -z "$BAD" && python3 serve\n'})

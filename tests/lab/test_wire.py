@@ -163,5 +163,27 @@ class Wire(flock.FlockTest):
         self.flock.settle(self.commit)
 
 
+class Misdirected(flock.FlockTest):
+    def test_a_hello_also_goes_to_the_address_in_the_record(self):
+        """Lost datagrams of pi2 are replayed from the client, so pi1 takes that for pi2."""
+        client, pi1, pi2 = (ADDRESS[name] for name in ("client", "pi1", "pi2"))
+        self.flock.cut(only=f"ip saddr {pi2}")
+        at_pi1, at_pi2 = Capture(self.flock, self.pi1), Capture(self.flock, self.pi2)
+        replayer = self.flock.socket("client", socket.AF_INET, socket.SOCK_DGRAM)
+        replayer.bind((client, PORT))
+
+        def is_misdirected():
+            for datagram in at_pi2.datagrams(pi2, pi1)[-1:]:
+                replayer.sendto(datagram, (pi1, PORT))
+            return at_pi1.datagrams(pi1, client)
+
+        def is_hello_repeated():
+            both = set(at_pi1.datagrams(pi1, client)) & set(at_pi1.datagrams(pi1, pi2))
+            return HELLO in kinds(both)
+
+        eventually(is_misdirected, "pi1 does not answer at the replay's address")
+        eventually(is_hello_repeated, lambda: kinds(at_pi1.datagrams(pi1, client)))
+
+
 if __name__ == "__main__":
     flock.main()
