@@ -24,8 +24,8 @@ or sudo. The compiler runs in a Debian of that release in build/chroot, which is
 
   --release, --arch  the Pi's system; each may be given several times. On the Pi,
                      dpkg --print-architecture prints the architecture
-  --native           uses this system's compiler and libraries. This is the default on a Raspberry Pi,
-                     and required for 32-bit Raspberry Pi OS, which differs from Debian's armhf
+  --native           uses this system's compiler and libraries. This is the default on a Raspberry Pi.
+                     It optimizes less, which takes less time. COVEY_JOBS limits the parallel jobs
   --compiled FOLDER  compiles nothing, and packages a finished build such as build/release
   --output FOLDER    where the packages and the build log go (default: build/packages)
 
@@ -122,9 +122,10 @@ build() {
     echo "Building; the log is $log"
     # This machine's own settings, such as a compiler cache, stay out of the build.
     if ! env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 \
-        DEB_BUILD_OPTIONS='noautodbgsym nocheck' COVEY_COMPILED="$compiled" \
+        DEB_BUILD_OPTIONS='noautodbgsym nocheck' COVEY_COMPILED="$compiled" COVEY_QUICK="$on_host" \
         COVEY_COMMIT="$(in_git rev-parse HEAD || echo "${COVEY_COMMIT:-}")" \
-        "${enter[@]}" dpkg-buildpackage --host-arch="$2" --build=binary --no-sign -d >"$log" 2>&1; then
+        "${enter[@]}" dpkg-buildpackage --host-arch="$2" --build=binary --no-sign -d \
+        --jobs="${COVEY_JOBS:-auto}" >"$log" 2>&1; then
         tail -n 40 "$log" >&2
         die "the build failed: $log has the whole output"
     fi
@@ -169,7 +170,7 @@ native=$(dpkg --print-architecture) || die "this system is not Debian: build on 
 if ((EUID != 0)); then
     command -v sudo >/dev/null || die "this needs root: run it as root, or install sudo"
     mkdir -p "$root/build" "$out" 2>/dev/null || true # so that they belong to the user
-    exec sudo -- bash "${BASH_SOURCE[0]}" "${arguments[@]}"
+    exec sudo -- env COVEY_JOBS="${COVEY_JOBS:-}" bash "${BASH_SOURCE[0]}" "${arguments[@]}"
 fi
 umask 022
 if [[ -n $on_host ]]; then

@@ -9,7 +9,7 @@
 # release has is taken.
 set -euo pipefail
 
-KNOWN="build run demo monitoring test recipes lint k3s bench fresh fuzz picture package native release containers armhf arm64 emulator kernel card wifi"
+KNOWN="build run demo monitoring test recipes lint k3s bench fresh fuzz picture package download native release containers armhf arm64 emulator kernel card wifi"
 
 packages_of() {
     case $1 in
@@ -24,7 +24,7 @@ packages_of() {
         dnsmasq-base python3-venv e2fsprogs ;; # demo.sh adds openssh-server, without starting its service
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
-        packages_of demo && packages_of monitoring && packages_of picture && echo sudo
+        packages_of demo && packages_of monitoring && packages_of picture && packages_of download && echo sudo
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
             python3-aiosmtpd python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
@@ -46,8 +46,9 @@ packages_of() {
     fresh) echo git mmdebstrap arch-test rsync ;;
     fuzz) echo clang libclang-rt-dev ;;
     picture) echo chromium-headless-shell ;;
-    native) echo build-essential debhelper git ;; # for package.sh --native
+    native) echo dpkg-dev make debhelper git ;; # for package.sh --native
     package) echo git mmdebstrap ca-certificates ;;
+    download) echo git zip ;;
     release) echo apt-utils gpg gpg-agent ;;
     containers) packages_of native && packages_of release && packages_of demo && echo mmdebstrap systemd-container lintian socat ;;
     armhf) echo gcc-arm-linux-gnueabihf libc6-dev-armhf-cross mmdebstrap ;;

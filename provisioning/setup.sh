@@ -22,8 +22,9 @@ Run on a Pi with Raspberry Pi OS or Debian, 12 or 13, with Covey's source beside
   ssh -t pi1 sudo bash setup.sh --dry-run
 
 Compiles and installs Covey, enables the memory cgroup (for memory limits), lets your SSH keys push,
-and reports what is missing. It compiles nothing if it finds this system's packages beside it or in
-./packages. What is already set up is not changed, so you can run it again at any time.
+and reports what is missing. It compiles nothing if the archive was made in a release's download, or if
+it finds this system's packages beside it or in ./packages.
+What is already set up is not changed, so you can run it again at any time.
 
   --dry-run         only prints what it would do
   --interface NAME  the cluster's network interface (default: the one with the default route)
@@ -87,7 +88,7 @@ check_source() {
         dpkg --compare-versions "$(dpkg-deb -f "$package" Version)" lt "${version:-0}~" || return 0
     fi
     compiles=1
-    echo "${dry:+would }build the packages from ${archive##*/}, unless that has been done"
+    echo "${dry:+would }build the packages from ${archive##*/}, unless it has them or that has been done"
     [[ -n $dry ]] || compile "$archive"
 }
 

@@ -32,5 +32,7 @@ foreach(script IN ITEMS reach report upgrade software ssh-key from-source)
   configure_file(${CMAKE_SOURCE_DIR}/provisioning/others/${script}.sh
                  ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/agent-${script} COPYONLY)
 endforeach()
-add_executable(covey-schema schema/main.c)
-target_link_libraries(covey-schema PRIVATE covey_config covey_desired PkgConfig::JANSSON)
+if(BUILD_TESTING) # it writes the manual's reference, and is not installed
+  add_executable(covey-schema schema/main.c)
+  target_link_libraries(covey-schema PRIVATE covey_config covey_desired PkgConfig::JANSSON)
+endif()

@@ -1,4 +1,4 @@
-# Publishes an apt repository on GitHub Pages for each tag v*. See provisioning/PUBLISHING.md.
+# For each tag v*, attaches the download to a GitHub release. See provisioning/PUBLISHING.md.
 name: release
 
 on:
@@ -12,33 +12,62 @@ permissions:
 concurrency: release
 
 jobs:
-  ci:
-    uses: ./.github/workflows/ci.yml
-
   all:
-    uses: ./.github/workflows/all.yml
+    uses: ./.github/workflows/ci.yml
+    with:
+      command: tests/run.sh --all
 
-  package:
+  download:
     runs-on: ubuntu-24.04
     container:
       image: debian:13
-      options: --privileged # package.sh installs a Debian in a chroot
-    strategy:
-      matrix:
-        release: [12, 13]
-        arch: [arm64, amd64]
+      options: --privileged # the builds and the test install a Debian in a chroot
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v6
-      - run: provisioning/package.sh --release ${{ matrix.release }} --arch ${{ matrix.arch }}
+      - run: provisioning/download.sh
+      - run: |
+          for release in 12 13; do
+            for architecture in arm64 armhf; do
+              tests/arm/install build/covey-*.zip "$release" "$architecture"
+            done
+          done
+      - run: provisioning/package.sh --release 12 --release 13 --arch amd64 --output build/download/packages
+        if: vars.APT_REPOSITORY == 'true'
       - uses: actions/upload-artifact@v7
         with:
-          name: packages-${{ matrix.release }}-${{ matrix.arch }}
-          path: build/packages/*.deb
+          name: download
+          path: |
+            build/covey-*.zip
+            build/download/packages/*.deb
           if-no-files-found: error
 
-  publish:
-    needs: [ci, all, package]
+  release:
+    needs: [all, download]
+    if: github.ref_type == 'tag'
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          name: download
+      # A release that was made on GitHub's page exists already.
+      - run: |
+          if gh release view "$TAG" >/dev/null 2>&1; then
+            gh release upload "$TAG" --clobber covey-*.zip
+          else
+            gh release create "$TAG" --verify-tag --title "Covey $TAG" \
+              --notes "Unpack the ZIP file of Covey, and follow its README.md." covey-*.zip
+          fi
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+          TAG: ${{ github.ref_name }}
+
+  apt-repository:
+    needs: [all, download]
+    if: vars.APT_REPOSITORY == 'true'
     runs-on: ubuntu-24.04
     permissions:
       contents: read
@@ -49,12 +78,12 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/download-artifact@v7
         with:
-          pattern: packages-*
-          merge-multiple: true
-          path: build/packages
+          name: download
+          path: build
       - id: pages
         uses: actions/configure-pages@v6
       - run: |
+          mv build/download/packages build/packages
           gpg --batch --import <<<"$SIGNING_KEY"
           provisioning/release.sh --url "$URL" build/repository
         env:

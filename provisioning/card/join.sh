@@ -14,6 +14,7 @@ export DEBIAN_FRONTEND=noninteractive
 
 STEPS=6
 TICK_S=30
+COMPILING_TAKES="about 10 to 20 minutes"
 usual="a few minutes" # for all steps
 ticker=''
 
@@ -138,6 +139,14 @@ is_installed() {
     [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
 
+# Whether apt, with current lists, cannot install the card's covey here. The packages for 32 bits are
+# built on Debian, from which Raspberry Pi OS may differ.
+has_unsuitable_package() {
+    has_package covey && ! is_installed covey && [ -z "$cause" ] && apt-get update -qq --error-on=any || return 1
+    # shellcheck disable=SC2046 # one word each
+    ! apt-get install --simulate --no-install-recommends $(find_packages "$(dpkg --print-architecture)" covey)
+}
+
 # Copies the steps of from-source.sh to the card, and its reason after a failure.
 compile() {
     [ -z "$cause" ] || fail "$cause"
@@ -154,7 +163,7 @@ $(tail -n 40 /var/cache/covey/source/build.log)"
         [0-9]*) exit 1 ;;
         installing*) tell_step 2 "$line" ;;
         compiling*%) tell_step 3 "$line" ;;
-        making* | *built) tell_step 4 "$line" ;;
+        making* | *ready) tell_step 4 "$line" ;;
         *) tell "$line" ;;
         esac
         step=$line
@@ -172,7 +181,13 @@ if [ -e country ] && command -v raspi-config >/dev/null &&
     rm country
 fi
 
-has_package covey || usual="about 10 to 20 minutes"
+case $(uname -m) in
+armv6*)
+    finish "$(hostname): this Pi's CPU (ARMv6: Zero, 1) cannot run Covey: it needs a Pi 2 or newer"
+    exit 78
+    ;;
+esac
+has_package covey || usual=$COMPILING_TAKES
 begin_step 1 "installing Covey"
 allow_login || true
 tick &
@@ -182,6 +197,10 @@ cause=$(find_cause)
 # After a power cut apt does nothing until these are done.
 dpkg --configure -a || true
 apt-get install -qq -y --fix-broken --no-remove || true
+if [ -e source.tar.gz ] && has_unsuitable_package; then
+    rm ./covey*.deb
+    usual=$COMPILING_TAKES
+fi
 if [ -e source.tar.gz ] && ! has_package covey; then
     own=/var/cache/covey/source/latest
     if ! is_installed covey-workloads; then

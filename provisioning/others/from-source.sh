@@ -1,6 +1,6 @@
 #!/bin/bash
-# Builds this system's packages from an archive of Covey's source. The first boot of a card, setup.sh and
-# agentctl upgrade --all run it, as root.
+# Builds this system's packages from an archive of Covey's source, unless the archive has them, as one that is made in
+# a release's download does. The first boot of a card, setup.sh and agentctl upgrade --all run it, as root.
 #   from-source.sh ARCHIVE     a .tar.gz or a .zip, with or without a top folder
 # It prints one line for each step, and leaves the packages in /var/cache/covey/source/latest. After a failure the
 # last line is the reason. Status 1: try again later. Status 2: this archive does not build; another try is useless.
@@ -12,8 +12,9 @@ cache=/var/cache/covey/source
 work=$cache/work
 log=$cache/build.log
 group=/sys/fs/cgroup/covey-compile
-KEPT=3          # builds, so that a downgrade needs no compiler
-ROOM_MIB=1500   # for the compiler, the libraries and the build
+KEPT=3           # builds, so that a downgrade needs no compiler
+UNPACK_MIB=200   # for the archive's files
+COMPILE_MIB=1500 # for the compiler, the libraries and the build
 
 # fail STATUS TEXT
 fail() {
@@ -38,7 +39,7 @@ unpack() {
     fi
     top=$(find "$work/archive" -maxdepth 3 -path '*/provisioning/package.sh' -print -quit)
     [[ -n $top ]] && mv "${top%/*/*}" "$work/covey" || return
-    rm -rf "$work/covey/"{.git,build}
+    rm -rf "$work/covey/.git"
 }
 
 # Files that have been on Windows may have CRLF and no executable bit. Their time becomes the packages'
@@ -47,11 +48,42 @@ repair_files() {
     local file start time
     time=$(find . -type f -printf '%Ts\n' | sort -n | tail -n 1)
     find . -type d -exec chmod 755 {} + -o -type f -exec chmod 644 {} +
-    { grep -rlIZ $'\r$' . || true; } | xargs -0r sed -i 's/\r$//'
+    { grep -rlIZ --exclude='*.deb' $'\r$' . || true; } | xargs -0r sed -i 's/\r$//'
     while IFS= read -rd '' file; do
         read -rn 2 start <"$file" && [[ $start == '#!' ]] && chmod 755 "$file"
     done < <(grep -rlIZ '^#!' .)
     find . -exec touch -h -d "@$((time < EPOCHSECONDS ? time : EPOCHSECONDS))" {} +
+}
+
+# need_room MIB WHAT
+need_room() {
+    local free
+    free=$(df -BM --output=avail "$cache" | tr -dc 0-9)
+    ((free >= $1)) || fail 1 "$2 Covey needs $1 MiB of disk space, and $free MiB are free"
+}
+
+can_install() {
+    apt-get install --simulate --allow-downgrades --no-install-recommends "$@" >>"$log" 2>&1
+}
+
+# Whether build/packages has packages that are made from this very source, and that suit this system.
+has_packages() {
+    local changed files=("$PWD"/build/packages/covey*~deb"$release"u1_"$architecture".deb)
+    [[ -e build/packages/SHA256SUMS ]] || return 1
+    if [[ ! -e ${files[0]} ]]; then
+        echo "the archive has no packages for Debian $release on $architecture"
+    elif ! changed=$(provisioning/checksums.sh | diff build/packages/SHA256SUMS -); then
+        changed=$(sed -nE '/^[<>] /{s,^. [0-9a-f]+ +(\./)?,,p;q}' <<<"$changed")
+        echo "the archive's packages are not used, because $changed differs from the download's"
+    elif can_install "${files[@]}"; then
+        return 0
+    else
+        apt-get update -qq --error-on=any >>"$log" 2>&1 ||
+            fail 1 "the package lists cannot be fetched: is there an internet connection? See $log"
+        can_install "${files[@]}" && return 0
+        echo "the archive's packages are not used, because apt cannot install them on this system"
+    fi
+    return 1
 }
 
 # Prints ninja's progress in steps of 10%, until process $1 ends.
@@ -89,22 +121,45 @@ compile() {
     return "$status"
 }
 
+count_memory_kills() {
+    sed -n 's/^oom_kill //p' /proc/vmstat
+}
+
+# The kernel kills the compiler first (choom), so any kill meanwhile counts as its own.
+compile_within_memory() {
+    local kills
+    kills=$(count_memory_kills)
+    compile && return
+    [[ $(count_memory_kills) != "$kills" ]] || fail 2 "Covey does not compile: see $log"
+    echo "the compiler ran out of memory, so it starts again with one job"
+    kills=$(count_memory_kills)
+    rm -rf build
+    COVEY_JOBS=1 compile && return
+    [[ $(count_memory_kills) != "$kills" ]] || fail 2 "Covey does not compile: see $log"
+    fail 2 "this Pi has too little free memory to compile Covey: stop other programs, or use a release's download"
+}
+
 build() {
-    local commit="" free
+    local commit=""
     rm -rf "$work"
     : >"$log"
-    free=$(df -BM --output=avail "$cache" | tr -dc 0-9)
-    ((free >= ROOM_MIB)) || fail 1 "compiling Covey needs $ROOM_MIB MiB of disk space, and $free MiB are free"
+    need_room $UNPACK_MIB unpacking
     trap 'rm -rf "$work"' EXIT
     unpack "$1" 2>>"$log" || fail 2 "${1##*/} is damaged, or is not an archive of Covey's source"
     cd "$work/covey"
     repair_files
-    echo "installing the compiler and libraries"
-    provisioning/packages.sh build native >>"$log" 2>&1 ||
-        fail 1 "the compiler cannot be installed: is there an internet connection? See $log"
-    compile || fail 2 "Covey does not compile: see $log"
+    if has_packages; then
+        echo "the archive has the packages for this system, so nothing is compiled"
+    else
+        rm -rf build
+        need_room $COMPILE_MIB compiling
+        echo "installing the compiler and libraries"
+        provisioning/packages.sh build native >>"$log" 2>&1 ||
+            fail 1 "the compiler cannot be installed: is there an internet connection? See $log"
+        compile_within_memory
+    fi
     mkdir "$work/packages"
-    mv build/packages/*.deb "$work/packages"
+    mv build/packages/covey*~deb"$release"u1_"$architecture".deb "$work/packages"
     sync -f "$work" # after a power cut the packages are complete, or are built again
     mv "$work/packages" "$2"
 }
@@ -125,4 +180,4 @@ touch "$built"
 ln -sfn "$built" "$cache/latest"
 find "$cache" -maxdepth 1 -name '*.built' ! -path "$built" -printf '%T@ %p\n' | sort -rn | tail -n +$KEPT |
     cut -d ' ' -f 2 | xargs -r rm -r
-echo "the packages are built"
+echo "the packages are ready"

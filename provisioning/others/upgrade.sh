@@ -55,7 +55,8 @@ package_suffix() {
     on "$1" sh -c '. /etc/os-release; echo "~deb${VERSION_ID}u1_$(dpkg --print-architecture).deb"'
 }
 
-# Compiles the source on one Pi of each kind of system, and fetches the packages into the folder $1.
+# One Pi of each kind of system takes its packages out of the source archive, or compiles them. They are
+# fetched into the folder $1.
 compile() {
     local node kind
     local -A compiled=()
@@ -63,7 +64,7 @@ compile() {
         kind=$(package_suffix "$node")
         [[ -z ${compiled[$kind]:-} ]] || continue
         compiled[$kind]=1
-        say "$node compiles $source"
+        say "$node prepares the packages from $source"
         # shellcheck disable=SC2016
         on "$node" bash -c 'folder=$(mktemp -d -p /var/tmp) && trap "rm -r $folder" EXIT && cat >"$folder/$2" &&
             bash -c "$1" from-source.sh "$folder/$2"' bash "$(<"$programs/agent-from-source")" "${source##*/}" <"$source" ||

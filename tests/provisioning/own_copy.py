@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -48,7 +49,7 @@ def enter(program: str, build: Path) -> None:
     os.execvp("unshare", ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
                           "sh", "-c", ENTER, "sh", str(ROOT), str(build), "/usr/bin/env",
                           f"{INSIDE}=1", "/usr/bin/python3", "-B", os.path.abspath(program),
-                          str(build)])
+                          str(build), *sys.argv[1:]])
 
 
 def run(*command: object, check: bool = True, **options: object) -> subprocess.CompletedProcess:
@@ -63,7 +64,7 @@ def commit_source(folder: Path, build: str) -> None:
     """A clone of Covey as Windows may leave it, with CRLF and no executable bits. The shell command
     @build stands for the compiler, which tests/systemd/cards-from-source runs."""
     scripts = {name: (ROOT / "provisioning" / name).read_text()
-               for name in ("setup.sh", "others/from-source.sh")}
+               for name in ("setup.sh", "checksums.sh", "others/from-source.sh")}
     scripts["packages.sh"] = "#!/bin/sh\n[ ! -e /root/offline ]\n"
     scripts["package.sh"] = f"#!/bin/sh\nset -e\nmkdir -p build/packages\n{build}\n"
     (folder / "provisioning/others").mkdir(parents=True, exist_ok=True)

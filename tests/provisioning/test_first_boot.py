@@ -231,6 +231,25 @@ class Compiles(unittest.TestCase):
         (HOME / "compiler").write_text("false")
         self.join(9, "installing Covey's packages (step 5 of 6)")
 
+    def test_packages_that_apt_cannot_install_are_compiled(self) -> None:
+        prepare()
+        write_card()
+        shutil.move(CARD, OWN)
+        shutil.copy(ROOT / "provisioning/others/from-source.sh", OWN)
+        (OWN / "source.tar.gz").write_text("cut short")
+        make_package(BUILD, OWN, "0.0.9")
+        write_program(HOME / "bin/apt-get", f'[ "$1" = update ] && [ -e {HOME}/online ]')
+        self.join(1, "covey cannot be installed: is there an internet?")
+        (HOME / "online").touch()
+        self.join(78, "source.tar.gz is damaged", "10 to 20 minutes")
+
+    def test_a_pi_zero_is_told_so(self) -> None:
+        prepare()
+        write_card()
+        shutil.move(CARD, OWN)
+        write_program(HOME / "bin/uname", "echo armv6l")
+        self.join(78, "it needs a Pi 2 or newer")
+
     def test_the_time_advances_during_a_step(self) -> None:
         prepare()
         write_card()

@@ -1,4 +1,4 @@
-"""The package's postinst and postrm, in a chroot that has only a read-only /usr of this machine."""
+"""The package's scripts, in a chroot that has only a read-only /usr of this machine."""
 
 import hashlib
 import os
@@ -36,10 +36,23 @@ class Scripts(unittest.TestCase):
         return path
 
     def run_script(self, name: str, action: str) -> str:
-        self.write("script", (SCRIPTS / f"covey.{name}").read_text())
+        self.write("script", (SCRIPTS / f"covey.{name}").read_text()
+                   .replace("#RELEASE#", "13"))
         return subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "sh", "-ec", ENTER,
                                self.root, action], check=True, text=True,
                               stdout=subprocess.PIPE).stdout
+
+    def test_a_package_for_another_system_is_refused(self) -> None:
+        for version, machine, is_refused in (("13", "armv7l", False), ("12", "armv7l", True),
+                                             ("13", "armv6l", True), ("24.04", "x86_64", False)):
+            self.write("etc/os-release", f'VERSION_ID="{version}"\n')
+            self.write("stubs/uname", f"#!/bin/sh\necho {machine}\n").chmod(0o755)
+            for action in ("install", "upgrade"):
+                if is_refused:
+                    self.assertRaises(subprocess.CalledProcessError, self.run_script, "preinst",
+                                      action)
+                else:
+                    self.run_script("preinst", action)
 
     def test_each_purge_keeps_all_but_caches(self) -> None:
         for text in ("first", "second"):

@@ -12,6 +12,9 @@ from pathlib import Path
 from own_copy import ROOT, commit_source, enter, make_package, run
 from public_keys import BOB
 
+sys.path.insert(0, str(ROOT / "tests/lib"))
+import steps  # noqa: E402
+
 BUILD = Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else ROOT / "build/release"
 CLONE = Path("/root/clone")
 SSH = Path("/root/.ssh")
@@ -141,7 +144,8 @@ class Readme(unittest.TestCase):
         said = self.type(upgrade, agent=True)
         self.assertIn("all 2 are upgraded", said)
         self.assertRegex(said, r"package covey: 9\.0\.2\S* \(before: 9\.0\.1")
-        self.assertEqual(said.count("compiles covey.tar.gz"), 1, "both have the same system")
+        self.assertEqual(said.count("prepares the packages from covey.tar.gz"), 1,
+                         "both have the same system")
         for name in ADDRESS:
             self.assertIn("9.0.2", self.type(f"ssh {name} dpkg-query -W covey"))
 
@@ -188,4 +192,4 @@ class Readme(unittest.TestCase):
 
 if __name__ == "__main__":
     enter(__file__, BUILD)
-    unittest.main(argv=[sys.argv[0], "-v"])
+    steps.main("-v", *sys.argv[1:])

@@ -15,6 +15,9 @@ from pathlib import Path
 
 from own_copy import ROOT, enter, run
 
+sys.path.insert(0, str(ROOT / "tests/lib"))
+import steps  # noqa: E402
+
 BUILD = Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else ROOT / "build/release"
 HOME = Path("/root/vendor")
 MACHINE = run("dpkg", "--print-architecture").stdout.strip()
@@ -192,4 +195,4 @@ class Software(unittest.TestCase):
 
 if __name__ == "__main__":
     enter(__file__, BUILD)
-    unittest.main(argv=[sys.argv[0], "-v"])
+    steps.main("-v", *sys.argv[1:])

@@ -146,14 +146,21 @@ class TwoPis(unittest.TestCase):
             {"build", ".git", "tests"} if Path(folder) == ROOT else ()))
         make_repository("covey")
 
+    def unpack_download(self):
+        """Returns its folder. The clone from which it is made is gone then."""
+        (HOME / "packages").mkdir()
+        for package in packages():
+            shutil.copy(package, HOME / "packages")
+        on_pc("unzip -q $(covey/provisioning/download.sh --packages packages)")
+        on_pc("rm -r covey packages")
+        return next(HOME.glob("covey-*"))
+
     def install(self):
-        if TwoPis.source != "--compile":  # as the manual says for prebuilt packages
-            (HOME / "packages").mkdir()
-            for package in packages():
-                shutil.copy(package, HOME / "packages")
-            for name in NAMES:
-                on_pc(f"scp -r packages {name}:")
-        self.assertNotRegex(type_in(HOME / "covey", readme_block("setup.sh")), "(?m)^E: ")
+        has_download = TwoPis.source != "--compile"
+        said = type_in(self.unpack_download() if has_download else HOME / "covey",
+                       readme_block("setup.sh"))
+        self.assertNotRegex(said, "(?m)^E: ")
+        self.assertEqual(said.count("nothing is compiled"), len(NAMES) * has_download)
         self.wait_for("members=2")
 
     def bootstrap(self):

@@ -243,7 +243,8 @@ const struct command upgrade_command = {
             "processes and virtual IPs before and after, and lists what has changed.\n\n"
             "--all upgrades one Pi at a time, with the given packages if any, and stops at\n"
             "the first Pi that is not healthy afterwards. SOURCE is a .tar.gz or .zip of\n"
-            "Covey's source, which is compiled first, once for each kind of system. The Pis\n"
+            "Covey's source, which is compiled first, once for each kind of system. One that\n"
+            "is made in a release's download has the packages, so nothing is compiled. The Pis\n"
             "are reached over ssh, so run ssh-add on your PC and log in with agent forwarding:\n"
             "ssh -A pi@pi1.local. --system ends with agentctl system update, which needs no ssh.\n",
     .examples = "  agentctl upgrade\n"
