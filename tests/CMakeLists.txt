@@ -1,23 +1,33 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
-# covey_schedule(SLOTS n TESTS test=seconds...): how ctest runs these tests beside others.
-#
-# tests/run.sh gives ctest five slots per core. A test that mostly waits takes
-# one slot, and a test that keeps a core busy takes four. The seconds are its usual duration; long
-# tests start first. From 40 slot-seconds on, a test is a journey, which the default run leaves out.
+# covey_schedule(): applies schedule.txt to the tests of the current folder. Call it at its end.
 function(covey_schedule)
-  cmake_parse_arguments(ARG "" SLOTS TESTS ${ARGN})
-  foreach(entry IN LISTS ARG_TESTS)
-    string(REPLACE "=" ";" entry ${entry})
-    list(GET entry 0 test)
-    list(GET entry 1 seconds)
-    # ctest fills each free slot at once, so a wide test that does not start early starts last.
-    math(EXPR cost "${seconds} * ${ARG_SLOTS}")
-    set_tests_properties(${test} PROPERTIES PROCESSORS ${ARG_SLOTS} COST ${cost})
-    if(cost GREATER_EQUAL 40)
-      set_property(TEST ${test} APPEND PROPERTY LABELS journey)
+  set(schedule ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/schedule.txt)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schedule})
+  get_directory_property(own_tests TESTS)
+  file(STRINGS ${schedule} rows REGEX "^[a-z]")
+  foreach(row IN LISTS rows)
+    string(REGEX MATCHALL "[^ ]+" labels "${row}")
+    list(POP_FRONT labels test seconds slots)
+    if(test IN_LIST own_tests)
+      # ctest fills each free slot at once, so a wide test that does not start early starts last.
+      math(EXPR cost "${seconds} * ${slots}")
+      set_tests_properties(${test} PROPERTIES PROCESSORS ${slots} COST ${cost})
+      set_property(TEST ${test} APPEND PROPERTY LABELS ${labels})
     endif()
   endforeach()
+endfunction()
+
+# covey_before_release(TEST...): these run with tests/run.sh --release, and all others with --all.
+function(covey_before_release)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS release)
+endfunction()
+
+# covey_machine_test(NAME COMMAND...): a test for --release that needs the whole machine, and so runs alone.
+function(covey_machine_test name)
+  add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 7200 RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+  covey_before_release(${name})
 endfunction()
 
 # Seconds until ctest ends a test. This limit only catches hangs, so it is far above the
@@ -57,7 +67,8 @@ set_tests_properties(layers layers.self sentences docs.limits
 
 add_test(NAME unit.run_summary
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_summary.py)
-set_tests_properties(unit.run_summary
+add_test(NAME unit.steps COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_steps.py)
+set_tests_properties(unit.run_summary unit.steps
   PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 add_test(NAME unit.card
@@ -71,7 +82,6 @@ set_tests_properties(unit.card unit.row unit.powershell PROPERTIES LABELS "unit;
 add_test(NAME unit.wifi_watcher
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_wifi.py)
 set_tests_properties(unit.wifi_watcher PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
-covey_schedule(SLOTS 1 TESTS unit.card=50)
 add_test(NAME lab.maintainer_scripts
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_maintainer_scripts.py)
 set_tests_properties(lab.maintainer_scripts PROPERTIES LABELS lab SKIP_RETURN_CODE 77
@@ -86,8 +96,6 @@ foreach(subject IN ITEMS setup software first_boot readme)
             ${CMAKE_BINARY_DIR})
   set_tests_properties(lab.${subject} PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
 endforeach()
-covey_schedule(SLOTS 1 TESTS lab.setup=70 lab.first_boot=60 lab.software=45)
-covey_schedule(SLOTS 2 TESTS lab.readme=50)
 
 add_test(NAME unit.dashboards
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/test_dashboards.py)
@@ -104,13 +112,20 @@ string(SUBSTRING ${build_name} 0 8 build_name)
 add_test(NAME e2e.demo COMMAND ${CMAKE_SOURCE_DIR}/provisioning/demo.sh --check
   --name e2e-${build_name} --build ${CMAKE_BINARY_DIR})
 # It runs alone because it checks how soon clients are answered after a power cut.
-set_tests_properties(e2e.demo PROPERTIES LABELS "e2e;journey" TIMEOUT ${COVEY_TEST_TIMEOUT} RUN_SERIAL TRUE)
+set_tests_properties(e2e.demo PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT} RUN_SERIAL TRUE)
 if(CMAKE_LIBRARY_ARCHITECTURE STREQUAL x86_64-linux-gnu) # the machine runs this system's programs
-  add_test(NAME kernel.cgroup_v2
-    COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kernel/test_cgroup_v2.py $<TARGET_FILE_DIR:agentd>)
-  set_tests_properties(kernel.cgroup_v2 PROPERTIES LABELS long TIMEOUT 3600 RUN_SERIAL TRUE)
+  covey_machine_test(kernel.cgroup_v2
+    ${SYSTEM_PYTHON} -B tests/kernel/test_cgroup_v2.py $<TARGET_FILE_DIR:agentd>)
+  covey_machine_test(kernel.systemd tests/systemd/run --build ${CMAKE_BINARY_DIR})
+  covey_machine_test(kernel.wifi_vip tests/wifi/vip --build ${CMAKE_BINARY_DIR})
+  covey_machine_test(kernel.wifi_gossip
+    tests/wifi/vm.sh -p 3 -t 1500 tests/wifi/gossip.sh 10 $<TARGET_FILE_DIR:agentd>)
+  covey_machine_test(kernel.wifi_reconnect tests/wifi/vm.sh -p 1 -t 900 tests/wifi/reconnect.sh)
+  covey_machine_test(kernel.arm tests/arm/run)
 endif()
 
 add_subdirectory(e2e)
 add_subdirectory(bench)
 add_subdirectory(systemd)
+
+covey_schedule()

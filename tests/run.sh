@@ -6,9 +6,9 @@ export LC_ALL=C
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 results=$root/build/results
 cores=$(nproc)
-# Most tests wait for real agents, so ctest's "processor" is a fifth of a core (see covey_schedule).
-slots=$((cores < 8 ? 5 * cores : 40))
-NOT_BY_DEFAULT='^(journey|k3s|long|bench|lint|package)$' # labels
+# Most tests wait for real agents, so ctest's "processor" is a sixth of a core (see schedule.txt).
+slots=$((cores < 7 ? 6 * cores : 40))
+NOT_BY_DEFAULT='^(journey|k3s|long|release|lint|package)$' # labels
 # These tests have no real timer, and each keeps a core busy.
 COMPUTING='^(sim|model|fuzz)[.]'
 PROGRAMS=({agent,tools,workloads}/all)
@@ -26,11 +26,14 @@ CACHED_COMPILER+=";CCACHE_BASEDIR=$root;CCACHE_NOHASHDIR=1;ccache"
 usage() {
     cat <<'TEXT'
 usage: tests/run.sh                   unit tests, simulations and the short lab tests
-       tests/run.sh --ci              also the linters, the sanitizers, the short lab tests on 32
+       tests/run.sh --ci              also the linters, the sanitizers, some lab tests on 32
                                       bits, the builds for armhf and arm64, and one journey each for
                                       the package on Debian 13, Kubernetes (needs micromamba), the
                                       shop and the previous release
-       tests/run.sh --all             every test, simulations with new seeds, and each fuzzer
+       tests/run.sh --all             every test but those of --release; all seeds are fixed
+       tests/run.sh --release         what is left: virtual machines, the long package journeys, the
+                                      long simulations, the models and each benchmark's smallest form
+       tests/run.sh --search MINUTES  looks for new bugs with new seeds, the fuzzers and the campaign
        tests/run.sh --build [NAME...] only installs and builds, for all tests or for these
        tests/run.sh NAME...           only these tests: lab.door, 'unit.*'
        tests/run.sh FOLDER            the unit tests of agent/door, and all tests named after it
@@ -96,7 +99,7 @@ run_tests() {
         reports+=(--failed "no test matches ${*:2}: ctest --test-dir build/$1 -N lists them")
     fi
     if ((${#computing[@]} > 0)); then
-        slots=$((4 * cores)) run_ctest "$1" -R "$(name_pattern "${computing[@]}")"
+        slots=$cores run_ctest "$1" -R "$(name_pattern "${computing[@]}")"
     fi
     if ((${#timed[@]} > 0)); then
         run_ctest "$1" -R "$(name_pattern "${timed[@]}")"
@@ -134,22 +137,31 @@ selected_targets() {
 # Prints the package groups that the selected tests need.
 package_groups() {
     echo build test release
-    if $staged || [[ ${selection[*]} =~ k3s|kube ]]; then echo k3s; fi
-    if $staged || [[ ${selection[*]} =~ lint ]]; then echo lint; fi
-    if $staged || [[ ${selection[*]} =~ package ]]; then echo containers; fi
-    if $staged; then echo armhf arm64 emulator fresh; fi
-    if [[ $mode == all || ${selection[*]} =~ recipes|lab.languages ]]; then echo recipes; fi
-    if [[ $mode == all || ${selection[*]} =~ bench ]]; then echo bench; fi
-    if [[ $mode == all || ${selection[*]} =~ kernel ]]; then echo kernel; fi
-    if [[ $mode == all ]]; then echo fuzz; fi
+    case $mode in
+    ci) echo k3s lint containers armhf arm64 emulator fresh ;;
+    all) echo k3s lint containers armhf arm64 emulator fresh recipes ;;
+    release) echo k3s containers fresh recipes bench kernel card wifi ;;
+    search) echo fuzz ;;
+    esac
+    if [[ ${selection[*]} =~ k3s|kube ]]; then echo k3s; fi
+    if [[ ${selection[*]} =~ lint ]]; then echo lint; fi
+    if [[ ${selection[*]} =~ package ]]; then echo containers; fi
+    if [[ ${selection[*]} =~ recipes|lab.languages ]]; then echo recipes; fi
+    if [[ ${selection[*]} =~ bench ]]; then echo bench; fi
+    if [[ ${selection[*]} =~ kernel ]]; then echo kernel; fi
+    if [[ ${selection[*]} =~ wifi_ ]]; then echo wifi; fi
 }
 
 staged=false selection=() reports=()
 case ${1:-} in
 -h | --help) usage && exit 0 ;;
---ci | --all)
+--ci | --all | --release)
     (($# == 1)) || die "$1 takes no other argument; tests/run.sh NAME runs any one test"
     mode=${1#--} staged=true
+    ;;
+--search)
+    [[ $# == 2 && $2 =~ ^[1-9][0-9]{0,4}$ ]] || die "--search needs a number of minutes, such as --search 60"
+    mode=search minutes=$2
     ;;
 '') mode=default ;;
 --build)
@@ -160,7 +172,7 @@ case ${1:-} in
 *)
     mode=names selection=(-R "$(name_pattern "$@")")
     if (($# == 1)) && [[ -d $root/$1 && $1 != docs ]]; then
-        selection=(-R "$(folder_tests "$1")" -LE '^(long|bench)$')
+        selection=(-R "$(folder_tests "$1")" -LE '^(long|release)$')
     fi
     ;;
 esac
@@ -178,8 +190,9 @@ mkdir -p "$results"
 
 case $mode in
 default) step "On two cores this takes about 8 minutes after the build. --ci and --all run more." ;;
-ci) step "The tests of CI. On two cores they take about 35 minutes, and an hour the first time." ;;
-all) step "All tests. On two cores they take an estimated four hours." ;;
+ci) step "The tests of CI. On two cores they take about 20 minutes, and twice that the first time." ;;
+all) step "All tests. On two cores they take about 75 minutes, and 25 more the first time." ;;
+release) step "The tests for a release. On two cores they take several hours." ;;
 esac
 # shellcheck disable=SC2046 # one word each
 provisioning/packages.sh $(package_groups)
@@ -189,9 +202,15 @@ step "Building in build/release"
 configure release || die "CMake has failed (see above)"
 # shellcheck disable=SC2046 # one word each
 build release $(selected_targets) || die "the build has failed (see above)"
-if $staged; then prepare_stages; fi
+case $mode in
+ci | all) prepare_stages ;;
+build) exit 0 ;;
+search)
+    search "$minutes"
+    exit
+    ;;
+esac
 
-[[ $mode != build ]] || exit 0
 step "Testing"
 case $mode in
 default) run_tests release -LE "$NOT_BY_DEFAULT" ;;
@@ -199,6 +218,7 @@ names) run_tests release "${selection[@]}" ;;
 options) run_ctest release "${selection[@]}" ;;
 ci) run_ci_stages ;;
 all) run_all_stages ;;
+release) run_tests release -L '^release$' ;;
 esac
 step "Done"
-/usr/bin/python3 -B tests/summary.py "${reports[@]}"
+/usr/bin/python3 -B tests/summary.py --times "$results/times.txt" "${reports[@]}"

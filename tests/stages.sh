@@ -1,28 +1,35 @@
 # shellcheck shell=bash disable=SC2154 # tests/run.sh sets the variables
-# The stages of tests/run.sh --ci and --all. They run one after the other, because a compiler
-# beside a lab test delays its real timers.
+# The stages of tests/run.sh --ci, --all, --release and --search. They run one after the other,
+# because a compiler beside a lab test delays its real timers.
 
 # What --ci adds to the default run. The list does not depend on what has changed.
 CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build.13,lintian.13,links} lab.previous_release lab.apps)
+# The short lab tests that meet the kernel's interfaces, times and files' sizes. --all has the others.
+CI_ON_32_BITS=(lab.{safe_app,once,vip,privileges,logs,store,released,data_transfer,current_transfer}
+    shim.{life,kill,log,sandbox,hook,overlay})
 CI_ON_DEBIAN_13=(lab.safe_app lab.once)
 # Both --ci and --all run these with agentd and agentctl under the sanitizers.
 SANITIZED_JOURNEYS=(lab.safe_app)
 
+# The labels that --all leaves out. A short form has only cases of a journey that --all runs whole.
+NOT_IN_ALL='^(release|short)$'
 # --all runs the tests with these labels on a 32-bit Debian 12 instead of this system.
-ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|browser)$'
+ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|browser|release|short)$'
 # qemu cannot start the programs that two of these start, and is too slow for unit.cron. The 32-bit
 # Debian 12 runs them instead.
 NOT_UNDER_QEMU=(unit.git unit.trial unit.cron)
-# These depend on Debian's HAProxy, PostgreSQL, Redis, RabbitMQ, restic, lego, Git or pip. --all also
-# runs them on Debian 13.
-ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
-    lab.{passwords,stateful,offsite,offsite_fire,push,remote,agent_build,safe_app,once}
-    lab.{links,links_queues,links_single,restore_points}
-    postgres.{archive,archive_pair,rewind,hooks,switch_on,dumps,loading,query_limits,links}
-    smartbiz.api unit.git)
-
-# Journeys use more processor time than the short tests, so they get three slots per core.
-journey_slots=$((slots * 3 / 5))
+# --all repeats these on Debian 13, because each meets another version of a foreign program there.
+ON_DEBIAN_13=(
+    lab.{door,https,forward_auth}                          # HAProxy
+    postgres.{archive_pair,rewind,dumps,query_limits,links} # PostgreSQL and its tools
+    smartbiz.api                                           # libpq and libmicrohttpd
+    lab.links_queues                                       # Redis and RabbitMQ
+    lab.offsite_fire                                       # restic
+    lab.acme                                               # lego
+    lab.{push,remote} unit.git                             # Git
+    lab.safe_app                                           # Python, pip and rsync
+    lab.once                                               # nftables
+)
 
 # ---- downloads and builds ----
 
@@ -77,9 +84,11 @@ build_system() {
 prepare_stages() {
     local name known armhf_tests=(tests/portable/all)
     known=$(list_tests release)
-    for name in "${CI_JOURNEYS[@]}" "${CI_ON_DEBIAN_13[@]}" "${SANITIZED_JOURNEYS[@]}" \
-        "${ON_DEBIAN_13[@]}" "${NOT_UNDER_QEMU[@]}"; do
-        grep -qxF "$name" <<<"$known" || die "tests/stages.sh lists $name, but there is no such test"
+    # shellcheck disable=SC2013 # one word each
+    for name in $(grep -o '^[a-z][^ ]*' tests/schedule.txt) \
+        "${CI_JOURNEYS[@]}" "${CI_ON_32_BITS[@]}" "${CI_ON_DEBIAN_13[@]}" \
+        "${SANITIZED_JOURNEYS[@]}" "${ON_DEBIAN_13[@]}" "${NOT_UNDER_QEMU[@]}"; do
+        grep -qxF "$name" <<<"$known" || die "tests/stages.sh or schedule.txt lists $name, but there is no such test"
     done
     step "Fetching the programs that the journeys need"
     fetch_programs >/dev/null
@@ -96,16 +105,6 @@ prepare_stages() {
 run_linters() {
     step "Linters"
     if tests/lint.sh; then reports+=(--passed lint); else reports+=(--failed lint); fi
-}
-
-run_fuzzers() {
-    step "Building the fuzzers"
-    if ! configure fuzz || ! build fuzz tests/fuzz/all; then
-        reports+=(--failed "the build of the fuzzers")
-        return
-    fi
-    step "Fuzzing"
-    run_tests fuzz -R '^fuzz[.].*[.]search$'
 }
 
 # test_system SYSTEM NAME...
@@ -135,7 +134,7 @@ test_sanitized_journeys() {
 
 test_sanitizers() {
     step "Testing under AddressSanitizer and UBSan"
-    run_tests asan -L '^(unit|sim|fuzz)$' -LE '^(script|long)$'
+    run_tests asan -L '^(unit|sim|fuzz)$' -LE '^(script|release)$'
     test_sanitized_journeys
 }
 
@@ -149,15 +148,13 @@ test_armhf() {
 }
 
 run_ci_stages() {
-    local short
     run_linters
     run_tests release -LE "$NOT_BY_DEFAULT"
     step "Journeys"
     run_tests release -R "$(name_pattern "${CI_JOURNEYS[@]}")"
     test_sanitizers
-    mapfile -t short < <(list_tests release -L '^(lab|shim)$' -LE "$NOT_BY_DEFAULT")
     if has_i386; then
-        test_system 12-i386 "${short[@]}"
+        test_system 12-i386 "${CI_ON_32_BITS[@]}"
     else
         reports+=(--skipped "the lab tests on 32 bits: this kernel runs no i386 programs")
     fi
@@ -167,7 +164,7 @@ run_ci_stages() {
 
 # The journeys come first, because no other run has them and a failure there takes longest to fix.
 run_all_stages() {
-    local slots=$journey_slots on_32_bits=()
+    local on_32_bits=()
     if has_i386; then
         mapfile -t on_32_bits < <(list_tests release -L "$ON_32_BITS" -LE "$NOT_ON_32_BITS")
         test_system 12-i386 "${on_32_bits[@]}" "${NOT_UNDER_QEMU[@]}"
@@ -175,10 +172,19 @@ run_all_stages() {
         reports+=(--skipped "the lab tests on 32 bits: this kernel runs no i386 programs")
     fi
     step "Testing on this system"
-    run_tests release -E "$(name_pattern "${on_32_bits[@]}")"
+    run_tests release -LE "$NOT_IN_ALL" -E "$(name_pattern "${on_32_bits[@]}")"
     test_system 13 "${ON_DEBIAN_13[@]}"
     test_sanitizers
     test_armhf unit portable
-    run_fuzzers
     run_linters
+}
+
+# search MINUTES
+search() {
+    step "Building the fuzzers"
+    if ! configure fuzz || ! build fuzz tests/fuzz/all; then
+        die "the build of the fuzzers has failed (see above)"
+    fi
+    step "Searching for $1 minutes"
+    /usr/bin/python3 -B tests/search.py "$1" build/release build/fuzz
 }

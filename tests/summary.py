@@ -1,12 +1,12 @@
 """Prints the result of tests/run.sh from ctest's JUnit files and returns its exit status.
 
-    summary.py [--passed NAME]... [--failed NAME]... [--skipped NAME]... FILE...
+    summary.py [--passed NAME]... [--failed NAME]... [--skipped NAME]... [--times FILE] FILE...
 
 These three options add steps that ctest did not run. A test that skips prints "SKIP: reason"; a
 case that unittest or cmocka skips inside a program counts as a skip too. With CI=true a skip is a
 failure, unless its reason begins with "not on this architecture". A missing file, or a run without
 any test, is a failure too. A FILE is called BUILD.NUMBER.xml, and each build but "release" is named
-after its tests."""
+after its tests. --times lists the seconds of each test in that file, the longest first."""
 
 import argparse
 import os
@@ -43,7 +43,8 @@ def find_skipped_cases(output: str) -> list[str]:
     return [*reasons, *sorted(set(cmocka)), *unittest]
 
 
-def read(path: Path, passed: list[str], failed: list[str], skipped: list[str]) -> None:
+def read(path: Path, passed: list[str], failed: list[str], skipped: list[str],
+         times: dict[str, float]) -> None:
     try:
         cases = ElementTree.parse(path).findall("testcase")
     except (OSError, ElementTree.ParseError) as error:
@@ -53,6 +54,7 @@ def read(path: Path, passed: list[str], failed: list[str], skipped: list[str]) -
     suffix = "" if build == "release" else f" ({build})"
     for case in cases:
         name = case.get("name", "") + suffix
+        times[name] = float(case.get("time", 0))
         why = case.find("skipped")
         message = "" if why is None else why.get("message", "")
         if case.get("status") == "run":
@@ -72,11 +74,16 @@ def main() -> int:
     parser.add_argument("--passed", action="append", default=[])
     parser.add_argument("--failed", action="append", default=[])
     parser.add_argument("--skipped", action="append", default=[])
+    parser.add_argument("--times", type=Path)
     parser.add_argument("files", nargs="*", type=Path)
     options = parser.parse_intermixed_args()
     passed, failed, skipped = options.passed, options.failed, options.skipped
+    times: dict[str, float] = {}
     for path in options.files:
-        read(path, passed, failed, skipped)
+        read(path, passed, failed, skipped, times)
+    if options.times:
+        longest_first = sorted(times, key=times.get, reverse=True)
+        options.times.write_text("".join(f"{times[name]:7.1f} {name}\n" for name in longest_first))
     if os.environ.get("CI") == "true":
         failed += [f"{skip} (CI allows no skip)" for skip in skipped if ELSEWHERE not in skip]
         skipped = [skip for skip in skipped if ELSEWHERE in skip]

@@ -34,13 +34,18 @@ class Summary(unittest.TestCase):
         (self.folder / "CTestTestfile.cmake").write_text(f"add_test(a {command})\n")
         subprocess.run(["ctest", "--test-dir", self.folder, "--output-junit", report],
                        capture_output=True, check=True)
-        done = subprocess.run([sys.executable, Path(__file__).with_name("summary.py"), report],
+        done = subprocess.run([sys.executable, Path(__file__).with_name("summary.py"), report,
+                               "--times", self.folder / "times"],
                               env={**os.environ, "CI": ci}, capture_output=True, text=True)
         return done.returncode, done.stdout.splitlines()[0]
 
     def python(self, body, options=""):
         (self.folder / "a.py").write_text(UNITTEST.format(body))
         return f"{sys.executable} a.py {options}"
+
+    def test_the_times_are_listed(self):
+        self.summarize(self.python("pass"))
+        self.assertRegex((self.folder / "times").read_text(), r"\A +\d+\.\d a\n\Z")
 
     def test_a_program_without_a_skip_passes(self):
         self.assertEqual(self.summarize(self.python("pass")), (0, "1 passed, 0 failed, 0 skipped"))

@@ -1,11 +1,10 @@
-# Runs every test once a day, with new seeds and the fuzzers. See CONTRIBUTING.md.
+# Once a day, runs the tests with fixed seeds, and searches for new bugs. See CONTRIBUTING.md.
 name: all
 
 on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
-  workflow_call:
 
 permissions:
   contents: read
@@ -15,3 +14,8 @@ jobs:
     uses: ./.github/workflows/ci.yml
     with:
       command: tests/run.sh --all
+
+  search:
+    uses: ./.github/workflows/ci.yml
+    with:
+      command: tests/run.sh --search 120

@@ -49,7 +49,7 @@ jobs:
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: results
+          name: results ${{ contains(inputs.command, '--search') && 'of the search' || 'of the tests' }}
           overwrite: true
           path: |
             build/results

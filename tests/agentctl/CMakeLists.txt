@@ -46,4 +46,5 @@ set_tests_properties(unit.agentctl_catalog PROPERTIES LABELS unit TIMEOUT ${COVE
 add_test(NAME unit.agentctl_languages
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py $<TARGET_FILE:agentctl>)
 set_tests_properties(unit.agentctl_languages PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
-covey_schedule(SLOTS 2 TESTS unit.agentctl_catalog=15)
+
+covey_schedule()

@@ -38,9 +38,6 @@ set_tests_properties(bench.data_current bench.data_delay bench.data_points bench
                      bench.data_upgrade PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME bench.json_readers COMMAND json-readers)
 set_tests_properties(bench.json_readers PROPERTIES LABELS bench TIMEOUT 120)
-covey_schedule(SLOTS 1 TESTS bench.agent=20 bench.data=20 bench.data_delay=30 bench.gitops=20 bench.gossip=40 bench.house=30 bench.vip=30 bench.lag=90 bench.logs=15)
-covey_schedule(SLOTS 2 TESTS bench.data_current=150 bench.data_archive=120 bench.data_points=90 bench.data_upgrade=60 bench.deploy=130 bench.kills=20 bench.supervise=20 bench.pipeline=30 bench.pair=70)
-covey_schedule(SLOTS 3 TESTS bench.kube=60 bench.monitoring=60)
 # Their namespaces have the same names.
 set_tests_properties(bench.data bench.data_current bench.data_delay bench.data_points
                      PROPERTIES RESOURCE_LOCK bench_data)
@@ -48,3 +45,8 @@ set_tests_properties(bench.data bench.data_current bench.data_delay bench.data_p
 set_tests_properties(bench.edge bench.workloads PROPERTIES RUN_SERIAL TRUE)
 # Its standby must take over.
 set_tests_properties(bench.pair_return PROPERTIES RUN_SERIAL TRUE)
+get_directory_property(benchmarks TESTS)
+list(FILTER benchmarks INCLUDE REGEX "^bench[.]")
+covey_before_release(${benchmarks})
+
+covey_schedule()

@@ -3,4 +3,7 @@ add_test(NAME campaign.rounds
 add_test(NAME campaign.checks
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_checks.py $<TARGET_FILE_DIR:agentd>)
 set_tests_properties(campaign.rounds campaign.checks PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 2 TESTS campaign.rounds=360 campaign.checks=150)
+# Its choices are fixed, but not their timing. tests/search.py runs it with new seeds.
+covey_before_release(campaign.rounds campaign.checks)
+
+covey_schedule()

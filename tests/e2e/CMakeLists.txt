@@ -34,5 +34,4 @@ add_test(NAME e2e.guides
 set_tests_properties(e2e.guides e2e.tutorial e2e.tutorial_connected PROPERTIES LABELS "e2e;long" TIMEOUT 1800
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-covey_schedule(SLOTS 2 TESTS e2e.page=80 e2e.live=45 e2e.monitoring=90 e2e.tutorial=180 e2e.tutorial_connected=200
-               e2e.guides=240 e2e.app_view=180)
+covey_schedule()

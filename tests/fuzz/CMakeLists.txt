@@ -1,8 +1,6 @@
 # covey_fuzz_target(NAME SOURCES file... LINKS target...): fuzz_NAME.c becomes the program fuzz_NAME.
-# With COVEY_FUZZ (preset fuzz, clang) it is a libFuzzer program, and fuzz.NAME.search looks for new
-# inputs; it leaves them, and one that fails, in the build folder. In every build, fuzz.NAME replays
-# the corpus.
-set(COVEY_FUZZ_SECONDS 10 CACHE STRING "How long each fuzzer searches")
+# With COVEY_FUZZ (preset fuzz, clang) it is a libFuzzer program, which tests/search.py runs. In
+# every build, fuzz.NAME replays the corpus.
 function(covey_fuzz_target name)
   cmake_parse_arguments(TARGET "" "" "LINKS;SOURCES" ${ARGN})
   set(corpus ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
@@ -11,11 +9,6 @@ function(covey_fuzz_target name)
   if(COVEY_FUZZ)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     add_test(NAME fuzz.${name} COMMAND fuzz_${name} -runs=0 ${corpus})
-    set(found ${CMAKE_CURRENT_BINARY_DIR}/found/${name})
-    file(MAKE_DIRECTORY ${found})
-    add_test(NAME fuzz.${name}.search COMMAND fuzz_${name} -max_total_time=${COVEY_FUZZ_SECONDS}
-             -timeout=60 -verbosity=0 -artifact_prefix=${found}- ${found} ${corpus})
-    set_tests_properties(fuzz.${name}.search PROPERTIES LABELS "fuzz;long" PROCESSORS 4)
   else()
     target_sources(fuzz_${name} PRIVATE replay_main.c)
     add_test(NAME fuzz.${name} COMMAND fuzz_${name} ${corpus})

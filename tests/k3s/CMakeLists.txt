@@ -7,8 +7,6 @@ foreach(subject IN ITEMS stand_in k3s bare before move objects picture servers s
                    $<TARGET_FILE_DIR:agentd>)
   set_tests_properties(k3s.${subject} PROPERTIES LABELS k3s TIMEOUT 1200
                        ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
-  covey_schedule(SLOTS 3 TESTS k3s.${subject}=90)
 endforeach()
-covey_schedule(SLOTS 2 TESTS k3s.sops=30 k3s.appliers=90)
-covey_schedule(SLOTS 3 TESTS k3s.addresses=200 k3s.faults=200 k3s.volumes=150)
-covey_schedule(SLOTS 1 TESTS k3s.datastore=150 k3s.pushed_source=20)
+
+covey_schedule()

@@ -24,6 +24,7 @@ from kubernetes import die_with_parent
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import polling  # noqa: E402
+import steps  # noqa: E402
 
 WAIT_S = 240
 eventually = functools.partial(polling.eventually, seconds=WAIT_S)
@@ -290,4 +291,4 @@ class Adopt(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    steps.main("-v", *sys.argv[1:])

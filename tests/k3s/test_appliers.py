@@ -21,6 +21,9 @@ from flux_cases import (
     texts,
 )
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+import steps  # noqa: E402
+
 OWN = {"kind": "GitRepository", "name": "flux-system", "namespace": "flux-system"}
 CHART = {"chart": "charts/hello", "sourceRef": OWN}
 HELLO = chart_files("charts/hello", "1.0.0")
@@ -292,4 +295,4 @@ class Appliers(ChartRig, unittest.TestCase):
 
 if __name__ == "__main__":
     Appliers.program = Path(sys.argv[1]).resolve() / "agent-kube"
-    unittest.main(argv=[sys.argv[0], "-v", *sys.argv[2:]])
+    steps.main("-v", *sys.argv[2:])

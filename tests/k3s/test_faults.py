@@ -21,6 +21,7 @@ from flux_cases import FluxCases
 
 sys.path.insert(0, str(HERE.parent / "lib"))
 import polling  # noqa: E402
+import steps  # noqa: E402
 
 eventually = functools.partial(polling.eventually, seconds=WAIT_S)  # agent-kube may pause for 60 s
 MANY = 1000
@@ -463,4 +464,4 @@ class Faults(FluxCases, unittest.TestCase):
 
 if __name__ == "__main__":
     Faults.program = Path(sys.argv.pop(1)) / "agent-kube"
-    unittest.main(verbosity=2)
+    steps.main("-v", *sys.argv[1:])

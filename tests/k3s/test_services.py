@@ -20,6 +20,7 @@ from api import Api
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lab"))
 import flock
+import steps
 from flock import run
 
 eventually = functools.partial(flock.eventually, seconds=120)  # the controllers start slowly
@@ -209,4 +210,4 @@ class Services(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], "-v", "-f", *sys.argv[2:]])
+    steps.main("-v", "-f", *sys.argv[2:])

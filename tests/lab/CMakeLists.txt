@@ -24,92 +24,42 @@ foreach(program IN LISTS programs)
   add_test(NAME lab.${subject} COMMAND ${SYSTEM_PYTHON} ${program} $<TARGET_FILE_DIR:agentd>)
   set_tests_properties(lab.${subject} PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT}
                        ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
-  covey_schedule(SLOTS 1 TESTS lab.${subject}=20)
 endforeach()
-# Those that take much longer than that, or more CPU time.
-covey_schedule(SLOTS 1 TESTS
-  lab.access=30 lab.canary=45 lab.data_keep=30 lab.data_transfer=30 lab.headline=65
-  lab.isolation=45 lab.join=40 lab.keys=65 lab.leave=55 lab.names=105 lab.network=70
-  lab.paths=55 lab.people=45 lab.points=45 lab.pool=40 lab.push=75 lab.remote=65
-  lab.remotes=50 lab.replace=55 lab.smartbiz=90)
-covey_schedule(SLOTS 2 TESTS lab.links=150 lab.links_queues=150 lab.links_single=90 lab.log_archive=120 lab.log_archive_update=90)
-covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130 lab.links_neighbours=90)
-covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.new_address=70 lab.one_pi_off=40 lab.data_default=40)
-covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
-covey_schedule(SLOTS 1 TESTS lab.power_cut=30 lab.full_card=35 lab.survivor=90 lab.report=130)
-covey_schedule(SLOTS 1 TESTS lab.late_member=90 lab.full_card_data=60 lab.copy_after_move=40)
-covey_schedule(SLOTS 1 TESTS lab.failed_card=120 lab.current=400 lab.current_transfer=15)
-set_tests_properties(lab.current PROPERTIES TIMEOUT 1800)
-covey_schedule(SLOTS 1 TESTS lab.newer_debian=200)
-covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
-# The longest of the default run, which start first.
-covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data_interrupted=35
-  lab.update=35 lab.state=35 lab.services=30 lab.suspend=30 lab.versions=30 lab.row=30)
-covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summary=190)
-covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=120 lab.releases=240 lab.ssh_commands=120)
-covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.second_week=70 lab.app_upgrade=60)
-covey_schedule(SLOTS 1 TESTS lab.app_remedies=200)
-covey_schedule(SLOTS 1 TESTS lab.connected=90 lab.connected_faults=150 lab.connected_older=60)
-set_tests_properties(lab.connected_older PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 2 TESTS lab.catalog=200)
-covey_schedule(SLOTS 1 TESTS lab.going_back=150 lab.commit_faults=200 lab.commit_older=120)
-set_tests_properties(lab.commit_older PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 1 TESTS lab.app_files=150 lab.app_offsite=90)
-covey_schedule(SLOTS 1 TESTS lab.recreate=90 lab.safe_app=30 lab.app_mistakes=45)
-covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.good_push=60 lab.acme=55 lab.https=30)
-covey_schedule(SLOTS 1 TESTS lab.languages=90)
-covey_schedule(SLOTS 1 TESTS lab.system=400)
-set_tests_properties(lab.system PROPERTIES TIMEOUT 1200)
-covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
-covey_schedule(SLOTS 1 TESTS lab.isolation=140 lab.ready=80 lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
-covey_schedule(SLOTS 1 TESTS lab.policy=35 lab.policy_apps=90 lab.policy_k3s=40 lab.unenforced=40)
-covey_schedule(SLOTS 1 TESTS lab.isolation_exceptions=70 lab.shortages_blame=150)
-# They run restic some hundred times, and the S3 server comes from conda-forge.
-set_tests_properties(lab.offsite_faults lab.offsite_servers PROPERTIES LABELS "lab;long")
-set_tests_properties(lab.offsite_faults PROPERTIES TIMEOUT 1200)
-covey_schedule(SLOTS 2 TESTS lab.offsite_faults=200 lab.offsite_servers=200)
-set_tests_properties(lab.offsite_recover PROPERTIES TIMEOUT 1200)
-set_tests_properties(lab.offsite_older PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 2 TESTS lab.offsite_recover=200 lab.offsite_older=150 lab.offsite_partly=200
-  lab.offsite_end=60)
-covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 lab.faults=60
-  lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=150 lab.serving=45)
 set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)
-set_tests_properties(lab.notice lab.pair_witness PROPERTIES LABELS "lab;journey")
-# They need PHP, MariaDB and more: the package group "recipes".
-set_tests_properties(lab.recipes lab.languages PROPERTIES LABELS "lab;long" TIMEOUT 1200)
-# Its server has to be built with Go first.
-set_tests_properties(lab.victorialogs PROPERTIES LABELS "lab;long")
-# lego 5 is built with Go, and oauth2-proxy comes from conda-forge.
-set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
-# It builds the previous release first, and runs the whole example.
-set_tests_properties(lab.previous_release lab.app_upgrade PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
-set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back lab.findings
-                     lab.links_older lab.restore_points_older lab.log_archive_update
-                     PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older_cluster=150)
-covey_schedule(SLOTS 1 TESTS lab.findings=90)
-covey_schedule(SLOTS 1 TESTS lab.release_records=100)
-covey_schedule(SLOTS 2 TESTS lab.restore_points=300 lab.restore_points_offsite=90)
-covey_schedule(SLOTS 2 TESTS lab.restore_points_faults=150)
-set_tests_properties(lab.restore_points lab.restore_points_faults PROPERTIES TIMEOUT 1800)
+# These need more than the default run installs: the package group "recipes", a server from
+# conda-forge or built with Go, or an earlier release, which they build first.
+set_tests_properties(
+  lab.recipes lab.languages lab.offsite_faults lab.offsite_servers lab.oauth2_proxy lab.victorialogs
+  lab.lego5 lab.previous_release lab.app_upgrade lab.commit_older lab.connected_older lab.findings
+  lab.going_back lab.links_older lab.log_archive_update lab.offsite_older lab.older_cluster
+  lab.restore_points_older lab.revisions_upgrade
+  PROPERTIES LABELS "lab;long" TIMEOUT 1800)
+set_tests_properties(lab.current lab.system lab.offsite_recover lab.restore_points
+                     lab.restore_points_faults PROPERTIES TIMEOUT 1800)
+
+# covey_whole_commands(NAME WORD): the test lab.NAME runs the cases that WORD stands for.
+function(covey_whole_commands name word)
+  add_test(NAME lab.${name} COMMAND ${SYSTEM_PYTHON} -B
+           ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> ${word})
+  set_tests_properties(lab.${name} PROPERTIES LABELS lab TIMEOUT 3600)
+endfunction()
+
 foreach(module IN ITEMS databases operations offsite points nodes)
-  add_test(NAME lab.whole_${module} COMMAND ${SYSTEM_PYTHON} -B
-           ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> ${module})
-  set_tests_properties(lab.whole_${module} PROPERTIES LABELS lab TIMEOUT 3600)
-  covey_schedule(SLOTS 2 TESTS lab.whole_${module}=900)
+  covey_whole_commands(whole_${module} ${module})
+  covey_whole_commands(whole_${module}.others ${module}.others)
+  covey_before_release(lab.whole_${module}.others)
 endforeach()
-covey_schedule(SLOTS 2 TESTS lab.whole_commands=900)
+covey_whole_commands(whole_commands.others commits.others)
+covey_before_release(lab.whole_commands.others)
 set_tests_properties(lab.whole_commands PROPERTIES TIMEOUT 3600)
 
 # covey_short_form(SUBJECT CASE...): these cases of a journey are also the test lab.SUBJECT.short, so
-# that the default run tries the wiring of that subject.
+# that the default run tries the wiring of that subject. --all runs only the journey.
 function(covey_short_form subject)
   add_test(NAME lab.${subject}.short COMMAND ${SYSTEM_PYTHON} -B
-           ${CMAKE_CURRENT_SOURCE_DIR}/test_${subject}.py $<TARGET_FILE_DIR:agentd> ${ARGN})
-  set_tests_properties(lab.${subject}.short PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
-  covey_schedule(SLOTS 1 TESTS lab.${subject}.short=30)
+           ${CMAKE_CURRENT_SOURCE_DIR}/test_${subject}.py $<TARGET_FILE_DIR:agentd>
+           --no-earlier-steps ${ARGN})
+  set_tests_properties(lab.${subject}.short PROPERTIES LABELS "lab;short" TIMEOUT ${COVEY_TEST_TIMEOUT})
 endfunction()
 
 covey_short_form(agent_build Builds.test_a_result_is_built_once_and_belongs_to_root Dependencies
@@ -160,3 +110,8 @@ target_link_libraries(failing_agentd PRIVATE covey_sys PkgConfig::SQLITE3)
 add_library(fault_points MODULE fault_points.c)
 target_link_libraries(fault_points PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(fault_points PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
+set_property(TEST lab.kills APPEND PROPERTY LABELS seeded)
+covey_machine_test(lab.alone ${SYSTEM_PYTHON} -B tests/lab/alone.py ${CMAKE_BINARY_DIR})
+
+covey_schedule()

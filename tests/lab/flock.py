@@ -19,6 +19,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+import steps
 from cluster_yaml import CLUSTER, OLD_DEFAULTS
 from control_groups import remove_groups
 from documents import VIP, fixture, http_workload, workload
@@ -566,4 +567,4 @@ def main(timers=SLOW_TIMERS):
         signal.signal(number, lambda *_: sys.exit(1))
     signal.signal(signal.SIGALRM, out_of_time)
     signal.alarm(LIMIT_S)
-    unittest.main(argv=[sys.argv[0], "-v", "-f", *sys.argv[2:]])
+    steps.main("-v", "-f", *sys.argv[2:])

@@ -6,6 +6,7 @@ import time
 
 import flock
 from flock import eventually, http_workload
+from seed import SEED
 
 KILLS = 20
 VIP = "10.77.0.210"
@@ -67,9 +68,7 @@ class Kills(flock.FlockTest):
                 if not name.startswith("changing")}
 
     def test_random_kills(self):
-        seed = random.SystemRandom().randrange(1 << 32)
-        chance = random.Random(seed)
-        print(f"seed {seed} ", end="", flush=True)
+        chance = random.Random(SEED)
         before = self.unchanged()
         self.assertEqual(len(before), 3)
         watcher = Watcher(self.flock.pis)
@@ -91,8 +90,8 @@ class Kills(flock.FlockTest):
         eventually(lambda: watcher.held > KILLS, "the address was not seen where it is")
         watcher.ending.set()
         watcher.join()
-        self.assertEqual(watcher.doubled, [], f"seed {seed}")
-        self.assertEqual(self.unchanged(), before, f"seed {seed}: a workload was started anew")
+        self.assertEqual(watcher.doubled, [], f"seed {SEED}")
+        self.assertEqual(self.unchanged(), before, f"seed {SEED}: a workload was started anew")
         for pi in self.flock.pis:
             for name, instance in pi.instances("rest-api").items():
                 self.assertIn((name, instance["pid"]), before)

@@ -1,9 +1,11 @@
-"""A command that changes something happens wholly or not at all. Each row of the MODULES goes
-through each of the CASES. To choose rows, or one case of a row:
+"""A command that changes something happens wholly or not at all. Each row of the MODULES is
+refused and typed again. The rows of MECHANISMS also go through all other CASES. To choose rows, or
+one case of a row:
 
     test_whole_commands.py BIN db_import config_set.power_cut Table
 
-The name of a module stands for all its rows."""
+The name of a module stands for those cases of its rows. MODULE.others stands for the remaining
+ones, which run before a release."""
 
 import os
 import re
@@ -35,6 +37,24 @@ READ_ONLY = """status, apps, logs, releases, data list, data export, db list, db
     token list, node list, backup, ssh-key list, keys status, kubeconfig, doctor, bugreport,
     version, completion bash, completion zsh, completion fish, points list, page"""
 CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", "power_cut")
+CASES_OF_EVERY_ROW = ("refused", "typed_again")
+# How a command survives an interruption depends on the mechanism that carries it out. These rows
+# are interrupted in place of all that use the same one.
+MECHANISMS = {
+    "a commit": "config set",
+    "a script in PostgreSQL's sandbox": "db import",
+    "a script in Redis' sandbox": "db undo, redis",
+    "a command that is referred to another Pi": "db restore, from afar",
+    "an operation on a data folder": "data restore",
+    "a pair's switchover": "data switchover",
+    "a request in a record": "drain",
+    "an off-site recovery": "offsite recover",
+    "the journal of a restore point": "points restore",
+    "an admission": "join",
+    "a change of the cluster key": "node replace, key holder",
+    "a file under a lock": "ssh-key add",
+    "a Pi's backup": "restore",
+}
 
 
 class Table(unittest.TestCase):
@@ -42,6 +62,9 @@ class Table(unittest.TestCase):
         cmake = Path(__file__).with_name("CMakeLists.txt").read_text()
         listed = re.search(r"foreach\(module IN ITEMS (.*)\)", cmake)[1].split()
         self.assertCountEqual(listed, set(MODULES) - set(DEFAULT))
+
+    def test_each_mechanism_has_its_row(self) -> None:
+        self.assertLessEqual(set(MECHANISMS.values()), {row.name for row in ROWS})
 
     def list_commands(self) -> set[str]:
         """With their subcommands: the lower-case words that begin a choice of the usage."""
@@ -177,14 +200,16 @@ def add_tests() -> dict[str, list[str]]:
             for case in (case for case in CASES + row.also if case not in row.without):
                 check = getattr(Whole, f"check_{case}")
                 setattr(tests, f"test_{name}_{case}", lambda self, c=check, r=row: c(self, r))
-                for word in (group, name, f"{name}.{case}"):
+                is_usual = case in CASES_OF_EVERY_ROW or row.name in MECHANISMS.values()
+                for word in (group if is_usual else f"{group}.others", name, f"{name}.{case}"):
                     choices.setdefault(word, []).append(f"{tests.__name__}.test_{name}_{case}")
     return choices
 
 
 if __name__ == "__main__":
     CHOICES = add_tests()
-    sys.argv[2:] = [test for word in sys.argv[2:] or DEFAULT
-                    for test in CHOICES.get(word, [word])]
+    if all(word.startswith("--") for word in sys.argv[2:]):
+        sys.argv += DEFAULT
+    sys.argv[2:] = [test for word in sys.argv[2:] for test in CHOICES.get(word, [word])]
     flock.LIMIT_S = 3500  # a little below its TIMEOUT in CMakeLists.txt
     flock.main()

@@ -1,6 +1,6 @@
-# The models of docs/design/leases.md and pair.md. They hold none of Covey's code, so only --all checks them.
+# The models of docs/design/leases.md and pair.md. They hold none of Covey's code, so only --release checks them.
 foreach(model voters gateway lengths regain growth mixed shrink sets pair)
   add_test(NAME model.${model} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${model})
   set_tests_properties(model.${model} PROPERTIES LABELS "sim;long" TIMEOUT 600)
-  covey_schedule(SLOTS 4 TESTS model.${model}=20)
+  covey_before_release(model.${model})
 endforeach()

@@ -25,4 +25,6 @@ set_tests_properties(
   pipeline.broker.start pipeline.broker.stop pipeline.topology pipeline.flow pipeline.bad_input
   pipeline.broker_faults pipeline.dead_letters pipeline.mail pipeline.chaos
   PROPERTIES LABELS pipeline TIMEOUT ${COVEY_TEST_TIMEOUT})
-covey_schedule(SLOTS 2 TESTS pipeline.chaos=60 pipeline.broker_faults=60)
+set_property(TEST pipeline.chaos APPEND PROPERTY LABELS seeded)
+
+covey_schedule()

@@ -22,6 +22,7 @@ import time
 
 from broker import START_SECONDS, Broker, answers, eventually
 from proxy import Proxy
+from seed import SEED
 from services import QUEUES, Service, orderctl
 
 VICTIMS = {
@@ -205,7 +206,7 @@ def main():
     parser.add_argument("--minutes", type=float, default=30)
     parser.add_argument("--every", type=float, default=5, help="seconds between two strikes")
     parser.add_argument("--orders", type=int, default=20000)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 31))
+    parser.add_argument("--seed", type=int, default=SEED)
     parser.add_argument("--short", action="store_true", help="20 seconds, for a test")
     parser.add_argument("--json", help="a file for the result")
     arguments = parser.parse_args()

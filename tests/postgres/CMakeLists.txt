@@ -5,12 +5,10 @@ foreach(program IN LISTS programs)
   string(REGEX REPLACE ".*/test_(.*)\\.py" "\\1" subject ${program})
   add_test(NAME postgres.${subject} COMMAND ${SYSTEM_PYTHON} -B ${program} $<TARGET_FILE_DIR:agentd>)
   set_tests_properties(postgres.${subject} PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
-  covey_schedule(SLOTS 1 TESTS postgres.${subject}=60)
 endforeach()
-covey_schedule(SLOTS 2 TESTS postgres.archive=90 postgres.archive_pair=90 postgres.rewind=70
-  postgres.campaign=70 postgres.ordinary_days=70 postgres.commands=120)
-covey_schedule(SLOTS 1 TESTS postgres.links=15 postgres.query_limits=15 postgres.loading=35)
 # The others run on the 32-bit system.
 set_tests_properties(postgres.commands postgres.power_cuts postgres.rollback postgres.third
   postgres.settings
   PROPERTIES LABELS "lab;long")
+
+covey_schedule()

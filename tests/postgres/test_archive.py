@@ -9,12 +9,11 @@ import shutil
 import signal
 import subprocess
 import time
-import unittest
 import uuid
 from collections.abc import Callable
 from pathlib import Path
 
-from test_hooks import WAIT_S, Server, WithServers, eventually
+from test_hooks import WAIT_S, Server, WithServers, eventually, main
 
 AS_SHOP = 'PGPASSWORD=secret psql -qAtXw -h 127.0.0.1 -p $PORT -U app_shop -c "$1"'
 ROWS_AT = """sh $CONFIG_DIR/db.sh export shop --at $1 >dump 2>said || { cat said; exit 1; }
@@ -315,4 +314,4 @@ class Single(WithArchive):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

@@ -4,7 +4,6 @@
 
 import os
 import signal
-import unittest
 
 from test_archive import (
     WithArchive,
@@ -20,7 +19,7 @@ from test_archive import (
     verify,
     write,
 )
-from test_hooks import Server
+from test_hooks import Server, main
 
 
 def add_standby(primary: Server, standby: Server) -> None:
@@ -132,4 +131,4 @@ class Pair(WithArchive):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

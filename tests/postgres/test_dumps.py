@@ -4,9 +4,8 @@
 
 import shutil
 import signal
-import unittest
 
-from test_hooks import WAIT_S, Server, WithServers
+from test_hooks import WAIT_S, Server, WithServers, main
 
 ODD = 'Bücher "a=b" 100%/\'x'
 CONTENTS = """
@@ -134,4 +133,4 @@ class Dumps(WithServers):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

@@ -18,6 +18,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[1:1] = [str(ROOT / "tests/lib"), str(ROOT / "tests/smartbiz")]
+import steps  # noqa: E402
 from polling import eventually  # noqa: E402
 from ports import free_port  # noqa: E402
 from rig import Program  # noqa: E402
@@ -452,5 +453,9 @@ class Pair(WithServers):
         self.assertEqual(self.post(self.shop(), "replayed"), 201)
 
 
+def main() -> None:
+    steps.main("-v", "-f", *sys.argv[1:])
+
+
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    main()

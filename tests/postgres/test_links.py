@@ -1,8 +1,6 @@
 """The example's links.sh, db.sh and probe on a real single server, without agents."""
 
-import unittest
-
-from test_hooks import WAIT_S, WithServers, eventually
+from test_hooks import WAIT_S, WithServers, eventually, main
 
 LOG_IN = 'PGPASSWORD=$2 psql -qAtXw -h 127.0.0.1 -p $PORT -U $1 -c "$3" 2>&1 || :'
 
@@ -64,4 +62,4 @@ class Links(WithServers):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    main()

@@ -1,9 +1,8 @@
 """What the loader brings back, and with whose rights, on real servers without agents."""
 
 import signal
-import unittest
 
-from test_hooks import WAIT_S, Server, WithServers
+from test_hooks import WAIT_S, Server, WithServers, main
 
 OF_APP = r"""
 DROP SCHEMA public; CREATE SCHEMA public; CREATE SCHEMA "My tools";
@@ -195,4 +194,4 @@ class Loading(WithServers):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

@@ -3,9 +3,8 @@
 import ctypes
 import shutil
 import subprocess
-import unittest
 
-from test_hooks import BIN, WAIT_S, WithServers, eventually
+from test_hooks import BIN, WAIT_S, WithServers, eventually, main
 
 CLONE_NEWNS = 0x20000
 TEXT = "SELECT length(repeat('x', n << 20)) >> 20{} FROM generate_series({size}, {size}) AS n"
@@ -89,4 +88,4 @@ class QueryLimits(WithServers):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

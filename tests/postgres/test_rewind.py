@@ -10,7 +10,6 @@ import signal
 import struct
 import subprocess
 import time
-import unittest
 
 from test_archive import (
     CLONE_NEWNS,
@@ -25,7 +24,7 @@ from test_archive import (
     until,
     write,
 )
-from test_hooks import Server
+from test_hooks import Server, main
 
 SIZE_MB = int(os.environ.get("REWIND_MB", "20"))
 SENT_MAX = 8_000_000  # of which about 4 MB really differ
@@ -158,4 +157,4 @@ class Rewind(WithArchive):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

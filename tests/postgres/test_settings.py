@@ -3,9 +3,8 @@
 /usr/bin/python3 tests/postgres/test_settings.py build/debug/bin [TestCase.test_name ...]"""
 
 import signal
-import unittest
 
-from test_hooks import WAIT_S, Server, WithServers, eventually
+from test_hooks import WAIT_S, Server, WithServers, eventually, main
 
 
 class Settings(WithServers):
@@ -147,4 +146,4 @@ class Settings(WithServers):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    main()

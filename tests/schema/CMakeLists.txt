@@ -4,9 +4,10 @@ add_test(NAME unit.schemas
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_schemas.py $<TARGET_FILE:covey-schema>
           ${CMAKE_SOURCE_DIR}/provisioning/schemas)
 set_tests_properties(unit.schemas PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
-covey_schedule(SLOTS 2 TESTS unit.schemas=40)
 add_test(NAME unit.schema_versions
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_versions.py $<TARGET_FILE:covey-schema>)
 add_test(NAME unit.schema_types COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_types.py)
 set_tests_properties(unit.schema_versions unit.schema_types
   PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+
+covey_schedule()

@@ -2,34 +2,34 @@
 # error.
 
 # covey_simulation(NAME SHORT LONG command...): sim.NAME runs the seeds 1 to SHORT, and sim.NAME.long
-# the further ones up to LONG. sim.NAME.new runs SHORT seeds that are drawn for each run.
+# the further ones up to LONG. tests/search.py runs sim.NAME with new seeds, if LONG is greater.
 function(covey_simulation name short long)
   add_test(NAME sim.${name} COMMAND ${ARGN} --seeds 1-${short})
   set_tests_properties(sim.${name} PROPERTIES LABELS sim TIMEOUT 300)
-  covey_schedule(SLOTS 4 TESTS sim.${name}=2)
   if(long GREATER short)
     math(EXPR next "${short} + 1")
     covey_long_simulation(${name} ${ARGN} --seeds ${next}-${long})
-    list(POP_FRONT ARGN program)
-    add_test(NAME sim.${name}.new COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/new_seeds.sh ${short}
-                                          $<TARGET_FILE:${program}> ${ARGN})
-    set_tests_properties(sim.${name}.new PROPERTIES LABELS "sim;long" TIMEOUT 300)
-    covey_schedule(SLOTS 4 TESTS sim.${name}.new=2)
+    set_property(TEST sim.${name} APPEND PROPERTY LABELS seeded)
   endif()
 endfunction()
 
 function(covey_long_simulation name)
   add_test(NAME sim.${name}.long COMMAND ${ARGN})
   set_tests_properties(sim.${name}.long PROPERTIES LABELS "sim;long" TIMEOUT 3600)
-  covey_schedule(SLOTS 4 TESTS sim.${name}.long=10)
+  covey_before_release(sim.${name}.long)
+endfunction()
+
+# covey_found_seed(NAME command...): a seed that has found a bug. old_bugs.py shows that it still does.
+function(covey_found_seed name)
+  add_test(NAME sim.${name} COMMAND ${ARGN})
+  set_tests_properties(sim.${name} PROPERTIES LABELS sim TIMEOUT 300)
 endfunction()
 
 add_executable(sim_lease sim_lease.c lease_world.c lease_agent.c)
 target_link_libraries(sim_lease PRIVATE covey_lease)
 covey_simulation(lease 150 600 sim_lease)
 # All who knew the voter set die, and its numbers begin again.
-add_test(NAME sim.lease-renumbered COMMAND sim_lease --seeds 10754-10754 --shape replaced)
-set_tests_properties(sim.lease-renumbered PROPERTIES LABELS sim TIMEOUT 300)
+covey_found_seed(lease-renumbered sim_lease --seeds 10754-10754 --shape replaced)
 
 # Its messages pass through the codec, so that they have their true sizes.
 add_executable(sim_crowd sim_crowd.c crowd.c crowd_run.c crowd_view.c ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
@@ -40,8 +40,7 @@ add_executable(sim_keys sim_keys.c keys_world.c keys_life.c ${CMAKE_SOURCE_DIR}/
 target_link_libraries(sim_keys PRIVATE covey_keys m)
 covey_simulation(keys 8 60 sim_keys)
 # Replays give two nodes a wrong address for each other.
-add_test(NAME sim.keys-misdirected COMMAND sim_keys --scenario chaos --seeds 837284748-837284748)
-set_tests_properties(sim.keys-misdirected PROPERTIES LABELS sim TIMEOUT 300)
+covey_found_seed(keys-misdirected sim_keys --scenario chaos --seeds 837284748-837284748)
 
 add_executable(sim_backup sim_backup.c ${CMAKE_SOURCE_DIR}/agent/data/copy/retention.c)
 target_link_libraries(sim_backup PRIVATE covey_core)
@@ -95,6 +94,8 @@ covey_simulation(data-trio 4 100 covey-sim --scenario data --nodes 3)
 covey_scenario(data-rules 4 40)
 covey_scenario(current-rules 2 10 --loss 0)
 covey_scenario(current 4 100)
+# The agent that receives a move's last round stalls until the app has started again.
+covey_found_seed(current-stalled-move covey-sim --scenario current --seed 498177195)
 covey_simulation(current-trio 2 50 covey-sim --scenario current --nodes 3)
 covey_scenario(copy-failover-rules 2 20 --loss 0)
 covey_scenario(copy-failover 4 100)
@@ -112,8 +113,7 @@ covey_simulation(two-pools-trio 4 4 covey-sim --scenario two-pools --nodes 3)
 covey_scenario(standby-address 8 8)
 covey_scenario(standby 20 500)
 # A push takes an app out of a group whose commit is being stored.
-add_test(NAME sim.standby-split-group COMMAND covey-sim --scenario standby --seed 138)
-set_tests_properties(sim.standby-split-group PROPERTIES LABELS sim TIMEOUT 300)
+covey_found_seed(standby-split-group covey-sim --scenario standby --seed 138)
 covey_simulation(standby-trio 8 150 covey-sim --scenario standby --nodes 3)
 covey_scenario(pauses 4 4 --hours 0.5)
 covey_long_simulation(pauses covey-sim --scenario pauses --seeds 5-40)
@@ -160,8 +160,9 @@ covey_scenario(builds 4 40)
 covey_scenario(apps 4 40)
 covey_scenario(links 40 1000)
 # The Pi of an app's dependency returns just before the app's health timeout ends.
-add_test(NAME sim.links-late-return COMMAND covey-sim --scenario links --seed 868201143)
-set_tests_properties(sim.links-late-return PROPERTIES LABELS sim TIMEOUT 300)
+covey_found_seed(links-late-return covey-sim --scenario links --seed 868201143)
+# In a split network, a server is to drop the login of an app that has not been tried without it.
+covey_found_seed(links-early-unlink covey-sim --scenario links --seed 393)
 covey_scenario(revisions 100 2000)
 covey_simulation(revisions-trio 30 500 covey-sim --scenario revisions --nodes 3)
 covey_scenario(canary 2 20)
@@ -172,6 +173,3 @@ covey_scenario(revision-rules 2 40)
 add_test(NAME sim.old_bugs
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/old_bugs.py ${CMAKE_BINARY_DIR})
 set_tests_properties(sim.old_bugs PROPERTIES LABELS "sim;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
-covey_schedule(SLOTS 4 TESTS sim.old_bugs=6)
-
-covey_schedule(SLOTS 4 TESTS sim.flock.long=200 sim.pair.long=30 sim.many.long=22)

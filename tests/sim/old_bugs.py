@@ -8,16 +8,17 @@ without the bug and fail with it. The checkout and the built programs stay as th
 """
 
 import functools
-import json
 import shlex
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from ctest import list_tests  # noqa: E402
+
 ROOT = Path(__file__).resolve().parents[2]
-DEFAULT_LABELS = (["unit"], ["sim"])  # a further label takes a test out of the default run
+DEFAULT_LABELS = {"unit", "sim", "seeded"}  # any other takes a test out of the default run
 
 
 class Bug(NamedTuple):
@@ -51,6 +52,36 @@ BUGS = {
         "proto/member/path.c",
         "mono_diff(m->now, m->resumed) < rtt",
         "false",
+    ),
+    "split-group-goes-on-trial": Bug(
+        "sim.standby-split-group",
+        "agent/core/commit/gates/gates.c",
+        "is_stored && !state_is_loading(group->gate.wanted)",
+        "is_stored",
+    ),
+    "last-round-reads-a-running-app": Bug(
+        "sim.current-stalled-move",
+        "agent/data/copy/request.c",
+        "!copy_is_last_round(request) || is_stopped",
+        "true",
+    ),
+    "late-dependency-leaves-no-time": Bug(
+        "sim.links-late-return",
+        "agent/core/work/trial/trial.c",
+        "mono_max(item.since, find_time_after_peers(work, true, 0))",
+        "item.since",
+    ),
+    "login-ends-before-its-app-is-tried": Bug(
+        "sim.links-early-unlink",
+        "agent/core/commit/gates/dependencies.c",
+        "client = find_untried_client(commits, group);",
+        "client = NULL;",
+    ),
+    "pause-is-forgotten-with-a-lease": Bug(
+        "unit.lease_length",
+        "proto/lease/pauses.c",
+        "if (mono_before(now, l->pauses[i].expected_until))\n            pauses_expect_nothing",
+        "pauses_expect_nothing",
     ),
     "pi-with-a-new-address-is-off": Bug(
         "sim.swapped",
@@ -141,16 +172,8 @@ BUGS = {
 
 def list_default_tests(build):
     """Returns the command of each unit test and short simulation that is built."""
-    # In the build folder itself, ctest would overwrite the log of the ctest that runs this script.
-    with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "CTestTestfile.cmake").write_text(f'subdirs("{build}")\n')
-        listing = subprocess.check_output(["ctest", "--show-only=json-v1"], cwd=folder)
-    commands = {}
-    for test in json.loads(listing)["tests"]:
-        properties = {item["name"]: item["value"] for item in test.get("properties", [])}
-        if "command" in test and properties.get("LABELS") in DEFAULT_LABELS:
-            commands[test["name"]] = test["command"]
-    return commands
+    return {test.name: test.command for test in list_tests(build)
+            if test.labels and test.labels <= DEFAULT_LABELS}
 
 
 @functools.cache

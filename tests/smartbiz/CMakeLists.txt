@@ -7,5 +7,6 @@ foreach(test IN ITEMS api import life move_in stock ui)
                        ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endforeach()
 set_tests_properties(smartbiz.ui PROPERTIES LABELS "smartbiz;browser" SKIP_RETURN_CODE 77)
-covey_schedule(SLOTS 1 TESTS smartbiz.api=25 smartbiz.import=60 smartbiz.life=55 smartbiz.move_in=50)
-covey_schedule(SLOTS 2 TESTS smartbiz.stock=30 smartbiz.ui=80)
+set_property(TEST smartbiz.stock APPEND PROPERTY LABELS seeded)
+
+covey_schedule()

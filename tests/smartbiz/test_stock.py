@@ -1,7 +1,7 @@
 """Stock under fire: many clients order, cancel and adjust at random, while the API is killed and
 PostgreSQL restarted. Every client repeats what was not answered under its Idempotency-Key until it is.
 In the end no order is lost or doubled, and every article's stock is the sum of its movements and
-what the clients were told: python3 test_stock.py FOLDER-OF-PROGRAMS [SEED [OPERATIONS]]"""
+what the clients were told: python3 test_stock.py FOLDER-OF-PROGRAMS [OPERATIONS]"""
 import collections
 import http.client
 import random
@@ -10,10 +10,10 @@ import threading
 import time
 
 from rig import Api, Postgres, eventually, free_port
+from seed import SEED
 
 BIN = sys.argv[1]
-SEED = int(sys.argv[2]) if len(sys.argv) > 2 else random.SystemRandom().randrange(1 << 32)
-OPERATIONS = int(sys.argv[3]) if len(sys.argv) > 3 else 1500
+OPERATIONS = int(sys.argv[2]) if len(sys.argv) > 2 else 1500
 ARTICLES = 6
 CLIENTS = 12
 INITIAL = 40

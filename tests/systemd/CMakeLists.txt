@@ -23,19 +23,15 @@ foreach(release IN ITEMS 12 13)
     [[lintian --allow-root --fail-on error,warning --tag-display-limit 0 "$0"/*.deb]] ${packages}/${release})
   covey_package_journey(catalog.${release} ${release} test_catalog.py)
   # The others wait for the packages, so their build counts with the time of a journey.
-  covey_schedule(SLOTS 3 TESTS package.build.${release}=330)
-  covey_schedule(SLOTS 2 TESTS package.lintian.${release}=20)
 endforeach()
 covey_package_journey(links 13 test_links.py)
 covey_package_journey(add 13 test_add.py)
 covey_package_journey(install 12 test_install.py)
-covey_schedule(SLOTS 3 TESTS package.links=300)
-covey_schedule(SLOTS 2 TESTS package.install=120)
-set_tests_properties(package.add package.catalog.12 package.catalog.13
-                     PROPERTIES LABELS "package;long" RUN_SERIAL TRUE)
 covey_package_journey(newer_debian 12 test_newer_debian.py)
-set_tests_properties(package.newer_debian PROPERTIES FIXTURES_REQUIRED "packages_12;packages_13"
-                     LABELS "package;long" RUN_SERIAL TRUE TIMEOUT 3600)
+set_tests_properties(package.newer_debian PROPERTIES FIXTURES_REQUIRED "packages_12;packages_13")
+covey_package_test(shutdown 12 ${CMAKE_CURRENT_SOURCE_DIR}/shutdown ${packages}/12 12)
+set(long_journeys package.add package.catalog.12 package.catalog.13 package.newer_debian
+                  package.shutdown)
 # Like the 32-bit lab tests, this needs a kernel that runs i386 programs.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_SIZEOF_VOID_P EQUAL 8)
   add_test(NAME package.build.12-i386 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/make-packages 12-i386
@@ -43,10 +39,35 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_SIZEOF_VOID_P EQUAL 8)
   covey_package_journey(word_sizes 12-i386 test_word_sizes.py)
   set_tests_properties(package.build.12-i386 PROPERTIES FIXTURES_SETUP packages_12-i386)
   set_tests_properties(package.word_sizes PROPERTIES FIXTURES_REQUIRED "packages_12-i386;packages_12")
-  set_tests_properties(package.build.12-i386 package.word_sizes
-                       PROPERTIES LABELS "package;long" RUN_SERIAL TRUE TIMEOUT 3600)
+  list(APPEND long_journeys package.build.12-i386 package.word_sizes)
 endif()
+set_tests_properties(${long_journeys} PROPERTIES LABELS package RUN_SERIAL TRUE TIMEOUT 3600)
+covey_before_release(${long_journeys})
 
+# What a release publishes, on each system that it has packages for.
+set(download ${CMAKE_SOURCE_DIR}/build/covey-${PROJECT_VERSION}.zip)
+covey_machine_test(package.download provisioning/download.sh)
+set_tests_properties(package.download PROPERTIES FIXTURES_SETUP download)
+foreach(release IN ITEMS 12 13)
+  foreach(architecture IN ITEMS arm64 armhf)
+    set(name package.download.${release}-${architecture})
+    covey_machine_test(${name} tests/arm/install ${download} ${release} ${architecture})
+    set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED download)
+  endforeach()
+endforeach()
+
+# These make their own packages.
+covey_machine_test(package.life tests/systemd/packages)
+covey_machine_test(package.cards tests/systemd/cards)
+covey_machine_test(package.cards_from_source tests/systemd/cards-from-source)
+covey_machine_test(package.first_boot tests/systemd/first-boot)
+covey_machine_test(package.compile ${SYSTEM_PYTHON} -B tests/systemd/test_install.py --compile 13)
+covey_machine_test(package.isolation tests/systemd/isolation ${CMAKE_BINARY_DIR})
+
+add_test(NAME lab.download
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/provisioning/test_download.py ${CMAKE_BINARY_DIR})
 add_test(NAME lab.release
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/provisioning/test_release.py ${CMAKE_BINARY_DIR})
-set_tests_properties(lab.release PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
+set_tests_properties(lab.download lab.release PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
+
+covey_schedule()

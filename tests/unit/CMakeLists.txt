@@ -76,3 +76,5 @@ target_link_options(test_desired_memory PRIVATE -Wl,--wrap=malloc,--wrap=calloc,
 target_link_options(test_page PRIVATE -Wl,--wrap=realloc)
 target_link_options(test_kube_informer PRIVATE
   -Wl,--wrap=curl_easy_setopt,--wrap=curl_easy_getinfo,--wrap=curl_easy_perform)
+
+covey_schedule()
