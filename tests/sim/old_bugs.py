@@ -78,7 +78,7 @@ BUGS = {
         "client = NULL;",
     ),
     "pause-is-forgotten-with-a-lease": Bug(
-        "unit.lease_length",
+        "unit.lease_pauses",
         "proto/lease/pauses.c",
         "if (mono_before(now, l->pauses[i].expected_until))\n            pauses_expect_nothing",
         "pauses_expect_nothing",

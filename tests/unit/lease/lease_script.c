@@ -180,6 +180,16 @@ struct msg_lease hold(int voters, int mode)
     return request;
 }
 
+int64_t answer_all(int64_t now, int64_t until, int64_t rtt)
+{
+    for (; now < until; now = leases_deadline(l).ms) {
+        timer(now);
+        if (sent(MSG_LEASE_REQUEST, two) != NULL)
+            reply(now + rtt, two, requested(), MSG_GRANT);
+    }
+    return now;
+}
+
 void close_acknowledged(int64_t now)
 {
     assert_non_null(op(LEASE_CLOSE));

@@ -36,6 +36,8 @@ struct msg_lease requested(void);
 void reply(int64_t now, node_id from, struct msg_lease request, int verdict);
 struct lease_view view(int64_t now);
 struct msg_lease hold(int voters, int mode);
+/* Node 2 grants each request after @rtt. Returns the first deadline from @until on. */
+int64_t answer_all(int64_t now, int64_t until, int64_t rtt);
 void close_acknowledged(int64_t now);
 void restart_with_record(node_id self, int64_t now); /* of three voters */
 

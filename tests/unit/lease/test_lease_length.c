@@ -56,16 +56,6 @@ static void missing_answers_are_asked_for_at_twice_the_pace(void **state)
     assert_in_range(rounds, 3, 4);
 }
 
-static int64_t answer_all(int64_t now, int64_t until, int64_t rtt)
-{
-    for (; now < until; now = leases_deadline(l).ms) {
-        timer(now);
-        if (sent(MSG_LEASE_REQUEST, two) != NULL)
-            reply(now + rtt, two, requested(), MSG_GRANT);
-    }
-    return now;
-}
-
 /* Node 1 of three voters, at START. */
 static void make_with_minimum(uint32_t term_min_ms)
 {
@@ -229,29 +219,6 @@ static void a_gap_is_remembered_while_another_holds_the_lease(void **state)
     assert_int_equal(leases_term(l), 2000);
     assert_true(ask(calm, two, 11, T));
     assert_int_equal(leases_term(l), T);
-}
-
-/* The release is no reason for a silence that has begun well before it. */
-static void a_pause_is_measured_although_the_lease_is_given_up_in_it(void **state)
-{
-    const int64_t pause = 3000;
-    int64_t began;
-    (void)state;
-
-    hold(3, LEASE_STRICT);
-    run_until(START + 400);
-    reply(START + 420, two, requested(), MSG_GRANT); /* the lease grows to 1000 */
-    began = answer_all(START + 420, START + 3000, 3);
-    run_until(began + 600);
-    assert_int_equal(view(began + 600).state, LEASE_HELD);
-    step(began + 600, (struct leases_event){.type = LEASES_UNWANT, .lease = LEASE});
-    close_acknowledged(began + 600);
-    step(began + pause, (struct leases_event){.type = LEASES_HEARD, .from = two});
-    step(began + pause,
-         (struct leases_event){
-             .type = LEASES_WANT, .lease = LEASE, .kind = LEASE_VIP, .mode = LEASE_STRICT});
-    answer_all(began + pause, began + 2 * pause, 3);
-    assert_true(leases_longest_pause(l, at(began + 2 * pause), two) >= pause);
 }
 
 /* No lease would have outlived it: the peer was away. */
@@ -598,7 +565,6 @@ int main(void)
         TEST(one_outage_lengthens_nothing),
         TEST(a_second_gap_lengthens_the_lease),
         TEST(a_gap_is_remembered_while_another_holds_the_lease),
-        TEST(a_pause_is_measured_although_the_lease_is_given_up_in_it),
         TEST(a_gap_longer_than_any_lease_lengthens_nothing),
         TEST(requests_that_waited_for_the_link_lengthen_nothing),
         TEST(a_voter_that_was_not_there_yet_lengthens_nothing),
