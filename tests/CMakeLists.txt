@@ -122,6 +122,7 @@ if(CMAKE_LIBRARY_ARCHITECTURE STREQUAL x86_64-linux-gnu) # the machine runs this
     tests/wifi/vm.sh -p 3 -t 1500 tests/wifi/gossip.sh 10 $<TARGET_FILE_DIR:agentd>)
   covey_machine_test(kernel.wifi_reconnect tests/wifi/vm.sh -p 1 -t 900 tests/wifi/reconnect.sh)
   covey_machine_test(kernel.arm tests/arm/run)
+  set_tests_properties(kernel.arm PROPERTIES FIXTURES_REQUIRED download) # for its build for armhf
 endif()
 
 add_subdirectory(e2e)

@@ -24,7 +24,8 @@ RELEASE = re.search(r'VERSION_ID="(\d+)"', Path("/etc/os-release").read_text())[
 OTHER_RELEASE = {"12": "13", "13": "12"}[RELEASE]
 ARCHITECTURE = run("dpkg", "--print-architecture").stdout.strip()
 PAGE = (ROOT / "provisioning/PUBLISHING.md").read_text()
-_, INSTALL, UPGRADE = re.findall(r"^```\w*\n(.*?)^```", PAGE, re.S | re.M)
+INSTALL, UPGRADE = re.findall(r"^```\w*\n(.*?)^```", PAGE.partition("### Install and upgrade")[2],
+                              re.S | re.M)
 
 
 class Quiet(SimpleHTTPRequestHandler):

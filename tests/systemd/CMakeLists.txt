@@ -22,7 +22,6 @@ foreach(release IN ITEMS 12 13)
   covey_package_test(lintian.${release} ${release} sh -ec
     [[lintian --allow-root --fail-on error,warning --tag-display-limit 0 "$0"/*.deb]] ${packages}/${release})
   covey_package_journey(catalog.${release} ${release} test_catalog.py)
-  # The others wait for the packages, so their build counts with the time of a journey.
 endforeach()
 covey_package_journey(links 13 test_links.py)
 covey_package_journey(add 13 test_add.py)
