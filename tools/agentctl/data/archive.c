@@ -18,6 +18,7 @@
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define DESCRIPTION_MAX 4096
 #define POLL_MS 200
@@ -49,33 +50,49 @@ static int find_staging(const struct context *context, const char *type, const c
     return rc;
 }
 
+struct tar {
+    pid_t pid;
+    int status;
+    json_t **operation;
+    int refreshed; /* the result of the last data_refresh */
+    struct err *err;
+};
+
+static enum wait_state check_tar(struct wait *wait, struct err *err)
+{
+    struct tar *tar = wait->subject;
+
+    (void)err;
+    if (waitpid(tar->pid, &tar->status, tar->operation != NULL ? WNOHANG : 0) != 0)
+        return WAIT_DONE;
+    tar->refreshed = data_refresh(wait->context, tar->operation, tar->err);
+    return WAIT_PENDING;
+}
+
 /* Runs tar with @fd as its descriptor @as. *@operation, unless @operation is NULL, is kept alive
  * meanwhile. */
 static int run_tar(const struct context *context, const char *const *argv, int fd, int as,
                    json_t **operation, struct err *err)
 {
     posix_spawn_file_actions_t actions;
-    int rc = ERR_NONE, status = 0;
-    pid_t pid;
+    struct tar tar = {.operation = operation, .err = err};
+    struct wait wait = {context, &tar, MONO_NEVER, .interval_ms = POLL_MS};
     int error = posix_spawn_file_actions_init(&actions);
 
     if (error != 0)
         return err_errno(err, ERR_IO, error, "run tar");
     error = posix_spawn_file_actions_adddup2(&actions, fd, as);
     if (error == 0)
-        error = posix_spawnp(&pid, "tar", &actions, NULL, (char *const *)argv, environ);
+        error = posix_spawnp(&tar.pid, "tar", &actions, NULL, (char *const *)argv, environ);
     posix_spawn_file_actions_destroy(&actions);
     if (error != 0)
         return err_errno(err, ERR_IO, error, "run tar");
-    while (waitpid(pid, &status, operation != NULL ? WNOHANG : 0) == 0 && operation != NULL) {
-        os_clock_sleep(POLL_MS);
-        rc = data_refresh(context, operation, err);
-    }
-    if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
+    (void)wait_until(&wait, check_tar, NULL);
+    if (!WIFEXITED(tar.status) || WEXITSTATUS(tar.status) != 0)
         return err_set(err, ERR_IO, "tar has failed (see above)");
-    if (rc == ERR_NONE && operation != NULL && !member_is(*operation, "step", "offer"))
+    if (tar.refreshed == ERR_NONE && operation != NULL && !member_is(*operation, "step", "offer"))
         return err_set(err, ERR_CONFLICT, "the export was cancelled");
-    return rc;
+    return tar.refreshed;
 }
 
 /* ---- export ---- */

@@ -209,4 +209,10 @@ int data_import(const struct context *context, const struct listing_item *item,
  * no owner. Errors: ERR_BUSY. */
 int data_await_first_commit(const struct context *context, struct err *err);
 
+/* k3s_job.c: has @node do @verb for @name, with the copy @entry unless that is NULL. Writes the
+ * message of a successful job to @done. */
+int data_await_k3s_job(const struct context *context, const char *node, const char *verb,
+                       const char *name, const struct listing_entry *entry, char done[ERR_TEXT_MAX],
+                       struct err *err);
+
 #endif

@@ -3,13 +3,13 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define CLEAR_LINE "\r\033[K" /* written past the output filter */
 #define POLL_MS 200
@@ -22,12 +22,6 @@ struct progress {
     int64_t printed_ms;
     bool open; /* the terminal's line has no newline yet */
 };
-
-/* Sleeps for POLL_MS. True: SIGINT, which must be blocked, has arrived. */
-static bool pause_or_interrupt(const sigset_t *interrupt)
-{
-    return sigtimedwait(interrupt, NULL, &(struct timespec){.tv_nsec = POLL_MS * 1000000L}) > 0;
-}
 
 static void end_line(struct progress *progress)
 {
@@ -86,54 +80,63 @@ int data_cancel(const struct context *context, const json_t *operation, struct e
     return client_post(context, "/v1/data/cancel", body, NULL, err);
 }
 
-static int follow(const struct context *context, json_t **operation, const sigset_t *interrupt,
-                  struct err *err)
-{
-    struct progress progress = {0};
-    int64_t heard_ms = os_clock_now().ms;
-    int rc = ERR_NONE;
+struct following {
+    const json_t *request;
+    json_t **operation;
+    struct progress progress;
+};
 
-    while (!member_is(*operation, "step", "done") && !member_is(*operation, "step", "offer")) {
-        if (!context->quiet)
-            print_progress(&progress, *operation);
-        if (pause_or_interrupt(interrupt) && data_cancel(context, *operation, err) != ERR_NONE) {
-            end_line(&progress);
-            return err->code;
-        }
-        rc = data_refresh(context, operation, err);
-        if (rc == ERR_NONE)
-            heard_ms = os_clock_now().ms;
-        else if (rc == ERR_NOTFOUND || os_clock_now().ms - heard_ms > SILENCE_MS)
-            break;
+static enum wait_state start_operation(struct wait *wait, struct err *err)
+{
+    struct following *f = wait->subject;
+    int rc = client_request(wait->context, "POST", "/v1/data/operations", f->request, f->operation,
+                            NULL, err);
+
+    if (rc == ERR_UNREACHABLE && !wait->is_interrupted)
+        return WAIT_PENDING;
+    return rc == ERR_NONE ? WAIT_DONE : WAIT_FAILED;
+}
+
+static enum wait_state check_operation(struct wait *wait, struct err *err)
+{
+    struct following *f = wait->subject;
+
+    if (wait->is_interrupted && data_cancel(wait->context, *f->operation, err) != ERR_NONE)
+        return WAIT_FAILED;
+    if (wait->checks > 0 && data_refresh(wait->context, f->operation, err) != ERR_NONE) {
+        err_wrap(err, "the operation was interrupted, and no data is lost. See agentctl data, and "
+                      "run this again if it is needed. The cause");
+        return err->code == ERR_NOTFOUND ? WAIT_FAILED : WAIT_SILENT;
     }
-    end_line(&progress);
-    if (rc != ERR_NONE)
-        return err_wrap(err,
-                        "the operation was interrupted, and no data is lost. See agentctl data, "
-                        "and run this again if it is needed. The cause");
-    if (!member_is(*operation, "error", ""))
-        return err_set(err, ERR_IO, "%s", member_string(*operation, "error"));
-    return rc;
+    if (member_is(*f->operation, "step", "done") || member_is(*f->operation, "step", "offer"))
+        return WAIT_DONE;
+    if (!wait->context->quiet)
+        print_progress(&f->progress, *f->operation);
+    return WAIT_PENDING;
 }
 
 int data_perform(const struct context *context, json_t *request, json_t **operation,
                  struct err *err)
 {
-    int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
+    struct following f = {.request = request, .operation = operation};
     sigset_t interrupt, before;
+    struct wait wait = {context, &f,         wait_deadline(DATA_SETTLE_MS),
+                        POLL_MS, SILENCE_MS, .signals = &interrupt};
     int rc;
 
     *operation = NULL;
     sigemptyset(&interrupt);
     sigaddset(&interrupt, SIGINT);
     sigprocmask(SIG_BLOCK, &interrupt, &before);
-    do
-        rc = client_request(context, "POST", "/v1/data/operations", request, operation, NULL, err);
-    while (rc == ERR_UNREACHABLE && os_clock_now().ms < end_ms && !pause_or_interrupt(&interrupt));
+    rc = wait_until(&wait, start_operation, err);
     json_decref(request);
+    wait.end = MONO_NEVER;
     if (rc == ERR_NONE)
-        rc = follow(context, operation, &interrupt, err);
+        rc = wait_until(&wait, check_operation, err);
+    end_line(&f.progress);
     sigprocmask(SIG_SETMASK, &before, NULL);
+    if (rc == ERR_NONE && !member_is(*operation, "error", ""))
+        return err_set(err, ERR_IO, "%s", member_string(*operation, "error"));
     return rc;
 }
 
@@ -207,31 +210,43 @@ static bool is_undone(const struct context *context, json_t **operation)
            json_object_get(*operation, "undo") != NULL;
 }
 
+struct start {
+    const char *name, *node;
+    json_t **operation;
+    bool is_silent;
+};
+
+static enum wait_state check_start(struct wait *wait, struct err *err)
+{
+    struct start *start = wait->subject;
+    json_t *apps = client_get(wait->context, "/v1/apps", err);
+
+    if (apps != NULL) {
+        const json_t *instance = find_instance(apps, start->name, start->node);
+
+        check_ready(instance, err);
+        if (err->code == ERR_NONE)
+            check_serving(wait->context, start->name, err);
+        if (!start->is_silent)
+            start->is_silent = report_crash(instance, wait_timeout_s(wait->context, READY_S));
+    }
+    json_decref(apps);
+    if (err->code == ERR_NONE)
+        return WAIT_DONE;
+    return is_undone(wait->context, start->operation) ? WAIT_FAILED : WAIT_PENDING;
+}
+
 /* Also ends when the *@operation that has brought the instance is undone. */
 static int wait_ready(const struct context *context, const char *name, const char *node,
                       json_t **operation, struct err *err)
 {
-    long wait_s = context->timeout_given ? context->timeout_s : READY_S;
-    int64_t end_ms = os_clock_now().ms + (int64_t)wait_s * 1000;
-    bool is_silent = context->quiet;
+    struct start start = {name, node, operation, .is_silent = context->quiet};
+    struct wait wait = {context, &start, wait_deadline(wait_timeout_s(context, READY_S) * 1000LL),
+                        POLL_MS, .pauses_first = true};
 
-    do {
-        json_t *apps = NULL;
-        os_clock_sleep(POLL_MS);
-        if (client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, err) == ERR_NONE) {
-            const json_t *instance = find_instance(apps, name, node);
-
-            check_ready(instance, err);
-            if (err->code == ERR_NONE)
-                check_serving(context, name, err);
-            if (!is_silent && report_crash(instance, wait_s))
-                is_silent = true;
-        }
-        json_decref(apps);
-    } while (err->code != ERR_NONE && os_clock_now().ms < end_ms && !is_undone(context, operation));
-    return err->code == ERR_NONE
-               ? ERR_NONE
-               : err_wrap(err, "the data of %s is on %s, but it is not ready", name, node);
+    if (wait_until(&wait, check_start, err) != ERR_NONE)
+        return err_wrap(err, "the data of %s is on %s, but it is not ready", name, node);
+    return ERR_NONE;
 }
 
 int data_wait_ready(const struct context *context, const char *name, const char *node,

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define POLL_MS 100
 #define CHANGE_S 180 /* unless --timeout is given: longer than most programs take to stop */
@@ -67,41 +67,48 @@ static bool has_given_up(const json_t *before, const json_t *pair, const char *n
            !member_is(pair, "primary", node);
 }
 
+struct change {
+    const json_t *before;
+    const char *node;
+    long wait_s;
+};
+
+static enum wait_state check_primary(struct wait *wait, struct err *err)
+{
+    const struct change *change = wait->subject;
+    const char *name = member_string(change->before, "name"), *node = change->node;
+    json_t *pair = fetch_pair(wait->context, name, err);
+    bool is_later = member_integer(pair, "term") > member_integer(change->before, "term");
+    enum wait_state state = WAIT_DONE;
+
+    if (pair == NULL) /* a workload without spec.pair is no longer listed */
+        return err->code == ERR_NOTFOUND ? WAIT_DONE : WAIT_PENDING;
+    if (has_given_up(change->before, pair, node)) {
+        err_set(err, ERR_CONFLICT, "%s could not take over. %.300s. See agentctl status", node,
+                member_string(pair, "message"));
+        state = WAIT_FAILED;
+    } else if (!member_is(pair, "primary", node) || !member_true(pair, "serving") || !is_later) {
+        state = wait_pending(err, "%s has not become the primary of %s in %ld s. %.300s", node,
+                             name, change->wait_s, member_string(pair, "message"));
+    }
+    json_decref(pair);
+    return state;
+}
+
 /* Waits until @node serves in a later term than that of @before, and prints that. */
 static int await_primary(const struct context *context, const json_t *before, const char *node,
                          struct err *err)
 {
-    long wait_s = context->timeout_given ? context->timeout_s : CHANGE_S;
-    int64_t end_ms = os_clock_now().ms + (int64_t)wait_s * 1000;
-    const char *name = member_string(before, "name");
-    bool done = false;
+    struct change change = {before, node, wait_timeout_s(context, CHANGE_S)};
+    struct wait wait = {context, &change, wait_deadline(change.wait_s * 1000LL), POLL_MS,
+                        .pauses_first = true};
+    int rc = wait_until(&wait, check_primary, err);
 
-    while (!done && os_clock_now().ms < end_ms) {
-        json_t *pair;
-
-        os_clock_sleep(POLL_MS);
-        pair = fetch_pair(context, name, err);
-        if (has_given_up(before, pair, node)) {
-            err_set(err, ERR_CONFLICT, "%s could not take over. %.300s. See agentctl status", node,
-                    member_string(pair, "message"));
-            json_decref(pair);
-            break;
-        }
-        if (pair == NULL) /* a workload without spec.pair is no longer listed */
-            done = err->code == ERR_NOTFOUND;
-        else
-            done = member_is(pair, "primary", node) && member_true(pair, "serving") &&
-                   member_integer(pair, "term") > member_integer(before, "term");
-        if (done && context->json)
-            print_member(context, "DataPair", "primary", node);
-        else if (done && !context->quiet)
-            printf("The primary of %s is on %s now.\n", name, node);
-        else if (!done && pair != NULL)
-            err_set(err, ERR_TIMEOUT, "%s has not become the primary of %s in %ld s. %.300s", node,
-                    name, wait_s, member_string(pair, "message"));
-        json_decref(pair);
-    }
-    return done ? ERR_NONE : err->code;
+    if (rc == ERR_NONE && context->json)
+        print_member(context, "DataPair", "primary", node);
+    else if (rc == ERR_NONE && !context->quiet)
+        printf("The primary of %s is on %s now.\n", member_string(before, "name"), node);
+    return rc;
 }
 
 int data_switch_over(const struct context *context, const char *name, struct err *err)

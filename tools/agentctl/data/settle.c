@@ -1,13 +1,13 @@
 /* Waits until the agent knows enough to say whose data a folder is, and where it may go. */
-#include <unistd.h>
-
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
-/* Whether another member runs a commit, and this one none yet. */
-static bool lacks_first_commit(const struct context *context)
+#define POLL_MS 1000
+
+/* Pending while another member runs a commit, and this one none yet. */
+static enum wait_state check_first_commit(struct wait *wait, struct err *err)
 {
-    json_t *status = client_get(context, "/v1/status", NULL);
+    json_t *status = client_get(wait->context, "/v1/status", NULL);
     bool has_own = false, has_any = false;
     const json_t *node;
     size_t i;
@@ -21,36 +21,46 @@ static bool lacks_first_commit(const struct context *context)
         has_any = has_any || has_commit;
     }
     json_decref(status);
-    return has_any && !has_own;
+    if (has_own || !has_any)
+        return WAIT_DONE;
+    err_set(err, ERR_BUSY,
+            "this node has not loaded the cluster's workloads yet, so nothing was changed. Run "
+            "this again when agentctl status lists them");
+    return WAIT_PENDING;
 }
 
 int data_await_first_commit(const struct context *context, struct err *err)
 {
-    int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
+    struct wait wait = {context, NULL, wait_deadline(DATA_SETTLE_MS), .interval_ms = POLL_MS};
 
-    while (lacks_first_commit(context)) {
-        if (os_clock_now().ms >= end_ms)
-            return err_set(err, ERR_BUSY,
-                           "this node has not loaded the cluster's workloads yet, so nothing was "
-                           "changed. Run this again when agentctl status lists them");
-        sleep(1);
-    }
-    return ERR_NONE;
+    return wait_until(&wait, check_first_commit, err);
+}
+
+struct folders {
+    const char *name; /* NULL: all */
+    struct listing *list;
+};
+
+static enum wait_state check_settled(struct wait *wait, struct err *err)
+{
+    const struct folders *folders = wait->subject;
+    struct listing *list = folders->list;
+
+    if (client_get_data(wait->context, "/v1/data?all=1", list, err) != ERR_NONE)
+        return WAIT_FAILED;
+    if (folders->name != NULL && item_is_unsettled(list, choose_item(list, folders->name, NULL)))
+        return WAIT_PENDING;
+    for (size_t i = 0; folders->name == NULL && i < list->count; i++)
+        if (item_is_unsettled(list, &list->items[i]))
+            return WAIT_PENDING;
+    return WAIT_DONE;
 }
 
 int data_fetch_settled(const struct context *context, const char *name, struct listing *list,
                        struct err *err)
 {
-    int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
+    struct folders folders = {name, list};
+    struct wait wait = {context, &folders, wait_deadline(DATA_SETTLE_MS), .interval_ms = POLL_MS};
 
-    for (;;) {
-        int rc = client_get_data(context, "/v1/data?all=1", list, err);
-        bool waits = name != NULL && item_is_unsettled(list, choose_item(list, name, NULL));
-
-        for (size_t i = 0; name == NULL && i < list->count; i++)
-            waits = waits || item_is_unsettled(list, &list->items[i]);
-        if (!waits || os_clock_now().ms >= end_ms)
-            return rc;
-        sleep(1);
-    }
+    return wait_until(&wait, check_settled, err);
 }

@@ -9,10 +9,11 @@
 #include "agent/k3s/install/os_node_name.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/k3s/job.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define TAINT "covey.dev/backup"
 #define DELETE_MS 900000 /* Prometheus asks for ten minutes to shut down */
-#define POLL_S 2
+#define POLL_MS 2000
 
 static const char *name_of(const json_t *object)
 {
@@ -99,27 +100,40 @@ static const char *find_ready(const json_t *pods)
     return NULL;
 }
 
+struct search {
+    struct job *job;
+    const struct claim *claim;
+    json_t *pods;
+};
+
+static enum wait_state check_pods(struct wait *wait, struct err *err)
+{
+    struct search *search = wait->subject;
+
+    json_decref(search->pods);
+    search->pods = NULL;
+    if (pods_find(search->job, search->claim, &search->pods, err) != ERR_NONE)
+        return WAIT_FAILED;
+    if (find_ready(search->pods) != NULL)
+        return WAIT_DONE;
+    err_set(err, ERR_UNREACHABLE, "no pod that uses the volume is ready");
+    return WAIT_PENDING;
+}
+
 int pods_exec(struct job *job, const struct claim *claim, const struct exec_call *call, int wait_s,
               struct err *err)
 {
-    json_t *pods = NULL;
-    int rc = pods_find(job, claim, &pods, err);
-    const char *pod;
+    struct search search = {job, claim, NULL};
+    struct wait wait = {NULL, &search, wait_deadline(wait_s * 1000LL), .interval_ms = POLL_MS};
+    int rc = wait_until(&wait, check_pods, err);
 
-    for (int waited = 0; rc == ERR_NONE && find_ready(pods) == NULL && waited < wait_s;
-         waited += POLL_S) {
-        json_decref(pods);
-        sleep(POLL_S);
-        rc = pods_find(job, claim, &pods, err);
-    }
-    pod = find_ready(pods);
-    if (rc == ERR_NONE && pod == NULL)
-        rc = err_set(err, ERR_UNREACHABLE, "no pod that uses the volume is ready");
     if (rc == ERR_NONE) {
+        const char *pod = find_ready(search.pods);
+
         job_progress("Running its command in the pod %s", pod);
         rc = exec_run(job, claim->space, pod, call, err);
     }
-    json_decref(pods);
+    json_decref(search.pods);
     return rc;
 }
 

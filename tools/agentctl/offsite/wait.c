@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/offsite/messages.h"
 
 #define RETRIES_MAX 3
@@ -50,36 +50,48 @@ static bool has_progressed(pid_t pid, uint64_t *bytes)
     return *bytes - before >= PROGRESS_BYTES;
 }
 
-static void stop(pid_t pid, int *status)
+struct restic_child {
+    pid_t pid;
+    int errors, timeout_s, stall_s;
+    int *status;
+    uint64_t bytes;
+    bool has_ended;
+};
+
+static enum wait_state check_restic(struct wait *wait, struct err *err)
 {
-    kill(pid, SIGKILL);
-    (void)waitpid(pid, status, 0);
+    struct restic_child *child = wait->subject;
+    int64_t period = child->stall_s * 1000LL / POLL_MS; /* checks, so that Ctrl-Z does not count */
+    pid_t ended = waitpid(child->pid, child->status, WNOHANG);
+
+    child->has_ended = ended != 0;
+    if (ended < 0) {
+        err_errno(err, ERR_IO, errno, "wait for restic");
+        return WAIT_FAILED;
+    }
+    if (ended > 0 || (child->timeout_s > 0 && keeps_retrying(child->errors)))
+        return WAIT_DONE; /* its messages tell the cause */
+    if ((wait->checks + 1) % period == 0 && !has_progressed(child->pid, &child->bytes)) {
+        err_set(err, ERR_TIMEOUT,
+                "restic has made no progress for %d s. Check that the repository is reachable and "
+                "has room",
+                child->stall_s);
+        return WAIT_FAILED;
+    }
+    return wait_pending(err, "the repository has not answered for %d s", child->timeout_s);
 }
 
 int restic_wait(pid_t pid, int errors, int timeout_s, int stall_s, int *status, struct err *err)
 {
-    int64_t end_ms = os_clock_now().ms + (int64_t)timeout_s * 1000;
-    int64_t period = (int64_t)stall_s * 1000 / POLL_MS; /* polls, so that Ctrl-Z does not count */
-    uint64_t bytes = 0;
-    pid_t ended;
+    struct restic_child child = {pid, errors, timeout_s, stall_s, .status = status};
+    struct wait wait = {NULL, &child,
+                        timeout_s > 0 ? wait_deadline(timeout_s * 1000LL) : MONO_NEVER,
+                        .interval_ms = POLL_MS};
+    int rc = wait_until(&wait, check_restic, err);
 
-    for (int64_t polls = 1; (ended = waitpid(pid, status, WNOHANG)) == 0; polls++) {
-        if (timeout_s > 0 && keeps_retrying(errors)) {
-            stop(pid, status);
-            return ERR_NONE; /* its messages tell the cause */
-        }
-        if (timeout_s > 0 && os_clock_now().ms >= end_ms) {
-            stop(pid, status);
-            return err_set(err, ERR_TIMEOUT, "the repository has not answered for %d s", timeout_s);
-        }
-        if (polls % period == 0 && !has_progressed(pid, &bytes)) {
-            stop(pid, status);
-            return err_set(err, ERR_TIMEOUT,
-                           "restic has made no progress for %d s. Check that the repository is "
-                           "reachable and has room",
-                           stall_s);
-        }
-        os_clock_sleep(POLL_MS);
+    if (!child.has_ended) {
+        kill(pid, SIGKILL);
+        (void)waitpid(pid, status, 0);
     }
-    return ended > 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "wait for restic");
+    return rc;
 }

@@ -6,9 +6,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "agent/sys/os_clock.h"
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/points/points.h"
 
+#define BUSY_MS 30000      /* the wait for another job, such as the point of a push */
+#define SILENCE_MS 30000   /* after which the job's node counts as lost */
 #define LAST_WORDS_MAX 200 /* bytes */
 
 static int take_answer(const json_t *item, bool is_needed, json_t *answers, struct err *err)
@@ -45,6 +48,95 @@ int points_ask(const struct context *context, const char *verb, const char *app,
         *answers = by_node;
     else
         json_decref(by_node);
+    return rc;
+}
+
+static bool has_job_elsewhere(const struct context *context, const char *app, const char *own)
+{
+    json_t *states, *state;
+    bool found = false;
+    const char *node;
+    struct err ignored; /* the start fails likewise */
+
+    (void)points_ask(context, "state", app, json_object(), &states, &ignored);
+    json_object_foreach(states, node, state)
+    {
+        found = found || (strcmp(node, own) != 0 && !member_is(state, "job", ""));
+    }
+    json_decref(states);
+    return found;
+}
+
+static int start_job(const struct context *context, const char *app, json_t *order, json_t **job,
+                     struct err *err)
+{
+    mono_t end = mono_add(os_clock_now(), BUSY_MS);
+    const char *node = member_string(order, "node");
+
+    for (;; os_clock_sleep(POINTS_POLL_MS)) {
+        bool is_late = mono_reached(os_clock_now(), end);
+        json_t *answers;
+        int rc;
+
+        if (!is_late && has_job_elsewhere(context, app, node))
+            continue;
+        rc = points_ask(context, "start", app, json_incref(order), &answers, err);
+        *job = json_incref(json_object_get(answers, node));
+        json_decref(answers);
+        if (rc != ERR_BUSY || is_late)
+            return rc;
+    }
+}
+
+static int follow_job(const struct context *context, const char *app, const char *node,
+                      json_t **job, struct err *err)
+{
+    mono_t heard = os_clock_now();
+
+    for (size_t printed = 0;; os_clock_sleep(POINTS_POLL_MS)) {
+        json_t *answers,
+            *request = json_pack("{s:s, s:s}", "node", node, "id", member_string(*job, "id"));
+        int rc = points_ask(context, "progress", app, request, &answers, err);
+        const char *output;
+
+        if (rc == ERR_NONE) {
+            heard = os_clock_now();
+            json_decref(*job);
+            *job = json_incref(json_object_get(answers, node));
+        }
+        json_decref(answers);
+        output = member_string(*job, "output");
+        if (strlen(output) > printed && !context->quiet)
+            fputs(output + printed, context->json ? stderr : stdout);
+        fflush(stdout);
+        printed = strlen(output);
+        if (member_true(*job, "done"))
+            return ERR_NONE;
+        if (rc == ERR_NOTFOUND || mono_diff(os_clock_now(), heard) > SILENCE_MS)
+            return err_wrap(err,
+                            "the result is unknown. %s finishes or undoes the work by itself, and "
+                            "it is safe to run this again. The cause",
+                            node);
+    }
+}
+
+int points_run_job(const struct context *context, const char *app, json_t *order, json_t **result,
+                   struct err *err)
+{
+    json_t *job = NULL;
+    int rc = order != NULL ? start_job(context, app, order, &job, err)
+                           : err_set(err, ERR_USAGE, "the arguments must be UTF-8");
+    long long code;
+
+    if (rc == ERR_NONE)
+        rc = follow_job(context, app, member_string(order, "node"), &job, err);
+    code = member_integer(job, "code");
+    if (rc == ERR_NONE && code != ERR_NONE)
+        rc = err_set(err, code > 0 && code < ERR_CODES ? (int)code : ERR_IO, "%s",
+                     member_string(job, "error"));
+    *result = rc == ERR_NONE ? json_incref(json_object_get(job, "result")) : NULL;
+    json_decref(job);
+    json_decref(order);
     return rc;
 }
 

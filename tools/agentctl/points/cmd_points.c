@@ -5,11 +5,10 @@
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/points/points.h"
 
-#define BUSY_MS 30000    /* the wait for another job, such as the point of a push */
-#define SILENCE_MS 30000 /* after which the job's node counts as lost */
-#define READY_S 120      /* the default of --timeout for the start afterwards */
+#define READY_S 120 /* the default of --timeout for the start afterwards */
 #define TIME_WORDS_MAX 128
 
 struct call {
@@ -18,98 +17,6 @@ struct call {
     char *const *words; /* after the app */
     const char *self;   /* the agent's node */
 };
-
-/* ---- a job ---- */
-
-static bool has_job_elsewhere(const struct context *context, const char *app, const char *own)
-{
-    json_t *states, *state;
-    bool found = false;
-    const char *node;
-    struct err ignored; /* the start fails likewise */
-
-    (void)points_ask(context, "state", app, json_object(), &states, &ignored);
-    json_object_foreach(states, node, state)
-    {
-        found = found || (strcmp(node, own) != 0 && !member_is(state, "job", ""));
-    }
-    json_decref(states);
-    return found;
-}
-
-static int start_job(const struct context *context, const char *app, json_t *order, json_t **job,
-                     struct err *err)
-{
-    mono_t end = mono_add(os_clock_now(), BUSY_MS);
-    const char *node = member_string(order, "node");
-
-    for (;; os_clock_sleep(POINTS_POLL_MS)) {
-        bool is_late = mono_reached(os_clock_now(), end);
-        json_t *answers;
-        int rc;
-
-        if (!is_late && has_job_elsewhere(context, app, node))
-            continue;
-        rc = points_ask(context, "start", app, json_incref(order), &answers, err);
-        *job = json_incref(json_object_get(answers, node));
-        json_decref(answers);
-        if (rc != ERR_BUSY || is_late)
-            return rc;
-    }
-}
-
-static int follow_job(const struct context *context, const char *app, const char *node,
-                      json_t **job, struct err *err)
-{
-    mono_t heard = os_clock_now();
-
-    for (size_t printed = 0;; os_clock_sleep(POINTS_POLL_MS)) {
-        json_t *answers,
-            *request = json_pack("{s:s, s:s}", "node", node, "id", member_string(*job, "id"));
-        int rc = points_ask(context, "progress", app, request, &answers, err);
-        const char *output;
-
-        if (rc == ERR_NONE) {
-            heard = os_clock_now();
-            json_decref(*job);
-            *job = json_incref(json_object_get(answers, node));
-        }
-        json_decref(answers);
-        output = member_string(*job, "output");
-        if (strlen(output) > printed && !context->quiet)
-            fputs(output + printed, context->json ? stderr : stdout);
-        fflush(stdout);
-        printed = strlen(output);
-        if (member_true(*job, "done"))
-            return ERR_NONE;
-        if (rc == ERR_NOTFOUND || mono_diff(os_clock_now(), heard) > SILENCE_MS)
-            return err_wrap(err,
-                            "the result is unknown. %s finishes or undoes the work by itself, and "
-                            "it is safe to run this again. The cause",
-                            node);
-    }
-}
-
-/* Releases @order. The caller releases *@result, which is NULL after a failure. */
-static int run_job(const struct context *context, const char *app, json_t *order, json_t **result,
-                   struct err *err)
-{
-    json_t *job = NULL;
-    int rc = order != NULL ? start_job(context, app, order, &job, err)
-                           : err_set(err, ERR_USAGE, "the arguments must be UTF-8");
-    long long code;
-
-    if (rc == ERR_NONE)
-        rc = follow_job(context, app, member_string(order, "node"), &job, err);
-    code = member_integer(job, "code");
-    if (rc == ERR_NONE && code != ERR_NONE)
-        rc = err_set(err, code > 0 && code < ERR_CODES ? (int)code : ERR_IO, "%s",
-                     member_string(job, "error"));
-    *result = rc == ERR_NONE ? json_incref(json_object_get(job, "result")) : NULL;
-    json_decref(job);
-    json_decref(order);
-    return rc;
-}
 
 /* ---- restore ---- */
 
@@ -151,10 +58,20 @@ static int check_files_are_present(const struct context *context, const char *ap
     return rc;
 }
 
+static enum wait_state check_app(struct wait *wait, struct err *err)
+{
+    const char *app = *(const char **)wait->subject;
+
+    if (is_ready(wait->context, app))
+        return WAIT_DONE;
+    return wait_pending(err, "the data is restored, but %s is not ready. See: agentctl logs %s",
+                        app, app);
+}
+
 static int await_app(const struct context *context, const char *app, const json_t *result)
 {
-    int64_t wait_s = context->timeout_given ? context->timeout_s : READY_S;
-    mono_t end = mono_add(os_clock_now(), wait_s * 1000);
+    struct wait wait = {context, &app, wait_deadline(wait_timeout_s(context, READY_S) * 1000LL),
+                        .interval_ms = POINTS_POLL_MS};
     struct err err;
 
     if (!member_is(result, "commit", ""))
@@ -165,13 +82,8 @@ static int await_app(const struct context *context, const char *app, const json_
         return fail(&err);
     if (!context->quiet)
         fprintf(stderr, "Waiting until %s is ready. Ctrl-C ends only the waiting\n", app);
-    while (!is_ready(context, app)) {
-        if (mono_reached(os_clock_now(), end))
-            return fail_with(ERR_TIMEOUT,
-                             "the data is restored, but %s is not ready. See: agentctl logs %s",
-                             app, app);
-        os_clock_sleep(POINTS_POLL_MS);
-    }
+    if (wait_until(&wait, check_app, &err) != ERR_NONE)
+        return fail(&err);
     if (!context->quiet)
         fprintf(stderr, "%s is ready\n", app);
     return 0;
@@ -217,10 +129,10 @@ static int fetch_snapshot(const struct call *call, const struct survey *survey, 
         return ERR_NONE;
     json_object_set_new(order, "point", json_string(point->id));
     if (!member_true(order, "dryRun"))
-        rc = run_job(call->context, call->app,
-                     json_pack("{s:s, s:s, s:s}", "type", "fetch", "point", point->id, "node",
-                               member_string(survey->offsite, "node")),
-                     &result, err);
+        rc = points_run_job(call->context, call->app,
+                            json_pack("{s:s, s:s, s:s}", "type", "fetch", "point", point->id,
+                                      "node", member_string(survey->offsite, "node")),
+                            &result, err);
     json_decref(result);
     return rc;
 }
@@ -320,7 +232,7 @@ static int run_restore(const struct call *call)
     if (rc == ERR_NONE)
         rc = prepare_order(call, target, order, &err);
     if (rc == ERR_NONE)
-        rc = run_job(context, target, json_incref(order), &result, &err);
+        rc = points_run_job(context, target, json_incref(order), &result, &err);
     json_decref(order);
     if (rc != ERR_NONE)
         return fail(&err);
@@ -343,7 +255,7 @@ static int run_create(const struct call *call)
     json_t *result, *order = json_pack("{s:s, s:s}", "type", "create", "node", call->self);
     struct err err;
 
-    if (run_job(call->context, call->app, order, &result, &err) != ERR_NONE)
+    if (points_run_job(call->context, call->app, order, &result, &err) != ERR_NONE)
         return fail(&err);
     if (call->context->json)
         print_member(call->context, "RestorePoint", "id", member_string(result, "id"));

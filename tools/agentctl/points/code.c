@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/desired/results.h"
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/points/job.h"
 
 #define QUERY_MAX 128
@@ -84,30 +84,44 @@ static bool is_applied_everywhere(const struct job *job, const json_t *before)
     return is_applied;
 }
 
+struct rollback {
+    const struct job *job;
+    const json_t *nodes;
+    const char *commit;
+};
+
+static enum wait_state check_rollback(struct wait *wait, struct err *err)
+{
+    const struct rollback *rollback = wait->subject;
+    const char *app = rollback->job->app;
+    enum wait_state state = WAIT_DONE;
+    const json_t *release;
+    char path[QUERY_MAX];
+    json_t *list;
+
+    snprintf(path, sizeof path, "/v1/releases?app=%s", app);
+    list = client_get(wait->context, path, NULL);
+    release = member_find(json_object_get(list, "items"), "commit", rollback->commit);
+    if (member_is(release, "result", "failed")) {
+        err_set(err, ERR_DEGRADED, "the rollback has failed: %s", member_string(release, "reason"));
+        state = WAIT_FAILED;
+    } else if (!member_is(release, "result", "ready") &&
+               !is_applied_everywhere(rollback->job, rollback->nodes)) {
+        state = wait_pending(err, "the rollback is not applied. See: agentctl releases %s", app);
+    }
+    json_decref(list);
+    return state;
+}
+
 /* The newer code must not start, because it might migrate the data again. */
 static int await_commit(const struct job *job, const json_t *journal, const char *commit,
                         struct err *err)
 {
-    mono_t end = mono_add(os_clock_now(), APPLY_MS);
-    char path[QUERY_MAX];
+    struct rollback rollback = {job, json_object_get(journal, "nodes"), commit};
+    struct wait wait = {job->context, &rollback, wait_deadline(APPLY_MS),
+                        .interval_ms = APPLY_POLL_MS};
 
-    snprintf(path, sizeof path, "/v1/releases?app=%s", job->app);
-    for (; !mono_reached(os_clock_now(), end); os_clock_sleep(APPLY_POLL_MS)) {
-        json_t *list = client_get(job->context, path, NULL);
-        const json_t *release = member_find(json_object_get(list, "items"), "commit", commit);
-        bool is_ready = member_is(release, "result", "ready");
-        int rc = ERR_NONE;
-
-        if (member_is(release, "result", "failed"))
-            rc = err_set(err, ERR_DEGRADED, "the rollback has failed: %s",
-                         member_string(release, "reason"));
-        json_decref(list);
-        if (rc != ERR_NONE || is_ready ||
-            is_applied_everywhere(job, json_object_get(journal, "nodes")))
-            return rc;
-    }
-    return err_set(err, ERR_TIMEOUT, "the rollback is not applied. See: agentctl releases %s",
-                   job->app);
+    return wait_until(&wait, check_rollback, err);
 }
 
 void code_withdraw_failed(const struct job *job, const json_t *journal)

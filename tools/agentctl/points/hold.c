@@ -1,7 +1,7 @@
 /* Keeps the app of a restore stopped on all nodes. */
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/points/job.h"
 
 #define STOP_MS 900000 /* a release step that has begun is not interrupted */
@@ -51,21 +51,32 @@ static int ask_to_hold(const struct job *job, const char *node, json_t **states,
         err);
 }
 
+struct stop {
+    const struct job *job;
+    const char *node;
+};
+
+static enum wait_state check_stop(struct wait *wait, struct err *err)
+{
+    const struct stop *stop = wait->subject;
+    json_t *states;
+    int rc = ask_to_hold(stop->job, stop->node, &states, err);
+    bool has_stopped = member_true(json_object_get(states, stop->node), "stopped");
+
+    json_decref(states);
+    if (rc != ERR_NONE)
+        return WAIT_FAILED;
+    return has_stopped ? WAIT_DONE
+                       : wait_pending(err, "%s does not stop on %s. See: agentctl status",
+                                      stop->job->app, stop->node);
+}
+
 static int await_stop(const struct job *job, const char *node, struct err *err)
 {
-    mono_t end = mono_add(os_clock_now(), STOP_MS);
+    struct stop stop = {job, node};
+    struct wait wait = {job->context, &stop, wait_deadline(STOP_MS), .interval_ms = POINTS_POLL_MS};
 
-    for (; !mono_reached(os_clock_now(), end); os_clock_sleep(POINTS_POLL_MS)) {
-        json_t *states;
-        int rc = ask_to_hold(job, node, &states, err);
-        bool has_stopped = member_true(json_object_get(states, node), "stopped");
-
-        json_decref(states);
-        if (rc != ERR_NONE || has_stopped)
-            return rc;
-    }
-    return err_set(err, ERR_TIMEOUT, "%s does not stop on %s. See: agentctl status", job->app,
-                   node);
+    return wait_until(&wait, check_stop, err);
 }
 
 int hold_begin(const struct job *job, json_t **states, struct err *err)

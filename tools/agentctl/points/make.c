@@ -10,6 +10,7 @@
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/stored_points.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/points/job.h"
 #include "tools/agentctl/shell/one_off.h"
 
@@ -150,21 +151,33 @@ static bool has_files_to_copy(const struct part *part)
     return part_is_folder(part) && !part_is_empty(part) && part->item.backup != LISTING_BACKUP_NONE;
 }
 
+static enum wait_state check_claims(struct wait *wait, struct err *err)
+{
+    struct survey *survey = wait->subject;
+
+    if (wait->checks > 0 && survey_read_data(wait->context, survey, err) != ERR_NONE)
+        return WAIT_FAILED;
+    for (size_t i = 0; i < survey->timeline.part_count; i++) {
+        const struct part *part = &survey->timeline.parts[i];
+
+        if (has_files_to_copy(part) && !part->item.claim.exists)
+            return WAIT_PENDING;
+    }
+    return WAIT_DONE;
+}
+
 /* Only a user's request stops a workload for its copy, or fails without one. */
 static int copy_folders(struct job *job, bool is_requested, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;
-    mono_t end = mono_add(os_clock_now(), CLAIM_MS);
+    struct wait wait = {job->context, &job->survey, wait_deadline(CLAIM_MS),
+                        .interval_ms = 5 * POINTS_POLL_MS};
 
+    if (wait_until(&wait, check_claims, err) != ERR_NONE)
+        return err->code;
     for (size_t i = 0; i < timeline->part_count; i++) {
         const struct part *part = &timeline->parts[i];
 
-        while (has_files_to_copy(part) && !part->item.claim.exists &&
-               !mono_reached(os_clock_now(), end)) {
-            os_clock_sleep((int64_t)5 * POINTS_POLL_MS);
-            if (survey_read_data(job->context, &job->survey, err) != ERR_NONE)
-                return err->code;
-        }
         if (!has_files_to_copy(part) ||
             (!is_requested && part->item.backup != LISTING_BACKUP_FILES))
             continue;

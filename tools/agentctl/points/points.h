@@ -42,6 +42,11 @@ int survey_read_spans(const struct context *context, struct part *part, struct e
 int points_ask(const struct context *context, const char *verb, const char *app, json_t *request,
                json_t **answers, struct err *err);
 
+/* Has the agent on the order's "node" run a job, and prints what the job says. Releases @order. The
+ * caller releases *@result, which is NULL after a failure. */
+int points_run_job(const struct context *context, const char *app, json_t *order, json_t **result,
+                   struct err *err);
+
 /* Runs a verb of the script of the server of @part, and keeps its messages from the user. Any
  * *@status but 0 is an error too, with the command's last words. It is -1 if it is unknown. */
 struct db_script;

@@ -2,29 +2,31 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/sys/os_clock.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/points/job.h"
 
 #define DOES_NOT_LOAD 65 /* a status of the script's verb "try" */
 #define PUSH_POLL_MS 1000
 #define PUSH_WAIT_MS 600000
 
+static enum wait_state check_push(struct wait *wait, struct err *err)
+{
+    json_t *releases = client_get(wait->context, wait->subject, err);
+    bool is_pushing = timeline_has_open_push(json_object_get(releases, "items"));
+
+    json_decref(releases);
+    return is_pushing ? WAIT_PENDING : WAIT_DONE;
+}
+
 /* The test would slow down the release step and the start, for which clients may wait. */
 static void await_push(const struct job *job)
 {
-    mono_t end = mono_add(os_clock_now(), PUSH_WAIT_MS);
     char path[sizeof "/v1/releases?app=" + NODE_NAME_MAX];
-    bool is_pushing = true;
+    struct wait wait = {job->context, path, wait_deadline(PUSH_WAIT_MS), PUSH_POLL_MS,
+                        .pauses_first = true};
 
     snprintf(path, sizeof path, "/v1/releases?app=%.63s", job->app);
-    while (is_pushing && !mono_reached(os_clock_now(), end)) {
-        json_t *releases;
-
-        os_clock_sleep(PUSH_POLL_MS);
-        releases = client_get(job->context, path, NULL);
-        is_pushing = timeline_has_open_push(json_object_get(releases, "items"));
-        json_decref(releases);
-    }
+    (void)wait_until(&wait, check_push, NULL);
 }
 
 /* The status follows the server's own dump, and so also learns when the database is corrected. */

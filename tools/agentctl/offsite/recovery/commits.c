@@ -4,6 +4,7 @@
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/offsite/recovery/recovery.h"
 
 #define TRAILER "Recovered-From: "
@@ -76,22 +77,25 @@ static int advance(const struct recovery *recovery, char head[COMMIT_TEXT], cons
     return rc;
 }
 
+static enum wait_state check_verdict(struct wait *wait, struct err *err)
+{
+    const char *commit = *(const char **)wait->subject;
+    json_t *record = verdict_fetch(wait->context, NULL, commit, err);
+    enum verdict verdict = verdict_read(record);
+
+    json_decref(record);
+    if (verdict != VERDICT_PENDING)
+        return WAIT_DONE;
+    return wait_pending(err, "the commit %.10s has no verdict yet: see agentctl status", commit);
+}
+
 /* Apps are judged one by one only after a commit has passed, and only if few arrive at once. */
 static int await_verdict(const struct recovery *recovery, const char *commit, struct err *err)
 {
-    mono_t end = mono_add(os_clock_now(), (int64_t)VERDICT_WAIT_S * 1000);
+    struct wait wait = {recovery->context, &commit, wait_deadline(VERDICT_WAIT_S * 1000LL),
+                        .interval_ms = VERDICT_POLL_MS};
 
-    while (!mono_reached(os_clock_now(), end)) {
-        json_t *record = verdict_fetch(recovery->context, NULL, commit, err);
-        enum verdict verdict = verdict_read(record);
-
-        json_decref(record);
-        if (verdict != VERDICT_PENDING)
-            return ERR_NONE;
-        os_clock_sleep(VERDICT_POLL_MS);
-    }
-    return err_set(err, ERR_TIMEOUT, "the commit %.10s has no verdict yet: see agentctl status",
-                   commit);
+    return wait_until(&wait, check_verdict, err);
 }
 
 /* Each app is a group of its own, so its failure takes no other app along. */

@@ -5,6 +5,7 @@
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/offsite/recovery/recovery.h"
 
 #define CLAIM_MS 60000     /* for all members to store a claim */
@@ -17,6 +18,7 @@ struct filling {
     json_t *parts;    /* the set of the apps, and cluster.yaml, which has the backups' settings */
     json_t *failures; /* by a folder's name: why this attempt has given it up */
     json_t *shown;    /* by app: the state that was printed last */
+    mono_t moved_at;  /* when something was last under way */
     mono_t ends_at;
 
     /* These are of one round. */
@@ -31,24 +33,29 @@ struct filling {
 
 /* ---- claims ---- */
 
+static enum wait_state check_claim(struct wait *wait, struct err *err)
+{
+    const json_t *folder = *(const json_t **)wait->subject;
+    json_t *answer = NULL;
+    bool is_stored;
+
+    if (client_request(wait->context, "POST", "/v1/offsite/claims", folder, &answer, NULL, err) !=
+        ERR_NONE)
+        return WAIT_FAILED;
+    is_stored = member_true(answer, "stored");
+    json_decref(answer);
+    return is_stored
+               ? WAIT_DONE
+               : wait_pending(err, "not every Pi has stored that %s has data: see agentctl status",
+                              member_string(folder, "name"));
+}
+
 static int claim_folder(const struct recovery *recovery, const json_t *folder, struct err *err)
 {
-    mono_t end = mono_add(os_clock_now(), CLAIM_MS);
+    struct wait wait = {recovery->context, &folder, wait_deadline(CLAIM_MS),
+                        .interval_ms = RECOVERY_POLL_MS};
 
-    while (!mono_reached(os_clock_now(), end)) {
-        json_t *answer = NULL;
-        int rc = client_request(recovery->context, "POST", "/v1/offsite/claims", folder, &answer,
-                                NULL, err);
-        bool is_stored = member_true(answer, "stored");
-
-        json_decref(answer);
-        if (rc != ERR_NONE || is_stored)
-            return rc;
-        os_clock_sleep(RECOVERY_POLL_MS);
-    }
-    return err_set(err, ERR_TIMEOUT,
-                   "not every Pi has stored that %s has data: see agentctl status",
-                   member_string(folder, "name"));
+    return wait_until(&wait, check_claim, err);
 }
 
 int recovery_claim_folders(const struct recovery *recovery, struct err *err)
@@ -278,25 +285,31 @@ static int retry_failed(struct filling *f, struct err *err)
     return rc == ERR_NONE ? store_plan(f->recovery, err) : rc;
 }
 
+static enum wait_state check_round(struct wait *wait, struct err *err)
+{
+    struct filling *f = wait->subject;
+    int rc = run_round(f, err);
+    bool may_retry = f->has_failed && member_true(f->recovery->plan, "retries");
+    mono_t rests_at;
+
+    if (rc == ERR_NONE && may_retry && !f->is_moving)
+        rc = retry_failed(f, err);
+    if (rc != ERR_NONE)
+        return WAIT_FAILED;
+    if (f->is_moving)
+        f->moved_at = os_clock_now();
+    else if (!f->is_open && f->missing == 0)
+        return WAIT_DONE;
+    rests_at = mono_add(f->moved_at, f->is_starting ? START_MS : DATA_SETTLE_MS);
+    return mono_reached(os_clock_now(), mono_min(rests_at, f->ends_at)) ? WAIT_DONE : WAIT_PENDING;
+}
+
 static int run_rounds(struct filling *f, struct err *err)
 {
-    mono_t moved_at = os_clock_now(), rests_at;
+    struct wait wait = {NULL, f, MONO_NEVER, .interval_ms = RECOVERY_POLL_MS};
 
-    for (;;) {
-        int rc = run_round(f, err);
-        bool may_retry = f->has_failed && member_true(f->recovery->plan, "retries");
-
-        if (rc == ERR_NONE && may_retry && !f->is_moving)
-            rc = retry_failed(f, err);
-        if (rc != ERR_NONE || (!f->is_moving && !f->is_open && f->missing == 0))
-            return rc;
-        if (f->is_moving)
-            moved_at = os_clock_now();
-        rests_at = mono_add(moved_at, f->is_starting ? START_MS : DATA_SETTLE_MS);
-        if (mono_reached(os_clock_now(), mono_min(rests_at, f->ends_at)))
-            return ERR_NONE;
-        os_clock_sleep(RECOVERY_POLL_MS);
-    }
+    f->moved_at = os_clock_now();
+    return wait_until(&wait, check_round, err);
 }
 
 static int report_apps(const struct filling *f, struct err *err)
