@@ -23,7 +23,7 @@ covey_layer(agentctl SOURCES ${embedded}
           agentctl/inspect agentctl/k3s agentctl/lib agentctl/manage agentctl/manifest agentctl/offsite agentctl/shell
           agentctl/apps/change agentctl/branch agentctl/upgrade
           agentctl/lib/wait agentctl/offsite/recovery agentctl/page agentctl/points
-  LINKS covey_commit covey_listing covey_offsite covey_mdns covey_git covey_process covey_net covey_join covey_keys
+  LINKS covey_commit covey_listing covey_restore covey_offsite covey_mdns covey_git covey_process covey_net covey_join covey_keys
         covey_persist covey_copy covey_k3s_install covey_logs PkgConfig::JANSSON PkgConfig::YAML PkgConfig::SQLITE3)
 add_executable(agentctl agentctl/main.c)
 target_link_libraries(agentctl PRIVATE covey_agentctl)

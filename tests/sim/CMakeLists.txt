@@ -56,6 +56,11 @@ add_executable(sim_offsite sim_offsite.c)
 target_link_libraries(sim_offsite PRIVATE covey_agentctl)
 covey_simulation(offsite 4 20 sim_offsite)
 
+add_executable(sim_restore sim_restore.c)
+target_link_libraries(sim_restore PRIVATE covey_restore)
+add_test(NAME sim.restore-steps COMMAND sim_restore)
+set_tests_properties(sim.restore-steps PROPERTIES LABELS sim TIMEOUT 300)
+
 # Whole nodes.
 add_executable(covey-sim covey_sim.c scenario_table.c scenarios.c faults.c cluster.c cluster_agent.c
   cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c scenarios_pushes.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c cluster_store.c cluster_data.c scenarios_data.c

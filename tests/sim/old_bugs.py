@@ -65,6 +65,25 @@ BUGS = {
         "!copy_is_last_round(request) || is_stopped",
         "true",
     ),
+    "restore-goes-back-past-replaced-files": Bug(
+        "sim.restore-steps",
+        "agent/data/restore/machine.c",
+        "journal->forward || outcome == RESTORE_REPLACED",
+        "journal->forward",
+    ),
+    "failed-load-is-not-put-back": Bug(
+        "sim.restore-steps",
+        "agent/data/restore/machine.c",
+        "step == RESTORE_LOAD && outcome == RESTORE_REFUSED",
+        "step == RESTORE_LOAD",
+    ),
+    "restore-replaces-before-the-other-pi-stores": Bug(
+        "sim.restore-steps",
+        "agent/data/restore/machine.c",
+        "if (step == RESTORE_FETCH)",
+        "if (step == RESTORE_SHARE) restore->is_kept = true, go_forward(restore); "
+        "else if (step == RESTORE_FETCH)",
+    ),
     "late-dependency-leaves-no-time": Bug(
         "sim.links-late-return",
         "agent/core/work/trial/trial.c",

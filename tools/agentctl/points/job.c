@@ -157,14 +157,14 @@ static int run_type(struct job *job, struct err *err)
     int rc;
 
     if (strcmp(type, "resume") == 0)
-        return restore_resume(job, err);
+        return restore_job_resume(job, err);
     rc = job_clear(err);
     if (rc == ERR_NONE)
         rc = job_refresh(job, err);
     if (rc != ERR_NONE)
         return rc;
     if (strcmp(type, "restore") == 0)
-        return restore_begin(job, err);
+        return restore_job_begin(job, err);
     rc = strcmp(type, "fetch") == 0 ? make_from_snapshot(job, err) : make_point(job, err);
     (void)job_clear(NULL); /* else the next job does */
     return rc;

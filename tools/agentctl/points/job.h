@@ -56,10 +56,10 @@ int make_copy(const struct job *job, const struct part *part, struct err *err); 
 int make_label_copy(const struct job *job, const struct listing_entry *copy, const char *label,
                     struct err *err);
 /* These store POINTS_NEW on this node, change the label of its copies in the survey, and store it
- * on another node too, if there is one. */
+ * on another node too. The last says why a node cannot; ERR_UNREACHABLE: no other one is on. */
 int make_store(const struct job *job, const json_t *label, struct err *err);
 int make_relabel(const struct job *job, const json_t *label, struct err *err);
-void make_store_elsewhere(const struct job *job, const json_t *label);
+int make_store_elsewhere(const struct job *job, const json_t *label);
 
 /* ---- verify.c ---- */
 
@@ -84,8 +84,25 @@ void hold_end(const struct job *job);
 
 /* ---- restore.c ---- */
 
-int restore_begin(struct job *job, struct err *err);
-int restore_resume(struct job *job, struct err *err);
+int restore_job_begin(struct job *job, struct err *err);
+int restore_job_resume(struct job *job, struct err *err);
+
+/* The part @name, and the database @index of @journal. NULL: @err. */
+const struct part *restore_find_part(const struct job *job, const char *name, struct err *err);
+const struct part *restore_find_database(const struct job *job, const json_t *journal, size_t index,
+                                         struct err *err);
+
+/* ---- keep.c: the point that undoes a restore ---- */
+
+/* Stores the present state of the parts of @journal on this node, and adds the label to it. */
+int keep_present(struct job *job, json_t *journal, struct err *err);
+/* Stores that point on another node too. It is no error that none is on. */
+int keep_share(const struct job *job, const json_t *label, struct err *err);
+/* Notes in its label that the restore has taken effect, and which folders were set aside. */
+int keep_complete(struct job *job, const json_t *journal, struct err *err);
+/* The first folder of @item that was set aside after keep_present had noted @folder; or NULL. */
+const struct listing_entry *keep_find_aside(const struct listing_item *item, const json_t *folder);
+void keep_say_how_to_undo(const struct job *job, const json_t *label);
 
 /* ---- code.c: each may be repeated ---- */
 

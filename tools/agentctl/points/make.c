@@ -103,24 +103,25 @@ int make_store(const struct job *job, const json_t *label, struct err *err)
 }
 
 /* A node with release 0.5 does not answer, and could not list the point. */
-void make_store_elsewhere(const struct job *job, const json_t *label)
+int make_store_elsewhere(const struct job *job, const json_t *label)
 {
     json_t *states, *state;
-    bool is_stored = false;
+    int rc = ERR_UNREACHABLE;
     const char *node;
     struct err err;
 
     (void)points_ask(job->context, "state", job->app, json_object(), &states, &err);
     json_object_foreach(states, node, state)
     {
-        if (is_stored || strcmp(node, job->node) == 0)
+        if (rc == ERR_NONE || strcmp(node, job->node) == 0)
             continue;
-        is_stored = store_on(job, node, label, &err) == ERR_NONE;
-        if (!is_stored)
+        rc = store_on(job, node, label, &err) == ERR_NONE ? ERR_NONE : ERR_IO;
+        if (rc != ERR_NONE)
             job_say("%s cannot store the point %s too: %s", node, member_string(label, "id"),
                     err.text);
     }
     json_decref(states);
+    return rc;
 }
 
 /* ---- the parts ---- */
@@ -343,7 +344,7 @@ int make_point(struct job *job, struct err *err)
     if (rc == ERR_NONE)
         rc = make_store(job, label, err);
     if (rc == ERR_NONE) /* later, it would slow down the step, for which clients may wait */
-        make_store_elsewhere(job, label);
+        (void)make_store_elsewhere(job, label);
     if (rc == ERR_NONE && is_push)
         rc = note_step(job, label, err);
     if (rc == ERR_NONE) {
