@@ -102,7 +102,7 @@ enum effect_type {
     EFFECT_SERVICES,      /* services: keep them for an agent that starts anew in this boot */
     EFFECT_POOL,          /* pool: make it durable, without names that are not in it any more */
     EFFECT_CLAIMS,        /* claims: make the data claims durable, then NODE_CLAIMS */
-    EFFECT_FOLDER,        /* folder: make a data folder and set its identity, then NODE_FOLDER */
+    EFFECT_FOLDER,        /* folder: change what is stored about a data folder, then NODE_FOLDER */
     EFFECT_PAIR_MARK,     /* pair_mark: make it durable, then NODE_PAIR_STORED */
     EFFECT_HOOK,          /* hook: run a pair's hook beside its process, then NODE_PAIR_HOOK */
     EFFECT_KEEP_PEER,     /* peer: remember an admitted node in the store */
@@ -269,8 +269,16 @@ struct effect_claims {
     struct node_event_claims result;
 };
 
+enum folder_change {
+    FOLDER_IDENTIFY,    /* make it if need be, and give it the id */
+    FOLDER_ALLOW_EMPTY, /* its program has emptied it, so that is no loss, now or later */
+    FOLDER_MARK_SOLE,
+    FOLDER_UNMARK_SOLE,
+};
+
 struct effect_folder {
     char instance[DATA_INSTANCE_MAX];
+    enum folder_change change;
     uint64_t id;
     uint64_t previous; /* nothing is done if the folder has another id by now */
 };

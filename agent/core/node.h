@@ -241,6 +241,7 @@ bool node_is_folder_busy(const struct node *node, const char *instance);
 /* Whether this node is not drained, and has all that @workload and those on its folder need. */
 bool node_can_inherit(const struct node *node, const struct desired_workload *workload);
 bool node_failover_is_due(const struct node *node, const char *instance);
+bool node_may_be_replaced(const struct node *node, const char *instance); /* data/replaced.h */
 int64_t node_extend_backup(const struct node *node, const char *instance, int64_t newest);
 
 /* What this node reports about its copy of the pair @workload; all zero if it has none. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/replaced.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/flock/obstacles.h"
 #include "agent/core/node_parts.h"
@@ -288,6 +289,11 @@ bool node_can_inherit(const struct node *node, const struct desired_workload *wo
 {
     return !flock_self(&node->flock)->facts.draining && node->data.caught_up &&
            takeover_can_run_here(&node->work, workload);
+}
+
+bool node_may_be_replaced(const struct node *node, const char *instance)
+{
+    return replaced_is_possible(&node->data, data_find(&node->data, instance));
 }
 
 bool node_failover_is_due(const struct node *node, const char *instance)

@@ -15,7 +15,9 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
+#define NEW "\n"
 #define USED " used\n"
+#define IDLE " idle\n" /* no longer, or release 0.6 could not read the id */
 #define ID_DIGITS (DATA_FOLDER_TEXT - 1)
 #define SECONDS_TEXT 24
 #define DEPTH_MAX 16 /* a folder with deeper directories counts as having files */
@@ -30,29 +32,36 @@ int os_folders_write_file(const char *path, const void *bytes, size_t size, stru
 
 /* ---- identities ---- */
 
-static uint64_t read_id(const char *path, bool *used)
+/* Sets @state, unless it is NULL, to what follows the id. */
+static uint64_t read_id(const char *path, char state[sizeof USED])
 {
-    char text[ID_DIGITS + sizeof USED];
+    char text[ID_DIGITS + sizeof USED] = "";
+    bool is_read = os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) >= ID_DIGITS;
     node_id id;
 
-    *used = false;
-    if (os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) < ID_DIGITS)
-        return 0;
-    *used = strcmp(text + ID_DIGITS, USED) == 0;
+    if (state != NULL)
+        memcpy(state, is_read ? text + ID_DIGITS : (char[sizeof USED]){0}, sizeof USED);
     text[ID_DIGITS] = '\0';
-    return node_id_parse(text, &id) == ERR_NONE ? id.v : 0;
+    return is_read && node_id_parse(text, &id) == ERR_NONE ? id.v : 0;
 }
 
-static int write_id(const char *path, uint64_t id, bool used, struct err *err)
+static int write_id(const char *path, uint64_t id, const char *state, struct err *err)
 {
     char text[ID_DIGITS + sizeof USED];
 
-    snprintf(text, sizeof text, "%016" PRIx64 "%s", id, used ? USED : "\n");
+    snprintf(text, sizeof text, "%016" PRIx64 "%s", id, state);
     return os_folders_write_file(path, text, strlen(text), err);
 }
 
+static int remove_durably(const char *path, struct err *err)
+{
+    if (unlink(path) == 0)
+        return os_file_sync_parent(AT_FDCWD, path, err);
+    return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "remove %s", path);
+}
+
 struct paths {
-    char folder[PATH_MAX], id[PATH_MAX], replaced[PATH_MAX];
+    char folder[PATH_MAX], id[PATH_MAX], replaced[PATH_MAX], sole[PATH_MAX];
 };
 
 static int format_paths(struct paths *paths, const char *state_dir, const char *instance,
@@ -62,6 +71,8 @@ static int format_paths(struct paths *paths, const char *state_dir, const char *
 
     if (rc == ERR_NONE)
         rc = os_path_format(paths->replaced, err, "%s/data/replaced/%s", state_dir, instance);
+    if (rc == ERR_NONE)
+        rc = os_path_format(paths->sole, err, "%s/data/sole/%s", state_dir, instance);
     return rc == ERR_NONE ? os_path_format(paths->id, err, "%s/data/ids/%s", state_dir, instance)
                           : rc;
 }
@@ -127,6 +138,7 @@ static struct debian read_system(int folder)
 void os_folders_read(const char *state_dir, const char *instance, struct data_folder *folder)
 {
     struct data_folder found = {0};
+    char state[sizeof USED];
     struct paths paths;
 
     snprintf(found.instance, sizeof found.instance, "%.*s", DATA_INSTANCE_MAX - 1, instance);
@@ -146,19 +158,23 @@ void os_folders_read(const char *state_dir, const char *instance, struct data_fo
             found.system = read_system(dirfd(dir));
             closedir(dir);
         }
-        found.id = read_id(paths.id, &found.was_used);
+        found.id = read_id(paths.id, state);
+        found.was_used = strcmp(state, USED) == 0;
+        found.is_sole = access(paths.sole, F_OK) == 0;
     }
     *folder = found; /* @instance may point into it */
 }
 
 void os_folders_scan(const char *state_dir, const char *instance, struct data_folder *folder)
 {
+    char state[sizeof USED];
     struct paths paths;
 
     os_folders_read(state_dir, instance, folder);
-    if (folder->id != 0 && folder->has_files && !folder->was_used &&
-        format_paths(&paths, state_dir, folder->instance, NULL) == ERR_NONE)
-        folder->was_used = write_id(paths.id, folder->id, true, NULL) == ERR_NONE;
+    if (folder->has_files && !folder->was_used &&
+        format_paths(&paths, state_dir, folder->instance, NULL) == ERR_NONE &&
+        read_id(paths.id, state) != 0 && strcmp(state, IDLE) != 0)
+        folder->was_used = write_id(paths.id, folder->id, USED, NULL) == ERR_NONE;
 }
 
 static bool is_listed(const struct data_folder *list, size_t count, const char *instance)
@@ -230,7 +246,28 @@ int os_folders_identify(const char *state_dir, const char *instance, uint64_t id
     if (rc != ERR_NONE || folder.id != previous)
         return rc;
     rc = make_folder(paths.folder, err);
-    return rc == ERR_NONE ? write_id(paths.id, id, folder.has_files, err) : rc;
+    return rc == ERR_NONE ? write_id(paths.id, id, folder.has_files ? USED : NEW, err) : rc;
+}
+
+int os_folders_allow_empty(const char *state_dir, const char *instance, uint64_t id,
+                           struct err *err)
+{
+    struct paths paths;
+    int rc = format_paths(&paths, state_dir, instance, err);
+
+    return rc == ERR_NONE && read_id(paths.id, NULL) == id ? write_id(paths.id, id, IDLE, err) : rc;
+}
+
+int os_folders_set_sole(const char *state_dir, const char *instance, uint64_t id, bool is_sole,
+                        struct err *err)
+{
+    struct paths paths;
+    int rc = format_paths(&paths, state_dir, instance, err);
+
+    if (rc != ERR_NONE || read_id(paths.id, NULL) != id)
+        return rc;
+    return is_sole ? os_folders_write_file(paths.sole, "", 0, err)
+                   : remove_durably(paths.sole, err);
 }
 
 /* Moves the folder to the first free name from the present time on. Its id goes there first, and
@@ -250,7 +287,7 @@ static int move_aside(const char *state_dir, const struct data_folder *folder, c
     if (rc == ERR_NONE)
         rc = os_path_format(id_path, err, "%s.id", to);
     if (rc == ERR_NONE)
-        rc = write_id(id_path, folder->id, folder->was_used, err);
+        rc = write_id(id_path, folder->id, folder->was_used ? USED : NEW, err);
     if (rc == ERR_NONE && record != NULL) {
         const char *name = strrchr(to, '/') + 1;
 
@@ -287,6 +324,8 @@ static int set_aside(const char *state_dir, const char *instance, const char *re
     struct stat info;
     int rc = format_paths(&paths, state_dir, instance, err);
 
+    if (rc == ERR_NONE)
+        rc = remove_durably(paths.sole, err);
     if (rc != ERR_NONE)
         return rc;
     os_folders_read(state_dir, instance, &folder);
@@ -329,11 +368,10 @@ int64_t os_folders_last_aside(const char *state_dir, const char *instance)
 uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const char *name)
 {
     char path[PATH_MAX];
-    bool used;
 
     return os_path_format(path, NULL, "%s/data/aside/%s/%s.id", state_dir, instance, name) ==
                    ERR_NONE
-               ? read_id(path, &used)
+               ? read_id(path, NULL)
                : 0;
 }
 
@@ -341,7 +379,7 @@ uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const 
 static int put_in_place(const struct paths *paths, const char *staged, uint64_t id, struct err *err)
 {
     /* The id comes first: a folder with files and no id would pass for the claimed one. */
-    int rc = write_id(paths->id, id, false, err);
+    int rc = write_id(paths->id, id, NEW, err);
 
     if (rc != ERR_NONE)
         return rc;
@@ -351,19 +389,12 @@ static int put_in_place(const struct paths *paths, const char *staged, uint64_t 
     return rc == ERR_NONE ? move_folder(staged, paths->folder, err) : rc;
 }
 
-static int forget_replaced(const struct paths *paths, struct err *err)
-{
-    if (unlink(paths->replaced) == 0)
-        return os_file_sync_parent(AT_FDCWD, paths->replaced, err);
-    return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "remove %s", paths->replaced);
-}
-
 int os_folders_install(const char *state_dir, const char *instance, const char *staged, uint64_t id,
                        struct err *err)
 {
     /* A pair's copy loses its mark, without which it must not come back. */
     bool may_come_back = os_marks_load(state_dir, instance).role == PAIR_ROLE_NONE;
-    bool keeps_id, used;
+    bool keeps_id;
     struct paths paths;
     struct stat info;
     int rc = format_paths(&paths, state_dir, instance, err);
@@ -371,18 +402,18 @@ int os_folders_install(const char *state_dir, const char *instance, const char *
     if (rc == ERR_NONE && staged != NULL && (os_stat(staged, &info) != 0 || !S_ISDIR(info.st_mode)))
         return err_set(err, ERR_NOTFOUND, "%s is not a directory", staged);
     if (rc == ERR_NONE)
-        rc = forget_replaced(&paths, err);
+        rc = remove_durably(paths.replaced, err);
     if (rc != ERR_NONE)
         return rc;
     /* The folder itself is chosen: only its identity changes. */
     if (staged != NULL && strcmp(staged, paths.folder) == 0)
-        return write_id(paths.id, id, false, err);
-    keeps_id = read_id(paths.id, &used) == id;
+        return write_id(paths.id, id, NEW, err);
+    keeps_id = read_id(paths.id, NULL) == id;
     rc = set_aside(state_dir, instance, may_come_back ? paths.replaced : NULL, err);
     if (rc == ERR_NONE)
         rc = put_in_place(&paths, staged, id, err);
     /* A folder with another id takes effect only when the claim names that. */
-    return rc == ERR_NONE && keeps_id ? forget_replaced(&paths, err) : rc;
+    return rc == ERR_NONE && keeps_id ? remove_durably(paths.replaced, err) : rc;
 }
 
 int os_folders_undo_install(const char *state_dir, const char *instance, uint64_t claimed,
@@ -404,13 +435,13 @@ int os_folders_undo_install(const char *state_dir, const char *instance, uint64_
     is_claimed_aside =
         os_folders_aside_id(state_dir, instance, name) == claimed && access(old, F_OK) == 0;
     if (has_claimed || !is_claimed_aside) {
-        (void)forget_replaced(&paths, NULL);
+        (void)remove_durably(paths.replaced, NULL);
         return ERR_NOTFOUND;
     }
     rc = os_folders_set_aside(state_dir, instance, err);
     if (rc == ERR_NONE)
         rc = put_in_place(&paths, old, claimed, err);
-    return rc == ERR_NONE ? forget_replaced(&paths, err) : rc;
+    return rc == ERR_NONE ? remove_durably(paths.replaced, err) : rc;
 }
 
 /* ---- claims ---- */

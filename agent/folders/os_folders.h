@@ -1,7 +1,9 @@
 /* The data folders on the disk. Every call blocks. Below the state directory:
  *
  *   instances/INSTANCE/             the folder, which is the program's $HOME
- *   data/ids/INSTANCE               its identity: the id, and " used" once it has had files
+ *   data/ids/INSTANCE               its identity: the id, and " used" once it has had files, or
+ *                                   " idle" once its program has emptied it
+ *   data/sole/INSTANCE              exists while no other node can take over from a copy
  *   data/aside/INSTANCE/SECONDS/    a folder that was set aside, with SECONDS.id beside it
  *   data/replaced/INSTANCE          the SECONDS of the folder that the last install set aside
  *   data/marks/INSTANCE             the role of a pair's copy (os_marks.h); it goes with the folder
@@ -30,6 +32,12 @@ void os_folders_list(const char *state_dir, struct data_folder **list, size_t *c
 /* Makes the folder if there is none, and gives it the identity @id, durably. Does nothing unless
  * its present id is @previous. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
 int os_folders_identify(const char *state_dir, const char *instance, uint64_t id, uint64_t previous,
+                        struct err *err);
+
+/* Both are durable, and do nothing unless the folder's id is @id. Errors: as above. */
+int os_folders_allow_empty(const char *state_dir, const char *instance, uint64_t id,
+                           struct err *err);
+int os_folders_set_sole(const char *state_dir, const char *instance, uint64_t id, bool is_sole,
                         struct err *err);
 
 /* Moves the folder to data/aside, durably. A folder without entries is removed instead, and a

@@ -23,7 +23,7 @@ static const char *state_dir(const struct folders *folders)
 static bool is_same_folder(const struct data_folder *a, const struct data_folder *b)
 {
     return a->id == b->id && a->exists == b->exists && a->has_files == b->has_files &&
-           a->is_empty == b->is_empty && a->was_used == b->was_used &&
+           a->is_empty == b->is_empty && a->was_used == b->was_used && a->is_sole == b->is_sole &&
            a->system.release == b->system.release && a->system.bits == b->system.bits &&
            a->aside_time == b->aside_time;
 }
@@ -328,6 +328,19 @@ struct change {
     struct err err;
 };
 
+static int store_identity(const char *dir, const struct effect_folder *what, struct err *err)
+{
+    switch (what->change) {
+    case FOLDER_IDENTIFY:
+        return os_folders_identify(dir, what->instance, what->id, what->previous, err);
+    case FOLDER_ALLOW_EMPTY:
+        return os_folders_allow_empty(dir, what->instance, what->previous, err);
+    default:
+        return os_folders_set_sole(dir, what->instance, what->previous,
+                                   what->change == FOLDER_MARK_SOLE, err);
+    }
+}
+
 static void run_change(void *value, struct store *store)
 {
     struct change *c = value;
@@ -336,7 +349,7 @@ static void run_change(void *value, struct store *store)
 
     (void)store;
     if (c->kind == CHANGE_IDENTIFY)
-        c->rc = os_folders_identify(dir, c->what.instance, c->what.id, c->what.previous, &c->err);
+        c->rc = store_identity(dir, &c->what, &c->err);
     else if (c->kind == CHANGE_INSTALL)
         c->rc = os_folders_install(dir, c->what.instance, c->staged, c->what.id, &c->err);
     else
@@ -421,11 +434,12 @@ void folders_note_exit(struct folders *folders, const char *process)
         effect_folder_name(w, process, instance);
     else if (w != NULL && !data_instance_valid(instance)) /* its release step */
         snprintf(instance, sizeof instance, "%s.0", w->name);
+    /* The loop must not wait for a card that hangs. */
     if (check_instance(folders, instance, NULL) != ERR_NONE ||
-        node_folder(folders->self->node, instance).has_files)
+        (node_folder(folders->self->node, instance).has_files && node_yields(folders->self->node)))
         return;
     os_folders_read(state_dir(folders), instance, &folder);
-    if (folder.has_files)
+    if (folder.has_files != node_folder(folders->self->node, instance).has_files)
         report_folder(folders, &folder);
 }
 
@@ -439,6 +453,7 @@ bool folders_allow_start(struct folders *folders, const struct effect_start *eff
         return true;
     effect_folder_name(effect->workload, effect->instance, instance);
     os_folders_read(state_dir(folders), instance, &seen.folder);
+    seen.folder.is_before_start = true;
     queue_submit(folders->queue, &seen);
     scan_soon(folders);
     if (effect->folder == 0 || data_folder_check(&seen.folder, effect->folder) == DATA_FLAG_NONE)

@@ -51,7 +51,8 @@ void folders_store_mark(struct folders *folders, const struct effect_pair_mark *
 /* The last check before EFFECT_START. False: the folder is not the instance's own; the node has
  * been notified that the start failed. */
 bool folders_allow_start(struct folders *folders, const struct effect_start *effect);
-/* Call before the node hears that @process has exited: reports the files that it has saved. */
+/* Call before the node hears that @process has exited: reports if it has saved a first file,
+ * or has removed the last one. */
 void folders_note_exit(struct folders *folders, const char *process);
 
 /* ---- steps of operations ---- */

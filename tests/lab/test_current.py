@@ -241,6 +241,20 @@ class Failover(CurrentTest):
         self.expect("notes", "/notes", "first")
         self.assertTrue(other.has_event("starts from its current copy"))
 
+        # The whole house loses power, and only the Pi with the old folder boots.
+        self.add("notes", "second")
+        card_lab.sync(other)
+        self.flock.power_off(other)
+        self.flock.power_on(home)
+        eventually(lambda: "may have taken it over" in home.headline(), home.headline)
+        self.assertEqual(self.running(home), [])
+        self.flock.must(home, "data", "promote", "notes", "--accept-loss")
+        self.expect("notes", "/notes", "first")
+        self.flock.power_on(other)
+        eventually(lambda: f"{other.name} has another one" in other.ctl("status").stdout,
+                   lambda: other.ctl("status").stdout)
+        self.assertEqual(self.home("notes"), home)
+
 
 if __name__ == "__main__":
     flock.main()

@@ -142,7 +142,7 @@ bool currents_is_outdated(const struct machine *m, size_t i)
 {
     const struct cluster *c = m->cluster;
 
-    for (size_t k = 0; c->stats.failovers > 0 && k < c->options.nodes; k++)
+    for (size_t k = 0; c->has_restored_current && k < c->options.nodes; k++)
         if (read_stored_epoch(&c->machines[k], i) > data_epoch(m->node, card_instance(i)))
             return true;
     return false;
@@ -187,7 +187,13 @@ void cluster_restore_current(struct cluster *c, size_t node)
                                    (json_int_t)claim->epoch, "sourceNode", m->data.machine.name,
                                    "source", COPY_CURRENT_AREA "/db.0", "folder", folder)))
         cluster_break(c, "the restore from the current copy was refused");
-    c->stats.failovers++; /* the other card may start on its old folder, as after one */
+    c->has_restored_current = true;
+}
+
+void cluster_promote_folder(struct cluster *c, size_t node)
+{
+    if (!data_request(&c->machines[node], json_pack("{s:s, s:s}", "verb", "promote", "name", "db")))
+        cluster_break(c, "data promote was refused");
 }
 
 int64_t cluster_behind_s(const struct cluster *c, size_t node)

@@ -41,7 +41,8 @@ static struct data_folder read_folder(const struct machine *m, size_t i)
                                .exists = folder->exists,
                                .has_files = folder->content != 0,
                                .is_empty = folder->exists && folder->content == 0,
-                               .was_used = folder->was_used};
+                               .was_used = folder->was_used,
+                               .is_sole = folder->is_sole};
 
     snprintf(seen.instance, sizeof seen.instance, "%s", instances[i]);
     return seen;
@@ -98,6 +99,16 @@ void card_effect(struct machine *m, const struct effect *effect)
     text_append(&m->card.unwritten, effect->claims.file, effect->claims.size);
 }
 
+static void change_folder(struct sim_folder *folder, const struct effect_folder *effect)
+{
+    if (effect->change == FOLDER_IDENTIFY && effect->id != 0)
+        *folder = (struct sim_folder){effect->id, folder->content, .exists = true};
+    else if (effect->change == FOLDER_ALLOW_EMPTY)
+        folder->was_used = false;
+    else if (effect->change != FOLDER_IDENTIFY)
+        folder->is_sole = effect->change == FOLDER_MARK_SOLE;
+}
+
 void card_task(struct machine *m, struct task *task)
 {
     size_t i = card_find(task->folder.instance);
@@ -118,8 +129,8 @@ void card_task(struct machine *m, struct task *task)
     if (i == SIM_FOLDERS)
         return;
     folder = &m->card.folders[i];
-    if (task->folder.id != 0 && !task->fails && folder->id == task->folder.previous)
-        *folder = (struct sim_folder){task->folder.id, folder->content, .exists = true};
+    if (!task->fails && folder->id == task->folder.previous)
+        change_folder(folder, &task->folder);
     card_scan_folder(m, i);
 }
 
@@ -202,6 +213,7 @@ bool card_allow_start(struct machine *m, const struct effect_start *start)
     if (i == SIM_FOLDERS)
         return true;
     seen.folder = read_folder(m, i);
+    seen.folder.is_before_start = true;
     agent_post(m, &seen);
     if (start->folder != 0 && data_folder_check(&seen.folder, start->folder) != DATA_FLAG_NONE) {
         failed.instance.instance = start->instance;
@@ -348,7 +360,8 @@ void cluster_delete_folder(struct cluster *c, size_t node, bool only_files)
     struct machine *m = &c->machines[node];
     struct sim_folder *folder = &m->card.folders[i];
 
-    if (!folder->was_used)
+    /* What vanishes under a running program counts as deleted by that program. */
+    if (!folder->was_used || (only_files && card_is_open(m, i)))
         return;
     world_trace(c, "pi%zu: the files of %s are deleted", node + 1, instances[i]);
     folder->content = 0;

@@ -142,7 +142,7 @@ struct posted { /* an event of the agent's own, waiting for its turn */
 struct sim_folder {
     uint64_t id;
     uint64_t content; /* changes with each write; 0: it has no files */
-    bool exists, was_used;
+    bool exists, was_used, is_sole;
 };
 
 struct sim_backup { /* the newest copy of an instance's folder on one card */
@@ -368,6 +368,7 @@ struct cluster {
     uint64_t contents[SIM_KEPT]; /* of each instance's own folder; 0: it has none yet */
     uint64_t restored[SIM_KEPT]; /* the content that the operator wants instead; or 0 */
     bool is_idle;                /* programs write only as they start */
+    bool has_restored_current;   /* by a command, of which the other node cannot know */
     bool blocks_rounds;          /* no current copy gets through */
     uint64_t claim_writes;
     struct {

@@ -35,6 +35,12 @@ BUGS = {
         "set->count == 3 && set->number > 1 && !shrinks",
         "false",
     ),
+    "replaced-pi-serves-its-old-folder": Bug(
+        "sim.copy-failover-rules",
+        "agent/core/data/describe.c",
+        "if (replaced_is_possible(data, claim))",
+        "if (replaced_is_possible(data, NULL))",
+    ),
     "returning-pi-is-passed-over": Bug(
         "sim.data-return",
         "agent/core/work/placement.c",

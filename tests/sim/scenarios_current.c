@@ -147,6 +147,43 @@ static void expect_no_failover(struct cluster *c, int owner, const char *when)
         cluster_break(c, "%s, there was a failover", when);
 }
 
+/* Begins and ends with db.0 on @node, and both nodes on. */
+static void play_lone_boots(struct cluster *c, size_t node)
+{
+    size_t other = 1 - node;
+
+    cluster_run(c, 2 * QUIET_MS);
+    cluster_power_cut(c, node, CLUSTER_NEVER);
+    expect_on(c, (int)other, 2 * DELAY_MS, "after a power cut");
+    cluster_power_cut(c, other, CLUSTER_NEVER);
+    cluster_start(c, node);
+    expect_on(c, -1, 5 * QUIET_MS, "while only the replaced node is on");
+    cluster_power_cut(c, node, CLUSTER_NEVER);
+    cluster_start(c, other);
+    expect_on(c, (int)other, QUIET_MS, "while only the node that took over is on");
+    cluster_start(c, node);
+    cluster_run(c, 3 * QUIET_MS);
+
+    cluster_power_cut(c, node, CLUSTER_NEVER);
+    cluster_run(c, 2 * QUIET_MS);
+    cluster_power_cut(c, other, 1000);
+    expect_on(c, (int)other, QUIET_MS, "after a reboot, long after the other node has died");
+    cluster_start(c, node);
+    cluster_run(c, 3 * QUIET_MS);
+
+    cluster_power_cut(c, node, CLUSTER_NEVER);
+    cluster_power_cut(c, other, 1000);
+    expect_on(c, -1, 3 * QUIET_MS, "after both have lost power, and one has returned");
+    if (is_sound(c))
+        cluster_promote_folder(c, other);
+    expect_on(c, (int)other, 10000, "after data promote");
+    cluster_start(c, node);
+    cluster_run(c, 3 * QUIET_MS);
+    cluster_drain(c, other, true);
+    expect_on(c, (int)node, QUIET_MS, "after a drain");
+    cluster_drain(c, other, false);
+}
+
 void play_failover_rules(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
@@ -176,6 +213,8 @@ void play_failover_rules(struct scenario_run *run)
     cluster_block_rounds(c, false);
     expect_no_failover(c, owner, "with an old copy");
 
+    play_lone_boots(c, node);
+    cluster_run(c, 2 * QUIET_MS);
     cluster_power_cut(c, 1 - node, 2 * QUIET_MS);
     expect_on(c, owner, QUIET_MS, "without the other node");
     cluster_set_idle(c, rng_below(rng, 2) == 0);

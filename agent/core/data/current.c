@@ -2,8 +2,6 @@
 
 #include <stdio.h>
 
-#define DETECTION_MAX_S 15 /* from a member's last frame until it counts as dead */
-
 /* ---- the records ---- */
 
 static void publish(struct data *data, const char *prefix, const char *instance,
@@ -67,7 +65,7 @@ static int64_t find_last_word(const struct data *data, const struct peer *owner)
         mono_is_zero(view.heard))
         return 0;
     /* In a large cluster, most news of a member comes through others. */
-    heard = mono_max(view.heard, mono_add(owner->since, INT64_C(-1000) * DETECTION_MAX_S));
+    heard = mono_max(view.heard, mono_add(owner->since, INT64_C(-1000) * CURRENT_DETECTION_MAX_S));
     return core->wall - mono_diff(core->now, heard) / 1000;
 }
 

@@ -9,6 +9,7 @@
 /* No workload starts by itself from a copy that may lack more. A small app's copy is at most 60 s
  * behind, and the rest is for the lease, which shows when the silent node has stopped it. */
 #define CURRENT_LOSS_MAX_S 75
+#define CURRENT_DETECTION_MAX_S 15 /* from a member's last frame until it counts as dead */
 
 struct current_copy {
     const struct peer *holder; /* NULL: no present node has one of the claim's epoch */

@@ -1,4 +1,5 @@
 /* The claims in memory and on the disk, and this node's folders. */
+#include "agent/core/data/replaced.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/data/data.h"
 
@@ -182,7 +183,12 @@ void data_assign(struct data *data, const struct data_claim *wanted)
         claim.node = peer->id;
         memcpy(claim.node_name, peer->head.name, sizeof claim.node_name);
         claim.epoch = next_epoch(known);
+        /* The owner's word must win over a takeover of which this node has not heard. */
+        if (replaced_is_possible(data, known))
+            claim.epoch = next_epoch(&claim);
         merge_claim(data, &claim);
+        if (peer->self && data_find_folder(data, claim.instance) != NULL)
+            data_find_folder(data, claim.instance)->is_assigned = true;
     } else if (node_id_none(wanted->node) && known != NULL && known->state != DATA_RELEASED) {
         data_release(data, known);
     } else if (name_valid(wanted->node_name) && data_find(data, wanted->instance) == NULL) {
@@ -241,7 +247,7 @@ void data_settle(struct data *data)
 
 /* ---- this node's folders ---- */
 
-static struct local_folder *find_folder(const struct data *data, const char *instance)
+struct local_folder *data_find_folder(const struct data *data, const char *instance)
 {
     for (size_t i = 0; i < data->folder_count; i++)
         if (strcmp(data->folders[i].seen.instance, instance) == 0)
@@ -252,7 +258,7 @@ static struct local_folder *find_folder(const struct data *data, const char *ins
 /* NULL: no memory. */
 static struct local_folder *add_folder(struct data *data, const char *instance)
 {
-    struct local_folder *folder = find_folder(data, instance);
+    struct local_folder *folder = data_find_folder(data, instance);
 
     if (folder != NULL)
         return folder;
@@ -270,7 +276,7 @@ static struct local_folder *add_folder(struct data *data, const char *instance)
 
 struct data_folder data_folder_of(const struct data *data, const char *instance)
 {
-    const struct local_folder *folder = find_folder(data, instance);
+    const struct local_folder *folder = data_find_folder(data, instance);
     struct data_folder none = {0};
 
     if (folder != NULL)
@@ -285,7 +291,8 @@ void data_folder_seen(struct data *data, const struct data_folder *seen)
 
     if (folder == NULL)
         return;
-    if (folder->seen.id != seen->id)
+    if (folder->seen.id != seen->id || folder->seen.is_sole != seen->is_sole ||
+        folder->seen.was_used != seen->was_used)
         folder->retry_at = MONO_ZERO;
     if (folder->seen.system.release != seen->system.release)
         data->changed = true; /* its dumps may belong on another node now */
@@ -352,30 +359,36 @@ void data_hold_all(struct data *data, bool on)
 
 int64_t data_held_until(const struct data *data, const char *instance)
 {
-    const struct local_folder *folder = find_folder(data, instance);
+    const struct local_folder *folder = data_find_folder(data, instance);
 
     return folder != NULL ? folder->held_until : 0;
 }
 
 bool data_is_held(const struct data *data, const char *instance)
 {
-    const struct local_folder *folder = find_folder(data, instance);
+    const struct local_folder *folder = data_find_folder(data, instance);
 
     return data->holds_all || (folder != NULL && folder->holds > 0) ||
            is_of_held_app(data, instance);
 }
 
-void data_identify(struct data *data, const char *instance, uint64_t id)
+void data_update_folder(struct data *data, struct local_folder *folder, enum folder_change change,
+                        uint64_t id)
 {
-    struct local_folder *folder = add_folder(data, instance);
     struct effect *effect;
 
     if (folder == NULL || folder->holds > 0 || !mono_is_zero(folder->retry_at))
         return;
     folder->retry_at = mono_add(data->core->now, DATA_RETRY_MS);
     effect = outbox_add(data->outbox, EFFECT_FOLDER);
-    effect->folder = (struct effect_folder){.id = id, .previous = folder->seen.id};
+    effect->folder =
+        (struct effect_folder){.change = change, .id = id, .previous = folder->seen.id};
     memcpy(effect->folder.instance, folder->seen.instance, sizeof effect->folder.instance);
+}
+
+void data_identify(struct data *data, const char *instance, uint64_t id)
+{
+    data_update_folder(data, add_folder(data, instance), FOLDER_IDENTIFY, id);
 }
 
 uint64_t data_random_id(const struct data *data)

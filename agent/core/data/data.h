@@ -16,6 +16,10 @@ struct local_folder {
     unsigned holds;     /* operations that keep the instance stopped */
     mono_t retry_at;    /* no EFFECT_FOLDER before this; zero: none is under way or has failed */
     int64_t held_until; /* Unix seconds: when the last hold ended; 0: there was none */
+    /* The rest is for replaced.h. */
+    mono_t sure_until;   /* no other node can have taken over before this */
+    mono_t leased_until; /* the end of its lease, if that was held without such a doubt */
+    bool is_assigned;    /* this node has claimed it anew, and has heard no other one since */
 };
 
 struct data {
@@ -89,12 +93,17 @@ bool data_is_held(const struct data *data, const char *instance);
 bool data_peer_holds_app(const struct data *data, const struct peer *peer, const char *app);
 /* Has the folder made and its identity set to @id. Call it again until the folder shows that. */
 void data_identify(struct data *data, const char *instance, uint64_t id);
+/* Asks for @change, unless one is under way or has just failed. @id is for FOLDER_IDENTIFY. */
+void data_update_folder(struct data *data, struct local_folder *folder, enum folder_change change,
+                        uint64_t id);
+struct local_folder *data_find_folder(const struct data *data, const char *instance); /* or NULL */
 uint64_t data_random_id(const struct data *data);
 
 /* ---- exchange.c: the records ---- */
 void data_receive(struct data *data); /* after the members or their records changed */
 void data_publish(struct data *data);
 void data_publish_copies(struct data *data, const struct value_copies *copies);
+bool data_peer_agrees(const struct data *data, const struct peer *peer); /* on all claims */
 /* A member that has not stored the claims that this node knows; NULL: all have. */
 const struct peer *data_find_lagging(const struct data *data);
 /* What @peer, which may be this node, reports about its folder of @claim's instance. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/data/current.h"
+#include "agent/core/data/replaced.h"
 #include "proto/base/text.h"
 
 #define MINUTE_S INT64_C(60)
@@ -165,6 +166,22 @@ static bool describe_proposal(const struct data *data, const struct data_claim *
     return true;
 }
 
+static void describe_doubt(const struct data *data, const struct data_claim *claim,
+                           struct problem *why)
+{
+    const struct peer *absent = find_absent_member(data, claim);
+
+    if (absent == NULL) {
+        problem_describe(why, "waits for the other nodes to report where its data is");
+        return;
+    }
+    problem_describe(why, "waits for %s, which may have taken it over and have newer data",
+                     absent->head.name);
+    advice_set(&why->next, "Switch it on. If it is off for good: {}");
+    advice_add_command(&why->next, "agentctl data promote %s --accept-loss",
+                       find_name(data, claim));
+}
+
 bool data_find_wait(const struct data *data, const struct data_claim *claim, struct problem *why)
 {
     const struct peer *peer = flock_find(data->flock, claim->node);
@@ -203,6 +220,10 @@ bool data_find_wait(const struct data *data, const struct data_claim *claim, str
             }
             return true;
         default:
+            if (replaced_is_possible(data, claim)) {
+                describe_doubt(data, claim, why);
+                return true;
+            }
             return claim->state != DATA_KEPT && describe_proposal(data, claim, why);
         }
     }

@@ -96,6 +96,14 @@ void data_receive(struct data *data)
     data->changed = data->unpublished = true;
 }
 
+bool data_peer_agrees(const struct data *data, const struct peer *peer)
+{
+    struct value_data summary;
+
+    return flock_present(peer) && read_summary(data, peer, &summary) &&
+           summary.known == data->known;
+}
+
 const struct peer *data_find_lagging(const struct data *data)
 {
     uint64_t members = digest_members(data);

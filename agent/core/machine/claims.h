@@ -26,10 +26,12 @@ struct data_folder {
     bool exists;          /* the directory does; the identity is stored elsewhere */
     bool has_files;       /* at any depth; directories, sockets and pipes do not count */
     bool is_empty;        /* it has no entry at all */
-    bool was_used;        /* it has had files under this identity */
+    bool was_used;        /* it has had files under this identity, and may not be empty */
+    bool is_sole;         /* no other node can take over from a copy of it (core/data/replaced.h) */
     struct debian system; /* by its DEBIAN_FILE */
     /* Only in the report of a change that has set a folder aside: that one's name; else 0. */
     int64_t aside_time;
+    bool is_before_start; /* only in the report of the last look before a process starts */
 };
 
 /* Whether an instance may start on @folder as the folder @id, and if not, why. A folder with files

@@ -195,6 +195,21 @@ void kept_adopt(struct work *work)
     }
 }
 
+/* Rule 1: a folder that becomes empty while it is open was emptied by its program. A server with a
+ * format of its own never does that, and would make a new database at its next start. */
+static void allow_emptied(struct work *work, const struct data_folder *folder)
+{
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(work->data, folder->instance, &replica);
+    bool is_server = w != NULL && (w->pair != NULL || w->backup.stop ||
+                                   (w->backup.schedule != NULL && !w->backup.folder));
+
+    if (w != NULL && !is_server && data_folder_check(folder, folder->id) == DATA_FLAG_EMPTIED &&
+        kept_is_open(work, folder->instance))
+        data_update_folder(work->data, data_find_folder(work->data, folder->instance),
+                           FOLDER_ALLOW_EMPTY, 0);
+}
+
 /* Rule 11: the claim cannot wait until the node settles. The next event may be the exit of the
  * process that has written the folder, and the peers must learn of the claim first. */
 void work_folder(struct work *work, const struct data_folder *folder)
@@ -202,6 +217,8 @@ void work_folder(struct work *work, const struct data_folder *folder)
     uint64_t known = work->data->known;
 
     data_folder_seen(work->data, folder);
+    if (!folder->is_before_start)
+        allow_emptied(work, folder);
     (void)concern_mark_name(work, folder->instance);
     adopt_folder(work, folder->instance);
     if (work->data->known != known)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/data/replaced.h"
 #include "agent/core/work/work.h"
 
 void singletons_apply_changes(struct work *work)
@@ -17,6 +18,11 @@ void singletons_apply_changes(struct work *work)
                                                               : SUPERVISE_LEASE_LOST};
             if (work->instances[i]->lease != news.lease)
                 continue;
+            if (news.held)
+                replaced_note_lease(work->data, work->instances[i]->name,
+                                    processes[0]->machine.leased &&
+                                        instance_is_alive(work->instances[i]),
+                                    news.until);
             for (int k = 0; k < 2 && processes[k] != NULL; k++) {
                 if (processes[k]->machine.leased != news.held) {
                     process_step(work, processes[k], &event);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/replaced.h"
 #include "agent/core/flock/obstacles.h"
 #include "agent/core/work/current/current.h"
 #include "agent/core/work/fillers.h"
@@ -143,6 +144,7 @@ void work_update(struct work *work)
     }
     current_update_moves(work);
     failover_update(work);
+    replaced_update(data);
     shutdown_update(work);
     copy_before_update(work);
     if (changed)

@@ -108,6 +108,8 @@ static void note_look(struct current_task *task, uint64_t fingerprint, bool is_c
         task->fingerprint = fingerprint;
         task->changed_at = data_wall(task->machine);
     }
+    if (node_folder(task->machine->node, task->instance).is_sole) /* see current_choose_holder */
+        end_equality(&watch->copied_until, task);
     task->scanned_at = data_wall(task->machine);
     if (is_copied) {
         watch->copied = fingerprint;

@@ -269,7 +269,7 @@ json_t *data_verb_switch(struct data_machine *machine, const json_t *request, st
 
 /* ---- folders and claims that are no longer needed ---- */
 
-static void on_finished(void *context, int rc, const struct err *err)
+void data_report_failure(void *context, int rc, const struct err *err)
 {
     const struct data_machine *machine = context;
 
@@ -299,8 +299,8 @@ json_t *data_verb_forget(struct data_machine *machine, const json_t *request, st
         return NULL;
     }
     if (claim != NULL && claim->state != DATA_RELEASED &&
-        machine->io->assign(machine->context, name, NODE_NONE, claim->folder, on_finished, machine,
-                            err) != ERR_NONE)
+        machine->io->assign(machine->context, name, NODE_NONE, claim->folder, data_report_failure,
+                            machine, err) != ERR_NONE)
         return NULL;
     return answer_done(true);
 }
@@ -315,7 +315,8 @@ json_t *data_verb_retire(struct data_machine *machine, const json_t *request, st
         return NULL;
     if (claimed_here && data_owning_workload(machine->node, name) != NULL)
         return answer_done(true); /* it is in use */
-    if (machine->io->set_aside(machine->context, name, on_finished, machine, err) != ERR_NONE)
+    if (machine->io->set_aside(machine->context, name, data_report_failure, machine, err) !=
+        ERR_NONE)
         return NULL;
     return claimed_here ? data_verb_forget(machine, request, err) : answer_done(true);
 }

@@ -126,6 +126,7 @@ bool undo_watch(struct data_job *job);   /* at each tick; returns whether it nee
 typedef json_t *data_verb(struct data_machine *machine, const json_t *request, struct err *err);
 data_verb data_verb_hold, data_verb_export, data_verb_switch, data_verb_release, data_verb_confirm,
     data_verb_retire, data_verb_forget;
+data_done data_report_failure; /* takes the machine */
 void data_holds_expire(struct data_machine *machine);
 void data_holds_free(struct data_machine *machine);
 

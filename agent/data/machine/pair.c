@@ -72,7 +72,25 @@ json_t *data_verb_switchover(struct data_machine *machine, const json_t *request
     return submit_request(machine, request, NODE_PAIR_SWITCH, check_switchover, err);
 }
 
+/* The owner says that the node which may have taken @instance over is off for good. */
+static json_t *confirm_folder(struct data_machine *machine, const char *instance, struct err *err)
+{
+    if (machine->io->assign(machine->context, instance, machine->id,
+                            node_claim(machine->node, instance)->folder, data_report_failure,
+                            machine, err) != ERR_NONE)
+        return NULL;
+    data_report(machine, EFFECT_WARNING, instance,
+                "agentctl data promote has chosen this node's folder");
+    return json_pack("{s:b, s:s}", "done", true, "node", machine->name);
+}
+
 json_t *data_verb_promote(struct data_machine *machine, const json_t *request, struct err *err)
 {
+    const char *name = listing_text(request, "name");
+    char instance[DATA_INSTANCE_MAX];
+
+    snprintf(instance, sizeof instance, "%.*s.0", (int)strcspn(name, "."), name);
+    if (node_may_be_replaced(machine->node, instance))
+        return confirm_folder(machine, instance, err);
     return submit_request(machine, request, NODE_PAIR_PROMOTE, check_promote, err);
 }

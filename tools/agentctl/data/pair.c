@@ -130,6 +130,25 @@ int data_switch_over(const struct context *context, const char *name, struct err
     return rc;
 }
 
+/* An app that fails over by itself waits like a pair, if the other Pi may have newer data. */
+static int promote_folder(const struct context *context, const char *name)
+{
+    json_t *answer = NULL;
+    struct err err;
+
+    if (client_post(context, "/v1/data/promote",
+                    json_pack("{s:s, s:s*}", "name", name, "node", option_value(context, "--node")),
+                    &answer, &err) != ERR_NONE)
+        return fail(&err);
+    if (context->json)
+        print_member(context, "DataPair", "primary", member_string(answer, "node"));
+    else if (!context->quiet)
+        printf("%s starts on its folder on %s. If the other Pi returns, its folder is kept too.\n",
+               name, member_string(answer, "node"));
+    json_decref(answer);
+    return 0;
+}
+
 int data_promote(const struct context *context, const char *name)
 {
     const char *chosen = option_value(context, "--node");
@@ -144,7 +163,7 @@ int data_promote(const struct context *context, const char *name)
         return err_exit_status(ERR_CONFLICT);
     pair = fetch_pair(context, name, &err);
     if (pair == NULL)
-        return fail(&err);
+        return err.code == ERR_NOTFOUND ? promote_folder(context, name) : fail(&err);
     if (chosen == NULL && member_is(pair, "state", "split")) {
         json_decref(pair);
         return usage("data", "promote needs --node here, to say which copy is to be used");

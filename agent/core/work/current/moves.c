@@ -92,6 +92,9 @@ const struct peer *current_choose_holder(const struct work *work, const struct d
         problem_is_disk_failure(work->flock->disk_problem) ||
         data_flag_of(work->data, self, claim) != DATA_FLAG_NONE)
         return NULL;
+    /* The mark says that no other node can take over, so it must be gone before one can again. */
+    if (data_folder_of(work->data, claim->instance).is_sole)
+        return NULL;
     return choose(work, claim, w, false);
 }
 
