@@ -26,7 +26,8 @@ packages_of() {
     test)
         packages_of demo && packages_of monitoring && packages_of picture && packages_of download && echo sudo
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
-            python3-aiosmtpd python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
+            python3-aiosmtpd python3-lmdb python3-plyvel python3-tinydb \
+            python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
             lego pebble busybox-static nginx redis-server util-linux-extra
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt

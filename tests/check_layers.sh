@@ -85,7 +85,7 @@ openssl/.*: agent/(k3s/manifest/sops|certificates/helper)/
 seccomp\.h: agent/seccomp/
 avahi-.*\.h: agent/mdns/agent-names
 msgpack\.h: proto/wire/codec
-sqlite3\.h: store/|agent/data/copy/transfer/os_sqlite|tools/agentctl/manage/os_database
+sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/manage/os_database
 uv\.h: .*/(uv_|owner)|agent/(runtime|link|persist|trust|daemon)/[^o]|agent/main\.c
 yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/admin/kube_file
 jansson\.h: agent/(web|data|daemon/api|logs|k3s|one_off)/|tools/|workloads/

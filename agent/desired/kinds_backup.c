@@ -94,8 +94,8 @@ static const struct schema_field backup_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_backup, backup.stop),
      .since = SCHEMA_0_2,
-     .help = "stop the workload while its folder is copied; databases other than SQLite need this "
-             "or exec"},
+     .help = "stop the workload while its folder is copied; a large, busy database needs this or "
+             "exec"},
     {.name = "beforeUpdate",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_backup, backup.before_update),

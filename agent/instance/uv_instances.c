@@ -342,6 +342,36 @@ bool uv_instances_have_writer(const struct uv_instances *instances, const struct
     return false;
 }
 
+/* Of a process that an earlier agent has started, only the name is known. */
+static void find_folder(const struct run *run, char folder[INSTANCE_MAX])
+{
+    const struct uv_instances_config *config = &run->owner->config;
+    const struct desired *desired =
+        config->find_desired != NULL ? config->find_desired(config->report_context) : NULL;
+    const struct desired_workload *w;
+
+    snprintf(folder, INSTANCE_MAX, "%.*s", (int)strcspn(run->name, "."), run->name);
+    w = desired != NULL ? desired_workload(desired, folder) : NULL;
+    if (run->folder[0] == '\0' && w != NULL)
+        effect_folder_name(w, run->name, folder);
+    else
+        memcpy(folder, run->folder, INSTANCE_MAX);
+}
+
+void uv_instances_list_groups(const struct uv_instances *instances, const char *folder,
+                              struct text *groups)
+{
+    char used[INSTANCE_MAX];
+
+    /* Its own group is listed in any case, because the instance may start during the copy. */
+    os_cgroup_add_unified(instances->keeper.cgroup, folder, groups);
+    for (const struct run *run = instances->runs; run != NULL; run = run->next) {
+        find_folder(run, used);
+        if (!run->over && strcmp(used, folder) == 0 && strcmp(run->name, folder) != 0)
+            os_cgroup_add_unified(instances->keeper.cgroup, run->name, groups);
+    }
+}
+
 void uv_instances_extend(struct uv_instances *instances, const struct effect_stop *effect)
 {
     struct run *run = uv_instances_run(instances, effect->instance);

@@ -87,6 +87,11 @@ void uv_instances_stop_writers(struct uv_instances *instances, const struct desi
 bool uv_instances_have_writer(const struct uv_instances *instances, const struct desired *desired,
                               const char *filler);
 
+/* Appends the control group of each process that uses the data folder of the instance @folder, with
+ * its terminating zero. They are for os_freezer.h. */
+void uv_instances_list_groups(const struct uv_instances *instances, const char *folder,
+                              struct text *groups);
+
 /* EFFECT_PROBE: HTTP (GET, 200 to 399 is success, redirects are not followed), TCP or exec (run as
  * the workload's user: the owner of the instance's folder); bounded in time; posts NODE_PROBE with
  * a reason on failure. */

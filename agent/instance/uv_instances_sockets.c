@@ -155,8 +155,7 @@ static int pick_ports(struct run *run, const struct desired_workload *workload,
 
 _Static_assert(VALUE_PORTS_MAX <= OS_PORT_REDIRECTS_MAX, "each port can be redirected");
 
-void uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload,
-                                 struct instance_spec *spec)
+void uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload)
 {
     const struct uv_instances_config *config = &run->owner->config;
     /* Another manifest may rely on its port to keep a second process away from its files. */
@@ -172,10 +171,10 @@ void uv_instances_redirect_ports(const struct run *run, const struct desired_wor
         if (port.declared != 0 && port.declared != port.given)
             redirects[count++] = port;
     }
-    if (os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, redirects, count,
-                                 &spec->cgroups, &err) == ERR_NONE) {
-        memcpy(spec->shim.cgroups, spec->cgroups.cgroups, sizeof spec->shim.cgroups);
-    } else if (config->report_conflict != NULL) { /* a program that reads $PORT runs all the same */
+    /* A program that reads $PORT runs all the same. */
+    if (os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, redirects, count, &err) !=
+            ERR_NONE &&
+        config->report_conflict != NULL) {
         snprintf(warning, sizeof warning,
                  "port %u is in use, and cannot be redirected: %s. Make the app listen on $PORT",
                  (unsigned)redirects[0].declared, err.text);

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/process/os_freezer.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_kernel_log.h"
 
@@ -20,7 +21,7 @@
 #define CPU_QUOTA_LEAST_US 1000       /* likewise, min_cfs_quota_period */
 #define CPUACCT OS_CGROUP_CONTROLLERS /* v1 counts with another controller than it limits */
 #define HIERARCHIES (OS_CGROUP_CONTROLLERS + 1)
-#define UNIFIED HIERARCHIES /* that of v2, even without controllers: only it takes BPF programs */
+#define UNIFIED HIERARCHIES /* that of v2, even without controllers: for BPF and the freezer */
 
 struct os_cgroup {
     int version;                          /* 2, 1, or 0 where neither can be used */
@@ -101,8 +102,8 @@ static bool make_base(const char *mount, const char *base, char folder[PATH_BYTE
 
 /* At a memory limit the kernel kills the largest process, and no other: a server usually survives
  * the loss of a child. Releases up to 0.5 had it kill the whole group, and their groups outlive an
- * upgrade. */
-static void disable_group_kills(const char *base)
+ * upgrade. And no group may stay frozen by a copy that was killed with the last agent. */
+static void review_groups(const char *base)
 {
     DIR *groups = opendir(base);
     const struct dirent *group;
@@ -112,8 +113,10 @@ static void disable_group_kills(const char *base)
         return;
     while ((group = readdir(groups)) != NULL) {
         snprintf(path, sizeof path, "%s/memory.oom.group", group->d_name);
-        if (group->d_type == DT_DIR && group->d_name[0] != '.')
-            (void)os_file_set(dirfd(groups), path, "0");
+        if (group->d_type != DT_DIR || group->d_name[0] == '.')
+            continue;
+        (void)os_file_set(dirfd(groups), path, "0");
+        os_freezer_thaw_abandoned(dirfd(groups), group->d_name);
     }
     closedir(groups);
 }
@@ -140,10 +143,7 @@ static bool open_v2(struct os_cgroup *c, const char *base)
             any = true;
         }
     }
-    if (any)
-        disable_group_kills(folder);
-    else
-        rmdir(folder);
+    review_groups(folder);
     return any;
 }
 
@@ -352,7 +352,7 @@ void os_cgroup_place(const struct os_cgroup *c, const char *instance,
     char path[PATH_BYTES];
 
     memset(place, 0, sizeof *place);
-    for (int i = 0; i < HIERARCHIES; i++) {
+    for (int i = 0; i <= UNIFIED; i++) {
         if (c->folder[i][0] == '\0' || !is_entered(c, i, limits))
             continue;
         group_path(c, i, instance, path);
@@ -384,7 +384,7 @@ int os_cgroup_make(const struct os_cgroup *c, const char *instance,
     char path[PATH_BYTES];
     int rc;
 
-    for (int i = 0; i < HIERARCHIES; i++) {
+    for (int i = 0; i <= UNIFIED; i++) {
         if (c->folder[i][0] == '\0')
             continue;
         group_path(c, i, instance, path);
@@ -398,25 +398,27 @@ int os_cgroup_make(const struct os_cgroup *c, const char *instance,
     return ERR_NONE;
 }
 
-int os_cgroup_redirect_ports(const struct os_cgroup *c, const char *instance,
-                             const struct os_port_redirect *redirects, size_t count,
-                             struct os_cgroup_place *place, struct err *err)
+void os_cgroup_add_unified(const struct os_cgroup *c, const char *instance, struct text *groups)
 {
     char path[PATH_BYTES];
-    int rc;
+
+    if (c->folder[UNIFIED][0] == '\0')
+        return;
+    group_path(c, UNIFIED, instance, path);
+    text_append(groups, path, strlen(path) + 1);
+}
+
+int os_cgroup_redirect_ports(const struct os_cgroup *c, const char *instance,
+                             const struct os_port_redirect *redirects, size_t count,
+                             struct err *err)
+{
+    char path[PATH_BYTES];
 
     if (c->folder[UNIFIED][0] == '\0')
         return count == 0 ? ERR_NONE : err_set(err, ERR_IO, "this machine has no cgroup v2");
     group_path(c, UNIFIED, instance, path);
     os_port_redirect_clear(path);
-    if (count == 0)
-        return ERR_NONE;
-    (void)mkdir(c->folder[UNIFIED], 0755); /* with v2 both exist */
-    (void)mkdir(path, 0755);
-    rc = os_port_redirect_set(path, redirects, count, err);
-    if (rc == ERR_NONE)
-        add_place(place, path);
-    return rc;
+    return count > 0 ? os_port_redirect_set(path, redirects, count, err) : ERR_NONE;
 }
 
 void os_cgroup_refused(const struct os_cgroup *c, const char *instance,

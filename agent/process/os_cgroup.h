@@ -14,6 +14,7 @@
 #include "agent/process/os_port_redirect.h"
 #include "agent/shim/shim.h"
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 
 struct os_cgroup;
 
@@ -82,11 +83,15 @@ void os_cgroup_place(const struct os_cgroup *cgroup, const char *instance,
 int os_cgroup_make(const struct os_cgroup *cgroup, const char *instance,
                    const struct os_cgroup_limits *limits, struct err *err);
 
-/* Replaces the instance's redirects. With cgroup v1 they need one more group, which is added to
- * @place. Errors, only if there are redirects: ERR_IO. */
+/* Appends the instance's group in the hierarchy of v2 with its terminating zero, if there is one.
+ */
+void os_cgroup_add_unified(const struct os_cgroup *cgroup, const char *instance,
+                           struct text *groups);
+
+/* Replaces the instance's redirects. Errors, only if there are redirects: ERR_IO. */
 int os_cgroup_redirect_ports(const struct os_cgroup *cgroup, const char *instance,
                              const struct os_port_redirect *redirects, size_t count,
-                             struct os_cgroup_place *place, struct err *err);
+                             struct err *err);
 
 /* What cpu.max of cgroup v2 gets for a limit of @milli thousandths of a core; 0: none. */
 #define OS_CGROUP_CPU_TEXT 48

@@ -36,7 +36,7 @@ def query(path: Path, statement: str) -> tuple:
         return db.execute(statement).fetchone()
 
 
-class Rounds(TransferTest):
+class RoundTest(TransferTest):
     def order_round(self, epoch: int = 1, folder: str = FOLDER, **options: object) -> str:
         return order("current", "instances/app.0", folder=folder, live=1, **options).replace(
             "copy 1", f"copy 5 {epoch} {ORIGIN}")
@@ -52,6 +52,8 @@ class Rounds(TransferTest):
         self.assertRegex(self.try_round(), "^done ")
         return self.whole()
 
+
+class Rounds(RoundTest):
     def test_each_side_follows_the_folder(self):
         rng = random.Random(93)
         for _ in range(12):
@@ -141,8 +143,7 @@ class Rounds(TransferTest):
             writers = [pool.submit(write, self.home / mode, stop) for mode in modes]
             try:
                 for _ in range(10):
-                    # A database that is first written during a round fails that round.
-                    flock.eventually(lambda: self.try_round().startswith("done"), self.try_round)
+                    self.round()
                     for path in (self.whole() / mode for mode in modes):
                         self.assertEqual(query(path, "pragma integrity_check"), ("ok",))
                         self.assertEqual(query(path, "select count(*), sum(money) from account"),
@@ -159,9 +160,14 @@ class Rounds(TransferTest):
         (self.home / "file").write_text("other data")
         self.assertIn("another folder", self.try_round(epoch=1))
         self.assertIn("another folder", self.try_round(epoch=3, folder=ORIGIN))
-        (self.home / "file").unlink()
-        self.assertIn("the folder is empty", self.try_round(epoch=2))
         self.assertEqual(describe(self.whole()), before)
+
+    def test_the_copy_follows_a_folder_that_becomes_empty(self):
+        (self.home / "file").write_text("data")
+        self.round()
+        self.round()
+        (self.home / "file").unlink()
+        self.assertEqual(describe(self.round()), {})
 
     def test_a_backup_patches_the_database_of_an_expired_one(self):
         fill(self.home / "db", "wal", 1000)

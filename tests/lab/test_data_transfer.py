@@ -63,12 +63,13 @@ class TransferTest(unittest.TestCase):
         self.home = self.state / "instances/app.0"
         self.home.mkdir(parents=True)
         self.staged = self.state / "data/staging/app.0/files"
+        self.groups: list[Path] = []  # the control groups that use the folder
 
     def start(self, verb: str, line: str, state: Path | None = None,
               connection: socket.socket | None = None) -> subprocess.Popen:
         process = subprocess.Popen(
-            [flock.programs / "agent-data", verb, state or self.state, self.top], text=True,
-            close_fds=False, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            [flock.programs / "agent-data", verb, state or self.state, self.top, *self.groups],
+            text=True, close_fds=False, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             preexec_fn=connection and (lambda: os.dup2(os.dup(connection.fileno()), 3)))
         self.addCleanup(process.wait)
         self.addCleanup(process.stdout.close)
@@ -179,6 +180,7 @@ class Transfer(TransferTest):
         (self.home / "dir").mkdir()
         (self.home / "dir/key").write_text("public")
         (self.home / "big").write_bytes(os.urandom(3 * MIB))
+        (self.home / "other name").hardlink_to(self.home / "big")  # so that it is not staged
         target = self.top / "other"
         target.mkdir()
         paused, resumed = threading.Event(), threading.Event()
@@ -221,12 +223,14 @@ class Transfer(TransferTest):
             (self.state / "data/copies/app.0/old" / name).mkdir(parents=True)
         self.assertGreater(self.backup().name, taken[-1])
 
-    def test_an_emptied_folder_pushes_out_no_copy(self):
+    def test_an_empty_folder_is_copied_like_any_other(self):
         (self.home / "file").touch()
-        first = self.backup(keep=1)
+        first = self.backup()
         (self.home / "file").unlink()
-        self.assertIn("the folder is empty", self.attempt(keep=1))
-        self.assertEqual(self.copies(), [first])
+        second = self.backup(live=1)
+        self.assertEqual(self.copies(), [first, second])
+        self.assertRegex(self.restore(second), "^done ")
+        self.assertEqual(describe(self.staged), {})
 
     def test_the_size_of_all_copies_is_bounded(self):
         made = []

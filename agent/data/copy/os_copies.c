@@ -197,6 +197,30 @@ static int write_info(const char *dir, const char *copy, const struct copy_info 
                           : rc;
 }
 
+uint64_t os_copies_read_stamp(const char *dir, const char *id)
+{
+    char path[PATH_MAX], text[INFO_MAX];
+    const char *at = text;
+    uint64_t stamp;
+
+    return os_path_format(path, NULL, "%s/%s/stamp", dir, id) == ERR_NONE &&
+                   os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) > 0 &&
+                   copy_read_number(&at, &stamp)
+               ? stamp
+               : 0;
+}
+
+int os_copies_write_stamp(const char *dir, uint64_t stamp, struct err *err)
+{
+    char path[PATH_MAX], text[INFO_MAX];
+    int rc = os_path_format(path, err, "%s/" COPY_PART "/stamp", dir);
+
+    snprintf(text, sizeof text, "%" PRIu64 "\n", stamp);
+    return rc == ERR_NONE
+               ? os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_VOLATILE, err)
+               : rc;
+}
+
 int os_copies_commit(const char *dir, struct copy_info *info, struct err *err)
 {
     char part[PATH_MAX], path[PATH_MAX];

@@ -2,6 +2,7 @@
  *
  *   STATE/data/copies/NAME/FOLDER/TIME/files     the files, with their numeric owners
  *                                     /info      kind, origin, size and checksum
+ *                                     /stamp     when its sender began to look (os_look.h)
  *                                     /damaged   exists once a verification has failed
  *                                     /label     exists if the copy is a part of a restore point
  *                                /verified       the result of the folder's last test restore
@@ -101,6 +102,10 @@ int os_copies_lock(const char *state_dir, const char *area, const char *name, co
 
 /* Lists the copies in the directory of one folder id, newest first. */
 int os_copies_in(const char *dir, struct copy_info **list, size_t *count, struct err *err);
+
+/* The stamp of the copy @id in @dir, or 0; and that of @dir/part. Errors: ERR_IO, ERR_NOSPACE. */
+uint64_t os_copies_read_stamp(const char *dir, const char *id);
+int os_copies_write_stamp(const char *dir, uint64_t stamp, struct err *err);
 
 /* Completes @dir/part: writes @info, syncs, and gives it the name info->id, which is set from
  * info->time. Errors: ERR_IO, ERR_NOSPACE. */

@@ -1,8 +1,10 @@
 #include "agent/data/copy/os_tree.h"
 
 #include <errno.h>
+#include <linux/limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
@@ -20,7 +22,7 @@ struct summing {
     bool skip_shared; /* their hashes are known already */
     struct tree_sum sum;
     struct tree_digest shared;
-    uint8_t block[8 + BLOCK]; /* an offset, and the bytes there */
+    uint8_t block[PATH_MAX + 32]; /* what describes an entry */
 };
 
 static void hash_more(struct tree_digest *hash, const void *bytes, size_t size)
@@ -37,27 +39,36 @@ static void add_hash(struct tree_digest *digest, const struct tree_digest *hash)
 }
 
 /* Blocks of zeros are left out, so the hash does not depend on where a file has holes. */
-static int hash_file(struct summing *s, const struct tree_entry *entry, struct tree_digest *hash,
-                     struct err *err)
+bool os_tree_hash_file(int fd, off_t size, struct tree_digest *hash)
 {
-    int fd = openat(entry->dir, entry->name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NOATIME);
-    uint8_t *data = s->block + 8;
-    ssize_t n = fd >= 0 ? BLOCK : -1;
-    int rc;
+    uint8_t block[8 + BLOCK]; /* an offset, and the bytes there */
+    uint8_t *data = block + 8;
+    ssize_t n = BLOCK;
 
     for (off_t at = 0; n == BLOCK; at += BLOCK) {
         at = lseek(fd, at, SEEK_DATA);
-        if (at < 0) {
-            n = errno == ENXIO ? 0 : -1;
-            break;
-        }
+        if (at < 0)
+            return errno == ENXIO;
         at -= at % BLOCK;
-        n = lseek(fd, at, SEEK_SET) == at ? os_read_all(fd, data, BLOCK) : -1;
-        put_uint(s->block, (uint64_t)at, 8);
+        if (at >= size)
+            break;
+        n = lseek(fd, at, SEEK_SET) == at
+                ? os_read_all(fd, data, size - at < BLOCK ? (size_t)(size - at) : BLOCK)
+                : -1;
+        put_uint(block, (uint64_t)at, 8);
         if (n > 0 && (data[0] != 0 || memcmp(data, data + 1, (size_t)n - 1) != 0))
-            hash_more(hash, s->block, 8 + (size_t)n);
+            hash_more(hash, block, 8 + (size_t)n);
     }
-    rc = n < 0 ? err_errno(err, ERR_IO, errno, "read %.200s", entry->path) : ERR_NONE;
+    return n >= 0;
+}
+
+static int hash_file(const struct tree_entry *entry, struct tree_digest *hash, struct err *err)
+{
+    int fd = openat(entry->dir, entry->name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NOATIME);
+    int rc = fd >= 0 && os_tree_hash_file(fd, entry->stat.st_size, hash)
+                 ? ERR_NONE
+                 : err_errno(err, ERR_IO, errno, "read %.200s", entry->path);
+
     if (fd >= 0)
         close(fd);
     return rc;
@@ -76,7 +87,7 @@ static int hash_entry(struct summing *s, const struct tree_entry *entry, struct 
     at = put_bytes(at, entry->path, strlen(entry->path));
     hash_more(hash, s->block, (size_t)(at - s->block));
     if (S_ISREG(st->st_mode))
-        return hash_file(s, entry, hash, err);
+        return hash_file(entry, hash, err);
     if (!S_ISLNK(st->st_mode))
         return ERR_NONE;
     n = readlinkat(entry->dir, entry->name, (char *)s->block, sizeof s->block);
@@ -215,4 +226,20 @@ int os_tree_open(const char *top, const char *path)
         fd = open(resolved, O_RDONLY | O_CLOEXEC);
     close(at);
     return fd;
+}
+
+bool os_tree_copy_attributes(int from, int to)
+{
+    static char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX];
+    ssize_t length = flistxattr(from, names, sizeof names);
+
+    for (const char *name = names; length > 0 && name < names + length; name += strlen(name) + 1) {
+        ssize_t size = strncmp(name, "user.", strlen("user.")) == 0
+                           ? fgetxattr(from, name, value, sizeof value)
+                           : -1;
+
+        if (size >= 0 && fsetxattr(to, name, value, (size_t)size, 0) != 0)
+            return false;
+    }
+    return true;
 }

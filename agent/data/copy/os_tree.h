@@ -1,4 +1,4 @@
-/* Checksums directory trees. This blocks. */
+/* Checksums directory trees, and reaches into them without following a link. This blocks. */
 #ifndef COVEY_DATA_COPY_OS_TREE_H
 #define COVEY_DATA_COPY_OS_TREE_H
 
@@ -28,6 +28,12 @@ struct tree_sum {
  * is wrong, but that is no error. Errors: ERR_IO, ERR_LIMIT. */
 int os_tree_sum(const char *path, const char *previous, struct tree_sum *sum,
                 struct tree_digest *previous_digest, struct err *err);
+
+/* Adds the first @size bytes of the file @fd to @hash. False: errno says why. */
+bool os_tree_hash_file(int fd, off_t size, struct tree_digest *hash);
+
+/* Copies the extended attributes user.* between two open files. False: errno says why. */
+bool os_tree_copy_attributes(int from, int to);
 
 /* The bytes on the disk of the tree at @path that it does not share with @previous. */
 uint64_t os_tree_added(const char *path, const char *previous);

@@ -1,4 +1,5 @@
 /* Jobs: each is one process of agent-data, and for a transfer to another node one connection. */
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,9 +8,12 @@
 
 #include "agent/data/copy/owner_inside.h"
 #include "agent/desired/versions.h"
+#include "agent/instance/uv_instances.h"
+#include "agent/process/os_freezer.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 
+#define ARGUMENTS 4        /* of agent-data, before the control groups */
 #define PUBLISH_MS 60000   /* somebody may remove a copy by hand */
 #define PEER_GONE_MS 15000 /* then a transfer with a dead node is cancelled */
 
@@ -32,6 +36,10 @@ struct copy_job {
     char receives[INSTANCE_MAX];
     /* The instance for whose move this node sends the last round; "": it does something else. */
     char needs_stopped[INSTANCE_MAX];
+    /* The instance whose folder this node sends while it is in use; "": it does something else. */
+    char pauses[INSTANCE_MAX];
+    struct text
+        groups;      /* the control groups that use that folder, each with its terminating zero */
     bool is_current; /* it changes a current copy, and no other */
 };
 
@@ -61,6 +69,7 @@ static void on_closed(uv_handle_t *handle)
         if (job->watcher.done != NULL)
             job->watcher.done(job->watcher.context, &job->result);
     }
+    text_free(&job->groups);
     keys_wipe(job->input, sizeof job->input);
     free(job);
 }
@@ -122,6 +131,8 @@ static void on_process_exit(void *context, const struct uv_job_result *result)
     struct copy_job *job = context;
 
     (void)result;
+    for (size_t at = 0; at < job->groups.size; at += strlen(job->groups.data + at) + 1)
+        os_freezer_thaw_abandoned(AT_FDCWD, job->groups.data + at);
     job->process = NULL;
     close_if_idle(job);
 }
@@ -129,15 +140,23 @@ static void on_process_exit(void *context, const struct uv_job_result *result)
 static int spawn_process(struct copy_job *job, const char *verb, struct err *err)
 {
     const struct copier *copier = job->copier;
-    const char *const args[] = {copier->program, verb, copier->self->config->state_dir,
-                                copier->self->config->run_dir, NULL};
+    const char *args[ARGUMENTS + FREEZER_GROUPS_MAX + 1] = {
+        copier->program, verb, copier->self->config->state_dir, copier->self->config->run_dir};
     const struct uv_job_spec spec = {.args = args,
                                      .files = &job->connection,
                                      .file_count = job->connection >= 0 ? 1 : 0,
                                      .line = on_line,
                                      .done = on_process_exit,
                                      .context = job};
-    int rc = uv_job_start(copier->self->loop, &spec, &job->process, err);
+    size_t count = ARGUMENTS;
+    int rc;
+
+    if (job->pauses[0] != '\0')
+        uv_instances_list_groups(copier->instances, job->pauses, &job->groups);
+    for (size_t at = 0; at < job->groups.size && count < ARGUMENTS + FREEZER_GROUPS_MAX;
+         at += strlen(job->groups.data + at) + 1)
+        args[count++] = job->groups.data + at;
+    rc = uv_job_start(copier->self->loop, &spec, &job->process, err);
 
     if (rc == ERR_NONE && (uv_job_write(job->process, job->input, strlen(job->input)) != ERR_NONE ||
                            uv_job_write(job->process, "\n", 1) != ERR_NONE))
@@ -201,6 +220,14 @@ static struct copy_job *add_job(struct copier *copier, node_id peer, const char 
         job_queue_begin(&copier->background->queue, &copier->transfers, JOB_TRANSFER,
                         os_clock_now());
     return job;
+}
+
+static void note_source(struct copy_job *job, const struct copy_request *request)
+{
+    const char *instance = copy_source_instance(request->source);
+
+    if (request->live && instance != NULL)
+        snprintf(job->pauses, sizeof job->pauses, "%s", instance);
 }
 
 int copier_run(struct copier *copier, const char *verb, const char *argument,
@@ -277,6 +304,8 @@ int copier_start(struct copier *copier, node_id from, node_id to,
         *out = job;
     job->is_current = request->kind == COPY_CURRENT;
     job->connecting = !local;
+    if (node_id_equal(from, self))
+        note_source(job, request);
     if (local)
         start_process(job, strcmp(request->name, VERIFY_STAGED) == 0 ? "verify-copy" : "local");
     else
@@ -308,6 +337,8 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
     job->is_current = order.request.kind == COPY_CURRENT;
     if (!order.send && !job->is_current)
         memcpy(job->receives, order.request.name, sizeof job->receives);
+    if (order.send)
+        note_source(job, &order.request);
     if (order.send && copy_is_last_round(&order.request))
         memcpy(job->needs_stopped, order.request.name, sizeof job->needs_stopped);
     job->connection = uv_link_detach(ticket);

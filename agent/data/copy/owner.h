@@ -34,9 +34,9 @@ struct copier {
 
 /* Starts copying from node @from to node @to. One of them, or both, must be this node. @job may be
  * NULL. Errors: ERR_INVALID, ERR_BUSY, ERR_NOMEM. Errors in the result: ERR_NOTFOUND (the source),
- * ERR_CORRUPT (a damaged copy), ERR_TRUNCATED (an empty source is not stored), ERR_NOSPACE,
- * ERR_LIMIT, ERR_UNREACHABLE, ERR_BUSY, ERR_IO. A failed transfer leaves the source and all copies
- * as they were, and nothing staged. */
+ * ERR_CORRUPT (a damaged copy), ERR_TRUNCATED (an empty dump), ERR_TIMEOUT (no instant),
+ * ERR_NOSPACE, ERR_LIMIT, ERR_UNREACHABLE, ERR_BUSY, ERR_IO. A failed transfer leaves the source
+ * and all copies as they were, and nothing staged. */
 int copier_start(struct copier *copier, node_id from, node_id to,
                  const struct copy_request *request, const struct copy_watcher *watcher,
                  struct copy_job **job, struct err *err);

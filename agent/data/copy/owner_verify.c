@@ -271,15 +271,18 @@ static void finish(struct verifier *v)
     struct subject *s = find_subject(v, &v->copy);
     const struct copy_watcher watcher = v->watcher;
     struct copy_result result = v->result;
-    char subject[INSTANCE_MAX + 8];
+    const struct desired_workload *w = find_workload(v->copier, v->copy.name);
+    char subject[INSTANCE_MAX + 8], checks[BACKUP_CHECKS_TEXT];
 
+    backup_describe_checks(w != NULL ? &w->backup : NULL, v->copy.kind == COPY_DUMP, checks);
     job_queue_end(&v->copier->background->queue, &v->job);
     if (s != NULL && s->schedule.running)
         take_result(v, s);
     snprintf(subject, sizeof subject, "app/%s", v->copy.name);
     if (result.err.code == ERR_NONE)
         journal_report(v->copier->journal, EFFECT_INFO, subject,
-                       "the backup of %s is verified: %s restores", v->copy.name, v->copy.id);
+                       "the backup of %s is verified: %s restores. Checked: %s", v->copy.name,
+                       v->copy.id, checks);
     else if (result.err.code == ERR_CORRUPT)
         err_wrap(&result.err, "the copy %s does not restore", v->copy.id);
     report_name(v, v->copy.name);

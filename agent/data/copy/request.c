@@ -65,9 +65,14 @@ bool copy_source_is_current(const char *source)
     return has_form(source, COPY_CURRENT_AREA, 1);
 }
 
+const char *copy_source_instance(const char *source)
+{
+    return has_form(source, "instances", 1) ? strchr(source, '/') + 1 : NULL;
+}
+
 bool copy_source_shared(const char *source)
 {
-    return has_form(source, "instances", 1) || has_form(source, "data/aside", 2) ||
+    return copy_source_instance(source) != NULL || has_form(source, "data/aside", 2) ||
            has_form(source, "data/k3s", 1) || has_form(source, "data/k3s", 2) ||
            copy_source_is_copy(source) || copy_source_is_current(source);
 }
@@ -299,6 +304,11 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
     r->keep_weekly = (uint32_t)weekly;
     snprintf(r->source, sizeof r->source, "%s", line);
     return check_order(order, err);
+}
+
+bool copy_is_first_pass(const struct copy_request *request)
+{
+    return request->kind == COPY_STAGED && request->live && data_instance_valid(request->name);
 }
 
 bool copy_is_last_round(const struct copy_request *request)

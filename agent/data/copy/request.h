@@ -42,8 +42,8 @@ struct copy_request {
      * sent. Only a caller on the sending node may give an absolute path, whose parents must belong
      * to root. */
     char source[COPY_PATH_MAX];
-    /* A program is using the source. SQLite files then go through SQLite's backup API, and files
-     * may vanish. False: every file is copied byte for byte. */
+    /* A program is using the source, so the sender must find an instant (instant/os_instant.h).
+     * False: every file is copied byte for byte. */
     bool live;
     enum copy_kind kind;
     char name[INSTANCE_MAX];          /* usually the instance; see copy_name_valid */
@@ -76,6 +76,7 @@ bool copy_name_valid(const char *name);
 bool copy_source_shared(const char *source);
 bool copy_source_is_copy(const char *source);
 bool copy_source_is_current(const char *source);
+const char *copy_source_instance(const char *source); /* whose data folder it is, or NULL */
 
 /* Whether @path is relative, and has no empty, "." or ".." part. */
 bool copy_path_is_below(const char *path);
@@ -106,6 +107,8 @@ void copy_clean_text(char *out, size_t size, const char *text);
 /* Reads "CODE MESSAGE" into @err and returns the code, which is never ERR_NONE. */
 int copy_read_error(const char *text, struct err *err);
 
+/* Of a move without a current copy. It need not be whole, because a second pass follows. */
+bool copy_is_first_pass(const struct copy_request *request);
 bool copy_is_last_round(const struct copy_request *request); /* of a move */
 /* The last round of a move takes no snapshots, so its sender refuses it (ERR_CONFLICT) unless the
  * instance @is_stopped. Otherwise a torn database could replace the current copy. */

@@ -21,7 +21,8 @@ struct backup_task {
     char instance[DATA_INSTANCE_MAX];
     uint64_t folder; /* 0: not known yet */
     bool is_dump, stops, held;
-    bool is_sent; /* the present dump has had its attempt to reach another node */
+    bool lacks_instant; /* the last attempt has found the folder being written at each try */
+    bool is_sent;       /* the present dump has had its attempt to reach another node */
     enum backup_state state;
     struct copy_job *job;
     struct copy_watcher watcher; /* of backups_start */

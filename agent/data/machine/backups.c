@@ -163,7 +163,8 @@ static void on_done(void *context, const struct copy_result *result)
 {
     struct backup_task *b = context;
     const struct desired_backup *settings = find_settings(b);
-    /* An empty folder needs no copy, and a job without backup.restore may dump elsewhere. */
+    /* A node of release 0.6 takes no empty folder, and a job without backup.restore may dump
+     * elsewhere. */
     bool is_empty = result->err.code == ERR_TRUNCATED &&
                     (settings == NULL || !b->is_dump || settings->restore.command == NULL);
     bool failed = result->err.code != ERR_NONE && !is_empty;
@@ -173,6 +174,7 @@ static void on_done(void *context, const struct copy_result *result)
         return;
     }
     b->job = NULL;
+    b->lacks_instant = result->err.code == ERR_TIMEOUT;
     if (b->state == BACKUP_COPYING) /* else the next dump has begun */
         b->state = failed && b->is_dump ? BACKUP_DUMPED : BACKUP_IDLE;
     backups_end_attempt(b, !failed);
@@ -280,7 +282,10 @@ static void queue_if_due(struct backup_task *b, const struct desired_backup *set
 static bool may_copy(const struct backup_task *b)
 {
     bool is_off = node_workload_of(b->machine->node, b->instance)->replicas == 0;
+    const struct data_folder folder = node_folder(b->machine->node, b->instance);
 
+    if (data_folder_check(&folder, b->folder) == DATA_FLAG_EMPTIED)
+        return false;
     return (is_off && b->schedule.failures > 0) ||
            data_is_ready(b->machine, b->instance, b->machine->id);
 }
@@ -318,6 +323,7 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
                         const struct copy_watcher *watcher, struct err *err)
 {
     struct backup_task *b = track_folder(machine, instance);
+    const struct data_folder folder = node_folder(machine->node, instance);
     bool is_unwritten =
         w->data == DESIRED_DATA_ONCE_WRITTEN && node_claim(machine->node, instance) == NULL;
     node_id target;
@@ -330,6 +336,10 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
     if (b == NULL)
         return err_set(err, ERR_NOTFOUND, "the folder of %.100s is not on %s", instance,
                        machine->name);
+    if (data_folder_check(&folder, b->folder) == DATA_FLAG_EMPTIED)
+        return err_set(err, ERR_CONFLICT,
+                       "the folder of %.100s was emptied, so its earlier copies are kept",
+                       instance);
     if (b->state != BACKUP_IDLE)
         return err_set(err, ERR_BUSY, "a backup of %.100s is running already", instance);
     target = choose_target(b, &w->backup, false);
@@ -360,7 +370,8 @@ int backups_start(struct data_machine *machine, const char *instance, bool may_s
 
 /* Starts the copy that an update of @instance waits for, if its folder is here. If no other node is
  * in reach or can store it, a copy on the same card still protects the data from the new version.
- * A program whose folder is empty may save as it stops, so it is stopped for the copy. */
+ * A program whose folder is empty may save as it stops, so it is stopped for the copy. So is one
+ * whose folder was never whole. */
 static void copy_for_update(struct data_machine *machine, const struct desired_workload *w,
                             const char *instance, int64_t older)
 {
@@ -375,8 +386,8 @@ static void copy_for_update(struct data_machine *machine, const struct desired_w
     if (b == NULL || b->state != BACKUP_IDLE || find_settings(b) == NULL)
         return;
     is_repeated = b->answered == older;
-    has_failed_elsewhere =
-        is_repeated && b->schedule.failures > 0 && !node_id_equal(b->schedule.target, machine->id);
+    has_failed_elsewhere = is_repeated && !b->lacks_instant && b->schedule.failures > 0 &&
+                           !node_id_equal(b->schedule.target, machine->id);
     if (is_repeated && !has_failed_elsewhere &&
         !mono_reached(data_now(machine), mono_add(b->schedule.retry_at, RECORD_WAIT_MS)))
         return;
@@ -385,7 +396,8 @@ static void copy_for_update(struct data_machine *machine, const struct desired_w
     if (node_id_none(target) || has_failed_elsewhere)
         target = machine->id;
     begin_attempt(b, JOB_COPY_NOW, target,
-                  w->backup.stop || !node_folder(machine->node, instance).has_files);
+                  w->backup.stop || b->lacks_instant ||
+                      !node_folder(machine->node, instance).has_files);
 }
 
 static void back_up_for_update(struct data_machine *machine, const struct desired_workload *w,

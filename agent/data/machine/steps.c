@@ -18,9 +18,7 @@
 
 const char *data_job_source(const struct data_job *job)
 {
-    static const char prefix[] = "instances/";
-
-    return strncmp(job->source, prefix, strlen(prefix)) == 0 ? job->source + strlen(prefix) : NULL;
+    return copy_source_instance(job->source);
 }
 
 int data_job_find_disk(const struct data_job *job, uint8_t problem, char name[NODE_NAME_MAX + 1])
@@ -200,7 +198,7 @@ static bool go_on_without_round(struct data_job *job, int code)
 {
     bool lacks_copy = code == ERR_LIMIT || code == ERR_NOSPACE || code == ERR_CONFLICT;
 
-    /* A database that is never at rest is copied once its program has stopped. */
+    /* A folder without a good instant is copied once its program has stopped. */
     if (code == ERR_TIMEOUT) {
         data_job_finish_step(job, ERR_NONE, NULL);
         return true;
@@ -222,7 +220,7 @@ static void on_copied(void *context, const struct copy_result *result)
     job->transfer = NULL;
     if (job->uses_current && is_first_pass && goes_on && go_on_without_round(job, result->err.code))
         return;
-    /* The source may lack the room for snapshots of SQLite files, which a move can do without. */
+    /* A source of release 0.6 may lack the room for snapshots, which a move can do without. */
     if (result->err.code == ERR_NOSPACE && is_first_pass && goes_on && !job->uses_current) {
         job->attempts++;
         data_job_run(job);

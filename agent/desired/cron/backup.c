@@ -1,5 +1,9 @@
 #include "agent/desired/cron/backup.h"
 
+#include <stdio.h>
+
+#include "agent/desired/desired.h"
+
 #include <assert.h>
 
 #include "proto/base/backoff.h"
@@ -159,4 +163,17 @@ int64_t backup_overdue_at(const struct backup_plan *plan, int64_t newest)
     if (grace < BACKUP_GRACE_MIN_S)
         grace = BACKUP_GRACE_MIN_S;
     return tick + (grace < BACKUP_GRACE_MAX_S ? grace : BACKUP_GRACE_MAX_S);
+}
+
+void backup_describe_checks(const struct desired_backup *settings, bool is_dump,
+                            char text[BACKUP_CHECKS_TEXT])
+{
+    bool is_loaded = is_dump && settings != NULL && settings->verify_restores;
+    bool has_hook = settings != NULL && settings->verify.command != NULL;
+
+    snprintf(text, BACKUP_CHECKS_TEXT, "its checksums%s, the integrity of any SQLite file%s",
+             is_loaded ? ", that backup.restore loads it" : "",
+             has_hook    ? ", and backup.verify"
+             : is_loaded ? ""
+                         : ", but not that the program can use it");
 }

@@ -79,4 +79,11 @@ void backup_note_request(struct backup *backup);
  * schedule after its tick, within the BACKUP_GRACE bounds. CRON_NEVER: it never does. */
 int64_t backup_overdue_at(const struct backup_plan *plan, int64_t newest);
 
+/* Names what the verification of a copy checks, for a sentence such as "Checked: ...". @settings
+ * may be NULL. */
+#define BACKUP_CHECKS_TEXT 160
+struct desired_backup;
+void backup_describe_checks(const struct desired_backup *settings, bool is_dump,
+                            char text[BACKUP_CHECKS_TEXT]);
+
 #endif

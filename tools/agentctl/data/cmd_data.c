@@ -199,8 +199,8 @@ static int run_verify(const struct call *call, struct err *err)
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)
-        printf("The copy %s of %s restores.\n",
-               member_string(json_object_get(operation, "copy"), "id"), call->name);
+        data_print_verified(call->context, call->item, copy,
+                            member_string(json_object_get(operation, "copy"), "id"));
     json_decref(operation);
     return rc;
 }

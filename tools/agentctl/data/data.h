@@ -97,6 +97,9 @@ int data_restore_all(const struct context *context, int argc); /* returns the ex
 
 /* Waits for the verification of its newest dump, if that has asked for one. */
 int data_check_new_dump(const struct context *context, const char *name, struct err *err);
+/* Says what the verification of the copy @id, which is of the same kind as @copy, has checked. */
+void data_print_verified(const struct context *context, const struct listing_item *item,
+                         const struct listing_entry *copy, const char *id);
 /* Only a server can tell whether a failed card has damaged its files, and a dump makes it read
  * them.
  * @item is from before the move. Errors: ERR_DEGRADED. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/advice.h"
+#include "agent/desired/cron/backup.h"
 #include "agent/desired/desired.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
@@ -17,6 +18,18 @@ static bool is_verified_on_schedule(const struct context *context, const char *w
 
     desired_free(desired);
     return is_verified;
+}
+
+void data_print_verified(const struct context *context, const struct listing_item *item,
+                         const struct listing_entry *copy, const char *id)
+{
+    struct desired *desired = fetch_desired(context, "/v1/files", NULL, NULL);
+    const struct desired_workload *w = desired_workload(desired, item->workload);
+    char checks[BACKUP_CHECKS_TEXT];
+
+    backup_describe_checks(w != NULL ? &w->backup : NULL, copy->kind == LISTING_DUMP, checks);
+    printf("The copy %s of %s restores.\nChecked: %s.\n", id, item->name, checks);
+    desired_free(desired);
 }
 
 int data_check_new_dump(const struct context *context, const char *name, struct err *err)

@@ -1,7 +1,8 @@
 /* agent-data copies data folders for agentd, which starts one process for each job:
  *
- *   agent-data connect|accept STATE RUN   one side of a transfer; descriptor 3 is the connection
- *   agent-data local STATE RUN            both sides
+ *   agent-data connect|accept STATE RUN [GROUP...]   one side of a transfer; descriptor 3 is the
+ *                                         connection, and the control groups use the source
+ *   agent-data local STATE RUN [GROUP...] both sides
  *   agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN
  *   agent-data prepare-begin|prepare-end STATE RUN
  *   agent-data verify-STEP STATE RUN      a step of a test restore (owner_verify.c), when idle
@@ -29,7 +30,7 @@
 #include "agent/data/copy/os_current.h"
 #include "agent/data/copy/transfer/os_restore.h"
 #include "agent/data/copy/transfer/os_rsync.h"
-#include "agent/data/copy/transfer/os_sqlite.h"
+#include "agent/data/copy/instant/os_sqlite.h"
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -129,17 +130,15 @@ static pid_t start_receiver(struct transfer *transfer)
     _exit(run_side(transfer, false, false, &by_peer, &err) != ERR_NONE);
 }
 
-static int run_transfer(const char *verb, const char *state_dir, const char *run_dir,
-                        const char *line)
+static int run_transfer(const char *verb, struct transfer transfer, const char *line)
 {
     struct copy_order order;
-    struct transfer transfer = {
-        .state_dir = state_dir, .run_dir = run_dir, .order = &order, .report = report};
     bool local = strcmp(verb, "local") == 0 || strcmp(verb, "verify-copy") == 0, by_peer = false;
     pid_t receiver = 0;
     struct err err;
     int rc = copy_order_read(line, &order, &err);
 
+    transfer.order = &order;
     (void)fcntl(CONNECTION, F_SETFD, FD_CLOEXEC);
     if (rc == ERR_NONE)
         rc = keys_start(&err);
@@ -192,14 +191,18 @@ static void sweep(const char *state_dir, const char *run_dir)
     os_copies_sweep(run_dir); /* it has snapshots */
 }
 
-static int run_job(const char *verb, const char *state_dir, const char *run_dir, const char *line)
+static int run_job(const char *verb, const char *state_dir, const char *run_dir,
+                   const char *const *groups, const char *line)
 {
     struct err err;
     int rc = ERR_NONE;
 
     if (strcmp(verb, "connect") == 0 || strcmp(verb, "accept") == 0 || strcmp(verb, "local") == 0 ||
         strcmp(verb, "verify-copy") == 0)
-        return run_transfer(verb, state_dir, run_dir, line);
+        return run_transfer(verb,
+                            (struct transfer){state_dir, run_dir, .connection = CONNECTION,
+                                              .groups = groups, .report = report},
+                            line);
     if (strcmp(verb, "restore-begin") == 0)
         rc = os_restore_begin(state_dir, line, false, true, &err);
     else if (strcmp(verb, "restore-end") == 0 || strcmp(verb, "restore-abort") == 0)
@@ -230,13 +233,13 @@ static int run_snapshot(const char *from, const char *name, const char *to)
 {
     struct tree_entry entry = {
         .dir = open(from, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .name = name, .path = name};
-    struct snapshot_limits limits = {.budget = UINT64_MAX, .may_lock = true};
+    uint64_t budget = UINT64_MAX;
     bool made = false;
     struct err err;
 
     if (entry.dir < 0 || os_fstatat(entry.dir, name, &entry.stat, AT_SYMLINK_NOFOLLOW) != 0)
         err_errno(&err, ERR_IO, errno, "open %s/%s", from, name);
-    else if (os_sqlite_snapshot(&entry, to, &limits, &made, &err) == ERR_NONE && !made)
+    else if (os_sqlite_snapshot(&entry, to, &budget, &made, &err) == ERR_NONE && !made)
         err_set(&err, ERR_INVALID, "%s/%s is not an SQLite database", from, name);
     if (entry.dir >= 0)
         close(entry.dir);
@@ -254,7 +257,7 @@ int main(int argc, char **argv)
         return rsync_shell();
     if (argc == 5 && strcmp(argv[1], "snapshot") == 0)
         return run_snapshot(argv[2], argv[3], argv[4]);
-    if (argc != 4 || fgets(line, sizeof line, stdin) == NULL)
+    if (argc < 4 || fgets(line, sizeof line, stdin) == NULL)
         return print_usage();
     line[strcspn(line, "\n")] = '\0';
     signal(SIGPIPE, ignore_signal);
@@ -263,5 +266,5 @@ int main(int argc, char **argv)
         err_errno(&err, ERR_IO, errno, "open %s and %s", argv[2], argv[3]);
         return report_failure(false, &err);
     }
-    return run_job(argv[1], state_dir, run_dir, line);
+    return run_job(argv[1], state_dir, run_dir, (const char *const *)argv + 4, line);
 }

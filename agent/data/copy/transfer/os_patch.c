@@ -15,53 +15,6 @@
 
 #define BLOCK 512 /* of ru_oublock */
 
-/* ---- files that have changed ---- */
-
-static bool remove_logs(int parent, const char *name)
-{
-    static const char *const suffixes[] = {"-wal", "-shm", "-journal"};
-    char log[PATH_MAX];
-
-    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
-        snprintf(log, sizeof log, "%.*s%s", NAME_MAX, name, suffixes[i]);
-        if (unlinkat(parent, log, 0) != 0 && errno != ENOENT && errno != ENOTDIR &&
-            errno != EISDIR && errno != ENAMETOOLONG)
-            return false;
-    }
-    return true;
-}
-
-/* A file with several names is replaced, because the source may have only one of them left. */
-static bool outdate_file(int parent, const char *name)
-{
-    const struct timespec long_ago[2] = {{.tv_nsec = UTIME_OMIT}, {0}};
-    struct stat st;
-
-    if (os_fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode))
-        return true;
-    if (st.st_nlink > 1)
-        return unlinkat(parent, name, 0) == 0;
-    return utimensat(parent, name, long_ago, AT_SYMLINK_NOFOLLOW) == 0;
-}
-
-/* Its size and time may be right all the same: after a power cut in the last patch, or because the
- * program has kept them. */
-int receiver_outdate(const struct receiver *r, const char *path, bool is_database, struct err *err)
-{
-    const char *name;
-    int parent = os_tree_open_parent(r->target, path, &name);
-    int rc = ERR_NONE;
-
-    if (parent < 0)
-        return ERR_NONE;
-    if (!outdate_file(parent, name) || (is_database && !remove_logs(parent, name)))
-        rc = err_errno(err, ERR_IO, errno, "prepare %.200s in the current copy", path);
-    close(parent);
-    return rc;
-}
-
-/* ---- one round ---- */
-
 /* Returns the info as it is to be after this round, but for what the plan adds. */
 static struct current_info describe_round(const struct receiver *r, const struct current_info *old)
 {
@@ -101,8 +54,9 @@ static int check_plan(const struct receiver *r, const struct current_dir *dir, u
 
     if (rc != ERR_NONE)
         return rc;
-    if (r->files == 0 && os_current_has_whole(dir) && dir->info.files > 0)
-        return err_set(err, ERR_TRUNCATED, "the folder is empty; its current copy is kept");
+    if (r->files == 0 && r->is_rescue && os_current_has_whole(dir) && dir->info.files > 0)
+        return err_set(err, ERR_TRUNCATED,
+                       "the failed card shows an empty folder; its copy is kept");
     if (r->disk_bytes > folder_max)
         return err_set(err, ERR_LIMIT,
                        "its folder has over %" PRIu64 " MiB, an eighth of the card. To do without: "
@@ -143,7 +97,7 @@ static int announce_side(struct receiver *r, const struct current_dir *dir,
                          struct current_info *info, struct err *err)
 {
     struct current_side *side = &info->sides[info->whole];
-    char stamps[48];
+    uint64_t twin = info->sides[CURRENT_SIDES - 1 - info->whole].stamp;
     int rc = os_current_side(dir, info->whole, r->target, err);
 
     if (rc == ERR_NONE && os_current_has_whole(dir))
@@ -152,11 +106,13 @@ static int announce_side(struct receiver *r, const struct current_dir *dir,
         return rc;
     if (access(r->target, F_OK) != 0)
         *side = (struct current_side){0};
-    r->patches_databases = true;
+    else if (side->stamp == 0)
+        r->doubts_times = true;
+    if (r->previous[0] != '\0' && twin == 0)
+        r->doubts_times = true;
+    r->patches_staged = true;
     r->patches_files = side->stamp != 0;
-    snprintf(stamps, sizeof stamps, "%" PRIu64 " %" PRIu64, side->stamp,
-             info->sides[CURRENT_SIDES - 1 - info->whole].stamp);
-    return relay_send(r->transfer->relay, RELAY_READY, stamps, err);
+    return receiver_announce(r, side->stamp, twin, err);
 }
 
 static int patch_side(struct receiver *r, const struct current_dir *dir,

@@ -10,7 +10,6 @@
 #include "agent/data/copy/transfer/os_receiver.h"
 #include "agent/data/copy/transfer/os_recycle.h"
 #include "agent/data/copy/transfer/os_rescue.h"
-#include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
@@ -45,65 +44,29 @@ static int prepare_copy(struct receiver *r, struct err *err)
     return rc == ERR_NONE ? os_path_format(r->target, err, "%s/files", r->part) : rc;
 }
 
-static int take_path(struct receiver *r, const struct relay_message *message, struct err *err)
+/* Another node's stamp is of other files and another clock. */
+static int announce(struct receiver *r, struct err *err)
 {
-    static const char *const suffixes[] = {"", "-wal", "-shm", "-journal"};
-    bool is_database = message->type == RELAY_DATABASE;
+    bool has_previous = r->previous[0] != '\0';
+    uint64_t stamp = has_previous && strcmp(r->copies[0].from, r->transfer->order->from) == 0
+                         ? os_copies_read_stamp(r->dir, r->copies[0].id)
+                         : 0;
 
-    if (!copy_path_is_below(message->text) ||
-        (is_database && ++r->database_count > TRANSFER_DATABASES_MAX))
-        return relay_unexpected(message, err);
-    for (size_t i = 0; is_database && i < sizeof suffixes / sizeof suffixes[0]; i++)
-        rsync_exclude(&r->excludes, message->text, suffixes[i]);
-    if (is_database)
-        text_append(&r->databases, message->text, strlen(message->text) + 1);
-    if (r->request->kind != COPY_CURRENT)
-        return ERR_NONE;
-    return receiver_outdate(r, message->text, is_database, err);
+    r->doubts_times = r->reused || (has_previous && stamp == 0);
+    return receiver_announce(r, stamp, stamp, err);
 }
 
-int receiver_take_plan(struct receiver *r, struct err *err)
-{
-    struct relay_message message;
-    const char *at = message.text;
-    uint64_t has_failed, twin_misleads = 0, only_databases = 0;
-    int rc;
-
-    while ((rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
-           (message.type == RELAY_DATABASE || message.type == RELAY_CHANGED))
-        if ((rc = take_path(r, &message, err)) != ERR_NONE)
-            break;
-    if (rc != ERR_NONE)
-        return rc;
-    if (message.type != RELAY_PLAN || !copy_read_number(&at, &r->files) ||
-        !copy_read_number(&at, &r->bytes) || !copy_read_number(&at, &r->disk_bytes))
-        return relay_unexpected(&message, err);
-    r->is_rescue = copy_read_number(&at, &has_failed) && has_failed != 0;
-    if (r->request->kind == COPY_CURRENT &&
-        (!copy_read_number(&at, &r->fingerprint) || !copy_read_number(&at, &r->stamp) ||
-         !copy_read_number(&at, &r->snapshot_bytes) || !copy_read_number(&at, &twin_misleads) ||
-         !copy_read_number(&at, &only_databases)))
-        return relay_unexpected(&message, err);
-    r->has_other_files = only_databases != 0;
-    if (twin_misleads != 0)
-        r->previous[0] = '\0';
-    rsync_exclude_others(&r->excludes, r->request->only);
-    return r->excludes.failed || r->databases.failed
-               ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-               : ERR_NONE;
-}
-
-/* Empty copies must not push out those that have the data. */
 static int check_not_empty(const struct receiver *r, struct err *err)
 {
     if (r->files == 0 && r->request->kind == COPY_DUMP)
         return err_set(err, ERR_TRUNCATED, "the job has written no file below its HOME");
-    if (r->files == 0 && r->copy_count > 0 && r->copies[0].files > 0)
-        return err_set(err, ERR_TRUNCATED, "the folder is empty; its earlier copies are kept");
+    if (r->files == 0 && r->is_rescue && r->copy_count > 0 && r->copies[0].files > 0)
+        return err_set(err, ERR_TRUNCATED,
+                       "the failed card shows an empty folder; its copies are kept");
     return ERR_NONE;
 }
 
-/* What a later copy adds is not known in advance, so on_tick watches the disk too. */
+/* What a later copy adds is not known in advance, so os_fetch.c watches the disk too. */
 static int check_space(struct receiver *r, struct err *err)
 {
     uint64_t size, usable;
@@ -124,92 +87,6 @@ static int check_space(struct receiver *r, struct err *err)
                        " MiB: raise backup.maxSize",
                        MIB(r->disk_bytes), r->max_bytes >> 20);
     return ERR_NONE;
-}
-
-/* ---- the files ---- */
-
-static int on_tick(void *context, uint64_t bytes, struct err *err)
-{
-    const struct receiver *r = context;
-    uint64_t size, usable;
-    char text[48];
-    int rc = os_folder_space(r->dir, &size, &usable, err);
-
-    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64, bytes, r->bytes);
-    r->transfer->report("progress", text);
-    return rc == ERR_NONE && usable == 0 ? err_set(err, ERR_NOSPACE, "the disk is full") : rc;
-}
-
-static int fetch_pass(struct receiver *r, const struct rsync_fetch *fetch, uint64_t *bytes,
-                      struct relay_message *answer, struct err *err)
-{
-    struct relay *relay = r->transfer->relay;
-    int rc = relay_send(relay, RELAY_SERVE, "files", err);
-
-    if (rc == ERR_NONE)
-        rc = rsync_fetch(relay, fetch, bytes, err);
-    if (rc == ERR_NONE)
-        rc = on_tick(r, *bytes, err);
-    if (rc == ERR_NONE)
-        rc = relay_send(relay, RELAY_SENT, "", err);
-    return rc == ERR_NONE ? relay_receive(relay, answer, err) : rc;
-}
-
-/* A pass that leaves out all but the directories of the databases, and so walks no uploads. */
-static int fetch_parents(struct receiver *r, struct rsync_fetch fetch, uint64_t *bytes,
-                         struct relay_message *answer, struct err *err)
-{
-    struct text excludes = {0};
-    int rc;
-
-    rsync_keep_parents(&excludes, &r->databases);
-    fetch.excludes = &excludes;
-    rc = excludes.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-                         : fetch_pass(r, &fetch, bytes, answer, err);
-    text_free(&excludes);
-    return rc;
-}
-
-/* The snapshots come first, so that each row has its files. The second session then gives their
- * directories the right owners. */
-int receiver_fetch(struct receiver *r, struct err *err)
-{
-    struct relay *relay = r->transfer->relay;
-    bool is_current = r->request->kind == COPY_CURRENT;
-    const char *previous = r->previous[0] != '\0' ? r->previous : NULL;
-    struct rsync_fetch fetch = {.target = r->target,
-                                .previous = is_current ? NULL : previous,
-                                .twin = is_current ? previous : NULL,
-                                .is_copy = !r->staged && !is_current,
-                                .by_checksum = r->reused,
-                                .in_place = r->patches_databases,
-                                .keeps_others = true,
-                                .max_rate = r->request->max_rate,
-                                .tick = on_tick,
-                                .context = r};
-    struct relay_message answer = {.type = RELAY_AGAIN};
-    uint64_t bytes = 0;
-    int rc = ERR_NONE;
-
-    if (r->database_count > 0) {
-        rc = relay_send(relay, RELAY_SERVE, "snapshots", err);
-        if (rc == ERR_NONE)
-            rc = rsync_fetch(relay, &fetch, &bytes, err);
-    }
-    fetch.excludes = &r->excludes;
-    fetch.may_vanish = r->request->live;
-    fetch.in_place = r->patches_files;
-    fetch.has_holes = r->bytes > r->disk_bytes;
-    fetch.keeps_others = false;
-    if (rc == ERR_NONE && r->has_other_files)
-        rc = fetch_parents(r, fetch, &bytes, &answer, err);
-    while (rc == ERR_NONE && answer.type == RELAY_AGAIN)
-        rc = fetch_pass(r, &fetch, &bytes, &answer, err);
-    if (rc == ERR_NONE && answer.type != RELAY_SENT)
-        rc = relay_unexpected(&answer, err);
-    if (rc == ERR_NONE)
-        r->transfer->report("sent", "");
-    return rc;
 }
 
 /* ---- after the files ---- */
@@ -277,7 +154,7 @@ static int finish_copy(struct receiver *r, struct err *err)
                                         r->request->keep_weekly,
                                         r->max_bytes,
                                         {r->request->pinned[0], r->request->pinned[1]}};
-    struct recycling recycling = {r->dir, &r->databases};
+    struct recycling recycling = {r->dir, &r->staged_paths};
     const struct copy_salvage salvage = {os_recycle_keep, &recycling};
     struct copy_info *info = &r->result;
     struct tree_digest digest;
@@ -299,6 +176,8 @@ static int finish_copy(struct receiver *r, struct err *err)
                                .digest = sum.digest};
     snprintf(info->from, sizeof info->from, "%s", r->transfer->order->from);
     rc = choose_time(r, &info->time, err);
+    if (rc == ERR_NONE && r->stamp != 0 && !r->is_rescue)
+        rc = os_copies_write_stamp(r->dir, r->stamp, err);
     if (rc == ERR_NONE)
         rc = os_copies_commit(r->dir, info, err);
     /* Not all damage can be found, so a copy from a failed disk pushes out no other. */
@@ -315,7 +194,7 @@ static int receive_locked(struct receiver *r, struct err *err)
     if (rc == ERR_NONE)
         rc = r->staged ? prepare_staged(r, err) : prepare_copy(r, err);
     if (rc == ERR_NONE)
-        rc = relay_send(r->transfer->relay, RELAY_READY, "", err);
+        rc = announce(r, err);
     if (rc == ERR_NONE)
         rc = receiver_take_plan(r, err);
     if (rc == ERR_NONE)
@@ -323,8 +202,8 @@ static int receive_locked(struct receiver *r, struct err *err)
     if (rc == ERR_NONE)
         rc = check_space(r, err);
     if (rc == ERR_NONE && !r->staged)
-        r->patches_databases =
-            os_recycle_use(&(struct recycling){r->dir, &r->databases}, r->target);
+        r->patches_staged =
+            os_recycle_use(&(struct recycling){r->dir, &r->staged_paths}, r->target);
     if (rc == ERR_NONE)
         rc = receiver_fetch(r, err);
     if (rc == ERR_NONE && r->is_rescue)
@@ -363,7 +242,8 @@ int transfer_receive(const struct transfer *transfer, struct err *err)
 
     free(r.copies);
     text_free(&r.excludes);
-    text_free(&r.databases);
+    text_free(&r.staged_paths);
+    hashes_free(&r.names);
     if (rc != ERR_NONE)
         return rc;
     (void)relay_send(transfer->relay, RELAY_DONE, text, NULL); /* the files are safe either way */

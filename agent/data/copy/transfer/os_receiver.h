@@ -1,8 +1,9 @@
-/* Shared by os_receive.c, which fills a new directory, and os_patch.c, which patches a current
- * copy. These functions block. */
+/* Shared by os_receive.c, which fills a new directory, os_patch.c, which patches a current copy,
+ * and os_fetch.c, which gets the files for both. These functions block. */
 #ifndef COVEY_DATA_COPY_TRANSFER_OS_RECEIVER_H
 #define COVEY_DATA_COPY_TRANSFER_OS_RECEIVER_H
 
+#include "agent/data/copy/instant/hashes.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "proto/base/text.h"
@@ -20,7 +21,8 @@ struct receiver {
     char target[PATH_MAX];   /* where rsync writes */
     char previous[PATH_MAX]; /* the files of the newest copy; "" if there is no undamaged one */
     bool reused;             /* the part starts with the files of an earlier transfer */
-    bool patches_databases, patches_files; /* in place */
+    bool patches_staged, patches_files; /* in place */
+    bool doubts_times; /* a file here may have the size and time of one with another content */
     struct copy_info *copies;
     size_t copy_count;
     uint64_t max_bytes;
@@ -28,21 +30,24 @@ struct receiver {
 
     /* From the sender's plan. */
     struct text excludes;
-    struct text databases; /* their paths, each with its terminating zero */
-    unsigned database_count;
+    struct text staged_paths; /* each with its terminating zero */
+    unsigned staged_count;
     bool has_other_files;              /* the target has them all, as they were at the plan */
     bool is_rescue;                    /* the disk of the source has failed */
     uint64_t files, bytes, disk_bytes; /* of the source */
-    uint64_t fingerprint, stamp, snapshot_bytes; /* for a current copy */
+    uint64_t fingerprint, stamp, snapshot_bytes; /* 0 if the sender has not said */
+    struct hashes names;                         /* that the target is to have */
+    bool has_names;
 };
 
-/* ---- os_receive.c ---- */
+/* ---- os_fetch.c ---- */
+
+/* Sends RELAY_READY with the stamps of the target and of .previous. */
+int receiver_announce(struct receiver *r, uint64_t known, uint64_t twin, struct err *err);
 int receiver_take_plan(struct receiver *r, struct err *err); /* after RELAY_READY */
 int receiver_fetch(struct receiver *r, struct err *err);     /* makes .target equal to the source */
 
 /* ---- os_patch.c ---- */
 int receiver_patch_current(struct receiver *r, char result[RECEIVER_RESULT_MAX], struct err *err);
-/* Makes rsync compare the file @path of the target by content. A database also loses its logs. */
-int receiver_outdate(const struct receiver *r, const char *path, bool is_database, struct err *err);
 
 #endif

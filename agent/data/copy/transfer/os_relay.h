@@ -8,21 +8,27 @@
 #include "agent/data/copy/request.h"
 
 #define RELAY_TEXT_MAX (PATH_MAX + 1) /* bytes of a message, terminating zero included */
+#define RELAY_NAMES_MAX 380           /* hashes in one message, of 8 bytes each */
 
 /* The first byte of each frame, in the order of a transfer. R is the receiver, S the sender. */
 enum relay_type {
-    RELAY_READY = 'A',    /* R: the target is locked. For a current copy, with "STAMP TWIN" */
-    RELAY_CHANGED = 'C',  /* S: the path of a file that has changed since that stamp */
-    RELAY_DATABASE = 'X', /* S: the path of a SQLite file of which it has made a snapshot */
-    RELAY_PLAN = 'P',     /* S: "FILES BYTES DISK-BYTES", and " 1" if its disk has failed. For a
-                           * current copy: "… FAILED FINGERPRINT STAMP SNAPSHOT-BYTES TWIN-MISLEADS
-                           * ONLY-DATABASES" */
+    /* R: the target is locked. "STAMP TWIN" (os_look.h), and after release 0.6 " 1", which says
+     * that R knows RELAY_VERSION, RELAY_UPDATE and RELAY_NAMES. */
+    RELAY_READY = 'A',
+    RELAY_CHANGED = 'C', /* S: the path of a file that has changed since that stamp */
+    RELAY_VERSION = 'V', /* S: the same for a backup, as "SIZE TIME PATH" */
+    RELAY_STAGED = 'X',  /* S: the path of a file that comes from the stage, and not the folder */
+    /* S: "FILES BYTES DISK-BYTES FAILED-DISK FINGERPRINT STAMP STAGED-BYTES TWIN-MISLEADS
+     * ONLY-STAGED LOST-STAMP". Earlier releases end sooner. */
+    RELAY_PLAN = 'P',
     RELAY_SERVE = 'N',    /* R: "snapshots" or "files"; an rsync session follows */
     RELAY_DATA = 'D',     /* both: bytes of rsync */
     RELAY_PROGRESS = 'G', /* R: "BYTES" */
     RELAY_END = 'E',      /* both: its rsync has closed the connection, with these errors */
     RELAY_SENT = 'S',     /* R: it has everything. S: the source is still the same directory */
-    RELAY_AGAIN = 'M',    /* S, instead of that: files have changed, so R is to fetch them again */
+    RELAY_AGAIN = 'M',    /* S of release 0.6, instead of that: R is to fetch the files again */
+    RELAY_UPDATE = 'U',   /* S, likewise, after RELAY_CHANGED: R is to fetch a second instant */
+    RELAY_NAMES = 'L', /* S, before RELAY_SENT: hashes of all names that R is to have, in base64 */
     RELAY_DONE =
         'R', /* R: "ID FILES BYTES [REWRITTEN RESENT]"; the files are complete and synced */
     RELAY_FAILED = 'F', /* both, at any time: "CODE MESSAGE" */

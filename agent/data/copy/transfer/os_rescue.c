@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
-#include "agent/data/copy/transfer/os_sqlite.h"
+#include "agent/data/copy/instant/os_sqlite.h"
 #include "agent/sys/os_file.h"
 
 #define CHUNK 65536

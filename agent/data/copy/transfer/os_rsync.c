@@ -291,8 +291,7 @@ static void build_arguments(struct client *c)
         snprintf(c->link, sizeof c->link, "--copy-dest=%s", fetch->twin);
         c->argv[n++] = c->link;
     }
-    if (!fetch->keeps_others)
-        c->argv[n++] = "--delete";
+    c->argv[n++] = fetch->keeps_others ? "--force" : "--delete";
     if (fetch->in_place)
         c->argv[n++] = "--inplace";
     /* In place, rsync punches a hole for each run of zeros, which rewrites most pages of SQLite. */

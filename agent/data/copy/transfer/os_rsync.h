@@ -31,7 +31,7 @@ struct rsync_fetch {
     bool by_checksum;            /* compare with the target's files by content, not by time */
     bool in_place;               /* write only the changed blocks, into the target's own files */
     bool has_holes;              /* the source has sparse files */
-    bool keeps_others;           /* delete nothing that the source lacks */
+    bool keeps_others;           /* delete only what is in the way of a new file */
     bool may_vanish;             /* files that vanish from the source are no error */
     uint64_t max_rate;           /* bytes a second; 0: no limit */
     /* Called ten times a second. An error ends the session. */

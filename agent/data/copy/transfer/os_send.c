@@ -7,40 +7,43 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "agent/data/copy/instant/os_instant.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_current.h"
-#include "agent/data/copy/transfer/os_changes.h"
+#include "agent/data/copy/os_fingerprint.h"
 #include "agent/data/copy/transfer/os_rsync.h"
-#include "agent/data/copy/transfer/os_sqlite.h"
 #include "agent/data/copy/transfer/os_transfer.h"
-#include "agent/overlay/os_layer.h"
-#include "agent/overlay/os_overlay.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/bytes.h"
+#include "proto/base/encoding.h"
 
-#define MEMORY_SHARE 8 /* snapshots take at most this part of the memory */
+#define STAGE_MEMORY_MIB 256 /* for one folder; more goes to the card */
+#define MEMORY_SHARE 8       /* and at most this part of the memory */
+#define PAUSE_MS 10000       /* the longest for which the programs are frozen */
+#define ROUND_PAUSE_MS 2000  /* the same for a current copy, which can wait for a quieter minute */
 
 struct sender {
     const struct transfer *transfer;
     const struct copy_request *request;
-    bool is_copy;
+    bool takes_updates;   /* the receiver knows RELAY_UPDATE */
+    bool has_lost_stamp;  /* the receiver's is later than this node's clock */
     bool has_failed_disk; /* that of the state directory */
     bool is_rescue;       /* the source is a folder on that disk */
-    char source[PATH_MAX];
-    char snapshots[PATH_MAX]; /* "" until a SQLite file is found */
-    struct snapshot_limits limits;
-    bool snapshots_on_disk; /* else they are in memory */
-    bool lacks_memory;      /* for one of them */
-    int top;                /* the source */
-    int lock;               /* of the copy that is read, or of the snapshots */
-    uint64_t files, bytes, disk_bytes;
-    unsigned database_count;
-    struct text databases;      /* their paths, each with its terminating zero */
-    struct changes changes;     /* for a current copy */
+    char path[PATH_MAX];
+    struct look_source source;
+    int lock;                   /* of the copy that is read, or of the stage */
     struct current_dir current; /* the source, if that is a current copy */
-    struct layer_caches caches;
+    struct look_rule rule;
+    struct look look, second;
+    struct writers *writers;
+    char stage_dir[PATH_MAX];
+    struct stage stage; /* its .dir is NULL until it has a place */
+    bool is_stage_on_disk;
 };
+
+/* ---- the source ---- */
 
 static int open_directory(const char *path, int *fd, struct err *err)
 {
@@ -54,14 +57,14 @@ static int open_directory(const char *path, int *fd, struct err *err)
 static int open_copy(struct sender *s, struct err *err)
 {
     char copy[PATH_MAX];
-    int rc = open_directory(s->source, &s->lock, err);
+    int rc = open_directory(s->path, &s->lock, err);
 
-    memcpy(copy, s->source, sizeof copy);
+    memcpy(copy, s->path, sizeof copy);
     if (rc == ERR_NONE && flock(s->lock, LOCK_SH | LOCK_NB) != 0)
         rc = err_set(err, ERR_BUSY, "the copy is being removed");
     if (rc == ERR_NONE)
         rc = os_copies_verify(copy, err);
-    return rc == ERR_NONE ? os_path_format(s->source, err, "%s/files", copy) : rc;
+    return rc == ERR_NONE ? os_path_format(s->path, err, "%s/files", copy) : rc;
 }
 
 static int open_current(struct sender *s, struct err *err)
@@ -69,189 +72,211 @@ static int open_current(struct sender *s, struct err *err)
     const char *instance = strrchr(s->request->source, '/') + 1;
     int rc = os_current_open(s->transfer->state_dir, instance, &s->current, err);
 
-    return rc == ERR_NONE ? os_current_whole(&s->current, s->source, err) : rc;
-}
-
-/* Returns where the snapshots go, and sets their budget. The run directory is in memory, which
- * spares the card and lets data leave a full one. Half of it stays free for the leases. */
-static const char *choose_snapshot_place(struct sender *s)
-{
-    uint64_t size, in_memory, memory_max = (uint64_t)SNAPSHOT_MEMORY_MIB << 20;
-    struct sysinfo system;
-
-    s->limits.budget = UINT64_MAX;
-    if (s->snapshots_on_disk)
-        return s->transfer->state_dir;
-    if (sysinfo(&system) == 0 &&
-        (uint64_t)system.totalram * system.mem_unit / MEMORY_SHARE < memory_max)
-        memory_max = (uint64_t)system.totalram * system.mem_unit / MEMORY_SHARE;
-    (void)os_folder_space(s->transfer->run_dir, &size, &in_memory, NULL);
-    s->limits.budget = in_memory / 2 < memory_max ? in_memory / 2 : memory_max;
-    return s->transfer->run_dir;
-}
-
-static int prepare_snapshots(struct sender *s, struct err *err)
-{
-    char dir[PATH_MAX];
-    int rc = os_copies_lock(choose_snapshot_place(s), "snapshots", s->request->name,
-                            copy_kind_name(s->request->kind), dir, &s->lock, err);
-
-    if (rc == ERR_NONE)
-        rc = os_path_format(s->snapshots, err, "%s/" COPY_PART, dir);
-    if (rc == ERR_NONE)
-        rc = os_folder_remove(s->snapshots, err);
-    if (rc == ERR_NONE && mkdir(s->snapshots, 0700) != 0)
-        rc = err_errno(err, ERR_IO, errno, "create %s", s->snapshots);
-    return rc;
+    return rc == ERR_NONE ? os_current_whole(&s->current, s->path, err) : rc;
 }
 
 static int open_source(struct sender *s, struct err *err)
 {
     const char *source = s->request->source;
     int rc = source[0] == '/'
-                 ? os_path_format(s->source, err, "%s", source)
-                 : os_path_format(s->source, err, "%s/%s", s->transfer->state_dir, source);
+                 ? os_path_format(s->path, err, "%s", source)
+                 : os_path_format(s->path, err, "%s/%s", s->transfer->state_dir, source);
 
-    s->is_copy = copy_source_is_copy(source);
-    if (rc == ERR_NONE && s->is_copy)
+    s->source.path = s->path;
+    s->source.is_copy = copy_source_is_copy(source);
+    s->source.has_layers = copy_source_instance(source) != NULL;
+    if (rc == ERR_NONE && s->source.is_copy)
         rc = open_copy(s, err);
     if (rc == ERR_NONE && copy_source_is_current(source))
         rc = open_current(s, err);
-    return rc == ERR_NONE ? open_directory(s->source, &s->top, err) : rc;
-}
-
-/* A program's locks are on the files of its overlay. In the layer itself, SQLite would think that
- * it is alone, and would remove the write-ahead log from under the program. */
-static int take_snapshot(struct sender *s, const struct tree_entry *entry, bool *made,
-                         struct err *err)
-{
-    size_t layer = 0;
-    const char *inside = overlay_split_path(entry->path, &layer);
-    struct tree_entry shared = *entry;
-    struct overlay_view view;
-    int rc;
-
-    if (inside == NULL || inside[0] == '\0' || !text_starts_with(s->request->source, "instances/"))
-        return os_sqlite_snapshot(entry, s->snapshots, &s->limits, made, err);
-    rc = os_overlay_open_view(s->source, layer, inside, &view, err);
-    shared.dir = view.dir;
     if (rc == ERR_NONE)
-        rc = os_sqlite_snapshot(&shared, s->snapshots, &s->limits, made, err);
-    os_overlay_close_view(&view);
-    return rc == ERR_NOTFOUND ? ERR_NONE : rc; /* the program has just removed the directory */
-}
-
-/* A file that the receiver has already is not opened. If it is a database that is written before
- * rsync has passed it, os_changes_review says so. */
-static bool needs_snapshot(const struct sender *s, const struct tree_entry *entry, bool is_changed)
-{
-    if (s->is_copy || s->is_rescue || !s->request->live || !os_sqlite_has_pages(entry))
-        return false;
-    return (is_changed || os_sqlite_has_log(entry)) && os_sqlite_has_header(entry);
-}
-
-static int add_database(struct sender *s, const struct tree_entry *entry, struct err *err)
-{
-    bool is_database = false;
-    int rc = s->snapshots[0] == '\0' ? prepare_snapshots(s, err) : ERR_NONE;
-
+        rc = open_directory(s->path, &s->source.top, err);
     if (rc == ERR_NONE)
-        rc = take_snapshot(s, entry, &is_database, err);
-    s->lacks_memory = rc == ERR_NOSPACE && !s->snapshots_on_disk;
-    s->changes.has_others = s->changes.has_others || !is_database;
-    if (rc != ERR_NONE || !is_database)
-        return rc;
-    if (++s->database_count > TRANSFER_DATABASES_MAX)
-        return err_set(err, ERR_LIMIT, "it has more than %d SQLite files: set backup.stop: true",
-                       TRANSFER_DATABASES_MAX);
-    text_append(&s->databases, entry->path, strlen(entry->path) + 1);
-    return s->databases.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : ERR_NONE;
+        os_layer_read_caches(s->source.top, &s->source.caches);
+    return rc;
 }
 
-static int plan_entry(void *context, const struct tree_entry *entry, struct err *err)
-{
-    struct sender *s = context;
-    const struct stat *st = &entry->stat;
-    uint64_t links = S_ISDIR(st->st_mode) || st->st_nlink == 0 || s->is_copy ? 1 : st->st_nlink;
-    bool is_changed = true;
-    int rc = ERR_NONE;
-
-    if (os_layer_is_cache(&s->caches, entry->path) || os_layer_is_whiteout(st))
-        return WALK_SKIP;
-    if (sizeof st->st_mtime == 4 && st->st_mtime == INT32_MAX) /* as os_stat reports a later time */
-        return err_set(err, ERR_LIMIT,
-                       "%.200s is dated after 2038, which the rsync of a 32-bit Debian 12 cannot "
-                       "copy. Give it today's date with touch",
-                       entry->path);
-    s->files += !S_ISDIR(st->st_mode);
-    s->bytes += S_ISREG(st->st_mode) ? (uint64_t)st->st_size / links : 0;
-    s->disk_bytes += (uint64_t)st->st_blocks * 512 / links;
-    if (s->request->kind == COPY_CURRENT)
-        rc = os_changes_add(&s->changes, entry, s->transfer->relay, &is_changed, err);
-    return rc == ERR_NONE && needs_snapshot(s, entry, is_changed) ? add_database(s, entry, err)
-                                                                  : rc;
-}
-
-static void remove_snapshots(struct sender *s)
-{
-    if (s->snapshots[0] != '\0')
-        (void)os_folder_remove(s->snapshots, NULL);
-    if (s->lock >= 0)
-        close(s->lock);
-    s->snapshots[0] = '\0';
-    s->lock = -1;
-}
-
-static int make_plan(struct sender *s, struct err *err)
-{
-    s->files = s->bytes = s->disk_bytes = s->database_count = 0;
-    text_truncate(&s->databases, 0);
-    os_changes_begin(&s->changes, s->top);
-    return os_folder_walk(s->top, 0, plan_entry, s, err);
-}
-
-/* Nothing can change a folder on a disk that refuses writes. So a database and its logs are as
- * after a power cut, and need no snapshot. */
 static void probe_disk(struct sender *s)
 {
     s->has_failed_disk =
         os_disk_failure(os_disk_probe(s->transfer->state_dir, DISK_PROBE_OPEN)) != NULL;
-    s->is_rescue = s->has_failed_disk && !s->is_copy &&
-                   os_disk_failure(os_disk_probe(s->source, DISK_PROBE_TEMPORARY)) != NULL;
+    s->is_rescue = s->has_failed_disk && !s->source.is_copy &&
+                   os_disk_failure(os_disk_probe(s->path, DISK_PROBE_TEMPORARY)) != NULL;
+}
+
+/* A restore may have put another folder in its place, which must not count as a copy of this one.
+ */
+static int check_same_source(const struct sender *s, struct err *err)
+{
+    struct stat opened, named;
+
+    if (os_fstat(s->source.top, &opened) != 0 || os_stat(s->path, &named) != 0 ||
+        opened.st_dev != named.st_dev || opened.st_ino != named.st_ino)
+        return err_set(err, ERR_CONFLICT, "the folder was replaced while it was being copied");
+    return ERR_NONE;
+}
+
+/* ---- instants ---- */
+
+/* Nothing can change a folder on a disk that refuses writes, so that is as after a power cut. */
+static enum look_staging choose_staging(const struct sender *s)
+{
+    if (!s->request->live || s->source.is_copy || s->is_rescue || copy_is_first_pass(s->request))
+        return LOOK_STAGES_NOTHING;
+    return copy_source_instance(s->request->source) != NULL ? LOOK_STAGES_ALL
+                                                            : LOOK_STAGES_DATABASES;
+}
+
+/* The run directory is in memory, which spares the card and lets data leave a full one. Half of it
+ * stays free for the leases. */
+static uint64_t measure_stage(const struct sender *s)
+{
+    uint64_t size, usable = 0, memory_max = (uint64_t)STAGE_MEMORY_MIB << 20;
+    struct sysinfo system;
+
+    (void)os_folder_space(s->is_stage_on_disk ? s->transfer->state_dir : s->transfer->run_dir,
+                          &size, &usable, NULL);
+    if (s->is_stage_on_disk)
+        return usable;
+    if (sysinfo(&system) == 0 &&
+        (uint64_t)system.totalram * system.mem_unit / MEMORY_SHARE < memory_max)
+        memory_max = (uint64_t)system.totalram * system.mem_unit / MEMORY_SHARE;
+    return usable / 2 < memory_max ? usable / 2 : memory_max;
+}
+
+static void close_stage(struct sender *s)
+{
+    if (s->stage.dir != NULL)
+        os_stage_clear(&s->stage);
+    if (s->lock >= 0)
+        close(s->lock);
+    s->stage = (struct stage){.inodes = -1};
+    s->lock = -1;
+}
+
+static int open_stage(struct sender *s, struct err *err)
+{
+    const char *place = s->is_stage_on_disk ? s->transfer->state_dir : s->transfer->run_dir;
+    char dir[PATH_MAX];
+    int rc;
+
+    close_stage(s);
+    rc = os_copies_lock(place, "snapshots", s->request->name, copy_kind_name(s->request->kind), dir,
+                        &s->lock, err);
+    if (rc == ERR_NONE)
+        rc = os_path_format(s->stage_dir, err, "%s/" COPY_PART, dir);
+    if (rc == ERR_NONE)
+        s->stage = (struct stage){s->stage_dir, measure_stage(s), .inodes = -1};
+    return rc;
+}
+
+static int search_instant(struct sender *s, struct look *look, struct err *err)
+{
+    bool is_round = s->request->kind == COPY_CURRENT;
+    const struct instant_search search = {.source = &s->source,
+                                          .stage = &s->stage,
+                                          .writers = s->writers,
+                                          .groups = s->transfer->groups,
+                                          .pause_ms = is_round ? ROUND_PAUSE_MS : PAUSE_MS,
+                                          .may_lock = !is_round,
+                                          .connection = s->transfer->connection};
+    int rc = open_stage(s, err);
+
+    return rc == ERR_NONE ? os_instant_find(&search, s->rule, look, err) : rc;
+}
+
+static int find_instant(struct sender *s, struct look *look, struct err *err)
+{
+    int rc = search_instant(s, look, err);
+    struct err lack;
+
+    if (rc != ERR_NOSPACE || s->is_stage_on_disk || s->has_failed_disk)
+        return rc;
+    lack = *err; /* it names the file, and what helps */
+    s->is_stage_on_disk = true;
+    rc = search_instant(s, look, err);
+    if (rc == ERR_NOSPACE)
+        *err = lack;
+    return rc;
+}
+
+static int take_first_look(struct sender *s, struct err *err)
+{
+    char notes[PATH_MAX];
+    int rc;
+
+    s->rule.staging = choose_staging(s);
+    if (s->rule.staging == LOOK_STAGES_NOTHING)
+        return os_look_take(&s->look, &s->source, &s->rule, err);
+    rc = os_path_format(notes, err, "%s/data/writers/%s", s->transfer->run_dir,
+                        strrchr(s->path, '/') + 1);
+    if (rc == ERR_NONE && (s->writers = os_writers_open(&s->source, notes)) == NULL)
+        rc = err_errno(err, ERR_NOMEM, ENOMEM, "copy the folder");
+    return rc == ERR_NONE ? find_instant(s, &s->look, err) : rc;
+}
+
+/* ---- the plan ---- */
+
+static bool comes_from_stage(const struct look_entry *entry)
+{
+    return look_is_staged(entry) || entry->role == LOOK_SNAPSHOT;
+}
+
+/* rsync would take a changed file for the old one if it has kept its size and time. */
+static int announce_change(const struct sender *s, const struct look_entry *entry, struct err *err)
+{
+    char text[RELAY_TEXT_MAX];
+
+    if (s->request->kind == COPY_CURRENT)
+        return relay_send(s->transfer->relay, RELAY_CHANGED, entry->path, err);
+    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %s", (uint64_t)entry->stat.st_size,
+             (uint64_t)fingerprint_nanoseconds(entry->stat.st_mtim) & INT64_MAX, entry->path);
+    return relay_send(s->transfer->relay, RELAY_VERSION, text, err);
 }
 
 static int send_plan(struct sender *s, struct err *err)
 {
-    struct relay *relay = s->transfer->relay;
-    char text[160];
-    int rc;
+    const struct look *look = &s->look;
+    bool has_staged = false;
+    char text[200];
+    int rc = ERR_NONE;
 
-    probe_disk(s);
-    os_layer_read_caches(s->top, &s->caches);
-    rc = make_plan(s, err);
-    if (s->lacks_memory && !s->has_failed_disk) {
-        const struct err lack = *err; /* it names the database, and what helps */
+    for (size_t i = 0; rc == ERR_NONE && i < look->count; i++) {
+        const struct look_entry *entry = &look->entries[i];
 
-        remove_snapshots(s);
-        s->snapshots_on_disk = true;
-        rc = make_plan(s, err);
-        if (rc == ERR_NOSPACE)
-            *err = lack;
+        has_staged = has_staged || comes_from_stage(entry);
+        if (comes_from_stage(entry))
+            rc = relay_send(s->transfer->relay, RELAY_STAGED, entry->path, err);
+        else if (entry->role != LOOK_DIRECTORY && s->rule.known != 0)
+            rc = announce_change(s, entry, err);
     }
-    for (size_t at = 0; rc == ERR_NONE && at < s->databases.size;
-         at += strlen(s->databases.data + at) + 1)
-        rc = relay_send(relay, RELAY_DATABASE, s->databases.data + at, err);
-    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64, s->files, s->bytes,
-             s->disk_bytes);
-    if (s->request->kind == COPY_CURRENT)
-        text_join(text, sizeof text, " ", "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %d %d",
-                  s->is_rescue, s->changes.fingerprint, s->changes.stamp,
-                  s->snapshots_on_disk ? UINT64_MAX - s->limits.budget : 0,
-                  s->changes.twin_misleads, s->database_count > 0 && !s->changes.has_others);
-    else if (s->is_rescue)
-        text_join(text, sizeof text, " ", "1");
-    return rc == ERR_NONE ? relay_send(relay, RELAY_PLAN, text, err) : rc;
+    snprintf(text, sizeof text,
+             "%" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %" PRIu64 " %" PRIu64 " %d %d %d",
+             look->files, look->bytes, look->disk_bytes, s->is_rescue, look->fingerprint,
+             look->stamp, s->is_stage_on_disk ? s->stage.bytes : 0, look->twin_misleads,
+             has_staged && !look->has_plain_changes, s->has_lost_stamp);
+    return rc == ERR_NONE ? relay_send(s->transfer->relay, RELAY_PLAN, text, err) : rc;
 }
+
+static int await_receiver(struct sender *s, struct err *err)
+{
+    struct relay_message message;
+    const char *at = message.text;
+    uint64_t takes_updates;
+    int rc = relay_expect(s->transfer->relay, RELAY_READY, &message, err);
+
+    if (rc != ERR_NONE || !copy_read_number(&at, &s->rule.known) ||
+        !copy_read_number(&at, &s->rule.twin))
+        return rc;
+    s->takes_updates = copy_read_number(&at, &takes_updates) && takes_updates != 0;
+    /* After the clock was set back, a changed file may be older than the stamp. */
+    s->has_lost_stamp = s->rule.known > os_look_stamp();
+    if (s->has_lost_stamp)
+        s->rule.known = 0;
+    return ERR_NONE;
+}
+
+/* ---- the files ---- */
 
 static void on_progress(void *context, const char *text)
 {
@@ -261,89 +286,140 @@ static void on_progress(void *context, const char *text)
 
     if (!copy_read_number(&text, &bytes))
         return;
-    snprintf(line, sizeof line, "%" PRIu64 " %" PRIu64, bytes, s->bytes);
+    snprintf(line, sizeof line, "%" PRIu64 " %" PRIu64, bytes, s->look.bytes);
     s->transfer->report("progress", line);
-}
-
-/* A restore may have put another folder in its place, which must not count as a copy of this one.
- */
-static int check_same_source(const struct sender *s, struct err *err)
-{
-    struct stat opened, named;
-
-    if (os_fstat(s->top, &opened) != 0 || os_stat(s->source, &named) != 0 ||
-        opened.st_dev != named.st_dev || opened.st_ino != named.st_ino)
-        return err_set(err, ERR_CONFLICT, "the folder was replaced while it was being copied");
-    return ERR_NONE;
 }
 
 static int serve_sessions(struct sender *s, struct err *err)
 {
     struct relay *relay = s->transfer->relay;
-    struct rsync_serve serve = {.is_copy = s->is_copy,
-                                .caches = &s->caches,
+    struct rsync_serve serve = {.is_copy = s->source.is_copy,
+                                .caches = &s->source.caches,
                                 .run_dir = s->transfer->run_dir,
                                 .progress = on_progress,
                                 .context = s};
     struct relay_message message;
-    int rc;
+    char tree[PATH_MAX];
+    int rc = os_path_format(tree, err, "%s/" STAGE_TREE, s->stage_dir);
 
-    while ((rc = relay_receive(relay, &message, err)) == ERR_NONE && message.type == RELAY_SERVE) {
-        bool snapshots = s->database_count > 0 && strcmp(message.text, "snapshots") == 0;
-        serve.source = snapshots ? s->snapshots : s->source;
+    while (rc == ERR_NONE && (rc = relay_receive(relay, &message, err)) == ERR_NONE &&
+           message.type == RELAY_SERVE) {
+        bool is_stage = s->stage.dir != NULL && strcmp(message.text, "snapshots") == 0;
+
+        serve.source = is_stage ? tree : s->path;
         rc = rsync_serve(relay, &serve, err);
-        if (rc != ERR_NONE)
-            return rc;
     }
     if (rc == ERR_NONE && message.type != RELAY_SENT)
         rc = relay_unexpected(&message, err);
     return rc == ERR_NONE ? check_same_source(s, err) : rc;
 }
 
-static int serve_passes(struct sender *s, struct err *err)
+static int send_names(const struct sender *s, const struct hashes *names, struct err *err)
 {
-    bool is_reviewed = s->request->kind == COPY_CURRENT && s->request->live && !s->is_rescue;
-    bool needs_pass = false;
+    uint8_t bytes[RELAY_NAMES_MAX * 8];
+    char text[BASE64_TEXT(sizeof bytes)];
+    size_t sent = 0;
     int rc;
 
     do {
-        rc = serve_sessions(s, err);
-        if (rc == ERR_NONE && is_reviewed)
-            rc =
-                os_changes_review(&s->changes, s->top, &s->caches, &s->databases, &needs_pass, err);
-        if (rc == ERR_NONE)
-            rc = relay_send(s->transfer->relay, needs_pass ? RELAY_AGAIN : RELAY_SENT, "", err);
-    } while (rc == ERR_NONE && needs_pass);
+        uint8_t *at = bytes;
+
+        while (sent < names->count && at < bytes + sizeof bytes)
+            at = put_uint(at, names->items[sent++], 8);
+        base64_encode(BASE64_URL, bytes, (size_t)(at - bytes), text);
+        rc = relay_send(s->transfer->relay, RELAY_NAMES, text, err);
+    } while (rc == ERR_NONE && sent < names->count);
     return rc;
+}
+
+/* Everything that differs from the first look is staged now, so nothing can change under rsync. */
+static int send_second_instant(struct sender *s, struct err *err)
+{
+    const struct look *look = &s->second;
+    int rc;
+
+    s->rule.first = &s->look;
+    rc = find_instant(s, &s->second, err);
+    for (size_t i = 0; rc == ERR_NONE && i < look->count; i++)
+        if (look_is_staged(&look->entries[i]))
+            rc = relay_send(s->transfer->relay, RELAY_CHANGED, look->entries[i].path, err);
+    if (rc == ERR_NONE)
+        rc = relay_send(s->transfer->relay, RELAY_UPDATE, "", err);
+    if (rc == ERR_NONE)
+        rc = serve_sessions(s, err);
+    return rc == ERR_NONE ? send_names(s, &look->names, err) : rc;
+}
+
+/* A receiver of release 0.6 takes no second instant. A round can be repeated soon, and a backup is
+ * then as good as that release has made them. */
+static int judge_for_older(const struct sender *s, const struct look_review *review,
+                           struct err *err)
+{
+    if (review->holds || (s->request->kind != COPY_CURRENT && !review->has_written_database))
+        return ERR_NONE;
+    return err_set(err, ERR_TIMEOUT,
+                   "%.60s was written while it was copied. The last whole copy is kept. Upgrade "
+                   "Covey on the other node, which can then take later changes",
+                   review->changed[0] != '\0' ? review->changed : "the folder");
+}
+
+/* Makes the receiver's files those of one instant, after rsync has read the running program's. */
+static int complete_instant(struct sender *s, struct err *err)
+{
+    struct look_review review;
+    bool are_large_whole;
+    int rc = os_look_review(&s->look, &s->source, &review, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (!s->takes_updates)
+        return judge_for_older(s, &review, err);
+    are_large_whole = os_look_review_large(&s->look, &s->source);
+    if (!review.holds || !are_large_whole || s->look.lacks_snapshot)
+        return send_second_instant(s, err);
+    /* rsync may have seen a file that has come and gone, or have missed one that was away. */
+    return os_look_has_same_names(&s->look, &s->source) ? ERR_NONE
+                                                        : send_names(s, &s->look.names, err);
+}
+
+static int send_files(struct sender *s, struct err *err)
+{
+    int rc;
+
+    probe_disk(s);
+    rc = take_first_look(s, err);
+    if (rc == ERR_NONE && s->takes_updates)
+        os_look_read_large(&s->look, &s->source);
+    if (rc == ERR_NONE)
+        rc = send_plan(s, err);
+    if (rc == ERR_NONE)
+        rc = serve_sessions(s, err);
+    if (rc == ERR_NONE && s->rule.staging == LOOK_STAGES_ALL)
+        rc = complete_instant(s, err);
+    return rc == ERR_NONE ? relay_send(s->transfer->relay, RELAY_SENT, "", err) : rc;
 }
 
 int transfer_send(const struct transfer *transfer, struct err *err)
 {
-    const struct copy_request *request = &transfer->order->request;
-    /* A current copy can wait for a quieter minute, and a backup cannot. */
     struct sender s = {.transfer = transfer,
-                       .request = request,
-                       .limits.may_lock = request->kind != COPY_CURRENT,
-                       .top = -1,
+                       .request = &transfer->order->request,
+                       .source.top = -1,
                        .lock = -1,
                        .current.lock = -1};
     struct relay_message message;
-    const char *at = message.text;
-    int rc = relay_expect(transfer->relay, RELAY_READY, &message, err);
+    int rc = await_receiver(&s, err);
 
-    if (rc == ERR_NONE && copy_read_number(&at, &s.changes.known))
-        (void)copy_read_number(&at, &s.changes.twin);
     if (rc == ERR_NONE)
         rc = open_source(&s, err);
     if (rc == ERR_NONE)
-        rc = send_plan(&s, err);
-    if (rc == ERR_NONE)
-        rc = serve_passes(&s, err);
-    remove_snapshots(&s);
-    text_free(&s.databases);
+        rc = send_files(&s, err);
+    close_stage(&s);
+    os_writers_close(s.writers);
+    look_free(&s.look);
+    look_free(&s.second);
     os_current_close(&s.current);
-    if (s.top >= 0)
-        close(s.top);
+    if (s.source.top >= 0)
+        close(s.source.top);
     if (rc != ERR_NONE)
         return rc;
     transfer->report("sent", "");

@@ -4,12 +4,12 @@
 
 #include "agent/data/copy/transfer/os_relay.h"
 
-#define TRANSFER_DATABASES_MAX 1000 /* SQLite files in one folder */
-
 struct transfer {
     const char *state_dir, *run_dir; /* absolute */
     const struct copy_order *order;
     struct relay *relay;
+    int connection;            /* the relay's socket */
+    const char *const *groups; /* the control groups that use the source; the list ends with NULL */
     /* Reports "progress" with "BYTES TOTAL", "sent" with "", and "done" with RELAY_DONE's text. */
     void (*report)(const char *event, const char *text);
 };

@@ -1,24 +1,27 @@
-#include "agent/data/copy/transfer/os_sqlite.h"
+#include "agent/data/copy/instant/os_sqlite.h"
 
 #include <errno.h>
 #include <grp.h>
-#include <linux/limits.h>
 #include <signal.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
-#include "agent/data/copy/transfer/os_at_rest.h"
+#include "agent/data/copy/os_tree.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
 #define HEADER "SQLite format 3" /* with its terminating zero */
 #define PAGE_MIN 512
-#define CHECK_TIMEOUT_S 21600 /* for one file, at idle priority */
+#define CHECK_TIMEOUT_S 21600   /* for one file, at idle priority */
+#define SHARED_FIRST 0x40000002 /* the bytes of that lock, as in SQLite's os_unix.c */
+#define SHARED_SIZE 510
+#define READ_FLAGS (O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY)
+
+enum task { TASK_SNAPSHOT, TASK_RECOVERY, TASK_CHECK };
 
 bool os_sqlite_starts_with_header(const struct tree_entry *entry)
 {
@@ -29,7 +32,7 @@ bool os_sqlite_starts_with_header(const struct tree_entry *entry)
 
     if (!S_ISREG(entry->stat.st_mode) || entry->stat.st_size < PAGE_MIN)
         return false;
-    fd = openat(entry->dir, entry->name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
+    fd = openat(entry->dir, entry->name, READ_FLAGS);
     if (fd < 0)
         return false;
     found = os_fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
@@ -61,6 +64,18 @@ bool os_sqlite_has_log(const struct tree_entry *entry)
             return true;
     }
     return false;
+}
+
+bool os_sqlite_is_locked(const struct tree_entry *entry)
+{
+    struct flock lock = {
+        .l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = SHARED_FIRST, .l_len = SHARED_SIZE};
+    int fd = openat(entry->dir, entry->name, READ_FLAGS);
+    bool is_locked = fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+
+    if (fd >= 0)
+        close(fd);
+    return is_locked;
 }
 
 /* ---- the child ---- */
@@ -137,9 +152,21 @@ static int run_check(sqlite3 *db, const char *pragma)
     return rc;
 }
 
-/* Returns SQLite's result. The full check fails with SQLITE_ERROR if an index needs a function or a
- * collation of the program. */
-static int check_database(const struct tree_entry *entry)
+/* The full check fails with SQLITE_ERROR if an index needs a function or a collation of the
+ * program. */
+static int check_database(sqlite3 *db)
+{
+    int rc = sqlite3_exec(db, "PRAGMA temp_store = MEMORY; PRAGMA ignore_check_constraints = ON",
+                          NULL, NULL, NULL);
+
+    if (rc == SQLITE_OK)
+        rc = run_check(db, "PRAGMA integrity_check(1)");
+    return rc == SQLITE_ERROR ? run_check(db, "PRAGMA quick_check(1)") : rc;
+}
+
+/* Returns SQLite's result. Its first read rolls a journal back, and as it closes the file it moves
+ * a write-ahead log into it. */
+static int use_copy(const struct tree_entry *entry, enum task task)
 {
     char name[NAME_MAX + 3];
     sqlite3 *db = NULL;
@@ -150,25 +177,24 @@ static int check_database(const struct tree_entry *entry)
         return SQLITE_IOERR;
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     rc = sqlite3_open_v2(name, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOFOLLOW, NULL);
-    if (rc == SQLITE_OK)
-        rc = sqlite3_exec(db, "PRAGMA temp_store = MEMORY; PRAGMA ignore_check_constraints = ON",
-                          NULL, NULL, NULL);
-    if (rc == SQLITE_OK)
-        rc = run_check(db, "PRAGMA integrity_check(1)");
-    if (rc == SQLITE_ERROR)
-        rc = run_check(db, "PRAGMA quick_check(1)");
+    if (rc == SQLITE_OK && task == TASK_CHECK)
+        rc = check_database(db);
+    else if (rc == SQLITE_OK && sqlite3_db_readonly(db, "main") != 0)
+        rc = SQLITE_READONLY;
+    else if (rc == SQLITE_OK)
+        rc = sqlite3_exec(db, "PRAGMA schema_version", NULL, NULL, NULL);
     sqlite3_close(db);
     return rc;
 }
 
 /* ---- the parent ---- */
 
-/* Writes a snapshot to @target, or with NULL checks the database. Sets *@result to SQLite's. The
- * file's owner can stop the child, so the parent keeps the time. */
-static int run_child(const struct tree_entry *entry, const char *target, int *result,
-                     struct err *err)
+/* A snapshot is written to @target. Sets *@result to SQLite's. The file's owner can stop the child,
+ * so the parent keeps the time. */
+static int run_child(const struct tree_entry *entry, enum task task, const char *target,
+                     int *result, struct err *err)
 {
-    struct timespec timeout = {.tv_sec = target != NULL ? SNAPSHOT_TIMEOUT_S : CHECK_TIMEOUT_S};
+    struct timespec timeout = {.tv_sec = task == TASK_CHECK ? CHECK_TIMEOUT_S : SNAPSHOT_TIMEOUT_S};
     sigset_t child_signal, before;
     bool ended = false;
     int status = 0;
@@ -179,7 +205,8 @@ static int run_child(const struct tree_entry *entry, const char *target, int *re
     sigprocmask(SIG_BLOCK, &child_signal, &before);
     pid = fork();
     if (pid == 0)
-        _exit((target != NULL ? write_snapshot(entry, target) : check_database(entry)) & 0xff);
+        _exit((task == TASK_SNAPSHOT ? write_snapshot(entry, target) : use_copy(entry, task)) &
+              0xff);
     while (pid > 0 && !ended && sigtimedwait(&child_signal, NULL, &timeout) == SIGCHLD)
         ended = waitpid(pid, &status, WNOHANG) == pid;
     sigprocmask(SIG_SETMASK, &before, NULL);
@@ -189,7 +216,7 @@ static int run_child(const struct tree_entry *entry, const char *target, int *re
         (void)kill(pid, SIGKILL);
         (void)waitpid(pid, NULL, 0);
         return err_set(err, ERR_TIMEOUT, "the %s of %.100s did not finish",
-                       target != NULL ? "snapshot" : "check", entry->path);
+                       task == TASK_CHECK ? "check" : "snapshot", entry->path);
     }
     *result = WIFEXITED(status) ? WEXITSTATUS(status) : SQLITE_INTERRUPT;
     return ERR_NONE;
@@ -214,19 +241,12 @@ static struct stat include_log(const struct tree_entry *entry)
 /* Best effort, as the attributes may change meanwhile. */
 static void copy_attributes(const struct tree_entry *entry, const char *target)
 {
-    static char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX];
-    int fd = openat(entry->dir, entry->name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    ssize_t len = fd >= 0 ? flistxattr(fd, names, sizeof names) : 0;
+    const int fds[2] = {openat(entry->dir, entry->name, READ_FLAGS), open(target, READ_FLAGS)};
 
-    for (const char *name = names; len > 0 && name < names + len; name += strlen(name) + 1) {
-        ssize_t size = strncmp(name, "user.", strlen("user.")) == 0
-                           ? fgetxattr(fd, name, value, sizeof value)
-                           : -1;
-        if (size >= 0)
-            (void)setxattr(target, name, value, (size_t)size, 0);
-    }
-    if (fd >= 0)
-        close(fd);
+    (void)os_tree_copy_attributes(fds[0], fds[1]);
+    for (size_t i = 0; i < 2; i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
 }
 
 /* With the source's time, the snapshot of an unchanged database counts as an unchanged file. */
@@ -270,31 +290,8 @@ static int explain_result(int result, const char *path, struct err *err)
     }
 }
 
-/* Sets *@result to SQLite's, or to its equivalent. */
-static int write_without_locks(const struct tree_entry *entry, const char *target, bool may_lock,
-                               struct stat *status, int *result, struct err *err)
-{
-    switch (os_at_rest_copy(entry, target, status)) {
-    case AT_REST_COPIED:
-        *result = SQLITE_DONE;
-        return ERR_NONE;
-    case AT_REST_FAILED:
-        *result = errno == ENOSPC || errno == EDQUOT ? SQLITE_FULL : SQLITE_IOERR;
-        return ERR_NONE;
-    case AT_REST_NEVER:
-        if (!may_lock)
-            return err_set(err, ERR_TIMEOUT,
-                           "%.60s is written without a pause. Switch it to SQLite's WAL mode",
-                           entry->path);
-        break;
-    case AT_REST_NEEDS_SQLITE:
-        break;
-    }
-    return run_child(entry, target, result, err);
-}
-
-int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir,
-                       struct snapshot_limits *limits, bool *made, struct err *err)
+int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t *budget,
+                       bool *made, struct err *err)
 {
     char temporary[PATH_MAX];
     int result = SQLITE_FULL;
@@ -309,14 +306,13 @@ int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir,
         return rc;
     (void)unlink(temporary);
     rc = os_folder_space(dir, &size, &usable, err);
-    if (rc == ERR_NONE && (uint64_t)st.st_size <= usable && (uint64_t)st.st_size <= limits->budget)
-        rc = write_without_locks(entry, temporary, limits->may_lock, &st, &result, err);
+    if (rc == ERR_NONE && (uint64_t)st.st_size <= usable && (uint64_t)st.st_size <= *budget)
+        rc = run_child(entry, TASK_SNAPSHOT, temporary, &result, err);
     if (rc == ERR_NONE)
         rc = explain_result(result, entry->path, err);
     *made = rc == ERR_NONE && result == SQLITE_DONE;
     if (*made) {
-        limits->budget -=
-            (uint64_t)st.st_size < limits->budget ? (uint64_t)st.st_size : limits->budget;
+        *budget -= (uint64_t)st.st_size;
         copy_attributes(entry, temporary);
         rc = place_snapshot(temporary, dir, entry->path, &st, err);
     }
@@ -324,10 +320,22 @@ int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir,
     return rc;
 }
 
+int os_sqlite_recover(const struct tree_entry *entry, bool *is_applied, struct err *err)
+{
+    int result = SQLITE_ERROR;
+    int rc = run_child(entry, TASK_RECOVERY, NULL, &result, err);
+
+    /* On a full disk, SQLite keeps the write-ahead log without an error. */
+    *is_applied =
+        rc == ERR_NONE && result == SQLITE_OK && include_log(entry).st_size == entry->stat.st_size;
+    return rc;
+}
+
 int os_sqlite_check(const struct tree_entry *entry, struct err *err)
 {
     int result = SQLITE_DONE;
-    int rc = os_sqlite_starts_with_header(entry) ? run_child(entry, NULL, &result, err) : ERR_NONE;
+    int rc = os_sqlite_starts_with_header(entry) ? run_child(entry, TASK_CHECK, NULL, &result, err)
+                                                 : ERR_NONE;
 
     if (rc != ERR_NONE || result == SQLITE_DONE || result == SQLITE_ERROR ||
         result == SQLITE_CANTOPEN || result == SQLITE_READONLY)

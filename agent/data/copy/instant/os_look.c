@@ -1,0 +1,467 @@
+#include "agent/data/copy/instant/os_look.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "agent/data/copy/instant/os_sqlite.h"
+#include "agent/data/copy/os_fingerprint.h"
+#include "agent/sys/os_clock.h"
+#include "proto/base/array.h"
+#include "proto/base/id.h"
+
+#define NS_PER_MS 1000000
+#define FUTURE_NS 1000000000 /* a later time is from before the clock was set back */
+
+const char *const look_log_suffixes[LOOK_LOGS] = {"-wal", "-journal"};
+static const char *const companions[] = {"-wal", "-journal", "-shm"};
+
+/* ---- one entry ---- */
+
+uint64_t os_look_stamp(void)
+{
+    struct timespec now = {0};
+
+    (void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
+    return now.tv_sec > 0 ? (uint64_t)fingerprint_nanoseconds(now) : 0;
+}
+
+static bool has_changed_since(const struct stat *st, uint64_t stamp)
+{
+    return fingerprint_nanoseconds(st->st_ctim) >= (int64_t)stamp;
+}
+
+/* The clock moves in ticks, so a second change within one tick leaves the same time. */
+static bool may_hide_change(const struct stat *st, uint64_t stamp)
+{
+    return has_changed_since(st, stamp) && !has_changed_since(st, os_look_stamp() + FUTURE_NS);
+}
+
+uint64_t look_hash_name(const char *path, mode_t mode)
+{
+    return hash64_mix(hash64_string(path), mode & S_IFMT);
+}
+
+static uint64_t hash_status(const struct stat *st)
+{
+    uint64_t hash = hash64_mix((uint64_t)st->st_ino, st->st_mode);
+
+    hash = hash64_mix(hash, (uint64_t)st->st_uid << 32 | st->st_gid);
+    if (S_ISDIR(st->st_mode)) /* its times only tell of entries, which have their own versions */
+        return hash;
+    hash = hash64_mix(hash, (uint64_t)st->st_size);
+    return hash64_mix(hash, (uint64_t)fingerprint_nanoseconds(st->st_ctim));
+}
+
+bool look_is_same_version(const struct stat *a, const struct stat *b)
+{
+    return hash_status(a) == hash_status(b);
+}
+
+static bool has_sibling(const struct tree_entry *entry, const char *suffix)
+{
+    char name[NAME_MAX + sizeof "-journal"];
+    struct stat sibling;
+
+    snprintf(name, sizeof name, "%s%s", entry->name, suffix);
+    return os_fstatat(entry->dir, name, &sibling, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+static bool has_companion(const struct tree_entry *entry)
+{
+    for (size_t i = 0; i < sizeof companions / sizeof companions[0]; i++)
+        if (has_sibling(entry, companions[i]))
+            return true;
+    return false;
+}
+
+/* Whether @entry is a log of a SQLite file, or the index of one. It goes with that file. */
+static bool is_companion(const struct tree_entry *entry)
+{
+    char name[NAME_MAX + 1] = "";
+    struct tree_entry database = {.dir = entry->dir, .name = name, .path = entry->path};
+
+    for (size_t i = 0; i < sizeof companions / sizeof companions[0]; i++)
+        if (S_ISREG(entry->stat.st_mode) && text_ends_with(entry->name, companions[i]))
+            memcpy(name, entry->name, strnlen(entry->name, NAME_MAX) - strlen(companions[i]));
+    return name[0] != '\0' &&
+           os_fstatat(entry->dir, name, &database.stat, AT_SYMLINK_NOFOLLOW) == 0 &&
+           os_sqlite_has_header(&database);
+}
+
+/* A database in WAL mode changes without a change of its own file. The log is looked for first, so
+ * that no upload is opened. */
+static bool is_database_with_log(const struct tree_entry *entry)
+{
+    return os_sqlite_has_pages(entry) && os_sqlite_has_log(entry) && os_sqlite_has_header(entry);
+}
+
+static uint64_t hash_version(const struct tree_entry *entry)
+{
+    return hash64_mix(hash64_string(entry->path), hash_status(&entry->stat));
+}
+
+static bool is_left_out(const struct look_source *source, const struct tree_entry *entry)
+{
+    return os_layer_is_cache(&source->caches, entry->path) || S_ISCHR(entry->stat.st_mode) ||
+           S_ISBLK(entry->stat.st_mode);
+}
+
+/* A write through a mapping changes the times of a file only if its page was clean. The kernel
+ * would write these pages within 30 s anyway. */
+void os_look_clean_pages(int fd)
+{
+    (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+}
+
+static void clean_pages(const struct tree_entry *entry)
+{
+    int fd = openat(entry->dir, entry->name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+
+    if (fd < 0)
+        return;
+    os_look_clean_pages(fd);
+    close(fd);
+}
+
+/* ---- taking a look ---- */
+
+struct walk {
+    struct look *look;
+    const struct look_source *source;
+    const struct look_rule *rule;
+    bool is_repeated;     /* the pages were cleaned in an earlier look */
+    char moved[PATH_MAX]; /* the last directory that may have been renamed, with a slash; or "" */
+    size_t databases, staged_files;
+    off_t staged_bytes;
+};
+
+/* Files keep their times when their directory gets another name. The directory's own status changes
+ * then, and its entries do not. A layer's status also changes with each push. */
+static void note_directory(struct walk *walk, const struct tree_entry *entry)
+{
+    const struct stat *st = &entry->stat;
+    size_t layer;
+    const char *inside = overlay_split_path(entry->path, &layer);
+    bool is_layer = inside != NULL && inside[0] == '\0';
+    bool is_in_moved = walk->moved[0] != '\0' && text_starts_with(entry->path, walk->moved);
+    bool has_only_new_status =
+        fingerprint_nanoseconds(st->st_ctim) != fingerprint_nanoseconds(st->st_mtim);
+
+    if (walk->rule->known != 0 && has_changed_since(st, walk->rule->known) && has_only_new_status &&
+        !is_layer && !is_in_moved)
+        (void)os_path_format(walk->moved, NULL, "%s/", entry->path);
+}
+
+static bool is_changed(struct walk *walk, const struct tree_entry *entry)
+{
+    const struct look_rule *rule = walk->rule;
+    const struct stat *st = &entry->stat;
+    bool is_in_moved = walk->moved[0] != '\0' && text_starts_with(entry->path, walk->moved);
+    bool has_older_time = fingerprint_nanoseconds(st->st_mtim) < (int64_t)rule->twin;
+
+    if (rule->first != NULL)
+        return !hashes_have(&rule->first->versions, hash_version(entry)) ||
+               may_hide_change(st, rule->first->stamp);
+    if (S_ISREG(st->st_mode) &&
+        (is_in_moved || (has_changed_since(st, rule->twin) && has_older_time)))
+        walk->look->twin_misleads = true;
+    return is_in_moved || has_changed_since(st, rule->known);
+}
+
+static enum look_role choose_database_role(const struct walk *walk, const struct tree_entry *entry)
+{
+    enum look_snapshots snapshots = walk->rule->snapshots;
+    /* With an exclusive lock there is no index, and no other connection can read. */
+    bool is_shared_wal = has_sibling(entry, "-shm");
+    bool is_large = entry->stat.st_size > LOOK_LARGE_BYTES;
+
+    if (walk->rule->first != NULL)
+        return LOOK_DATABASE;
+    if (snapshots == LOOK_SNAPSHOTS_ALL ||
+        (is_shared_wal && (is_large || snapshots == LOOK_SNAPSHOTS_WAL)))
+        return LOOK_SNAPSHOT;
+    return LOOK_DATABASE;
+}
+
+/* What is not staged for the first instant is staged for the second one, if it changes. */
+static enum look_role choose_recent_role(struct walk *walk, const struct tree_entry *entry)
+{
+    const struct stat *st = &entry->stat;
+    bool fits = walk->staged_files < LOOK_FILES_MAX &&
+                walk->staged_files + walk->databases < LOOK_DATABASES_MAX &&
+                walk->staged_bytes + st->st_size <= LOOK_LARGE_BYTES;
+
+    if (st->st_size > LOOK_LARGE_BYTES)
+        return LOOK_LARGE;
+    /* Hard links must stay in one session of rsync. And the receiver takes each staged file for a
+     * database, and so would leave out the files that are named like its logs. */
+    if (!fits || st->st_nlink > 1 || has_companion(entry))
+        return LOOK_PLAIN;
+    walk->staged_files++;
+    walk->staged_bytes += st->st_size;
+    return LOOK_STAGED;
+}
+
+static enum look_role choose_role(struct walk *walk, const struct tree_entry *entry, bool changed,
+                                  bool is_recent)
+{
+    enum look_staging staging = walk->rule->staging;
+
+    if (staging == LOOK_STAGES_NOTHING)
+        return LOOK_PLAIN;
+    if (changed ? os_sqlite_has_header(entry) : is_database_with_log(entry)) {
+        walk->databases++;
+        return choose_database_role(walk, entry);
+    }
+    if (changed && walk->rule->first != NULL)
+        return LOOK_STAGED;
+    return is_recent && staging == LOOK_STAGES_ALL ? choose_recent_role(walk, entry) : LOOK_PLAIN;
+}
+
+static int add_entry(struct look *look, const struct tree_entry *entry, enum look_role role,
+                     bool is_recent, struct err *err)
+{
+    struct look_entry *entries =
+        array_grow(look->entries, look->count, &look->capacity, sizeof *entries);
+    char *path = entries != NULL ? strdup(entry->path) : NULL;
+
+    if (entries != NULL)
+        look->entries = entries;
+    if (path == NULL)
+        return err_errno(err, ERR_NOMEM, ENOMEM, "list the folder");
+    entries[look->count++] = (struct look_entry){
+        .path = path, .role = role, .stat = entry->stat, .is_recent = is_recent};
+    return ERR_NONE;
+}
+
+static int add_file(struct walk *walk, const struct tree_entry *entry, struct err *err)
+{
+    struct look *look = walk->look;
+    uint64_t recent = look->stamp - (uint64_t)LOOK_RECENT_MS * NS_PER_MS;
+    bool changed = is_changed(walk, entry);
+    bool is_changed_file = changed && S_ISREG(entry->stat.st_mode);
+    bool is_recent = is_changed_file && may_hide_change(&entry->stat, recent);
+    enum look_role role = choose_role(walk, entry, changed, is_recent);
+    bool is_read_in_place = role == LOOK_PLAIN || role == LOOK_LARGE;
+    /* Without a stamp every file has changed, and the receiver needs no list of them. */
+    bool is_listed = is_recent || (is_changed_file && walk->rule->known != 0);
+
+    if (walk->rule->first == NULL && walk->databases + walk->staged_files > LOOK_DATABASES_MAX)
+        return err_set(err, ERR_LIMIT, "it has more than %d SQLite files: set backup.stop: true",
+                       LOOK_DATABASES_MAX);
+    if (role == LOOK_PLAIN)
+        hashes_add(&look->versions, hash_version(entry));
+    else
+        hashes_add(&look->apart, hash64_string(entry->path));
+    if (changed && is_read_in_place)
+        look->has_plain_changes = true;
+    if (is_changed_file && is_read_in_place && walk->rule->staging != LOOK_STAGES_NOTHING &&
+        !walk->is_repeated)
+        clean_pages(entry);
+    return role != LOOK_PLAIN || is_listed ? add_entry(look, entry, role, is_recent, err)
+                                           : ERR_NONE;
+}
+
+static void count_entry(struct walk *walk, const struct tree_entry *entry)
+{
+    struct look *look = walk->look;
+    const struct stat *st = &entry->stat;
+    bool shares_blocks = !S_ISDIR(st->st_mode) && st->st_nlink > 1 && !walk->source->is_copy;
+    uint64_t links = shares_blocks ? st->st_nlink : 1;
+
+    look->files += !S_ISDIR(st->st_mode);
+    look->bytes += S_ISREG(st->st_mode) ? (uint64_t)st->st_size / links : 0;
+    look->disk_bytes += (uint64_t)st->st_blocks * 512 / links;
+    look->fingerprint = fingerprint_add(look->fingerprint, entry);
+}
+
+static int take_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    struct walk *walk = context;
+    struct look *look = walk->look;
+    const struct look *first = walk->rule->first;
+    const struct stat *st = &entry->stat;
+
+    if (os_layer_is_cache(&walk->source->caches, entry->path) || os_layer_is_whiteout(st))
+        return WALK_SKIP;
+    if (sizeof st->st_mtime == 4 && st->st_mtime == INT32_MAX) /* as os_stat reports a later time */
+        return err_set(err, ERR_LIMIT,
+                       "%.200s is dated after 2038, which the rsync of a 32-bit Debian 12 cannot "
+                       "copy. Give it today's date with touch",
+                       entry->path);
+    if (!mono_is_zero(walk->rule->deadline) && mono_reached(os_clock_now(), walk->rule->deadline))
+        return err_set(err, ERR_TIMEOUT, "the folder has too many files");
+    count_entry(walk, entry);
+    if (is_left_out(walk->source, entry) ||
+        (walk->rule->staging != LOOK_STAGES_NOTHING && is_companion(entry)))
+        return ERR_NONE;
+    hashes_add(&look->names, look_hash_name(entry->path, st->st_mode));
+    if (S_ISDIR(st->st_mode)) {
+        note_directory(walk, entry);
+        hashes_add(&look->versions, hash_version(entry));
+        look->has_plain_changes |= has_changed_since(st, walk->rule->known);
+        return add_entry(look, entry, LOOK_DIRECTORY, false, err);
+    }
+    if (first == NULL || !hashes_have(&first->finished, hash64_string(entry->path)))
+        return add_file(walk, entry, err);
+    hashes_add(&look->apart, hash64_string(entry->path));
+    return ERR_NONE;
+}
+
+int os_look_take(struct look *look, const struct look_source *source, const struct look_rule *rule,
+                 struct err *err)
+{
+    struct walk walk = {look, source, rule, .is_repeated = look->stamp != 0};
+    int rc;
+
+    look_free(look);
+    look->stamp = os_look_stamp();
+    look->fingerprint = FINGERPRINT_EMPTY;
+    if (os_fstat(source->top, &look->top) != 0)
+        return err_errno(err, ERR_IO, errno, "read %s", source->path);
+    look->has_plain_changes = has_changed_since(&look->top, rule->known);
+    rc = os_folder_walk(source->top, 0, take_entry, &walk, err);
+    if (rc == ERR_NONE && (look->names.failed || look->versions.failed || look->apart.failed))
+        rc = err_errno(err, ERR_NOMEM, ENOMEM, "list the folder");
+    hashes_sort(&look->names);
+    hashes_sort(&look->versions);
+    hashes_sort(&look->apart);
+    return rc;
+}
+
+void look_free(struct look *look)
+{
+    for (size_t i = 0; i < look->count; i++)
+        free(look->entries[i].path);
+    free(look->entries);
+    hashes_free(&look->names);
+    hashes_free(&look->versions);
+    hashes_free(&look->apart);
+    hashes_free(&look->finished);
+    *look = (struct look){0};
+}
+
+/* ---- comparing the folder with a look ---- */
+
+static bool is_same_directory(const struct look *look, int top, const char *path,
+                              const struct stat *before)
+{
+    struct stat now;
+
+    return os_fstatat(top, path, &now, AT_SYMLINK_NOFOLLOW) == 0 && now.st_ino == before->st_ino &&
+           fingerprint_nanoseconds(now.st_ctim) == fingerprint_nanoseconds(before->st_ctim) &&
+           !may_hide_change(&now, look->stamp);
+}
+
+bool os_look_has_same_names(const struct look *look, const struct look_source *source)
+{
+    for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++)
+        if (e->role == LOOK_DIRECTORY && !is_same_directory(look, source->top, e->path, &e->stat))
+            return false;
+    return is_same_directory(look, source->top, ".", &look->top);
+}
+
+struct comparison {
+    const struct look *look;
+    const struct look_source *source;
+    struct look_review *review;
+    size_t unchanged;
+};
+
+static int compare_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    struct comparison *c = context;
+    bool is_directory = S_ISDIR(entry->stat.st_mode);
+    bool is_same = hashes_have(&c->look->versions, hash_version(entry));
+
+    (void)err;
+    if (is_left_out(c->source, entry) || is_companion(entry))
+        return WALK_SKIP;
+    if (!is_directory && hashes_have(&c->look->apart, hash64_string(entry->path)))
+        return ERR_NONE;
+    if (is_same && !is_directory)
+        is_same = !may_hide_change(&entry->stat, c->look->stamp) && !is_database_with_log(entry);
+    if (is_same) {
+        c->unchanged++;
+        return ERR_NONE;
+    }
+    c->review->holds = false;
+    c->review->has_written_database |= os_sqlite_has_header(entry);
+    snprintf(c->review->changed, sizeof c->review->changed, "%.100s", entry->path);
+    return ERR_NONE;
+}
+
+int os_look_review(const struct look *look, const struct look_source *source,
+                   struct look_review *review, struct err *err)
+{
+    struct comparison c = {look, source, review, 0};
+    int rc;
+
+    *review = (struct look_review){.holds = true};
+    rc = os_folder_walk(source->top, 0, compare_entry, &c, err);
+    review->holds = review->holds && c.unchanged == look->versions.count;
+    return rc;
+}
+
+/* ---- large files ---- */
+
+/* Reads as many bytes as @entry had in the look. False: it is another file now, or shorter. */
+static bool read_large(const struct look_source *source, const struct look_entry *entry,
+                       struct tree_digest *content)
+{
+    int fd = os_tree_open(source->path, entry->path);
+    struct stat now;
+    bool is_read;
+
+    if (fd < 0)
+        return false;
+    is_read = os_fstat(fd, &now) == 0 && now.st_ino == entry->stat.st_ino &&
+              now.st_size >= entry->stat.st_size &&
+              os_tree_hash_file(fd, entry->stat.st_size, content);
+    close(fd);
+    return is_read;
+}
+
+void os_look_read_large(struct look *look, const struct look_source *source)
+{
+    for (struct look_entry *e = look->entries; e < look->entries + look->count; e++)
+        if (e->role == LOOK_LARGE)
+            (void)read_large(source, e, &e->content); /* else the review finds another content */
+}
+
+static bool has_only_grown(const struct look_source *source, const struct look_entry *entry,
+                           const struct stat *now)
+{
+    struct tree_digest content = {{0}};
+
+    return now->st_size > entry->stat.st_size && read_large(source, entry, &content) &&
+           memcmp(&content, &entry->content, sizeof content) == 0;
+}
+
+bool os_look_review_large(struct look *look, const struct look_source *source)
+{
+    bool are_whole = true;
+
+    for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++) {
+        const struct tree_entry as_seen = {.path = e->path, .stat = e->stat};
+        struct stat now;
+
+        if (e->role != LOOK_LARGE)
+            continue;
+        if (!os_tree_stat(source->path, e->path, &now))
+            are_whole = false;
+        else if (look_is_same_version(&now, &e->stat) && !may_hide_change(&now, look->stamp))
+            hashes_add(&look->versions, hash_version(&as_seen));
+        else if (has_only_grown(source, e, &now))
+            hashes_add(&look->finished, hash64_string(e->path));
+        else
+            are_whole = false;
+    }
+    hashes_sort(&look->versions);
+    hashes_sort(&look->finished);
+    return are_whole;
+}

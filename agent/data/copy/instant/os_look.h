@@ -1,0 +1,127 @@
+/* A look is one walk over a folder that is to be sent. From the status of the files alone, it tells
+ * what has changed since the receiver's copy, and which files must be staged because their program
+ * may write them again. These functions block.
+ *
+ * A *stamp* is a time in nanoseconds by the clock from which the kernel takes the times of files.
+ * No program can set the time of a file's last change of status, so a file has changed since a
+ * stamp exactly if that time is not earlier. */
+#ifndef COVEY_DATA_COPY_INSTANT_OS_LOOK_H
+#define COVEY_DATA_COPY_INSTANT_OS_LOOK_H
+
+#include "agent/data/copy/instant/hashes.h"
+#include "agent/data/copy/os_tree.h"
+#include "agent/overlay/os_layer.h"
+#include "proto/base/mono.h"
+
+#define LOOK_RECENT_MS 10000 /* a file that has not changed for so long is not being written */
+#define LOOK_LARGE_BYTES ((off_t)64 << 20)
+#define LOOK_DATABASES_MAX 1000 /* staged for the first instant, with the other files */
+#define LOOK_FILES_MAX 200      /* of those others; together they are not large either */
+#define LOOK_LOGS 2
+
+extern const char *const look_log_suffixes[LOOK_LOGS]; /* "-wal" and "-journal" */
+
+struct look_source {
+    const char *path;
+    int top; /* the same directory */
+    struct layer_caches caches;
+    bool is_copy;    /* its files are shared with other copies */
+    bool has_layers; /* it is a data folder, so a directory in it may be under an overlay */
+};
+
+enum look_staging {
+    LOOK_STAGES_NOTHING,   /* no program uses the folder */
+    LOOK_STAGES_DATABASES, /* nobody can pause its programs, and no instant is promised */
+    LOOK_STAGES_ALL,
+};
+
+enum look_snapshots {                       /* the databases that go through SQLite's backup API */
+                      LOOK_SNAPSHOTS_LARGE, /* large ones in WAL mode, which would need too long a
+                                               pause */
+                      LOOK_SNAPSHOTS_WAL,
+                      LOOK_SNAPSHOTS_ALL, /* writers wait for the snapshot of a database without WAL
+                                           */
+};
+
+struct look_rule {
+    uint64_t known; /* the receiver has each file that has not changed since this stamp; 0: none */
+    uint64_t twin;  /* likewise the other side of a current copy, from which it takes new files */
+    enum look_staging staging;
+    enum look_snapshots snapshots;
+    /* For the second instant: the look of the first. All that differs from it is staged. */
+    const struct look *first;
+    mono_t deadline; /* MONO_ZERO: none */
+};
+
+enum look_role {
+    LOOK_DIRECTORY,
+    LOOK_PLAIN, /* rsync reads it from the folder, so it must not change meanwhile */
+    LOOK_LARGE, /* likewise, but it is in use and may grow at its end */
+    LOOK_STAGED,
+    LOOK_DATABASE, /* a SQLite file that is staged together with its logs */
+    LOOK_SNAPSHOT,
+};
+
+struct look_entry {
+    char *path;
+    enum look_role role;
+    struct stat stat;
+    struct stat logs[LOOK_LOGS]; /* of a database; a mode of 0: there is none */
+    bool is_recent;
+    bool is_open;               /* for writing, at the last os_writers_check */
+    struct tree_digest content; /* of a large file, up to the size in .stat */
+};
+
+struct look {       /* starts as {0} */
+    uint64_t stamp; /* when it began */
+    uint64_t fingerprint;
+    uint64_t files, bytes, disk_bytes;
+    bool has_plain_changes; /* more has changed than the staged files */
+    bool twin_misleads;     /* a file has changed since that stamp, but may have kept its time */
+    bool lacks_snapshot;    /* SQLite has rejected a database */
+    struct stat top;
+    struct look_entry *entries; /* the directories, and the files that have changed */
+    size_t count, capacity;
+    struct hashes names;    /* of all entries: look_hash_name */
+    struct hashes versions; /* of the directories and the plain files */
+    struct hashes apart;    /* the paths of all other files */
+    struct hashes finished; /* the paths of those that a second instant leaves as they are */
+};
+
+uint64_t os_look_stamp(void);
+uint64_t look_hash_name(const char *path, mode_t mode);
+bool look_is_same_version(const struct stat *a, const struct stat *b);
+
+static inline bool look_is_staged(const struct look_entry *entry)
+{
+    return entry->role == LOOK_STAGED || entry->role == LOOK_DATABASE;
+}
+
+/* Replaces @look, which the caller frees after an error too. Errors: ERR_LIMIT, ERR_NOMEM,
+ * ERR_TIMEOUT, and those of os_folder_walk. */
+int os_look_take(struct look *look, const struct look_source *source, const struct look_rule *rule,
+                 struct err *err);
+void look_free(struct look *look); /* leaves {0} */
+
+/* Whether no directory has gained or lost an entry since @look. It reads no directory. */
+bool os_look_has_same_names(const struct look *look, const struct look_source *source);
+
+struct look_review {
+    bool holds;                /* the directories and plain files are as in the look */
+    bool has_written_database; /* among those files */
+    char changed[128];         /* unless it holds: the beginning of a path, or "" for a removal */
+};
+
+/* Errors: those of os_folder_walk. */
+int os_look_review(const struct look *look, const struct look_source *source,
+                   struct look_review *review, struct err *err);
+
+/* The first reads the large files before they are sent. The second does so again afterwards, if
+ * they have changed, and returns whether all have only grown. It notes those as finished. */
+void os_look_read_large(struct look *look, const struct look_source *source);
+bool os_look_review_large(struct look *look, const struct look_source *source);
+
+/* Makes the next write through a mapping of @fd change the times of that file. */
+void os_look_clean_pages(int fd);
+
+#endif

@@ -1,0 +1,329 @@
+/* How a receiver gets the files: the sender's plan, the sessions of rsync, and the last corrections
+ * that make the target one instant of the source. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/data/copy/instant/os_look.h"
+#include "agent/data/copy/os_fingerprint.h"
+#include "agent/data/copy/transfer/os_receiver.h"
+#include "agent/data/copy/transfer/os_rsync.h"
+#include "proto/base/bytes.h"
+#include "proto/base/encoding.h"
+
+/* ---- files that have changed ---- */
+
+static bool remove_logs(int parent, const char *name)
+{
+    static const char *const suffixes[] = {"-wal", "-shm", "-journal"};
+    char log[PATH_MAX];
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
+        snprintf(log, sizeof log, "%.*s%s", NAME_MAX, name, suffixes[i]);
+        if (unlinkat(parent, log, 0) != 0 && errno != ENOENT && errno != ENOTDIR &&
+            errno != EISDIR && errno != ENAMETOOLONG)
+            return false;
+    }
+    return true;
+}
+
+/* A file with several names is replaced, because the source may have only one of them left. */
+static bool outdate_file(int parent, const char *name)
+{
+    const struct timespec long_ago[2] = {{.tv_nsec = UTIME_OMIT}, {0}};
+    struct stat st;
+
+    if (os_fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode))
+        return true;
+    if (st.st_nlink > 1)
+        return unlinkat(parent, name, 0) == 0;
+    return utimensat(parent, name, long_ago, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* Its size and time may be right all the same: after a power cut in the last patch, or because the
+ * program has kept them. */
+static int outdate(const struct receiver *r, const char *path, bool is_database, struct err *err)
+{
+    const char *name;
+    int parent = os_tree_open_parent(r->target, path, &name);
+    int rc = ERR_NONE;
+
+    if (parent < 0)
+        return ERR_NONE;
+    if (!outdate_file(parent, name) || (is_database && !remove_logs(parent, name)))
+        rc = err_errno(err, ERR_IO, errno, "prepare %.200s in the copy", path);
+    close(parent);
+    return rc;
+}
+
+static bool has_version(const struct receiver *r, const char *at)
+{
+    uint64_t size, time;
+    struct stat st;
+
+    return copy_read_number(&at, &size) && copy_read_number(&at, &time) && copy_path_is_below(at) &&
+           os_tree_stat(r->previous, at, &st) && (uint64_t)st.st_size == size &&
+           ((uint64_t)fingerprint_nanoseconds(st.st_mtim) & INT64_MAX) == time;
+}
+
+/* ---- the plan ---- */
+
+int receiver_announce(struct receiver *r, uint64_t known, uint64_t twin, struct err *err)
+{
+    char text[48];
+
+    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " 1", known, twin);
+    return relay_send(r->transfer->relay, RELAY_READY, text, err);
+}
+
+static int take_staged(struct receiver *r, const char *path, struct err *err)
+{
+    static const char *const suffixes[] = {"", "-wal", "-shm", "-journal"};
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++)
+        rsync_exclude(&r->excludes, path, suffixes[i]);
+    text_append(&r->staged_paths, path, strlen(path) + 1);
+    return r->request->kind == COPY_CURRENT ? outdate(r, path, true, err) : ERR_NONE;
+}
+
+static int take_path(struct receiver *r, const struct relay_message *message, struct err *err)
+{
+    if (message->type == RELAY_VERSION) {
+        r->doubts_times = r->doubts_times || has_version(r, message->text);
+        return ERR_NONE;
+    }
+    if (!copy_path_is_below(message->text))
+        return relay_unexpected(message, err);
+    if (message->type == RELAY_CHANGED)
+        return outdate(r, message->text, false, err);
+    if (message->type == RELAY_STAGED && ++r->staged_count <= LOOK_DATABASES_MAX)
+        return take_staged(r, message->text, err);
+    return relay_unexpected(message, err);
+}
+
+static uint64_t read_optional(const char **at)
+{
+    uint64_t number;
+
+    return copy_read_number(at, &number) ? number : 0;
+}
+
+static bool read_plan(struct receiver *r, const char *at)
+{
+    bool is_current = r->request->kind == COPY_CURRENT;
+
+    if (!copy_read_number(&at, &r->files) || !copy_read_number(&at, &r->bytes) ||
+        !copy_read_number(&at, &r->disk_bytes))
+        return false;
+    r->is_rescue = read_optional(&at) != 0;
+    r->fingerprint = read_optional(&at);
+    r->stamp = read_optional(&at);
+    r->snapshot_bytes = read_optional(&at);
+    if (read_optional(&at) != 0 && is_current)
+        r->previous[0] = '\0'; /* the twin misleads */
+    r->has_other_files = read_optional(&at) != 0 && is_current;
+    r->doubts_times = read_optional(&at) != 0 || r->doubts_times;
+    return !is_current || r->fingerprint != 0;
+}
+
+int receiver_take_plan(struct receiver *r, struct err *err)
+{
+    struct relay_message message;
+    int rc;
+
+    while ((rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
+           message.type != RELAY_PLAN && (rc = take_path(r, &message, err)) == ERR_NONE)
+        continue;
+    if (rc != ERR_NONE)
+        return rc;
+    if (!read_plan(r, message.text))
+        return relay_unexpected(&message, err);
+    rsync_exclude_others(&r->excludes, r->request->only);
+    return r->excludes.failed || r->staged_paths.failed
+               ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+               : ERR_NONE;
+}
+
+/* ---- sessions of rsync ---- */
+
+static int on_tick(void *context, uint64_t bytes, struct err *err)
+{
+    const struct receiver *r = context;
+    uint64_t size, usable;
+    char text[48];
+    int rc = os_folder_space(r->dir, &size, &usable, err);
+
+    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64, bytes, r->bytes);
+    r->transfer->report("progress", text);
+    return rc == ERR_NONE && usable == 0 ? err_set(err, ERR_NOSPACE, "the disk is full") : rc;
+}
+
+static struct rsync_fetch describe_session(struct receiver *r)
+{
+    bool is_current = r->request->kind == COPY_CURRENT;
+    const char *previous = r->previous[0] != '\0' ? r->previous : NULL;
+
+    return (struct rsync_fetch){.target = r->target,
+                                .previous = is_current ? NULL : previous,
+                                .twin = is_current ? previous : NULL,
+                                .is_copy = !r->staged && !is_current,
+                                .has_holes = r->bytes > r->disk_bytes,
+                                .max_rate = r->request->max_rate,
+                                .tick = on_tick,
+                                .context = r};
+}
+
+/* The staged files have changed, so an earlier copy of one is used only if its content is equal. */
+static int fetch_stage(struct receiver *r, uint64_t *bytes, struct err *err)
+{
+    struct rsync_fetch fetch = describe_session(r);
+    int rc = relay_send(r->transfer->relay, RELAY_SERVE, "snapshots", err);
+
+    fetch.by_checksum = fetch.previous != NULL || (fetch.twin != NULL && !r->patches_files);
+    fetch.in_place = r->patches_staged;
+    fetch.keeps_others = true;
+    return rc == ERR_NONE ? rsync_fetch(r->transfer->relay, &fetch, bytes, err) : rc;
+}
+
+static int fetch_folder(struct receiver *r, const struct text *excludes, uint64_t *bytes,
+                        struct err *err)
+{
+    struct rsync_fetch fetch = describe_session(r);
+    int rc = relay_send(r->transfer->relay, RELAY_SERVE, "files", err);
+
+    fetch.excludes = excludes;
+    /* A failed card may return another content for a file that has not changed. */
+    fetch.by_checksum = r->doubts_times && (!r->is_rescue || r->reused);
+    fetch.in_place = r->patches_files;
+    fetch.may_vanish = r->request->live;
+    return rc == ERR_NONE ? rsync_fetch(r->transfer->relay, &fetch, bytes, err) : rc;
+}
+
+/* A session that leaves out all but the directories of the staged files, and so walks no uploads.
+ */
+static int fetch_parents(struct receiver *r, uint64_t *bytes, struct err *err)
+{
+    struct text excludes = {0};
+    int rc;
+
+    rsync_keep_parents(&excludes, &r->staged_paths);
+    rc = excludes.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                         : fetch_folder(r, &excludes, bytes, err);
+    text_free(&excludes);
+    return rc;
+}
+
+static int end_sessions(struct receiver *r, uint64_t bytes, struct err *err)
+{
+    int rc = on_tick(r, bytes, err);
+
+    return rc == ERR_NONE ? relay_send(r->transfer->relay, RELAY_SENT, "", err) : rc;
+}
+
+/* ---- the names of the instant ---- */
+
+static int take_names(struct receiver *r, const struct relay_message *message, struct err *err)
+{
+    uint8_t bytes[RELAY_NAMES_MAX * 8];
+    size_t size;
+
+    if (!base64_decode(BASE64_URL, message->text, strlen(message->text), bytes, sizeof bytes,
+                       &size) ||
+        size % 8 != 0)
+        return relay_unexpected(message, err);
+    for (size_t at = 0; at < size; at += 8)
+        hashes_add(&r->names, get_uint(bytes + at, 8));
+    r->has_names = true;
+    return r->names.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : ERR_NONE;
+}
+
+struct pruning {
+    const struct receiver *receiver;
+    size_t found;
+};
+
+static int prune_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    struct pruning *pruning = context;
+    char path[PATH_MAX];
+    struct stat parent;
+    int rc;
+
+    if (hashes_have(&pruning->receiver->names, look_hash_name(entry->path, entry->stat.st_mode))) {
+        pruning->found++;
+        return ERR_NONE;
+    }
+    rc = os_path_format(path, err, "%s/%s", pruning->receiver->target, entry->path);
+    if (rc == ERR_NONE && os_fstat(entry->dir, &parent) != 0)
+        rc = err_errno(err, ERR_IO, errno, "remove %.200s", path);
+    if (rc == ERR_NONE && unlinkat(entry->dir, entry->name, 0) != 0)
+        rc = os_folder_remove(path, err); /* a directory */
+    if (rc != ERR_NONE)
+        return rc;
+    (void)futimens(entry->dir, (struct timespec[]){parent.st_atim, parent.st_mtim});
+    return WALK_SKIP;
+}
+
+/* Removes what the instant did not have, and checks that nothing of it is missing. */
+static int apply_names(struct receiver *r, struct err *err)
+{
+    struct pruning pruning = {r, 0};
+    int rc;
+
+    hashes_sort(&r->names);
+    rc = os_folder_walk_path(r->target, 0, prune_entry, &pruning, err);
+    if (rc == ERR_NONE && pruning.found < r->names.count && r->request->only[0] == '\0')
+        return err_set(err, ERR_TIMEOUT,
+                       "a directory was moved while it was copied. The last whole copy is kept");
+    return rc;
+}
+
+/* ---- all of it ---- */
+
+static int take_correction(struct receiver *r, const struct relay_message *message, uint64_t *bytes,
+                           struct err *err)
+{
+    int rc;
+
+    switch (message->type) {
+    case RELAY_CHANGED:
+        return take_path(r, message, err);
+    case RELAY_NAMES:
+        return take_names(r, message, err);
+    case RELAY_AGAIN:
+        rc = fetch_folder(r, &r->excludes, bytes, err);
+        break;
+    case RELAY_UPDATE:
+        if (r->request->kind == COPY_CURRENT)
+            r->previous[0] = '\0'; /* the plan has not said whether the twin misleads about these */
+        rc = fetch_stage(r, bytes, err);
+        break;
+    default:
+        return relay_unexpected(message, err);
+    }
+    return rc == ERR_NONE ? end_sessions(r, *bytes, err) : rc;
+}
+
+/* The second session gives the directories of the staged files their right owners. */
+int receiver_fetch(struct receiver *r, struct err *err)
+{
+    struct relay_message message;
+    uint64_t bytes = 0;
+    int rc = r->staged_count > 0 ? fetch_stage(r, &bytes, err) : ERR_NONE;
+
+    if (rc == ERR_NONE)
+        rc = r->has_other_files ? fetch_parents(r, &bytes, err)
+                                : fetch_folder(r, &r->excludes, &bytes, err);
+    if (rc == ERR_NONE)
+        rc = end_sessions(r, bytes, err);
+    while (rc == ERR_NONE && (rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
+           message.type != RELAY_SENT)
+        rc = take_correction(r, &message, &bytes, err);
+    if (rc == ERR_NONE && r->has_names)
+        rc = apply_names(r, err);
+    if (rc == ERR_NONE)
+        r->transfer->report("sent", "");
+    return rc;
+}
