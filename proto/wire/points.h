@@ -6,8 +6,9 @@
  *
  *   start     {type, ...}: begins a job, or joins the same one. The request is its ORDER
  *   progress  {id}: answers {id, done, output}, and in the end result, or code and error
- *   cancel    {force}: kills the job, whose restore is then resumed. With force the app runs as it
- * is state     answers {job, hold, stopped, digest, lastError}; the first two are ids, or ""
+ *   cancel    {force}: kills the job, whose restore is then resumed. With force the app runs
+ *   state     answers {job, hold, stopped, digest, lastError, keeps}; the first two are ids, or "".
+ *             Covey 0.6 lacks keeps: it has no job of that type, and no backup forUndo
  *
  * Only for root, and so for a job:
  *
@@ -32,7 +33,10 @@
 #define POINTS_AREA "data/points" /* in the state directory: APP.hold, and a job's folder APP */
 #define POINTS_NEW "new"          /* in a job's folder: what an import stores as a point */
 #define POINTS_FIRST_LABEL "point.json" /* in there: the copy's label until it gets another one */
-#define POINTS_LABEL_MAX 4096           /* bytes */
-#define POINTS_KEEP 20                  /* of one app on one node */
+#define POINTS_REPLACED                                                                            \
+    "replaced"                /* the label of a copy of the files that data restore replaces       \
+                               */
+#define POINTS_LABEL_MAX 4096 /* bytes */
+#define POINTS_KEEP 20        /* of one app on one node */
 
 #endif

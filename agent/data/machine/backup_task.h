@@ -23,6 +23,7 @@ struct backup_task {
     bool is_dump, stops, held;
     bool lacks_instant; /* the last attempt has found the folder being written at each try */
     bool is_sent;       /* the present dump has had its attempt to reach another node */
+    bool spares_copies; /* BACKUP_FOR_UNDO; the next backup removes those that are too many */
     enum backup_state state;
     struct copy_job *job;
     struct copy_watcher watcher; /* of backups_start */

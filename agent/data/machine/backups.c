@@ -129,6 +129,7 @@ void backups_tell_watcher(struct backup_task *b, const struct copy_result *resul
     const struct copy_watcher watcher = b->watcher;
 
     b->watcher = (struct copy_watcher){0};
+    b->spares_copies = false;
     if (watcher.done != NULL)
         watcher.done(watcher.context, result);
 }
@@ -207,13 +208,13 @@ static void start_copy(struct backup_task *b)
     snprintf(request.source, sizeof request.source, "instances/%s", b->source);
     snprintf(request.name, sizeof request.name, "%s", b->instance);
     data_folder_format(b->folder, request.folder);
-    request.keep = settings->keep;
+    request.keep = b->spares_copies ? COPY_KEEP_MAX : settings->keep;
     request.keep_daily = settings->keep_daily;
     request.keep_weekly = settings->keep_weekly;
     /* Copies of what a failed version has left must not displace those from before it. */
     request.pinned[0] = (uint32_t)before.first;
     request.pinned[1] = (uint32_t)before.latest;
-    request.max_bytes = settings->max_bytes;
+    request.max_bytes = b->spares_copies ? INT64_MAX : settings->max_bytes;
     request.max_rate = b->is_dump ? 0 : settings->max_rate;
     if (b->machine->io->copy(b->machine->context, b->machine->id, b->schedule.target, &request,
                              &watcher, &b->job, &failure.err) != ERR_NONE)
@@ -319,7 +320,7 @@ static struct backup_task *track_folder(struct data_machine *machine, const char
 }
 
 static int request_copy(struct data_machine *machine, const struct desired_workload *w,
-                        const char *instance, bool may_stay_here,
+                        const char *instance, enum backup_purpose purpose,
                         const struct copy_watcher *watcher, struct err *err)
 {
     struct backup_task *b = track_folder(machine, instance);
@@ -343,11 +344,12 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
     if (b->state != BACKUP_IDLE)
         return err_set(err, ERR_BUSY, "a backup of %.100s is running already", instance);
     target = choose_target(b, &w->backup, false);
-    if (node_id_none(target) && may_stay_here)
+    if (node_id_none(target) && purpose == BACKUP_FOR_POINT)
         target = machine->id;
     if (node_id_none(target))
         return err_set(err, ERR_UNREACHABLE, "no other node is reachable. See agentctl members");
     b->watcher = *watcher;
+    b->spares_copies = purpose == BACKUP_FOR_UNDO;
     backup_note_request(&b->schedule);
     begin_attempt(b, JOB_COPY_NOW, target, w->backup.stop);
     return ERR_NONE;
@@ -355,7 +357,7 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
 
 /* ---- the schedule ---- */
 
-int backups_start(struct data_machine *machine, const char *instance, bool may_stay_here,
+int backups_start(struct data_machine *machine, const char *instance, enum backup_purpose purpose,
                   const struct copy_watcher *watcher, struct err *err)
 {
     const struct desired_workload *w = node_workload_of(machine->node, instance);
@@ -364,7 +366,7 @@ int backups_start(struct data_machine *machine, const char *instance, bool may_s
         return err_set(err, ERR_NOTFOUND,
                        "%.100s has no backup. See agentctl protect, or docs/reference/data.md",
                        instance);
-    return w->backup.folder ? request_copy(machine, w, instance, may_stay_here, watcher, err)
+    return w->backup.folder ? request_copy(machine, w, instance, purpose, watcher, err)
                             : dumps_request(machine, w, watcher, err);
 }
 

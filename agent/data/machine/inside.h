@@ -17,6 +17,12 @@ enum undo_state {
     UNDO_BEGUN,
 };
 
+enum backup_purpose {
+    BACKUP_FOR_USER,
+    BACKUP_FOR_POINT, /* the copy may stay on this node */
+    BACKUP_FOR_UNDO,  /* it displaces no older copy, because a restore is about to read one */
+};
+
 struct data_job { /* an operation that runs on this node */
     struct data_job *next;
     struct data_machine *machine;
@@ -32,10 +38,10 @@ struct data_job { /* an operation that runs on this node */
     node_id source_node;
     char source_name[NODE_NAME_MAX + 1];
     char source[COPY_PATH_MAX];
-    char only[COPY_ONLY_MAX]; /* the path that an export is limited to; "": none */
-    bool dump;                /* an import is the output of backup.exec */
-    bool for_point;    /* an import stores a restore point, and a backup may stay on this node */
-    node_id target;    /* stores that point */
+    char only[COPY_ONLY_MAX];    /* the path that an export is limited to; "": none */
+    bool dump;                   /* an import is the output of backup.exec */
+    enum backup_purpose purpose; /* also of an import, which then stores a restore point */
+    node_id target;              /* stores that point */
     bool takes_over;   /* the source is the folder of a workload that was renamed or removed */
     bool uses_current; /* this node's current copy becomes the folder, and nothing is staged */
     bool is_automatic; /* a drain or a failover has started it, and no user */
@@ -151,7 +157,7 @@ int current_keep_folder(struct data_machine *machine, const char *instance, int6
 void backups_check(struct data_machine *machine); /* queues, starts and stops what is due */
 /* Backs up @instance without waiting for its schedule. Its folder, or its backup job if it has one,
  * must be on this node. Errors: ERR_NOTFOUND, ERR_CONFLICT, ERR_BUSY, ERR_UNREACHABLE. */
-int backups_start(struct data_machine *machine, const char *instance, bool may_stay_here,
+int backups_start(struct data_machine *machine, const char *instance, enum backup_purpose purpose,
                   const struct copy_watcher *watcher, struct err *err);
 /* When the last backup of the folder of @instance began, if it has succeeded; else 0. */
 int64_t backups_last_begun(const struct data_machine *machine, const char *instance);

@@ -4,8 +4,8 @@
  *
  * A request is a JSON object, from agentctl or from a peer. Its "verb" is one of:
  *
- *   start     {type, name, epoch, sourceNode, source, folder, dump, forPoint, to, automatic}: an
- *             operation. With {undoes}, a restore takes back a move whose program does not start
+ *   start     {type, name, epoch, sourceNode, source, folder, dump, forPoint, forUndo, to,
+ * automatic}: an operation. With {undoes}, a restore takes back a move whose program does not start
  *   progress  {id}: the state of that operation
  *   cancel    {id}
  *   hold      {name, id, epoch, renew}: stops the instance for the operation id; answers {done}

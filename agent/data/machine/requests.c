@@ -86,14 +86,15 @@ static json_t *describe_undo(const struct data_job *job)
 
 static json_t *describe_job(const struct data_job *job)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:o*, s:o*, s:o*, s:o}",
-                     "apiVersion", "covey.dev/v1", "kind", "DataOperation", "id", job->id, "type",
-                     operation_type_name(job->operation.type), "name", job->name, "node",
-                     job->machine->name, "step", operation_step_name(job->operation.step), "doing",
-                     describe_step(job), "bytes", (json_int_t)job->bytes, "totalBytes",
-                     (json_int_t)job->total, "copy", describe_copy(job), "keepsCopy",
-                     data_job_keeps_copy(job) ? json_true() : NULL, "undo", describe_undo(job),
-                     "error", json_string(job->operation.failed ? job->err.text : ""));
+    return json_pack(
+        "{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:o*, s:o*, s:o*, s:o, s:o*}",
+        "apiVersion", "covey.dev/v1", "kind", "DataOperation", "id", job->id, "type",
+        operation_type_name(job->operation.type), "name", job->name, "node", job->machine->name,
+        "step", operation_step_name(job->operation.step), "doing", describe_step(job), "bytes",
+        (json_int_t)job->bytes, "totalBytes", (json_int_t)job->total, "copy", describe_copy(job),
+        "keepsCopy", data_job_keeps_copy(job) ? json_true() : NULL, "undo", describe_undo(job),
+        "error", json_string(job->operation.failed ? job->err.text : ""), "code",
+        job->operation.failed ? json_integer(job->err.code) : NULL);
 }
 
 json_t *data_machine_operations(const struct data_machine *machine)
@@ -351,12 +352,15 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
     while (job->folder == 0)
         job->folder = machine->io->draw(machine->context);
     job->dump = json_is_true(json_object_get(request, "dump"));
-    job->for_point = json_is_true(json_object_get(request, "forPoint"));
+    if (json_is_true(json_object_get(request, "forPoint")))
+        job->purpose = BACKUP_FOR_POINT;
+    else if (json_is_true(json_object_get(request, "forUndo")))
+        job->purpose = BACKUP_FOR_UNDO;
     job->is_automatic = json_is_true(json_object_get(request, "automatic"));
     job->undoes = json_is_true(json_object_get(request, "undoes"));
     switch (job->operation.type) {
     case OPERATION_IMPORT:
-        return job->for_point ? read_point(request, job, err) : ERR_NONE;
+        return job->purpose == BACKUP_FOR_POINT ? read_point(request, job, err) : ERR_NONE;
     case OPERATION_BACKUP:
     case OPERATION_VERIFY:
         return ERR_NONE;

@@ -283,7 +283,7 @@ static int start_backup(struct data_job *job, struct err *err)
     const struct copy_watcher watcher = watcher_of(job);
     int rc = job->operation.step == OPERATION_TEST
                  ? job->machine->io->verify(job->machine->context, job->name, &watcher, err)
-                 : backups_start(job->machine, job->name, job->for_point, &watcher, err);
+                 : backups_start(job->machine, job->name, job->purpose, &watcher, err);
 
     job->asking = rc == ERR_NONE;
     return rc == ERR_BUSY ? ERR_NONE : rc;
@@ -494,7 +494,8 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_COPY_AGAIN:
         return start_copy(job, err);
     case OPERATION_STORE:
-        return job->for_point ? start_store_point(job, err) : start_store(job, err);
+        return job->purpose == BACKUP_FOR_POINT ? start_store_point(job, err)
+                                                : start_store(job, err);
     case OPERATION_INITIALIZE:
         if (upgrade_has_preparation(job))
             return start_hook(job, COPY_HOOK_PREPARE, err);

@@ -199,19 +199,20 @@ static json_t *verb_state(const struct call *call, struct err *err)
     node_id_format((node_id){sum}, digest);
     while (ended != NULL && (point_job_is_running(ended) || strcmp(ended->app, call->app) != 0))
         ended = ended->next;
-    return json_pack("{s:s, s:s, s:b, s:s, s:s}", "job", is_working(call->job) ? call->job->id : "",
-                     "hold", hold != NULL ? hold->id : "", "stopped",
-                     hold != NULL && hold->is_stored && node_has_stopped_app(node, call->app),
-                     "digest", digest, "lastError", ended != NULL ? ended->err.text : "");
+    return json_pack(
+        "{s:s, s:s, s:b, s:s, s:s, s:b}", "job", is_working(call->job) ? call->job->id : "", "hold",
+        hold != NULL ? hold->id : "", "stopped",
+        hold != NULL && hold->is_stored && node_has_stopped_app(node, call->app), "digest", digest,
+        "lastError", ended != NULL ? ended->err.text : "", "keeps", true);
 }
 
 static json_t *verb_start(const struct call *call, struct err *err)
 {
-    static const char *const types[] = {"create", "fetch", "restore", NULL};
+    static const char *const types[] = {"create", "fetch", "keep", "restore", NULL};
     const struct point_job *job = NULL;
 
     if (!text_list_has(types, listing_text(call->request, "type")))
-        err_set(err, ERR_INVALID, "expected the type create, fetch or restore");
+        err_set(err, ERR_INVALID, "expected the type create, fetch, keep or restore");
     else if (is_working(call->job) && json_equal(call->job->order, call->request))
         job = call->job;
     else if (call->hold != NULL)

@@ -92,13 +92,13 @@ static const struct access_row rows[] = {
     /* A client such as psql can start programs as the server's user, who has all apps' data. */
     {"db", .verb = "open", .right = RIGHT_ADMIN, .options = "--in",
      .usage = "APP", .summary = "run statements in an app's database"},
-    {"db", .verb = "import", .right = RIGHT_ADMIN, .options = "--in --yes",
+    {"db", .verb = "import", .right = RIGHT_ADMIN, .options = "--in --yes --force",
      .usage = "APP", .summary = "replace it by a dump"},
     {"db", .verb = "export", .right = RIGHT_DATA, .options = "--in",
      .usage = "APP", .summary = "print a dump of it"},
-    {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in --yes",
+    {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in --yes --force",
      .usage = "APP [COPY]", .summary = "restore it from a backup"},
-    {"db", .verb = "undo", .right = RIGHT_DATA, .options = "--in"},
+    {"db", .verb = "undo", .right = RIGHT_DATA, .options = "--in --yes --force"},
     {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
     {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
 

@@ -166,7 +166,8 @@ static int set_up(void **state)
                                           .stopping = &stopping,
                                           .queue = &bench.queue};
     use_disk(90);
-    assert_int_equal(backups_start(&bench.machine, "notes.0", false, &nobody, NULL), ERR_NONE);
+    assert_int_equal(backups_start(&bench.machine, "notes.0", BACKUP_FOR_USER, &nobody, NULL),
+                     ERR_NONE);
     for (int hour = 0; hour < 12; hour++) {
         node->core.now.ms += 3600000;
         do_what_is_due();
@@ -218,7 +219,8 @@ static void a_changed_manifest_is_tried_at_once(void **state)
 static void a_manual_backup_ends_both_failures(void **state)
 {
     (void)state;
-    assert_int_equal(backups_start(&bench.machine, "notes.0", false, &nobody, NULL), ERR_NONE);
+    assert_int_equal(backups_start(&bench.machine, "notes.0", BACKUP_FOR_USER, &nobody, NULL),
+                     ERR_NONE);
     expect_no_trouble();
 }
 

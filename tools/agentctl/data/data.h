@@ -107,6 +107,9 @@ bool data_move_needs_check(const struct context *context, const struct listing_i
 int data_check_moved(const struct context *context, const struct listing_item *item,
                      struct err *err);
 
+/* Whether the card of @node has a problem other than being full. */
+bool data_has_disk_failure(const struct context *context, const char *node);
+
 /* For an instance that has become ready after a restore; with NULL, for all. */
 int data_check_restored(const struct context *context, const char *name, struct err *err);
 

@@ -81,7 +81,7 @@ int data_check_restored(const struct context *context, const char *name, struct 
                    apps);
 }
 
-static bool has_disk_problem(const struct context *context, const char *node)
+bool data_has_disk_failure(const struct context *context, const char *node)
 {
     json_t *status = client_get(context, "/v1/status", NULL);
     const json_t *trouble;
@@ -103,7 +103,7 @@ bool data_move_needs_check(const struct context *context, const struct listing_i
 {
     bool can_dump = item->backup == LISTING_BACKUP_DUMP && !item->off;
 
-    return can_dump && has_disk_problem(context, item->node);
+    return can_dump && data_has_disk_failure(context, item->node);
 }
 
 int data_check_moved(const struct context *context, const struct listing_item *item,

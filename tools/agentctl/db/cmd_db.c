@@ -5,6 +5,7 @@
 
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/db/db.h"
+#include "tools/agentctl/points/undo.h"
 
 struct call {
     const struct context *context;
@@ -43,21 +44,46 @@ static int run_export(const struct call *call)
     return run_script(call, -1);
 }
 
-static int run_import(const struct call *call)
+static int import_input(const struct call *call)
 {
-    if (isatty(STDIN_FILENO))
-        return usage("db", "import reads the dump from standard input: add < FILE");
     return run_operation(call, STDIN_FILENO);
 }
 
-static int run_restore(const struct call *call)
+static int import_backup(const struct call *call)
 {
     return db_restore(call->context, &call->link, call->arguments[0]);
 }
 
+/* Runs @replace between storing and settling the point that undoes it. */
+static int run_undoably(const struct call *call, const char *by,
+                        int (*replace)(const struct call *call))
+{
+    struct undo_point point;
+    struct err err;
+    int status;
+
+    if (undo_point_keep_database(call->context, &call->link, by, &point, &err) != ERR_NONE)
+        return fail(&err);
+    status = replace(call);
+    undo_point_settle(call->context, &point, status == 0);
+    return status;
+}
+
+static int run_import(const struct call *call)
+{
+    if (isatty(STDIN_FILENO))
+        return usage("db", "import reads the dump from standard input: add < FILE");
+    return run_undoably(call, "db import", import_input);
+}
+
+static int run_restore(const struct call *call)
+{
+    return run_undoably(call, "db restore", import_backup);
+}
+
 static int run_undo(const struct call *call)
 {
-    return run_operation(call, -1);
+    return points_undo_database(call->context, &call->link);
 }
 
 static int run_delete(const struct call *call)
@@ -164,6 +190,7 @@ static int cmd_db(const struct context *context, int argc, char **argv)
 static const struct command_option db_options[] = {
     {"--in", "ENTRY", .help = "the server, such as redis or rabbitmq (default: postgres)"},
     {"--yes", .help = "really delete the data, or what undo would bring back"},
+    {"--force", .help = "go on although the other Pi cannot store what is replaced"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
     {0},
 };

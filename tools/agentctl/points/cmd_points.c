@@ -201,15 +201,58 @@ static int add_option(const struct context *context, const char *option, json_t 
     return ERR_NONE;
 }
 
+/* Releases @order. Returns the exit status. */
+static int perform_restore(const struct call *call, const char *target, json_t *order)
+{
+    const struct context *context = call->context;
+    bool is_dry = member_true(order, "dryRun");
+    json_t *result = NULL;
+    struct err err;
+    int status, rc = prepare_order(call, target, order, &err);
+
+    json_object_set_new(order, "force", json_boolean(option_given(context, "--force")));
+    if (rc == ERR_NONE)
+        rc = points_run_job(context, target, json_incref(order), &result, &err);
+    json_decref(order);
+    if (rc != ERR_NONE)
+        return fail(&err);
+    status = is_dry ? 0 : await_app(context, target, result);
+    if (context->json)
+        print_document(context, "Restore", json_incref(result));
+    json_decref(result);
+    return status;
+}
+
+int points_restore(const struct context *context, const char *app, json_t *order)
+{
+    const struct call call = {.context = context, .app = app};
+    struct err err;
+    json_t *status = client_get(context, "/v1/status", &err);
+    int exit_status;
+
+    json_object_update_new(order,
+                           json_pack("{s:s, s:s, s:s}", "type", "restore", "from", app, "node",
+                                     member_string(json_object_get(status, "self"), "name")));
+    if (status == NULL)
+        exit_status = fail(&err);
+    else if (!confirm_node_is_gone(context))
+        exit_status = err_exit_status(ERR_CONFLICT);
+    else
+        exit_status = perform_restore(&call, app, json_incref(order));
+    json_decref(order);
+    json_decref(status);
+    return exit_status;
+}
+
 static int run_restore(const struct call *call)
 {
     const struct context *context = call->context;
     const char *into = option_value(context, "--into"), *target = into != NULL ? into : call->app;
     bool has_time = option_given(context, "--at"), is_dry = option_given(context, "--dry-run");
-    json_t *order, *result = NULL;
+    json_t *order;
     int64_t time = 0;
     struct err err;
-    int rc, status;
+    int rc;
 
     if (!has_time && (call->words[0] == NULL || call->words[1] != NULL))
         return usage("points", "restore needs --at TIME, or one id from: agentctl points list %s",
@@ -230,17 +273,9 @@ static int run_restore(const struct call *call)
     if (rc == ERR_NONE)
         rc = add_option(context, "--file", order, &err);
     if (rc == ERR_NONE)
-        rc = prepare_order(call, target, order, &err);
-    if (rc == ERR_NONE)
-        rc = points_run_job(context, target, json_incref(order), &result, &err);
+        return perform_restore(call, target, order);
     json_decref(order);
-    if (rc != ERR_NONE)
-        return fail(&err);
-    status = is_dry ? 0 : await_app(context, target, result);
-    if (context->json)
-        print_document(context, "Restore", json_incref(result));
-    json_decref(result);
-    return status;
+    return fail(&err);
 }
 
 /* ---- the other verbs ---- */
@@ -357,7 +392,10 @@ static const struct command_option points_options[] = {
     {"--into", "APP", .help = "fill that app instead", .verb = "restore"},
     {"--keep-code", .help = "do not go back to the release that ran then", .verb = "restore"},
     {"--dry-run", .help = "only say where each part would come from", .verb = "restore"},
-    {"--force", .help = "go on although a silent node is still running", .verb = "restore"},
+    {"--force",
+     .help = "go on although a silent node is still running, or the\nother Pi cannot store what is "
+             "replaced",
+     .verb = "restore"},
     {"--force", .help = "start the app on its data as it is", .verb = "cancel"},
     {"--yes", .help = "really delete", .verb = "remove"},
     {0},

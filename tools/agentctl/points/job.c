@@ -165,6 +165,8 @@ static int run_type(struct job *job, struct err *err)
         return rc;
     if (strcmp(type, "restore") == 0)
         return restore_job_begin(job, err);
+    if (strcmp(type, "keep") == 0)
+        return keep_job_run(job, err);
     rc = strcmp(type, "fetch") == 0 ? make_from_snapshot(job, err) : make_point(job, err);
     (void)job_clear(NULL); /* else the next job does */
     return rc;

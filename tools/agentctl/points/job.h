@@ -100,9 +100,9 @@ int keep_present(struct job *job, json_t *journal, struct err *err);
 int keep_share(const struct job *job, const json_t *label, struct err *err);
 /* Notes in its label that the restore has taken effect, and which folders were set aside. */
 int keep_complete(struct job *job, const json_t *journal, struct err *err);
-/* The first folder of @item that was set aside after keep_present had noted @folder; or NULL. */
-const struct listing_entry *keep_find_aside(const struct listing_item *item, const json_t *folder);
 void keep_say_how_to_undo(const struct job *job, const json_t *label);
+/* The type keep: {part, by, force} stores a point, and {point, succeeded} settles it (undo.h). */
+int keep_job_run(struct job *job, struct err *err);
 
 /* ---- code.c: each may be repeated ---- */
 

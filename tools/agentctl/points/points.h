@@ -65,9 +65,16 @@ json_t *points_describe(const struct timeline *timeline, const struct point *poi
 const char *points_describe_reason(const char *reason); /* what follows "made" */
 size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index);
 
+/* ---- keep.c ---- */
+
+/* The first folder of @item that was set aside after a job had noted @folder; or NULL. */
+const struct listing_entry *keep_find_aside(const struct listing_item *item, const json_t *folder);
+
 /* ---- each returns the exit status ---- */
 
-int points_list(const struct context *context, const char *app);                   /* list.c */
+int points_list(const struct context *context, const char *app); /* list.c */
+/* cmd_points.c: restores @app as point, only and keepCode of @order say, which it releases. */
+int points_restore(const struct context *context, const char *app, json_t *order);
 int points_work(const struct context *context, const char *id, const char *order); /* job.c */
 
 #endif

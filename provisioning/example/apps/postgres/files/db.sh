@@ -9,12 +9,13 @@
 #   db.sh replace APP              the same for a restore point: it keeps nothing, and takes an empty database too.
 #                                  Status 1 means that the database is unchanged
 #   db.sh try APP                  loads its export, on standard input, in a scratch server. Status 65: it does not load
-#   db.sh undo APP                 exchanges the database with the one that the last import has replaced
+#   db.sh undo APP [--yes]         exchanges the database with the one that the last import has replaced.
+#                                  After a replace, that needs --yes
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
 # An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
 # Only with --yes does it replace an existing NAME.previous.
 # An import that is typed again, as after a lost connection, leaves NAME.previous alone. What it replaces becomes
-# NAME.interim. The comment on the app's role names the last import, or a deletion that links.sh is to finish.
+# NAME.interim. The comment on the app's role names the last import, a replace, or a deletion that links.sh is to finish.
 set -eu
 umask 077
 REPEAT_S=3600 # for so long, an import of the same dump counts as typed again
@@ -173,8 +174,12 @@ clean_up() {
     $is_loaded || [ "$verb" != replace ] || exit 1
 }
 
+last_change() {
+    echo "SELECT shobj_description(:'name'::regrole, 'pg_authid')" | sql
+}
+
 is_typed_again() { # CHECKSUM
-    last=$(echo "SELECT shobj_description(:'name'::regrole, 'pg_authid')" | sql) || exit 1
+    last=$(last_change) || exit 1
     [ "${last% *}" = "imported $1" ] && [ $(($(date +%s) - ${last##* })) -lt $REPEAT_S ] && has_database previous
 }
 
@@ -201,11 +206,15 @@ replace() {
     load
     is_archive || has_contents "$name.import" || refuse_empty
     is_loaded=true
-    replace_by import import ""
+    replace_by import import restored
 }
 
 undo() {
     has_database previous || fail "no import or restore has replaced the database of $app"
+    if [ "$consent" != --yes ] && [ "$(last_change)" = restored ]; then
+        fail "Nothing was changed. A restore point has replaced the database since the last import. See: points list $app
+To get the database from before that import all the same, add --yes"
+    fi
     replace_by previous previous ""
     echo "$app has its previous database again. A second undo takes that back."
 }
