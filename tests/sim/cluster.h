@@ -261,6 +261,7 @@ size_t cluster_claim_records(const struct cluster *c);        /* that the first 
 /* cluster_current.c, for db.0. */
 void cluster_set_idle(struct cluster *c, bool is_idle); /* its program writes only as it starts */
 void cluster_block_rounds(struct cluster *c, bool on);
+bool cluster_receives_last_round(const struct cluster *c, size_t node); /* of a move, just now */
 int cluster_current_holder(const struct cluster *c); /* with a copy of any age; -1: no card */
 bool cluster_is_copied(const struct cluster *c);     /* a current copy has its last write */
 void cluster_restore_current(struct cluster *c, size_t node); /* agentctl data restore */

@@ -295,6 +295,7 @@ static void carry_out(struct machine *m, const struct effect *effect)
         break;
     case EFFECT_START:
         data_machine_note_start(&m->data.machine, effect->start.instance);
+        copies_note_start(m);
         if (card_allow_start(m, &effect->start))
             machine_start(m, &effect->start);
         break;

@@ -1,5 +1,6 @@
-/* A model of agent-data: a transfer reads its source, takes time, and may fail. The invariant: a
- * backup with "stop" never reads a folder that is in use. */
+/* A model of agent-data: a transfer reads its source, takes time, and may fail. The invariants: a
+ * backup with "stop" never reads a folder that is in use, and the last round of a move is not
+ * stored if its instance has started while it was read. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@ struct copy_job {
     struct copy_watcher watcher;
     struct copy_result result;
     bool is_sent;
+    bool is_torn; /* it is a last round, and the instance has started since */
     uint64_t content;
     struct sim_current read; /* for a current copy */
     int64_t due;             /* true time */
@@ -53,6 +55,38 @@ int copies_start(void *io, node_id from, node_id to, const struct copy_request *
 void copies_cancel(struct copy_job *job)
 {
     err_set(&job->result.err, ERR_CONFLICT, "the transfer was cancelled");
+}
+
+static bool reads_last_round(const struct copy_job *job)
+{
+    return job->is_sent && job->result.err.code == ERR_NONE && copy_is_last_round(&job->request);
+}
+
+bool cluster_receives_last_round(const struct cluster *c, size_t node)
+{
+    for (const struct copy_job *job = c->machines[node].data.transfers; job != NULL;
+         job = job->next)
+        if (reads_last_round(job))
+            return true;
+    return false;
+}
+
+/* A transfer is in the list of the node that has asked for it. */
+void copies_note_start(struct machine *m)
+{
+    for (size_t i = 0; i < m->cluster->options.nodes; i++) {
+        for (struct copy_job *job = m->cluster->machines[i].data.transfers; job != NULL;
+             job = job->next) {
+            const char *name = job->request.name;
+            bool is_stopped = node_is_stopped(m->node, name);
+
+            if (job->from != m || !job->is_sent)
+                continue;
+            job->is_torn = job->is_torn || (reads_last_round(job) && !is_stopped);
+            if (copy_is_torn_by_start(copy_is_last_round(&job->request) ? name : "", is_stopped))
+                copies_cancel(job);
+        }
+    }
 }
 
 void copies_publish(struct machine *m)
@@ -105,6 +139,9 @@ static void store_result(struct copy_job *job)
     struct cluster *c = job->to->cluster;
     size_t i = card_find(job->request.name);
 
+    if (job->is_torn)
+        cluster_break(c, "pi%zu stores a last round during which %s has started",
+                      job->to->index + 1, job->request.name);
     if (job->request.kind == COPY_CURRENT) {
         (void)currents_store(job->to, &job->request, &job->read, &job->result.err);
         return;

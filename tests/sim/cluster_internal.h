@@ -482,6 +482,7 @@ int copies_start(void *io, node_id from, node_id to, const struct copy_request *
                  const struct copy_watcher *watcher, struct copy_job **out, struct err *err);
 void copies_cancel(struct copy_job *job);
 void copies_advance(struct machine *m);
+void copies_note_start(struct machine *m); /* as copier_note_start */
 void copies_publish(struct machine *m);
 void copies_free(struct machine *m);
 

@@ -71,6 +71,12 @@ BUGS = {
         "!copy_is_last_round(request) || is_stopped",
         "true",
     ),
+    "last-round-outlasts-the-stop": Bug(
+        "sim.current-rules",
+        "agent/data/copy/request.c",
+        "needs_stopped[0] != '\\0' && !is_stopped",
+        "false",
+    ),
     "restore-goes-back-past-replaced-files": Bug(
         "sim.restore-steps",
         "agent/data/restore/machine.c",

@@ -6,6 +6,7 @@
 #define QUIET_MS 60000
 #define START_MS 480000 /* a workload may have reached its start limit */
 #define BEHIND_MAX_S 60
+#define STALL_MS 40000 /* longer than DATA_HOLD_MS */
 #define DELAY_MS 30000
 #define CURRENT "{currentCopy: auto}"
 #define FAILOVER "{currentCopy: auto, failoverAfterSeconds: 30}"
@@ -115,6 +116,22 @@ static void play_moves(struct cluster *c, int owner)
     cluster_drain(c, (size_t)other, false);
 }
 
+/* The agent that receives the last round stalls, so that the stop of db.0 expires meanwhile. */
+static void play_stalled_move(struct cluster *c, int owner)
+{
+    size_t other = (size_t)(1 - owner);
+    int64_t end = cluster_now(c) + QUIET_MS;
+
+    cluster_drain(c, (size_t)owner, true);
+    while (cluster_run(c, 1) && !cluster_receives_last_round(c, other))
+        if (cluster_now(c) > end)
+            cluster_break(c, "a drain begins no last round");
+    cluster_stop(c, other, STALL_MS);
+    cluster_drain(c, (size_t)owner, false);
+    expect_on(c, owner, STALL_MS, "while its move stalls");
+    cluster_run(c, 10 * QUIET_MS);
+}
+
 void play_current_rules(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
@@ -125,6 +142,7 @@ void play_current_rules(struct scenario_run *run)
         return;
     play_rounds(c, owner);
     play_moves(c, owner);
+    play_stalled_move(c, owner);
     cluster_set_idle(c, is_idle);
     cluster_run(c, 2 * QUIET_MS);
     cluster_power_cut(c, (size_t)owner, CLUSTER_NEVER);

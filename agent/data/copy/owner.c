@@ -377,8 +377,8 @@ void copier_open(struct copier *copier, struct uv_instances *instances)
 void copier_note_start(struct copier *copier)
 {
     for (struct copy_job *job = copier->jobs; job != NULL; job = job->next)
-        if (job->needs_stopped[0] != '\0' &&
-            !node_is_stopped(copier->self->node, job->needs_stopped))
+        if (copy_is_torn_by_start(job->needs_stopped,
+                                  node_is_stopped(copier->self->node, job->needs_stopped)))
             copier_cancel(job);
 }
 

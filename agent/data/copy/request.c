@@ -323,3 +323,8 @@ int copy_check_last_round(const struct copy_request *request, bool is_stopped, s
     return err_set(err, ERR_CONFLICT, "%s has started again, because the move was interrupted",
                    request->name);
 }
+
+bool copy_is_torn_by_start(const char *needs_stopped, bool is_stopped)
+{
+    return needs_stopped[0] != '\0' && !is_stopped;
+}

@@ -113,5 +113,8 @@ bool copy_is_last_round(const struct copy_request *request); /* of a move */
 /* The last round of a move takes no snapshots, so its sender refuses it (ERR_CONFLICT) unless the
  * instance @is_stopped. Otherwise a torn database could replace the current copy. */
 int copy_check_last_round(const struct copy_request *request, bool is_stopped, struct err *err);
+/* Whether the sender must cancel a transfer when a process starts. @needs_stopped is the instance
+ * whose last round it is, or else "". */
+bool copy_is_torn_by_start(const char *needs_stopped, bool is_stopped);
 
 #endif
