@@ -38,11 +38,17 @@ static int set_up(void **state)
     f->files[1] = copy_at("b", 200, &f->files[2]);
     f->files[2] = copy_at("a", 100, NULL);
     f->dump = copy_at("d", 150, NULL);
+    for (size_t i = 0; i < 3; i++)
+        f->files[i].name = "shop.0";
+    f->dump.name = "postgres.0";
     f->stored.json = json_pack("{s:s}", "label", LABEL);
     f->timeline = (struct timeline){
-        .parts = {{"shop.0", .item = {.copies = f->files, .copy_count = 3, .claim.exists = true}},
-                  {"postgres", .item = {.copies = &f->dump, .copy_count = 1}, .link.spec = &f->spec,
-                   .spans = {{140, 250}}, .span_count = 1}},
+        .parts = {{"shop.0", .item = {.name = "shop.0",
+                                      .copies = f->files,
+                                      .copy_count = 3,
+                                      .claim.exists = true}},
+                  {"postgres", .item = {.name = "postgres.0", .copies = &f->dump, .copy_count = 1},
+                   .link.spec = &f->spec, .spans = {{140, 250}}, .span_count = 1}},
         .part_count = 2,
         .stored = {.copies = &f->stored, .copy_count = 1}};
     *state = f;
@@ -59,43 +65,52 @@ static int tear_down(void **state)
     return 0;
 }
 
-static struct source at(const struct fixture *f, int64_t time, size_t part)
+static struct restore_choice choose(const struct fixture *f, const struct point *point, size_t part)
 {
-    return timeline_choose(&f->timeline, &(struct point){.time = time}, &f->timeline.parts[part]);
+    struct restore_plan plan;
+
+    timeline_describe(&f->timeline, point, &plan);
+    return plan.choices[part];
 }
 
-static struct source of(const struct fixture *f, const char *id, size_t part)
+static struct restore_choice at(const struct fixture *f, int64_t time, size_t part)
 {
-    return timeline_choose(&f->timeline, timeline_find(&f->timeline, id), &f->timeline.parts[part]);
+    return choose(f, &(struct point){.time = time}, part);
+}
+
+static struct restore_choice of(const struct fixture *f, const char *id, size_t part)
+{
+    return choose(f, timeline_find(&f->timeline, id), part);
 }
 
 static void test_no_part_is_newer_than_its_time(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(at(f, 99, 0).kind, SOURCE_MISSING);
-    assert_int_equal(at(f, 299, 0).time, 200);
-    assert_int_equal(at(f, 300, 0).time, 300);
-    assert_int_equal(at(f, 139, 1).kind, SOURCE_MISSING);
-    assert_int_equal(at(f, 139, 1).archive_ms, 0);
-    assert_int_equal(at(f, 250, 1).archive_ms, 250000);
-    assert_ptr_equal(at(f, 251, 1).entry, &f->stored);
-    assert_ptr_equal(of(f, "d", 1).entry, &f->dump);
+    assert_int_equal(at(f, 99, 0).refusal, RESTORE_NO_SOURCE);
+    assert_int_equal(at(f, 299, 0).source.time, 200);
+    assert_int_equal(at(f, 300, 0).source.time, 300);
+    assert_int_equal(at(f, 139, 1).refusal, RESTORE_NOT_ARCHIVED);
+    assert_int_equal(at(f, 250, 1).moment_ms, 250000);
+    assert_ptr_equal(of(f, "c", 1).source.origin, &f->stored);
+    assert_ptr_equal(of(f, "d", 1).source.origin, &f->dump);
     f->files[1].damaged = true;
-    assert_int_equal(at(f, 299, 0).time, 100);
+    assert_int_equal(at(f, 299, 0).source.time, 100);
+    assert_string_equal(at(f, 299, 0).skipped.id, "b");
 }
 
 static void test_a_stored_point_takes_only_its_own_parts(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(of(f, "p", 1).archive_ms, 210500);
+    assert_int_equal(of(f, "p", 1).moment_ms, 210500);
     f->timeline.parts[1].span_count = 0;
-    assert_int_equal(of(f, "p", 1).archive_ms, 0);
-    assert_ptr_equal(of(f, "p", 1).entry, &f->stored);
-    assert_ptr_equal(of(f, "p", 0).entry, &f->files[1]);
+    assert_int_equal(of(f, "p", 1).moment_ms, 205000);
+    assert_ptr_equal(of(f, "p", 1).source.origin, &f->stored);
+    assert_ptr_equal(of(f, "p", 0).source.origin, &f->files[1]);
     f->files[1].damaged = true;
-    assert_int_equal(of(f, "p", 0).kind, SOURCE_MISSING);
+    assert_int_equal(of(f, "p", 0).refusal, RESTORE_DAMAGED);
+    assert_string_equal(of(f, "p", 0).before.id, "a");
 }
 
 static void test_a_release_runs_from_when_it_was_applied(void **state)

@@ -11,14 +11,17 @@
 #include "agent/data/listing.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/data/choose.h"
+#include "tools/agentctl/data/source.h"
 
 /* db.0 is claimed for the folder F on pi2, whose card has the id 2. */
 #define DB                                                                                         \
     "{'name':'db.0','workload':'db','data':'keep','backup':'files','node':'pi2','folder':'F',"     \
     "'claim':{'nodeId':'2'},'reason':'it waits','nodes':['pi1','pi2']}"
+#define AT(second) "2026-01-31T12:00:0" second "Z"
 #define FOLDER(name, id) "{'name':'" name "','kind':'folder','folder':'" id "','bytes':7}"
 #define COPY(folder, time, more)                                                                   \
-    "{'name':'db.0','kind':'files','folder':'" folder "','id':'" time "','time':'" time "'" more "}"
+    "{'name':'db.0','kind':'files','folder':'" folder "','id':'" time                              \
+    "','time':'" AT(time) "'" more "}"
 #define NODE(name, id, entries)                                                                    \
     "{'node':'" name "','answer':{'nodeId':'" id "','entries':[" entries "]}}"
 
@@ -64,6 +67,18 @@ static void assert_contains(const char *text, const char *part)
         fail_msg("\"%s\" lacks \"%s\"", text, part);
 }
 
+/* What data restore takes for @item, or with NULL for a new name. */
+static const struct listing_entry *take(const struct listing *list, const struct listing_item *item,
+                                        const char *id, struct err *err)
+{
+    const struct listing_item fresh = listing_new_item("new.0");
+    const struct source_query query = {list, item != NULL ? item : &fresh, id,
+                                       .use = SOURCE_TO_RESTORE};
+    struct restore_choice choice;
+
+    return source_choose(&query, &choice, err) == ERR_NONE ? choice.source.origin : NULL;
+}
+
 static void test_folder_in_use(void **state)
 {
     const struct listing_item *item =
@@ -87,7 +102,7 @@ static void test_new_card_of_the_same_name_is_another_node(void **state)
     struct err err;
 
     assert_int_equal(item->state, LISTING_WAITING);
-    assert_non_null(choose_entry(item, "folder-on-pi2", &err));
+    assert_non_null(source_find_entry(item, "folder-on-pi2", &err));
     assert_string_equal(choose_node(item, NULL, "pi1", &err), "pi2");
     assert_null(choose_node(item, "pi3", NULL, &err));
 }
@@ -105,8 +120,8 @@ static void test_orphans_are_listed_and_empty_folders_are_not(void **state)
     assert_int_equal(item->state, LISTING_ORPHANED);
     assert_ptr_equal(choose_item(*state, "old", &err), item);
     assert_null(choose_item(*state, "ol", &err));
-    assert_string_equal(choose_source(*state, NULL, "old", &err)->folder, "G");
-    assert_string_equal(choose_source(*state, NULL, "G", &err)->name, "old.0");
+    assert_string_equal(take(*state, NULL, "old", &err)->folder, "G");
+    assert_string_equal(take(*state, NULL, "G", &err)->name, "old.0");
 }
 
 static void test_a_former_replica_leaves_the_name_to_the_present_one(void **state)
@@ -124,7 +139,7 @@ static void test_the_earlier_folder_is_the_last_one(void **state)
         "[" NODE("pi1", "1", COPY("D", "1", "") "," COPY("E", "2", "") "," COPY("F", "3", "")) "]");
     struct err err;
 
-    assert_null(choose_source(*state, item, NULL, &err));
+    assert_null(take(*state, item, NULL, &err));
     assert_contains(err.text, "restore db.0 2@pi1");
 }
 
@@ -137,11 +152,11 @@ static void test_rename_takes_the_claimed_folder(void **state)
 
     list(state, OLD,
          "[" NODE("pi1", "1", FOLDER("old.0", "F")) "," NODE("pi2", "2", FOLDER("old.0", "F")) "]");
-    assert_string_equal(choose_source(*state, NULL, "old", &err)->node, "pi2");
-    assert_string_equal(choose_source(*state, NULL, "F", &err)->node, "pi2");
+    assert_string_equal(take(*state, NULL, "old", &err)->node, "pi2");
+    assert_string_equal(take(*state, NULL, "F", &err)->node, "pi2");
     list(state, OLD, "[" NODE("pi1", "1", FOLDER("old.0", "F")) "]");
-    assert_null(choose_source(*state, NULL, "old", &err));
-    assert_non_null(choose_source(*state, NULL, "old/folder-on-pi1", &err));
+    assert_null(take(*state, NULL, "old", &err));
+    assert_non_null(take(*state, NULL, "old/folder-on-pi1", &err));
 }
 
 static void test_restore_takes_the_newest_undamaged_copy(void **state)
@@ -152,10 +167,10 @@ static void test_restore_takes_the_newest_undamaged_copy(void **state)
             "pi3", "3", COPY("F", "1", "") "," COPY("F", "2", "") "," COPY("NEW", "4", "")) "]");
     struct err err;
 
-    assert_string_equal(choose_source(*state, item, NULL, &err)->id, "2");
-    assert_null(choose_source(*state, item, "1", &err));
+    assert_string_equal(take(*state, item, NULL, &err)->id, "2");
+    assert_null(take(*state, item, "1", &err));
     assert_contains(err.text, "several nodes");
-    assert_string_equal(choose_source(*state, item, "1@pi3", &err)->node, "pi3");
+    assert_string_equal(take(*state, item, "1@pi3", &err)->node, "pi3");
 }
 
 static void test_a_copy_that_failed_its_verification_is_no_default(void **state)
@@ -168,16 +183,42 @@ static void test_a_copy_that_failed_its_verification_is_no_default(void **state)
                           "F", "3", FAILED("3"))) "]");
     struct err err;
 
-    assert_false(choose_is_default(item, choose_source(*state, item, NULL, &err), &err));
+    assert_null(take(*state, item, NULL, &err));
     assert_contains(err.text, "agentctl data restore db.0 1@pi1.");
     /* A later copy has not been tested yet. */
     item = list(state, "[" DB "]",
                 "[" NODE("pi1", "1", COPY("F", "1", "") "," COPY("F", "2", FAILED("1"))) "]");
-    assert_true(choose_is_default(item, choose_source(*state, item, NULL, &err), &err));
-    assert_string_equal(choose_entry(item, "1", &err)->problem, "it is corrupt");
+    assert_non_null(take(*state, item, NULL, &err));
+    assert_string_equal(source_find_entry(item, "1", &err)->problem, "it is corrupt");
     /* There is no other to choose. */
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", COPY("F", "1", FAILED("1"))) "]");
-    assert_true(choose_is_default(item, choose_source(*state, item, NULL, &err), &err));
+    assert_non_null(take(*state, item, NULL, &err));
+}
+
+static void test_all_commands_agree_about_unsound_copies(void **state)
+{
+    const struct listing_item *item =
+        list(state, "[" DB "]",
+             "[" NODE("pi1", "1",
+                      COPY("F", "1", "") "," COPY("F", "2", ",'damaged':true") "," COPY(
+                          "F", "3", FAILED("3"))) "]");
+    struct restore_choice choice;
+    char warning[ERR_TEXT_MAX];
+    struct err err;
+
+    for (enum source_use use = SOURCE_TO_RESTORE; use <= SOURCE_TO_EXPORT; use++) {
+        struct source_query query = {*state, item, .use = use, .command = "take"};
+
+        assert_int_equal(source_choose_own(&query, &choice, &err), ERR_CONFLICT);
+        assert_contains(err.text, "For the one before it: take 1@pi1.");
+        query.id = "3";
+        assert_int_equal(source_choose_own(&query, &choice, &err), ERR_NONE);
+        assert_true(source_format_warning(&choice, warning));
+        assert_contains(warning, "it is corrupt");
+    }
+    assert_null(take(*state, item, "2", &err));
+    assert_contains(err.text,
+                    "is damaged. For the one before it: agentctl data restore db.0 1@pi1");
 }
 
 static void test_copies_of_a_later_folder_are_no_default(void **state)
@@ -188,30 +229,31 @@ static void test_copies_of_a_later_folder_are_no_default(void **state)
                       COPY("OLD", "1", "") "," COPY("OLD", "2", "") "," COPY("F", "3", "")) "]");
     struct err err;
 
-    assert_null(choose_source(*state, item, NULL, &err));
+    assert_null(take(*state, item, NULL, &err));
     assert_contains(err.text, "agentctl data restore db.0 2@pi1.");
 }
 
 static void test_a_copy_is_no_default_beside_a_newer_folder(void **state)
 {
-#define DUMP(time) "{'name':'db.0','kind':'dump','folder':'F','id':'" time "','time':'" time "'}"
-#define ASIDE "{'name':'db.0','kind':'aside','folder':'F','id':'aside-2','time':'2'}"
+#define DUMP(time)                                                                                 \
+    "{'name':'db.0','kind':'dump','folder':'F','id':'" time "','time':'" AT(time) "'}"
+#define ASIDE "{'name':'db.0','kind':'aside','folder':'F','id':'aside-2','time':'" AT("2") "'}"
     const struct listing_item *item =
         list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("1") "," ASIDE) "]");
     struct err err;
 
     assert_contains(item->note, "agentctl data restore db.0 aside-2");
-    assert_null(choose_source(*state, item, NULL, &err));
+    assert_null(take(*state, item, NULL, &err));
     assert_contains(err.text, "To use it: agentctl data restore db.0 aside-2.");
-    assert_int_equal(choose_source(*state, item, "1", &err)->kind, LISTING_DUMP);
+    assert_int_equal(take(*state, item, "1", &err)->kind, LISTING_DUMP);
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", COPY("F", "1", "") "," ASIDE) "]");
-    assert_null(choose_source(*state, item, NULL, &err));
+    assert_null(take(*state, item, NULL, &err));
     assert_contains(err.text, "To use it: agentctl data restore db.0 aside-2.");
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("3") "," ASIDE) "]");
-    assert_int_equal(choose_source(*state, item, NULL, &err)->kind, LISTING_DUMP);
+    assert_int_equal(take(*state, item, NULL, &err)->kind, LISTING_DUMP);
     item = list(state, "[{'name':'db.0','workload':'db','folder':'F','claim':{},'standby':'pi1'}]",
                 "[" NODE("pi1", "1", DUMP("3") "," FOLDER("db.0", "F")) "]");
-    assert_null(choose_source(*state, item, NULL, &err));
+    assert_null(take(*state, item, NULL, &err));
     assert_contains(err.text, "agentctl data promote db --accept-loss");
 }
 
@@ -228,11 +270,13 @@ static void test_json_keeps_its_order_and_unknown_members(void **state)
         "{'name':'db.0','kind':'Workload','workload':'db','data':'keep','backup':'files','node':'"
         "pi2',"
         "'folder':'F','copies':[" COPY(
-            "F", "1", ",'later':[1],'node':'pi2'") "],'others':[],"
-                                                   "'claim':{'nodeId':'2'},'nodes':['pi1','pi2'],'"
-                                                   "off':false,'bytes':7,'state':'in use',"
-                                                   "'lastBackup':'1','note':'its copies are only "
-                                                   "on pi2, the same SD card as the data'}");
+            "F", "1",
+            ",'later':[1],'node':'pi2'") "],'others':[],"
+                                         "'claim':{'nodeId':'2'},'nodes':['pi1','pi2'],'"
+                                         "off':false,'bytes':7,'state':'in use',"
+                                         "'lastBackup':'" AT(
+                                             "1") "','note':'its copies are only "
+                                                  "on pi2, the same SD card as the data'}");
     char *want = json_dumps(expected, 0), *have = json_dumps(item->json, 0);
 
     assert_string_equal(have, want);
@@ -268,6 +312,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_copy_that_failed_its_verification_is_no_default,
                                   free_list),
         cmocka_unit_test_teardown(test_copies_of_a_later_folder_are_no_default, free_list),
+        cmocka_unit_test_teardown(test_all_commands_agree_about_unsound_copies, free_list),
         cmocka_unit_test_teardown(test_a_copy_is_no_default_beside_a_newer_folder, free_list),
         cmocka_unit_test_teardown(test_json_keeps_its_order_and_unknown_members, free_list),
         cmocka_unit_test(test_sizes),

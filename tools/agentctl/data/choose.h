@@ -17,22 +17,6 @@ const struct listing_item *choose_sole_item(const struct listing *list, const ch
 const struct listing_item *choose_item(const struct listing *list, const char *name,
                                        struct err *err);
 
-/* The copy or unused folder @id of @item. @id may end in "@NODE". */
-const struct listing_entry *choose_entry(const struct listing_item *item, const char *id,
-                                         struct err *err);
-
-/* What data restore takes: @id is an entry of @item, the name of another item, "NAME/ID" or the
- * identity of a folder. If it
- * is NULL, the newest copy of the folder in use, unless that may not be what the owner wants. */
-const struct listing_entry *choose_source(const struct listing *list,
-                                          const struct listing_item *item, const char *id,
-                                          struct err *err);
-
-/* Whether a restore that names no copy may take @source. It may not if its test restore has failed
- * and there is an earlier copy, because only the owner can choose between them. */
-bool choose_is_default(const struct listing_item *item, const struct listing_entry *source,
-                       struct err *err);
-
 /* The copy of @item's folder that a verification is about; NULL, without an error: it has none. */
 const struct listing_entry *choose_verified_copy(const struct listing_item *item);
 

@@ -80,30 +80,37 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
                                         : ERR_NONE;
 }
 
+static int restore_chosen(const struct call *call, struct err *err)
+{
+    const struct source_query query = {call->list, call->item, call->argument,
+                                       .use = SOURCE_TO_RESTORE};
+    struct restore_choice choice;
+    int rc = source_choose(&query, &choice, err);
+
+    if (rc == ERR_NONE && choice.source.kind == RESTORE_FROM_CURRENT)
+        return data_restore_current(call->context, call->item, err);
+    data_note_database(call->context, call->item->workload, "list");
+    if (rc != ERR_NONE)
+        return rc;
+    if (call->argument == NULL) {
+        data_warn_incomplete(call->list);
+        data_warn_predates(call->item, choice.source.origin);
+    }
+    source_warn(&choice);
+    return restore_from(call, choice.source.origin, err);
+}
+
 static int run_restore(const struct call *call, struct err *err)
 {
     const char *from = option_value(call->context, "--from");
-    const struct listing_entry *source;
     struct listing_entry imported;
     int rc;
 
     if (data_require_kept(call->item, err) != ERR_NONE)
         return err->code;
-    if (from == NULL && data_takes_current(call->item, call->argument))
-        return data_restore_current(call->context, call->item, err);
+    if (from == NULL)
+        return restore_chosen(call, err);
     data_note_database(call->context, call->item->workload, "list");
-    if (from == NULL) {
-        source = choose_source(call->list, call->item, call->argument, err);
-        if (source == NULL ||
-            (call->argument == NULL && !choose_is_default(call->item, source, err)))
-            return err->code;
-        if (call->argument == NULL) {
-            data_warn_incomplete(call->list);
-            data_warn_predates(call->item, source);
-        }
-        data_warn_failed(source);
-        return restore_from(call, source, err);
-    }
     os_hangup_ignore(); /* an archive that is cut off does not unpack */
     rc = data_import(call->context, call->item, data_unpack_archive, (void *)call->context, from,
                      &imported, err);
@@ -225,33 +232,25 @@ static int run_export(const struct call *call, struct err *err)
     const char *to = option_value(call->context, "--to");
     bool must_stop =
         call->item->backup == LISTING_BACKUP_DUMP || call->item->backup == LISTING_BACKUP_STOP;
-    bool live = call->argument == NULL && call->item->state == LISTING_IN_USE &&
-                !k3s_is_data_name(call->name) &&
+    bool is_k3s = k3s_is_data_name(call->name);
+    bool live = call->argument == NULL && call->item->state == LISTING_IN_USE && !is_k3s &&
                 (!must_stop || has_stopped_for_good(call->context, call->item));
-    char path[DATA_PATH_MAX];
-    const struct listing_entry folder = data_own_folder(call->item, path);
-    const struct listing_entry *source = &folder, *newest = listing_newest_copy(call->item, NULL);
-    char text[24];
+    char path[DATA_PATH_MAX], command[SOURCE_COMMAND_TEXT], text[24];
+    const struct listing_entry folder = data_own_folder(call->item, path), *source;
+    const struct source_query query = {call->list,       call->item, call->argument,
+                                       SOURCE_TO_EXPORT, command,    live ? &folder : NULL};
+    struct restore_choice choice;
 
+    snprintf(command, sizeof command, "sudo agentctl data export %s", call->name);
     data_note_database(call->context, call->item->workload, "list");
-    if (k3s_is_data_name(call->name))
-        source = data_k3s_copy(call->item, call->argument, err);
-    else if (!live && call->argument == NULL && call->item->state == LISTING_ORPHANED)
-        source = choose_source(call->list, NULL, call->name, err);
-    else if (!live && call->item->copies == NULL && call->argument == NULL &&
-             call->item->state == LISTING_IN_USE && call->list->problems == NULL)
-        return err_set(err, ERR_NOTFOUND,
-                       "%s has no copy to export yet. To make one: agentctl data backup %s",
-                       call->name, call->name);
-    else if (!live && call->argument == NULL && newest != NULL &&
-             call->item->state == LISTING_IN_USE)
-        source = newest;
-    else if (!live)
-        source = choose_source(call->list, call->item, call->argument, err);
-    if (source != NULL && !live && !call->context->quiet)
+    if ((is_k3s ? source_choose_own : source_choose)(&query, &choice, err) != ERR_NONE)
+        return err->code;
+    source_warn(&choice);
+    source = choice.source.origin;
+    if (!live && !call->context->quiet)
         fprintf(stderr, "Exporting %s, which is %s old\n", source->id,
                 age_of(source->time, text, sizeof text));
-    return source != NULL ? data_export(call->context, call->item, source, to, err) : err->code;
+    return data_export(call->context, call->item, source, to, err);
 }
 
 static int remove_entry(const struct call *call, const char *node, const char *path,
@@ -334,7 +333,7 @@ static int run_remove(const struct call *call, struct err *err)
         return err_set(err, ERR_CONFLICT, "nothing was deleted. %s: %s", call->name,
                        call->item->note);
     if (call->argument != NULL)
-        entry = choose_entry(call->item, call->argument, err);
+        entry = source_find_entry(call->item, call->argument, err);
     if (call->argument != NULL && entry == NULL)
         return err->code;
     return remove_entries(call, entry, err);

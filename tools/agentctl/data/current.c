@@ -6,31 +6,12 @@
 
 #define SOURCE_MAX (sizeof "data/current/" + INSTANCE_MAX)
 
-/* Any backup would then be older than what the first command has restored. */
-static bool is_repeated(const struct listing_item *item)
-{
-    return item->current.is_restored && item->state == LISTING_IN_USE;
-}
-
-bool data_takes_current(const struct listing_item *item, const char *argument)
-{
-    return argument != NULL ? item->current.is_wanted && strcmp(argument, LISTING_CURRENT) == 0
-                            : item->current.is_newest_data || is_repeated(item);
-}
-
 /* The node that has the copy only renames it, so that one is preferred even to a new card. */
 static const char *choose_target(const struct context *context, const struct listing_item *item,
                                  struct err *err)
 {
     const char *wanted = option_value(context, "--node");
 
-    if (item->current.node == NULL) {
-        err_set(err, ERR_NOTFOUND,
-                "no responding Pi has a current copy of %s. agentctl data list %s shows its other "
-                "copies",
-                item->name, item->name);
-        return NULL;
-    }
     if (wanted == NULL && listing_has_name(item->nodes, item->current.node))
         return item->current.node;
     return choose_node(item, wanted, NULL, err);
@@ -87,14 +68,8 @@ int data_restore_current(const struct context *context, const struct listing_ite
                          struct err *err)
 {
     json_t *operation;
-    int rc;
+    int rc = install_copy(context, item, &operation, err);
 
-    if (is_repeated(item))
-        return err_set(err, ERR_CONFLICT,
-                       "%s has its data from its current copy already, and is on %s. Nothing has "
-                       "changed. To go back to a backup, name one from: agentctl data list %s",
-                       item->name, item->node, item->name);
-    rc = install_copy(context, item, &operation, err);
     if (rc == ERR_NONE)
         rc = report_start(context, item, "its current copy", true, operation, err);
     if (rc == ERR_NONE && context->json)
@@ -120,14 +95,18 @@ static int report_left(const struct listing_item *item)
 static int install_newest(const struct context *context, const struct listing *list,
                           const struct listing_item *item, json_t **operation, struct err *err)
 {
+    const struct source_query query = {list, item, .use = SOURCE_TO_RESTORE};
     const struct listing_entry *backup;
-    const char *node = NULL;
+    struct restore_choice choice;
+    const char *node;
 
-    if (item->current.is_newest_data)
+    if (source_choose(&query, &choice, err) != ERR_NONE)
+        return err->code;
+    if (choice.source.kind == RESTORE_FROM_CURRENT)
         return install_copy(context, item, operation, err);
-    backup = choose_source(list, item, NULL, err);
-    if (backup != NULL && choose_is_default(item, backup, err))
-        node = choose_node(item, option_value(context, "--node"), backup->node, err);
+    source_warn(&choice);
+    backup = choice.source.origin;
+    node = choose_node(item, option_value(context, "--node"), backup->node, err);
     if (node == NULL)
         return err->code;
     return data_perform(context, data_make_restore_request(item, backup, node), operation, err);

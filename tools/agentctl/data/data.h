@@ -4,6 +4,7 @@
 #define COVEY_AGENTCTL_DATA_DATA_H
 
 #include "tools/agentctl/data/choose.h"
+#include "tools/agentctl/data/source.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* How long a command waits for a card that has just joined, or for a commit that was just pushed.
@@ -17,9 +18,6 @@ int data_list(const struct context *context, const char *name);
 
 /* Prints to stderr the nodes that are missing from @list. */
 void data_warn_incomplete(const struct listing *list);
-
-/* Prints a warning if the test restore of @copy has failed. @copy may be NULL. */
-void data_warn_failed(const struct listing_entry *copy);
 
 /* Prints a warning if a folder of @item was set aside after @copy was made. */
 void data_warn_predates(const struct listing_item *item, const struct listing_entry *copy);
@@ -87,8 +85,6 @@ void data_warn_of_system(const struct context *context);
 
 /* ---- current.c ---- */
 
-/* Whether a restore of @item that names the copy @argument, or NULL, takes its current copy. */
-bool data_takes_current(const struct listing_item *item, const char *argument);
 int data_restore_current(const struct context *context, const struct listing_item *item,
                          struct err *err);
 int data_restore_all(const struct context *context, int argc); /* returns the exit status */
@@ -163,11 +159,6 @@ int data_promote(const struct context *context, const char *name); /* returns th
 /* Performs @verb (backup, restore or new) on the item @name of @list. @id may be NULL. */
 int data_k3s(const struct context *context, const struct listing *list, const char *verb,
              const char *name, const char *id, struct err *err);
-
-/* The entry @id of @item. Without an id, its newest undamaged copy, unless the copies are of
- * several folders: the newer folder may be one that began empty. */
-const struct listing_entry *data_k3s_copy(const struct listing_item *item, const char *id,
-                                          struct err *err);
 
 /* Deletes a directory that a restore has set aside. */
 int data_k3s_remove(const struct context *context, const struct listing_entry *entry,

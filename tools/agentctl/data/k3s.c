@@ -44,37 +44,15 @@ static int find_server(const struct context *context, char node[NODE_NAME_MAX + 
     return rc;
 }
 
-const struct listing_entry *data_k3s_copy(const struct listing_item *item, const char *id,
-                                          struct err *err)
-{
-    const struct listing_entry *newest = NULL;
-    const char *name = item->name;
-
-    if (id != NULL)
-        return choose_entry(item, id, err);
-    for (const struct listing_entry *copy = item->copies; copy != NULL; copy = copy->next) {
-        if (strcmp(copy->folder, item->copies->folder) != 0) {
-            err_set(err, ERR_CONFLICT,
-                    "%s has copies of an earlier folder, so name the one that you mean. The newest "
-                    "of the earlier folder is %s; agentctl data list %s shows all",
-                    name, copy->id, name);
-            return NULL;
-        }
-        if (newest == NULL && !copy->damaged)
-            newest = copy;
-    }
-    if (newest == NULL)
-        err_set(err, ERR_NOTFOUND, "no reachable Pi has an undamaged copy of %s", name);
-    return newest;
-}
-
 int data_k3s(const struct context *context, const struct listing *list, const char *verb,
              const char *name, const char *id, struct err *err)
 {
     const struct listing_item *item = choose_item(list, name, err);
     const char *wanted = option_value(context, "--node");
     bool datastore = strcmp(name, K3S_DATASTORE_NAME) == 0, restore = strcmp(verb, "restore") == 0;
-    const struct listing_entry *entry = NULL;
+    const struct source_query query = {list, item, id, .use = SOURCE_TO_RESTORE};
+    struct restore_choice choice = {0};
+    const struct listing_entry *entry;
     char node[NODE_NAME_MAX + 1];
 
     if (option_given(context, "--from") ||
@@ -85,11 +63,10 @@ int data_k3s(const struct context *context, const struct listing *list, const ch
             name);
     if (item == NULL && (restore || strcmp(verb, "new") != 0))
         return err->code;
-    if (restore)
-        entry = data_k3s_copy(item, id, err);
-    if (restore && (entry == NULL || (id == NULL && !choose_is_default(item, entry, err))))
+    if (restore && source_choose_own(&query, &choice, err) != ERR_NONE)
         return err->code;
-    data_warn_failed(entry);
+    source_warn(&choice);
+    entry = choice.source.origin;
     /* A new card has the name of the one that the copy came from. */
     snprintf(node, sizeof node, "%s",
              wanted != NULL                                  ? wanted

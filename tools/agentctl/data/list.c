@@ -158,17 +158,6 @@ void data_warn_incomplete(const struct listing *list)
                 silent->problem);
 }
 
-void data_warn_failed(const struct listing_entry *copy)
-{
-    char line[2 * ERR_TEXT_MAX];
-
-    if (copy == NULL || copy->problem[0] == '\0')
-        return;
-    snprintf(line, sizeof line, "Warning: the copy %s has failed its verification: %s", copy->id,
-             copy->problem);
-    fprintf(stderr, "%s\n", harmless(line));
-}
-
 /* A restore keeps the folder's identity, so the newest copy may be of the data that it replaced. */
 void data_warn_predates(const struct listing_item *item, const struct listing_entry *copy)
 {

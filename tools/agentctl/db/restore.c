@@ -100,34 +100,27 @@ static int import_through_spool(const struct context *context, const struct app_
 
 /* ---- the command ---- */
 
-static const struct listing_entry *choose_copy(const struct listing *list, const char *server,
-                                               const char *id, struct err *err)
+static bool choose_dump(const struct listing *list, const struct app_link *link, const char *id,
+                        struct restore_choice *choice, struct err *err)
 {
-    const struct listing_item *item = choose_item(list, server, err);
-    const struct listing_entry *newest;
+    char command[SOURCE_COMMAND_TEXT];
+    const struct source_query query = {list, choose_item(list, link->server, err), id,
+                                       SOURCE_TO_LOAD, .command = command};
 
-    if (item == NULL)
-        return NULL;
-    if (id != NULL)
-        return choose_entry(item, id, err);
-    data_warn_incomplete(list);
-    newest = listing_newest_copy(item, NULL);
-    if (newest == NULL && list->problems != NULL)
-        err_set(err, ERR_NOTFOUND,
-                "no responding node has a backup of %s. %s may have one: run this again when it is "
-                "back",
-                server, list->problems->node);
-    else if (newest == NULL)
-        err_set(err, ERR_NOTFOUND, "there is no backup of the present %s. See: data list %s",
-                server, server);
-    return newest;
+    snprintf(command, sizeof command, "db restore %s --in %s", link->app, link->entry);
+    if (id == NULL)
+        data_warn_incomplete(list);
+    return query.item != NULL && source_choose_own(&query, choice, err) == ERR_NONE;
 }
 
-/* For a server that has had no nightly dump yet. It replaces @list. */
-static const struct listing_entry *choose_point(const struct context *context,
-                                                const struct app_link *link, struct listing *list)
+/* For a server that has had no nightly dump yet. It replaces @list. False: no point has a dump. */
+static bool choose_point(const struct context *context, const struct app_link *link,
+                         struct listing *list, struct restore_choice *choice)
 {
+    struct restore_sources sources = {0};
+    const struct restore_request request = {&sources, .part_count = 1};
     struct listing_item stored;
+    struct restore_plan plan;
 
     (void)stored_points_fetch(context, link->app, list, &stored, NULL);
     for (const struct listing_entry *copy = stored.copies; copy != NULL; copy = copy->next) {
@@ -135,18 +128,21 @@ static const struct listing_entry *choose_point(const struct context *context,
         /* A first point may be of an empty database, and that of a restore of a damaged one. */
         bool is_backup = member_is(label, "reason", "create") ||
                          (member_is(label, "reason", "push") && !member_is(label, "release", ""));
-        bool has_dump = member_integer(json_object_get(label, "dumps"), link->entry) != 0;
 
+        if (is_backup && member_integer(json_object_get(label, "dumps"), link->entry) != 0)
+            restore_sources_add(&sources, source_describe(copy));
         json_decref(label);
-        if (is_backup && has_dump && !copy->damaged)
-            return copy;
     }
-    return NULL;
+    restore_plan_make(&request, &plan);
+    restore_sources_free(&sources);
+    *choice = plan.choices[0];
+    return plan.refusal == RESTORE_ACCEPTED;
 }
 
 static int import_copy(const struct context *context, const struct app_link *link,
-                       const struct listing_entry *copy)
+                       const struct restore_choice *choice)
 {
+    const struct listing_entry *copy = choice->source.origin;
     const struct db_script script = {.verb = "import",
                                      .operation = "restore",
                                      .backup = copy,
@@ -158,7 +154,7 @@ static int import_copy(const struct context *context, const struct app_link *lin
 
     fprintf(stderr, "Restoring %s from the backup %s, which is %s old\n", link->app, copy->id,
             age_of(copy->time, age_text, sizeof age_text));
-    data_warn_failed(copy);
+    source_warn(choice);
     rc = db_try_script(context, link, &script, &status, &err);
     if (rc == ERR_VERSION)
         rc = import_through_spool(context, link, script, &status, &err);
@@ -172,22 +168,23 @@ static int import_copy(const struct context *context, const struct app_link *lin
 
 int db_restore(const struct context *context, const struct app_link *link, const char *copy)
 {
-    const struct listing_entry *chosen = NULL;
+    struct restore_choice choice = {0};
     struct listing list = {0};
     struct err err;
     int status;
+    bool is_chosen = data_fetch_settled(context, link->server, &list, &err) == ERR_NONE &&
+                     choose_dump(&list, link, copy, &choice, &err);
+    bool has_no_dump = choice.refusal == RESTORE_NO_SOURCE || choice.refusal == RESTORE_DAMAGED;
 
-    if (data_fetch_settled(context, link->server, &list, &err) == ERR_NONE)
-        chosen = choose_copy(&list, link->server, copy, &err);
-    if (chosen == NULL && copy == NULL && err.code == ERR_NOTFOUND && list.problems == NULL)
-        chosen = choose_point(context, link, &list);
+    if (has_no_dump && copy == NULL && list.problems == NULL)
+        is_chosen = choose_point(context, link, &list, &choice);
     if (!context->quiet)
         fprintf(stderr,
                 "This leaves out the app's files, code and other databases. For all of them, or "
                 "another time: agentctl points list %s\n",
                 link->app);
-    if (chosen != NULL)
-        status = import_copy(context, link, chosen);
+    if (is_chosen)
+        status = import_copy(context, link, &choice);
     else
         status = fail_with(err.code, "nothing was restored: %s", err.text);
     listing_free(&list);

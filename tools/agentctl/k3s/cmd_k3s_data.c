@@ -7,6 +7,7 @@
 
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_folder.h"
+#include "tools/agentctl/data/source.h"
 #include "tools/agentctl/k3s/job.h"
 
 static bool has_other_holder(const struct job *job)
@@ -105,7 +106,7 @@ static int run_job(struct job *job, int argc, char **argv, struct err *err)
     if (argc != 3)
         return err_set(err, ERR_USAGE, "there is no such job");
     item = listing_find(&job->list, argv[1]);
-    entry = choose_entry(&item, argv[2], err);
+    entry = source_find_entry(&item, argv[2], err);
     if (entry == NULL)
         return err->code;
     if (strcmp(argv[0], "remove") == 0)

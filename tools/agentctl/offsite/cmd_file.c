@@ -33,6 +33,7 @@ struct search {
     /* Newest first: [{"id", "place", "time", "type", "bytes", "modified", "damaged", "setAside"}]
      */
     json_t *versions;
+    struct restore_sources sources; /* the same, for the planner */
 };
 
 /* ---- the versions ---- */
@@ -60,15 +61,20 @@ static int read_path(struct search *search, const char *path, struct err *err)
 }
 
 /* @file is taken over. Times in UTC compare as text. */
-static void add_version(struct search *search, const struct listing_entry *backup, json_t *file)
+static void add_version(struct search *search, struct restore_source source, json_t *file)
 {
     size_t at = 0;
 
-    json_object_set_new(file, "id", json_string(backup->id));
-    json_object_set_new(file, "place", json_string(backup->node));
-    json_object_set_new(file, "time", json_sprintf("%.19sZ", backup->time));
-    json_object_set_new(file, "damaged", json_boolean(backup->damaged));
-    json_object_set_new(file, "setAside", json_boolean(backup->kind == LISTING_ASIDE));
+    json_object_set_new(file, "id", json_string(source.id));
+    json_object_set_new(file, "place", json_string(source.place));
+    json_object_set_new(file, "time", listing_time(source.time));
+    json_object_set_new(file, "damaged", json_boolean(source.is_damaged));
+    json_object_set_new(file, "setAside", json_boolean(source.kind == RESTORE_FROM_ASIDE));
+    if (source.kind == RESTORE_FROM_FOLDER) { /* its time is that of its data, as for a backup */
+        source.kind = RESTORE_FROM_BACKUP;
+        source.needs_name = false;
+    }
+    restore_sources_add(&search->sources, source);
     while (strcmp(member_string(json_array_get(search->versions, at), "time"),
                   member_string(file, "time")) >= 0 &&
            at < json_array_size(search->versions))
@@ -98,7 +104,7 @@ static int find_on_pis(struct search *search, const char *name, struct err *err)
     for (const struct listing_entry *entry = NULL;
          search->item != NULL && (entry = listing_next(search->item, entry)) != NULL;)
         if (entry->file != NULL)
-            add_version(search, entry, json_copy(entry->file));
+            add_version(search, source_describe(entry), json_copy(entry->file));
     data_warn_incomplete(&search->list);
     return rc;
 }
@@ -108,21 +114,21 @@ static void add_match(void *context, const json_t *found)
 {
     struct search *search = context;
     const json_t *snapshot, *match;
+    struct restore_source source;
     char id[sizeof "01234567"], modified[RFC3339_TEXT];
     size_t i;
 
     snprintf(id, sizeof id, "%.8s", member_string(found, "snapshot"));
     snapshot = snapshot_find(search->snapshots, id, search->offsite.host, NULL);
+    source = source_describe_snapshot(snapshot);
+    source.place = OUTSIDE;
+    source.is_damaged = member_true(snapshot, "damaged");
     json_array_foreach(json_object_get(found, "matches"), i, match)
     {
         if (snapshot == NULL || !member_is(match, "path", search->stored))
             continue;
         rfc3339_format(member_time(match, "mtime"), 0, modified);
-        add_version(search,
-                    &(struct listing_entry){.id = member_string(snapshot, "id"),
-                                            .node = OUTSIDE,
-                                            .time = member_string(snapshot, "time"),
-                                            .damaged = member_true(snapshot, "damaged")},
+        add_version(search, source,
                     json_pack("{s:s, s:I, s:s}", "type", member_string(match, "type"), "bytes",
                               (json_int_t)json_number_value(json_object_get(match, "size")),
                               "modified", modified));
@@ -151,23 +157,16 @@ static int find_outside(struct search *search, struct err *err)
     return rc;
 }
 
-/* The version @id, which may end in "@NODE"; with NULL the newest undamaged backup. The time of a
- * folder that was set aside says nothing about the age of its data. */
-static const json_t *choose_version(const struct search *search, const char *id)
+/* @id may end in "@NODE", or be NULL. Of two copies with one id, either will do. */
+static struct restore_choice plan_version(const struct search *search, const char *id)
 {
-    size_t i, len = id != NULL ? strcspn(id, "@") : 0;
-    const json_t *version;
+    const struct restore_request request = {
+        &search->sources, {{.id = id}}, .part_count = 1, .only_reads = true};
+    struct restore_plan plan;
 
-    json_array_foreach(search->versions, i, version)
-    {
-        const char *own = member_string(version, "id");
-
-        if (id == NULL ? !member_true(version, "damaged") && !member_true(version, "setAside")
-                       : strncmp(own, id, len) == 0 && own[len] == '\0' &&
-                             (id[len] == '\0' || member_is(version, "place", id + len + 1)))
-            return version;
-    }
-    return NULL;
+    if (restore_plan_make(&request, &plan) == RESTORE_AMBIGUOUS)
+        plan.choices[0].refusal = RESTORE_ACCEPTED;
+    return plan.choices[0];
 }
 
 /* The snapshots are left alone if the Pis have the version @id. */
@@ -176,7 +175,7 @@ static int find_versions(struct search *search, const char *name, const char *id
     struct err *why = &search->unopened;
     int rc = find_on_pis(search, name, err);
 
-    if (rc != ERR_NONE || (id != NULL && choose_version(search, id) != NULL))
+    if (rc != ERR_NONE || (id != NULL && plan_version(search, id).refusal == RESTORE_ACCEPTED))
         return rc;
     if (search->offsite.repository[0] != '\0' &&
         (why->code != ERR_NONE || find_outside(search, why) != ERR_NONE))
@@ -245,28 +244,24 @@ static void print_versions(const struct search *search)
 /* ---- get ---- */
 
 /* Makes @folder/files, in which at least the path exists. *@damaged counts what it lacks. */
-static int stage_version(const struct search *search, const json_t *version, const char *folder,
-                         size_t *damaged, struct err *err)
+static int stage_version(const struct search *search, const struct restore_source *version,
+                         const char *folder, size_t *damaged, struct err *err)
 {
-    const char *id = member_string(version, "id");
-    struct download download = {&search->offsite, snapshot_find(search->snapshots, id, NULL, NULL),
-                                search->name, .only = search->path};
-    char files[PATH_MAX], place[PATH_MAX];
-    const struct listing_entry *entry;
+    struct download download = {&search->offsite, version->origin, search->name,
+                                .only = search->path};
+    char files[PATH_MAX];
     int rc;
 
-    if (download.snapshot != NULL) {
+    if (version->kind == RESTORE_FROM_SNAPSHOT) {
         rc = download_unpack(&download, folder, err);
         *damaged = json_object_size(download.damaged);
         json_decref(download.damaged);
         return rc;
     }
-    snprintf(place, sizeof place, "%s@%s", id, member_string(version, "place"));
-    entry = choose_entry(search->item, place, err);
-    if (entry == NULL || os_path_format(files, err, "%s/files", folder) != ERR_NONE)
+    if (os_path_format(files, err, "%s/files", folder) != ERR_NONE)
         return err->code;
-    return data_export_folder(search->offsite.context, search->item, entry, search->path, files,
-                              err);
+    return data_export_folder(search->offsite.context, search->item, version->origin, search->path,
+                              files, err);
 }
 
 static int print_file(const char *path, struct err *err)
@@ -346,8 +341,8 @@ static int write_logs(const struct search *search, const char *files, const char
     return ERR_NONE;
 }
 
-static int fetch_version(const struct search *search, const json_t *version, const char *folder,
-                         const char *target, struct err *err)
+static int fetch_version(const struct search *search, const struct restore_source *version,
+                         const char *folder, const char *target, struct err *err)
 {
     char files[PATH_MAX], from[PATH_MAX];
     size_t damaged = 0;
@@ -361,7 +356,7 @@ static int fetch_version(const struct search *search, const json_t *version, con
     if (rc != ERR_NONE)
         return err_wrap(
             err, "the version %s cannot be read (agentctl file list -o wide shows the others)",
-            member_string(version, "id"));
+            version->id);
     rc = os_path_format(from, err, "%s/%s", files, search->path);
     if (rc == ERR_NONE && S_ISREG(info.st_mode))
         rc = write_logs(search, files, target, err);
@@ -372,18 +367,34 @@ static int fetch_version(const struct search *search, const json_t *version, con
     return rc;
 }
 
+static int refuse_version(const struct search *search, const char *id,
+                          const struct restore_choice *choice, struct err *err)
+{
+    char prefix[SOURCE_COMMAND_TEXT], before[SOURCE_COMMAND_TEXT];
+
+    if (choice->refusal == RESTORE_NO_SOURCE || choice->refusal == RESTORE_NO_SUCH_ID)
+        return err_set(err, ERR_NOTFOUND,
+                       "%s has no version %s: see sudo agentctl file list NAME PATH", search->path,
+                       id != NULL ? id : "that is not set aside");
+    snprintf(prefix, sizeof prefix, "sudo agentctl file get %.70s %.120s ", search->name,
+             search->path);
+    return source_refuse_unsound(choice, search->name,
+                                 source_format_command(prefix, &choice->before, before), err);
+}
+
 /* One folder serves every call, so the next one removes what an interrupted one has left. */
 static int get_version(const struct search *search, const char *id, struct err *err)
 {
     const struct context *context = search->offsite.context;
-    const json_t *version = choose_version(search, id);
+    const struct restore_choice choice = plan_version(search, id);
+    const struct restore_source *version = &choice.source;
+    json_t *time;
     char target[PATH_MAX], folder[PATH_MAX], text[24];
     int lock, rc;
 
-    if (version == NULL)
-        return err_set(err, ERR_NOTFOUND,
-                       "%s has no version %s: see sudo agentctl file list NAME PATH", search->path,
-                       id != NULL ? id : "that is undamaged and not set aside");
+    if (choice.refusal != RESTORE_ACCEPTED)
+        return refuse_version(search, id, &choice, err);
+    source_warn(&choice);
     rc = choose_target(search, target, err);
     if (rc == ERR_NONE)
         rc = os_copies_lock(search->offsite.state_dir, "fetched", NULL, NULL, folder, &lock, err);
@@ -399,14 +410,15 @@ static int get_version(const struct search *search, const char *id, struct err *
     close(lock);
     if (rc != ERR_NONE)
         return rc;
-    age(json_object_get(version, "time"), text, sizeof text);
+    time = listing_time(version->time);
+    age(time, text, sizeof text);
+    json_decref(time);
     if (strcmp(target, "-") == 0)
-        offsite_say(&search->offsite, "%s is from %s (%s old).", search->path,
-                    member_string(version, "id"), text);
+        offsite_say(&search->offsite, "%s is from %s (%s old).", search->path, version->id, text);
     else if (context->json)
         print_member(context, "FileGet", "file", target);
     else if (!context->quiet)
-        printf("%s is written, from %s (%s old).\n", target, member_string(version, "id"), text);
+        printf("%s is written, from %s (%s old).\n", target, version->id, text);
     return ERR_NONE;
 }
 
@@ -438,6 +450,7 @@ static int cmd_file(const struct context *context, int argc, char **argv)
     else if (rc == ERR_NONE)
         print_versions(&search);
     json_decref(search.versions);
+    restore_sources_free(&search.sources);
     json_decref(search.snapshots);
     listing_free(&search.list);
     offsite_close(&search.offsite);

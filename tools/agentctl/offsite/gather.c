@@ -179,13 +179,22 @@ static bool is_superseded(const struct offsite *offsite, struct gathering *gathe
     return stored > copy_s && stored <= os_clock_wall_ms() / 1000 + CLOCK_SLACK_S;
 }
 
+static const struct listing_entry *find_copy(const struct listing_item *item)
+{
+    const struct source_query query = {.item = item, .use = SOURCE_TO_UPLOAD};
+    struct restore_choice choice;
+    struct err ignored;
+
+    if (!k3s_is_data_name(item->name) || item->folder[0] != '\0')
+        return listing_newest_copy(item, NULL);
+    return source_choose_own(&query, &choice, &ignored) == ERR_NONE ? choice.source.origin : NULL;
+}
+
 static int add_item(const struct offsite *offsite, struct gathering *gathering,
                     const struct listing_item *item, struct err *err)
 {
     const char *name = item->name;
-    const struct listing_entry *copy = k3s_is_data_name(name) && item->folder[0] == '\0'
-                                           ? data_k3s_copy(item, NULL, NULL)
-                                           : listing_newest_copy(item, NULL);
+    const struct listing_entry *copy = find_copy(item);
     bool in_use = item->state == LISTING_IN_USE;
     bool is_live =
         in_use && (item->empty || (!needs_copy(item) && (is_here(offsite, item) || copy == NULL ||

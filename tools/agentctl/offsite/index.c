@@ -81,19 +81,6 @@ bool index_add(const struct offsite *offsite, const char *id, json_t *names)
     return is_added;
 }
 
-const json_t *index_find_newest(const struct offsite *offsite, const json_t *snapshots,
-                                const char *name)
-{
-    const json_t *found = snapshot_find(snapshots, NULL, offsite->host, name);
-    json_t *index = NULL;
-
-    (void)offsite_load(offsite, OFFSITE_INDEX, &index, NULL);
-    for (size_t i = 0; found == NULL && i < json_array_size(index); i++)
-        found = snapshot_find(snapshots, member_string(json_array_get(index, i), "id"), NULL, name);
-    json_decref(index);
-    return found;
-}
-
 json_t *offsite_fetch_index(const struct context *context)
 {
     return client_get(context, "/v1/offsite/index", NULL);

@@ -99,11 +99,6 @@ void index_update(const struct offsite *offsite, const char *former, bool has_sa
  * False: the index needs index_update. */
 bool index_add(const struct offsite *offsite, const char *id, json_t *names);
 
-/* The newest of @snapshots with the data @name: of this cluster, or else of the one from which it
- * was recovered. NULL: there is none. */
-const json_t *index_find_newest(const struct offsite *offsite, const json_t *snapshots,
-                                const char *name);
-
 /* ---- setup.c ---- */
 
 int offsite_set_up(struct offsite *offsite, const json_t *request, struct err *err);

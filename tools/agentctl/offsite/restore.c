@@ -174,53 +174,86 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
 
 /* ---- which ones ---- */
 
-/* The data of a member that does not answer may be newer than any snapshot. So may a copy or an
- * unused folder in the cluster. */
-static int check_is_lost(const struct listing *list, const struct listing_item *item,
-                         const json_t *snapshot, struct err *err)
+/* After a fire, the snapshots of the former cluster count until this one has its own. */
+static void add_snapshots(const struct offsite *offsite, const json_t *snapshots, const char *name,
+                          struct restore_sources *sources)
 {
-    const char *name = item->name;
-    const struct listing_entry *copy = listing_newest_copy(item, NULL);
+    bool has_own = snapshot_find(snapshots, NULL, offsite->host, name) != NULL;
+    const json_t *snapshot;
+    json_t *index = NULL;
+    size_t i;
 
-    if (item->state != LISTING_WAITING)
+    (void)offsite_load(offsite, OFFSITE_INDEX, &index, NULL);
+    json_array_foreach(snapshots, i, snapshot)
+    {
+        struct restore_source source = source_describe_snapshot(snapshot);
+
+        source.needs_name = has_own ? !member_is(snapshot, "cluster", offsite->host)
+                                    : member_find(index, "id", source.id) == NULL;
+        if (listing_has_name(json_object_get(snapshot, "data"), name))
+            restore_sources_add(sources, source);
+    }
+    json_decref(index);
+}
+
+static int refuse_snapshot(const struct offsite *offsite, const struct listing_item *item,
+                           const struct restore_choice *choice, struct err *err)
+{
+    const char *name = item->name, *id = choice->source.id;
+
+    switch (choice->refusal) {
+    case RESTORE_NO_SUCH_ID:
+        return err_set(err, ERR_NOTFOUND, "no snapshot %s has the data of %s: see agentctl offsite",
+                       offsite->snapshot, name);
+    case RESTORE_NO_SOURCE:
+        return err_set(err, ERR_NOTFOUND,
+                       "no snapshot of this cluster has the data of %s: see agentctl offsite",
+                       name);
+    case RESTORE_NOT_LOST:
         return err_set(err, ERR_CONFLICT,
                        "%s has its data. To set that aside and go back to the newest snapshot: "
                        "agentctl offsite restore %s --snapshot %s",
-                       name, name, member_string(snapshot, "id"));
-    if (listing_lacks(list, item->node))
+                       name, name, id);
+    case RESTORE_PI_IS_SILENT:
         return err_set(err, ERR_CONFLICT,
                        "the data of %s is on %s, which does not answer. Start that Pi, or if "
                        "its card is gone: agentctl node replace %s",
                        name, item->node, item->node);
-    if (copy != NULL || item->others != NULL)
+    case RESTORE_PIS_HAVE_DATA:
         return err_set(err, ERR_CONFLICT,
                        "the cluster has data of %s, which may be newer: agentctl data restore %s. "
                        "For the snapshot: agentctl offsite restore %s --snapshot %s",
-                       name, name, name, member_string(snapshot, "id"));
-    return ERR_NONE;
+                       name, name, name, id);
+    default:
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
 }
 
-/* A user who names both the data and the snapshot gets them, whatever the cluster has. */
-static int restore_if_lost(const struct offsite *offsite, const struct listing *list,
-                           const struct listing_item *item, const json_t *snapshots, bool is_named,
-                           struct err *err)
+/* A user who names both the data and the snapshot gets them, whatever the cluster has. The data of
+ * k3s only becomes a copy. Whether a snapshot lacks files of this item shows when it is read. */
+static int restore_chosen(const struct offsite *offsite, const struct listing *list,
+                          const struct listing_item *item, const json_t *snapshots, bool is_named,
+                          struct err *err)
 {
-    const char *id = offsite->snapshot;
-    const char *name = item->name;
-    const json_t *snapshot = id != NULL ? snapshot_find(snapshots, id, NULL, name)
-                                        : index_find_newest(offsite, snapshots, name);
+    bool is_k3s = k3s_is_data_name(item->name);
+    struct restore_sources sources = {0};
+    struct restore_request request = {.sources = &sources,
+                                      .parts = {source_add_item(&sources, list, item)},
+                                      .part_count = 1,
+                                      .wants_snapshot = true,
+                                      .only_if_lost = !is_k3s && !(is_named && offsite->snapshot)};
+    struct restore_plan plan;
 
-    if (snapshot == NULL)
-        return err_set(err, ERR_NOTFOUND, "%s%s has the data of %s: see agentctl offsite",
-                       id != NULL ? "no snapshot " : "no snapshot of this cluster",
-                       id != NULL ? id : "", name);
-    if (k3s_is_data_name(name))
-        return restore_item(offsite, item, snapshots, snapshot, err);
-    if (item->data != LISTING_KEEP || item->workload[0] == '\0')
-        return err_set(err, ERR_CONFLICT, "no workload with data: keep owns %s", name);
-    if (!(is_named && id != NULL) && check_is_lost(list, item, snapshot, err) != ERR_NONE)
-        return err->code;
-    return restore_item(offsite, item, snapshots, snapshot, err);
+    request.parts[0].id = offsite->snapshot;
+    add_snapshots(offsite, snapshots, item->name, &sources);
+    restore_plan_make(&request, &plan);
+    restore_sources_free(&sources);
+    if (plan.choices[0].source.origin != NULL && !is_k3s &&
+        (item->data != LISTING_KEEP || item->workload[0] == '\0'))
+        return err_set(err, ERR_CONFLICT, "no workload with data: keep owns %s", item->name);
+    if (plan.refusal != RESTORE_ACCEPTED)
+        return refuse_snapshot(offsite, item, &plan.choices[0], err);
+    return restore_item(offsite, item, snapshots, plan.choices[0].source.origin, err);
 }
 
 /* One failure does not keep the other workloads down. Returns the number of failures. */
@@ -229,7 +262,7 @@ static size_t try_restore(const struct offsite *offsite, const struct listing *l
 {
     struct err err;
 
-    if (restore_if_lost(offsite, list, item, snapshots, false, &err) == ERR_NONE)
+    if (restore_chosen(offsite, list, item, snapshots, false, &err) == ERR_NONE)
         return 0;
     (void)fail(&err);
     return 1;
@@ -341,7 +374,7 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
         rc = store_and_restore_all(offsite, &list, snapshots, err);
     } else if (rc == ERR_NONE) {
         item = choose_item(&list, name, err);
-        rc = item != NULL ? restore_if_lost(offsite, &list, item, snapshots, true, err) : err->code;
+        rc = item != NULL ? restore_chosen(offsite, &list, item, snapshots, true, err) : err->code;
     }
     if (rc == ERR_NONE && offsite->context->json)
         print_member(offsite->context, "OffsiteRestore", "repository", offsite->repository);

@@ -55,10 +55,10 @@ static void print_releases(const struct timeline *timeline)
 
 static bool lacks_part(const struct timeline *timeline, const struct point *point)
 {
-    for (size_t i = 0; i < timeline->part_count; i++)
-        if (timeline_choose(timeline, point, &timeline->parts[i]).kind == SOURCE_MISSING)
-            return true;
-    return false;
+    struct restore_plan plan;
+
+    timeline_describe(timeline, point, &plan);
+    return plan.refusal != RESTORE_ACCEPTED;
 }
 
 static void print_points(const struct survey *survey)

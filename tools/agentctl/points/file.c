@@ -27,8 +27,8 @@ static int take_export(const char *top, struct err *err)
                            : err_errno(err, ERR_IO, errno, "rename %s", top);
 }
 
-int file_fetch(const struct job *job, const struct source *source, const char *path, json_t **found,
-               struct err *err)
+int file_fetch(const struct job *job, const struct restore_source *source, const char *path,
+               json_t **found, struct err *err)
 {
     static const char *const places[] = {"", OVERLAY_MAIN "/", NULL};
     char full[PATH_MAX];
@@ -39,16 +39,16 @@ int file_fetch(const struct job *job, const struct source *source, const char *p
                        "--file needs a path in the data folder, such as uploads/logo.png, without "
                        "\".\", \"..\" or a \"/\" at either end");
     /* If the point of an earlier restore lacks its file, that restore has created it. */
-    if (source->kind == SOURCE_POINT) {
-        if (job_export(job, source->entry, POINT_FILES, err) != ERR_NONE ||
+    if (source->kind == RESTORE_FROM_POINT) {
+        if (job_export(job, source->origin, POINT_FILES, err) != ERR_NONE ||
             take_export(JOB_SCRATCH "/" POINT_FILES, err) != ERR_NONE)
             return err->code;
         *found = json_string(path);
         return ERR_NONE;
     }
-    for (size_t i = 0; places[i] != NULL && source->entry != NULL; i++) {
+    for (size_t i = 0; places[i] != NULL && source->origin != NULL; i++) {
         if (os_path_format(full, err, "%s%s", places[i], path) != ERR_NONE ||
-            job_export(job, source->entry, full, err) != ERR_NONE)
+            job_export(job, source->origin, full, err) != ERR_NONE)
             return err->code;
         if (!os_tree_stat(JOB_SCRATCH, full, &info))
             continue;

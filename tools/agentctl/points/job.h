@@ -116,8 +116,8 @@ int code_forget_steps(const struct job *job, const char *commit, struct err *err
 /* ---- file.c: one path of a folder on this node ---- */
 
 /* Fetches it into JOB_LOAD. *@found, which the caller releases, is its path in the data folder. */
-int file_fetch(const struct job *job, const struct source *source, const char *path, json_t **found,
-               struct err *err);
+int file_fetch(const struct job *job, const struct restore_source *source, const char *path,
+               json_t **found, struct err *err);
 /* While the app is stopped: copies the journal's @file to POINTS_NEW, and replaces it. */
 int file_keep(const struct job *job, const json_t *file, struct err *err);
 int file_replace(const struct job *job, const json_t *file, struct err *err);

@@ -49,15 +49,17 @@ static json_t *list_places(const struct timeline *timeline, const struct point *
 json_t *points_describe(const struct timeline *timeline, const struct point *point)
 {
     json_t *parts = json_object();
+    struct restore_plan plan;
 
+    timeline_describe(timeline, point, &plan);
     for (size_t i = 0; i < timeline->part_count; i++) {
-        const struct source source = timeline_choose(timeline, point, &timeline->parts[i]);
-        int64_t time = source.archive_ms != 0 ? source.archive_ms / 1000 : source.time;
+        const struct restore_choice *choice = &plan.choices[i];
 
-        if (source.archive_ms != 0 || source.kind >= SOURCE_EMPTY)
+        if (choice->refusal == RESTORE_ACCEPTED && choice->source.kind != RESTORE_FROM_NOTHING)
             json_object_set_new(parts, timeline->parts[i].name,
-                                json_pack("{s:o, s:b}", "time", listing_time(time), "empty",
-                                          source.kind == SOURCE_EMPTY));
+                                json_pack("{s:o, s:b}", "time",
+                                          listing_time(choice->moment_ms / 1000), "empty",
+                                          choice->source.kind == RESTORE_FROM_EMPTY));
     }
     return json_pack("{s:s, s:o, s:s, s:s, s:o, s:O*, s:o}", "id", point->id, "time",
                      listing_time(point->time), "reason", point->reason, "release",

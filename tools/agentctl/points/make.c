@@ -215,14 +215,13 @@ static int add_parts(const struct job *job, json_t *label, struct err *err)
 static void keep_copies(const struct job *job, json_t *label)
 {
     const struct timeline *timeline = &job->survey.timeline;
-    const struct point point = {.label = label};
     struct err ignored;
 
     for (size_t i = 0; i < timeline->part_count; i++) {
-        const struct source source = timeline_choose(timeline, &point, &timeline->parts[i]);
+        const struct listing_entry *copy = timeline_find_files(label, &timeline->parts[i]);
 
-        if (source.kind == SOURCE_FILES)
-            (void)make_label_copy(job, source.entry, member_string(label, "id"), &ignored);
+        if (copy != NULL)
+            (void)make_label_copy(job, copy, member_string(label, "id"), &ignored);
     }
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/data/data.h"
@@ -10,6 +11,7 @@
 
 #define ONLY_MAX 128
 #define ROW "  %-9s "
+#define MOMENTS_TEXT 256
 
 struct plan {
     struct job *job;
@@ -17,7 +19,9 @@ struct plan {
     struct point point;
     const char *only, *file; /* each may be NULL */
     json_t *journal;
-    struct source sources[PARTS_MAX];      /* by the parts of .from */
+    struct restore_sources sources;
+    struct restore_request request;
+    struct restore_plan chosen;            /* by the parts of .from */
     const struct part *targets[PARTS_MAX]; /* likewise; NULL: it is not restored */
 };
 
@@ -106,37 +110,82 @@ static int refuse_missing(const struct plan *plan, const struct part *part, stru
                    name_for_only(part), plan->from->app, plan->from->app);
 }
 
-/* A dump instead could be a day older than the owner expects. */
-static int refuse_time(const struct plan *plan, const struct part *part, struct err *err)
+/* The same restore with another point, or with NULL at @time. */
+static const char *format_command(const struct plan *plan, const char *point, int64_t time,
+                                  char text[SOURCE_COMMAND_TEXT])
 {
-    char from[POINT_TIME_TEXT];
+    char utc[RFC3339_TEXT];
 
-    return err_set(err, ERR_NOTFOUND,
-                   "the log archive of %s has nothing from then. It has every time since %s. For "
-                   "earlier times and dumps, see: agentctl points list %s",
-                   part->name, point_time_format(part->spans[part->span_count - 1].from, from),
-                   plan->from->app);
+    rfc3339_format(time * RFC3339_SECOND, 0, utc);
+    snprintf(text, SOURCE_COMMAND_TEXT, "agentctl points restore %s %s%s", plan->from->app,
+             point != NULL ? "" : "--at ", point != NULL ? point : utc);
+    if (plan->only != NULL)
+        text_join(text, SOURCE_COMMAND_TEXT, " ", "--only %s", plan->only);
+    if (plan->file != NULL)
+        text_join(text, SOURCE_COMMAND_TEXT, " ", "--file %s", plan->file);
+    if (fills_other(plan))
+        text_join(text, SOURCE_COMMAND_TEXT, " ", "--into %s", plan->job->app);
+    if (member_true(plan->job->order, "keepCode"))
+        text_join(text, SOURCE_COMMAND_TEXT, " ", "--keep-code");
+    return text;
 }
 
-static void say_source(const struct plan *plan, const char *title, const struct part *part,
-                       const struct source *source)
+static int refuse(const struct plan *plan, struct err *err)
 {
-    int64_t time = source->archive_ms != 0 ? source->archive_ms / 1000 : source->time;
+    const struct timeline *timeline = &plan->from->timeline;
+    const struct part *part = &timeline->parts[plan->chosen.refused_part];
+    const struct restore_choice *choice = &plan->chosen.choices[plan->chosen.refused_part];
+    const struct restore_source *before = &choice->before;
+    bool may_return = choice->refusal == RESTORE_DAMAGED && plan->from->list.problems != NULL;
+    const char *point = before->point;
+    char text[SOURCE_COMMAND_TEXT];
+
+    if (choice->refusal == RESTORE_NOT_ARCHIVED)
+        return err_set(err, ERR_NOTFOUND,
+                       "the log archive of %s has nothing from then. It has every time since %s. "
+                       "For earlier times and dumps, see: agentctl points list %s",
+                       part->name, point_time_format(choice->other.since, text), plan->from->app);
+    if (choice->refusal != RESTORE_NO_MEMORY &&
+        (before->kind == RESTORE_FROM_NOTHING || may_return))
+        return refuse_missing(plan, part, err);
+    if (point == NULL && before->id != NULL && timeline_find(timeline, before->id) != NULL)
+        point = before->id;
+    return source_refuse_unsound(choice, part->item.name,
+                                 format_command(plan, point, before->time, text), err);
+}
+
+static const char *title_of(const struct plan *plan, size_t index)
+{
+    const struct part *part = &plan->from->timeline.parts[index];
+
+    return part_is_folder(part) && index == 0 ? "files" : part->name;
+}
+
+static void say_source(const struct plan *plan, size_t index)
+{
+    const struct part *part = &plan->from->timeline.parts[index];
+    const struct restore_choice *choice = &plan->chosen.choices[index];
+    const struct listing_entry *entry = choice->source.origin;
+    const char *title = plan->file != NULL ? plan->file : title_of(plan, index);
+    int64_t time = choice->moment_ms / 1000;
     long long minutes = (plan->point.time - time) / 60;
-    char text[POINT_TIME_TEXT], gap[POINT_TIME_TEXT] = "";
+    char text[POINT_TIME_TEXT], gap[POINT_TIME_TEXT] = "", warning[ERR_TEXT_MAX];
 
     point_time_format(time, text);
     if (minutes >= 2)
         snprintf(gap, sizeof gap, " (%lld %s earlier)", minutes < 120 ? minutes : minutes / 60,
                  minutes < 120 ? "minutes" : "hours");
-    if (source->archive_ms != 0)
+    if (choice->source.kind == RESTORE_FROM_ARCHIVE)
         job_say(ROW "as of %s, from the log archive", title, text);
-    else if (source->entry == NULL)
-        job_say(ROW "as of %s%s, %s", title, text, gap,
-                source->kind == SOURCE_EMPTY ? "when there were none" : "from the snapshot");
+    else if (choice->source.kind == RESTORE_FROM_EMPTY)
+        job_say(ROW "as of %s%s, when there were none", title, text, gap);
+    else if (choice->source.kind == RESTORE_FROM_SNAPSHOT)
+        job_say(ROW "as of %s%s, from the snapshot", title, text, gap);
     else
         job_say(ROW "as of %s%s, from a %s on %s", title, text, gap,
-                part_is_folder(part) ? "copy" : "dump", source->entry->node);
+                part_is_folder(part) ? "copy" : "dump", entry->node);
+    if (source_format_warning(choice, warning))
+        job_say(ROW "%s", "", warning);
     json_object_set_new(json_object_get(plan->job->result, "parts"), part->name,
                         listing_time(time));
 }
@@ -152,39 +201,94 @@ static void say_no_target(const struct plan *plan, const char *title, const stru
                 app);
 }
 
-static int choose_part(struct plan *plan, size_t index, struct err *err)
+static void say_part(struct plan *plan, size_t index)
 {
-    struct timeline *timeline = &plan->from->timeline;
-    struct part *part = &timeline->parts[index];
+    const struct part *part = &plan->from->timeline.parts[index];
     const struct part *target = find_target(plan, index);
-    const char *title = part_is_folder(part) && index == 0 ? "files" : part->name;
-    const json_t *label = plan->point.label;
-    struct source *source = &plan->sources[index];
+    enum restore_kind kind = plan->chosen.choices[index].source.kind;
+    const char *title = title_of(plan, index);
 
     if (!is_wanted(plan, part)) {
         job_say(ROW "left as it is now", title);
-        return ERR_NONE;
-    }
-    if (target == NULL) {
+    } else if (target == NULL) {
         say_no_target(plan, title, part);
-        return ERR_NONE;
-    }
-    if ((label == NULL || json_object_get(label, "steps") != NULL) &&
-        survey_read_spans(plan->job->context, part, err) != ERR_NONE)
-        return err->code;
-    *source = timeline_choose(timeline, &plan->point, part);
-    if (plan->point.id == NULL && part->span_count > 0 && source->archive_ms == 0)
-        return refuse_time(plan, part, err);
-    if (source->kind == SOURCE_MISSING && source->archive_ms == 0)
-        return refuse_missing(plan, part, err);
-    if (source->kind == SOURCE_LEFT_OUT) {
+    } else if (kind == RESTORE_FROM_NOTHING) {
         job_say(ROW "left as it is now: this point was made without it", title);
-        return ERR_NONE;
+    } else {
+        say_source(plan, index);
+        if (kind != RESTORE_FROM_EMPTY || !part_is_empty(target))
+            plan->targets[index] = target;
     }
-    say_source(plan, plan->file != NULL ? plan->file : title, part, source);
-    if (source->kind != SOURCE_EMPTY || !part_is_empty(target))
-        plan->targets[index] = target;
-    return ERR_NONE;
+}
+
+static int choose_sources(struct plan *plan, struct err *err)
+{
+    struct timeline *timeline = &plan->from->timeline;
+    const json_t *label = plan->point.label;
+    bool may_replay = label == NULL || json_object_get(label, "steps") != NULL;
+    bool is_taken[PARTS_MAX] = {false};
+
+    for (size_t i = 0; i < timeline->part_count; i++) {
+        is_taken[i] = is_wanted(plan, &timeline->parts[i]) && find_target(plan, i) != NULL;
+        if (is_taken[i] && may_replay &&
+            survey_read_spans(plan->job->context, &timeline->parts[i], err) != ERR_NONE)
+            return err->code;
+    }
+    plan->request = timeline_request(timeline, &plan->point, &plan->sources);
+    for (size_t i = 0; i < timeline->part_count; i++)
+        plan->request.parts[i].is_unwanted = !is_taken[i];
+    return restore_plan_make(&plan->request, &plan->chosen) == RESTORE_ACCEPTED ? ERR_NONE
+                                                                                : refuse(plan, err);
+}
+
+/* ---- the moment ---- */
+
+static void say_heading(const struct plan *plan)
+{
+    const char *app = plan->from->app;
+    char time[POINT_TIME_TEXT];
+
+    point_time_format(plan->chosen.moment != 0 ? plan->chosen.moment : plan->point.time, time);
+    if (!plan->chosen.is_one_moment && fills_other(plan))
+        job_say("Filling %s with data that %s had at different moments:", plan->job->app, app);
+    else if (!plan->chosen.is_one_moment)
+        job_say("Taking the parts of %s back to different moments:", app);
+    else if (fills_other(plan))
+        job_say("Filling %s with the data that %s had at %s:", plan->job->app, app, time);
+    else
+        job_say("Taking %s back to %s:", app, time);
+}
+
+/* The journal's "of" is what the result says that the app has gone back to. */
+static void note_moments(const struct plan *plan)
+{
+    const struct restore_plan *chosen = &plan->chosen;
+    char time[POINT_TIME_TEXT], moments[MOMENTS_TEXT] = "", command[SOURCE_COMMAND_TEXT];
+    json_t *result = plan->job->result;
+    int64_t common;
+
+    json_object_set_new(result, "oneMoment", json_boolean(chosen->is_one_moment));
+    if (chosen->is_one_moment) {
+        json_object_set_new(plan->journal, "of",
+                            json_string(point_time_format(chosen->moment, time)));
+        return;
+    }
+    for (size_t i = 0; i < plan->request.part_count; i++)
+        if (chosen->choices[i].source.kind != RESTORE_FROM_NOTHING)
+            text_join(moments, sizeof moments, ", ", "%s as of %s", title_of(plan, i),
+                      point_time_format(chosen->choices[i].moment_ms / 1000, time));
+    json_object_set_new(plan->journal, "of", json_sprintf("different moments (%s)", moments));
+    common = restore_find_common_moment(&plan->request, chosen->moment);
+    if (common == 0) {
+        job_say("These parts may not fit together, and no earlier backup has all of them from one "
+                "moment. To make one that has, before a risky change: agentctl points create %s",
+                plan->from->app);
+        return;
+    }
+    job_say("These parts may not fit together. For all of them as of %s: %s",
+            point_time_format(common, time), format_command(plan, NULL, common, command));
+    json_object_set_new(result, "commonMoment",
+                        json_pack("{s:o, s:s}", "time", listing_time(common), "command", command));
 }
 
 /* ---- the code ---- */
@@ -271,33 +375,35 @@ static int choose_code(const struct plan *plan, struct err *err)
 
 /* ---- fetching ---- */
 
-static int fetch_dump(const struct plan *plan, const struct part *part, struct source source,
-                      struct err *err)
+static int fetch_dump(struct plan *plan, size_t index, struct err *err)
 {
+    const struct part *part = &plan->from->timeline.parts[index];
+    struct restore_choice *choice = &plan->chosen.choices[index];
     struct text path = {0};
     int rc;
 
-    if (source.archive_ms != 0) {
+    if (choice->source.kind == RESTORE_FROM_ARCHIVE) {
         job_say("Replaying the log archive of %s", part->name);
-        rc = job_dump(plan->job, part, source.archive_ms, JOB_LOAD, err);
-        if (rc == ERR_NONE || source.entry == NULL)
+        rc = job_dump(plan->job, part, choice->moment_ms, JOB_LOAD, err);
+        if (rc == ERR_NONE || choice->other.kind == RESTORE_FROM_NOTHING)
             return rc;
         job_say("That has failed (%s). Instead:", err->text);
-        source.archive_ms = 0;
-        say_source(plan, part->name, part, &source);
+        restore_plan_fall_back(&plan->chosen, index);
+        say_source(plan, index);
+        note_moments(plan);
     }
-    db_name_dump(&part->link, source.entry, &path);
+    db_name_dump(&part->link, choice->source.origin, &path);
     if (path.data == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    rc = job_export(plan->job, source.entry, path.data, err);
+    rc = job_export(plan->job, choice->source.origin, path.data, err);
     if (rc == ERR_NONE)
         rc = job_take_dump(JOB_SCRATCH, path.data, part, JOB_LOAD, err);
     text_free(&path);
     return rc;
 }
 
-static int add_file(const struct plan *plan, const struct part *target, const struct source *source,
-                    struct err *err)
+static int add_file(const struct plan *plan, const struct part *target,
+                    const struct restore_source *source, struct err *err)
 {
     json_t *path = NULL;
 
@@ -312,9 +418,10 @@ static int add_file(const struct plan *plan, const struct part *target, const st
 }
 
 static int add_folder(const struct plan *plan, const struct part *target,
-                      const struct source *source, struct err *err)
+                      const struct restore_source *source, struct err *err)
 {
     const struct listing_item *item = &target->item;
+    const struct listing_entry *entry = source->origin;
     const char *node;
 
     if (item->claim.exists && listing_lacks(&plan->job->survey.list, item->node))
@@ -327,27 +434,27 @@ static int add_folder(const struct plan *plan, const struct part *target,
         return err->code;
     json_array_append_new(json_object_get(plan->journal, "folders"),
                           json_pack("{s:s, s:s, s:O*}", "name", item->name, "node", node, "source",
-                                    source->entry != NULL ? source->entry->json : NULL));
+                                    entry != NULL ? entry->json : NULL));
     return ERR_NONE;
 }
 
-static int fetch_part(const struct plan *plan, size_t index, struct err *err)
+static int fetch_part(struct plan *plan, size_t index, struct err *err)
 {
     const struct part *target = plan->targets[index];
-    const struct source *source = &plan->sources[index];
+    const struct restore_source *source = &plan->chosen.choices[index].source;
 
     /* A dry run makes the checks of the files too. It fetches no dump and no snapshot. */
     if (member_true(plan->job->order, "dryRun") &&
-        (!part_is_folder(target) || source->kind == SOURCE_OFFSITE))
+        (!part_is_folder(target) || source->kind == RESTORE_FROM_SNAPSHOT))
         return ERR_NONE;
-    if (source->kind == SOURCE_OFFSITE)
+    if (source->kind == RESTORE_FROM_SNAPSHOT)
         return err_set(err, ERR_CONFLICT, "the snapshot is not on the Pis yet. Run this again");
     if (plan->file != NULL)
         return add_file(plan, target, source, err);
     if (part_is_folder(target))
         return add_folder(plan, target, source, err);
     json_array_append_new(json_object_get(plan->journal, "databases"), json_string(target->name));
-    return fetch_dump(plan, &plan->from->timeline.parts[index], *source, err);
+    return fetch_dump(plan, index, err);
 }
 
 /* ---- the plan ---- */
@@ -358,7 +465,6 @@ static int choose_point(struct plan *plan, struct err *err)
     const struct point *point = timeline_find(&plan->from->timeline, id);
     const struct listing_entry *absent = plan->from->list.problems;
     const char *own_file;
-    char time[POINT_TIME_TEXT];
 
     if (absent != NULL)
         job_say("%s does not answer, so its copies cannot be used.", absent->node);
@@ -381,14 +487,8 @@ static int choose_point(struct plan *plan, struct err *err)
         return err_set(err, ERR_USAGE, "that point has only %.100s: leave --file and --only out",
                        own_file);
     plan->file = own_file != NULL ? own_file : plan->file;
-    point_time_format(plan->point.time, time);
-    json_object_set_new(plan->journal, "of", json_string(time));
     if (point != NULL && member_integer(plan->job->order, "at") != 0)
         job_say("The Pis have nothing from that time, so this takes the last snapshot before it.");
-    if (fills_other(plan))
-        job_say("Filling %s with the data that %s had at %s:", plan->job->app, app, time);
-    else
-        job_say("Taking %s back to %s:", app, time);
     return ERR_NONE;
 }
 
@@ -400,14 +500,20 @@ static int make_plan(struct plan *plan, struct err *err)
 
     if (rc == ERR_NONE)
         rc = choose_point(plan, err);
-    for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
-        rc = choose_part(plan, i, err);
+    if (rc == ERR_NONE)
+        rc = choose_sources(plan, err);
+    if (rc != ERR_NONE)
+        return rc;
+    say_heading(plan);
+    for (size_t i = 0; i < count; i++) {
+        say_part(plan, i);
         has_target = has_target || plan->targets[i] != NULL;
     }
-    if (rc == ERR_NONE && !has_target)
+    if (!has_target)
         return err_set(err, ERR_NOTFOUND, "that leaves no data to restore");
+    rc = choose_code(plan, err);
     if (rc == ERR_NONE)
-        rc = choose_code(plan, err);
+        note_moments(plan);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++)
         if (plan->targets[i] != NULL)
             rc = fetch_part(plan, i, err);
@@ -434,6 +540,7 @@ int plan_restore(struct job *job, json_t *journal, struct err *err)
     }
     if (rc == ERR_NONE)
         rc = make_plan(&plan, err);
+    restore_sources_free(&plan.sources);
     survey_free(&other);
     return rc;
 }

@@ -115,6 +115,7 @@ int make_from_snapshot(struct job *job, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;
     const struct point *point = timeline_find(timeline, member_string(job->order, "point"));
+    struct restore_plan plan;
     json_t *label;
     int rc = ERR_NONE;
 
@@ -123,6 +124,9 @@ int make_from_snapshot(struct job *job, struct err *err)
                        job->app);
     if (point->snapshot == NULL)
         return ERR_NONE;
+    timeline_describe(timeline, point, &plan);
+    if (plan.refusal == RESTORE_NO_MEMORY)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     job_say("Fetching %s from the off-site snapshot %s", job->app, point->id);
     label = json_pack("{s:s, s:I, s:s, s:{}, s:{}}", "id", point->id, "time",
                       (json_int_t)point->time, "reason", POINT_OFFSITE, "files", "dumps");
@@ -131,10 +135,10 @@ int make_from_snapshot(struct job *job, struct err *err)
     /* The folders come last, because a later failure would leave their copies behind. */
     for (size_t i = timeline->part_count; i-- > 0 && rc == ERR_NONE;) {
         const struct part *part = &timeline->parts[i];
-        const struct source source = timeline_choose(timeline, point, part);
-        struct download download = {job, point->id, part, source.time, label};
+        const struct restore_source *source = &plan.choices[i].source;
+        struct download download = {job, point->id, part, source->time, label};
 
-        if (source.kind == SOURCE_OFFSITE)
+        if (source->kind == RESTORE_FROM_SNAPSHOT)
             rc = part_is_folder(part) ? fetch_folder(&download, err) : fetch_dump(&download, err);
     }
     if (rc == ERR_NONE)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/rfc3339.h"
+#include "tools/agentctl/data/source.h"
 #include "tools/agentctl/lib/stored_points.h"
 
 bool part_is_empty(const struct part *part)
@@ -53,7 +54,7 @@ static void add_stored(struct timeline *timeline, const struct listing_entry *co
 static bool shows_its_time(const struct timeline *timeline, const struct part *part,
                            const struct listing_entry *copy)
 {
-    if (copy->damaged || member_is(copy->json, "label", POINT_OFFSITE))
+    if (member_is(copy->json, "label", POINT_OFFSITE))
         return false;
     return part_is_folder(part) || copy->time_us / RFC3339_SECOND >= timeline->began;
 }
@@ -63,12 +64,19 @@ static void add_copies(struct timeline *timeline, const struct part *part)
     for (const struct listing_entry *copy = part->item.copies; copy != NULL; copy = copy->next) {
         bool is_of_point = timeline_find(timeline, member_string(copy->json, "label")) != NULL;
 
-        if (!is_of_point && shows_its_time(timeline, part, copy))
+        if (!is_of_point && !copy->damaged && shows_its_time(timeline, part, copy))
             add_point(timeline, (struct point){.id = copy->id,
                                                .reason = part_is_folder(part) ? "copy" : "dump",
                                                .time = copy->time_us / RFC3339_SECOND,
                                                .copy = copy});
     }
+}
+
+/* When the data of @part in @snapshot was saved; 0: it has none. After a fire, a snapshot that has
+ * the app may be older than all its releases. */
+static int64_t find_snapshot_time(const json_t *snapshot, const struct part *part)
+{
+    return member_time(json_object_get(snapshot, "data"), part->item.name) / RFC3339_SECOND;
 }
 
 static void add_snapshot(struct timeline *timeline, const json_t *snapshot)
@@ -79,7 +87,7 @@ static void add_snapshot(struct timeline *timeline, const json_t *snapshot)
                                 .snapshot = snapshot};
 
     for (size_t i = 0; i < timeline->part_count; i++)
-        if (timeline_choose(timeline, &point, &timeline->parts[i]).kind == SOURCE_OFFSITE)
+        if (find_snapshot_time(snapshot, &timeline->parts[i]) != 0)
             add_point(timeline, point);
 }
 
@@ -112,96 +120,120 @@ void timeline_free(struct timeline *timeline)
     timeline->count = timeline->part_count = 0;
 }
 
-/* ---- the source of a part ---- */
+/* ---- the sources of the parts ---- */
 
-static bool is_archived(const struct part *part, int64_t time)
+const struct listing_entry *timeline_find_files(const json_t *label, const struct part *part)
 {
-    for (size_t i = 0; i < part->span_count; i++)
-        if (part->spans[i].from <= time && time <= part->spans[i].to)
-            return true;
-    return false;
-}
-
-static struct source choose_stored_files(const struct point *point, const struct part *part)
-{
-    const json_t *files = json_object_get(json_object_get(point->label, "files"), part->name);
-    struct source source = {.kind = SOURCE_MISSING, .time = member_integer(files, "time")};
+    const json_t *files = json_object_get(json_object_get(label, "files"), part->name);
     const struct listing_entry *entry = NULL;
 
-    if (files == NULL)
-        return (struct source){.kind = SOURCE_LEFT_OUT};
-    if (json_object_get(point->label, "file") != NULL)
-        return (struct source){SOURCE_POINT, source.time, .entry = point->copy};
-    if (member_is(files, "id", ""))
-        return (struct source){SOURCE_EMPTY, .time = source.time};
     while ((entry = listing_next(&part->item, entry)) != NULL)
         if (member_is(files, "id", entry->id) && !entry->damaged &&
             (entry->kind != LISTING_ASIDE || member_is(files, "node", entry->node)))
-            return (struct source){SOURCE_FILES, source.time, .entry = entry};
+            return entry;
+    return NULL;
+}
+
+static struct restore_source describe_stored_files(const struct point *point,
+                                                   const struct part *part)
+{
+    const json_t *files = json_object_get(json_object_get(point->label, "files"), part->name);
+    const struct listing_entry *entry = timeline_find_files(point->label, part);
+    struct restore_source source = {.kind = RESTORE_FROM_BACKUP, .id = member_string(files, "id")};
+
+    if (files == NULL)
+        return (struct restore_source){0};
+    if (json_object_get(point->label, "file") != NULL)
+        source = (struct restore_source){RESTORE_FROM_POINT, .origin = point->copy};
+    else if (member_is(files, "id", ""))
+        source.kind = RESTORE_FROM_EMPTY;
+    else if (entry == NULL)
+        source.is_damaged = source.needs_name = true;
+    else
+        source.has_failed = source_describe(entry).has_failed;
+    source.origin = source.origin != NULL ? source.origin : entry;
+    source.time = member_integer(files, "time");
     return source;
 }
 
-/* The app went on writing between the dump and the release step. The archive has that too. */
-static struct source choose_stored(const struct point *point, const struct part *part)
+/* What a stored point or a snapshot has of @part. */
+static struct restore_source describe_member(const struct point *point, const struct part *part)
 {
-    int64_t dumped = member_integer(json_object_get(point->label, "dumps"), part->name);
-    int64_t step_ms = member_integer(json_object_get(point->label, "steps"), part->name);
+    struct restore_source source = {.kind = RESTORE_FROM_POINT, .origin = point->copy};
 
-    if (part_is_folder(part))
-        return choose_stored_files(point, part);
-    if (dumped == 0)
-        return (struct source){.kind = SOURCE_LEFT_OUT};
-    return (struct source){SOURCE_POINT, dumped, point->copy,
-                           is_archived(part, step_ms / 1000) ? step_ms : 0};
+    if (point->snapshot != NULL) {
+        source = source_describe_snapshot(point->snapshot);
+        source.time = find_snapshot_time(point->snapshot, part);
+        source.needs_name = true; /* it has to be fetched first */
+    } else if (part_is_folder(part)) {
+        return describe_stored_files(point, part);
+    } else {
+        source.time = member_integer(json_object_get(point->label, "dumps"), part->name);
+        source.step_ms = member_integer(json_object_get(point->label, "steps"), part->name);
+    }
+    return source.time != 0 ? source : (struct restore_source){0};
 }
 
-static struct source choose_newest(const struct timeline *timeline, const struct part *part,
-                                   int64_t time)
+/* A copy that belongs to a point is listed as that first, so the planner sees what goes with it. */
+static void add_sources(const struct timeline *timeline, size_t index,
+                        struct restore_sources *sources)
 {
-    struct source best = {.kind = SOURCE_MISSING};
+    const struct part *part = &timeline->parts[index];
 
-    for (const struct listing_entry *copy = part->item.copies; copy != NULL; copy = copy->next) {
-        int64_t made = copy->time_us / RFC3339_SECOND;
-
-        if (made <= time && made > best.time && shows_its_time(timeline, part, copy))
-            best = (struct source){part_is_folder(part) ? SOURCE_FILES : SOURCE_SERVER_DUMP, made,
-                                   .entry = copy};
-    }
     for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++) {
-        struct source source = choose_stored(p, part);
-        bool was_replaced = strcmp(p->reason, "restore") == 0; /* right after its time */
+        struct restore_source source = describe_member(p, part);
 
-        if (source.kind >= SOURCE_EMPTY && !was_replaced && source.time <= time &&
-            source.time > best.time)
-            best = (struct source){source.kind, source.time, .entry = source.entry};
+        source.part = index;
+        source.point = p->id;
+        source.is_at_rest = strcmp(p->reason, "restore") == 0;
+        source.needs_name |= source.is_at_rest; /* it was replaced right after its time */
+        if (source.kind != RESTORE_FROM_NOTHING)
+            restore_sources_add(sources, source);
     }
-    return best;
+    for (const struct listing_entry *copy = part->item.copies; copy != NULL; copy = copy->next) {
+        struct restore_source source = source_describe(copy);
+
+        source.part = index;
+        if (shows_its_time(timeline, part, copy))
+            restore_sources_add(sources, source);
+    }
+    for (size_t i = 0; i < part->span_count; i++)
+        restore_sources_add(sources, (struct restore_source){RESTORE_FROM_ARCHIVE, index,
+                                                             .time = part->spans[i].to,
+                                                             .since = part->spans[i].from});
 }
 
-/* After a fire, a snapshot that has the app may be older than all its releases. */
-static struct source choose_offsite(const struct point *point, const struct part *part)
+struct restore_request timeline_request(const struct timeline *timeline, const struct point *point,
+                                        struct restore_sources *sources)
 {
-    int64_t time =
-        member_time(json_object_get(point->snapshot, "data"), part->item.name) / RFC3339_SECOND;
+    bool has_own_parts = point->label != NULL || point->snapshot != NULL;
+    struct restore_request request = {.sources = sources,
+                                      .part_count = timeline->part_count,
+                                      .point = has_own_parts ? point->id : NULL,
+                                      .time = has_own_parts ? 0 : point->time};
 
-    return (struct source){time != 0 ? SOURCE_OFFSITE : SOURCE_LEFT_OUT, .time = time};
+    for (size_t i = 0; i < timeline->part_count; i++) {
+        const struct part *part = &timeline->parts[i];
+
+        add_sources(timeline, i, sources);
+        request.parts[i].folder = part->item.folder;
+        request.parts[i].never_had_files = part_is_empty(part) && !part->item.claim.exists;
+        if (!has_own_parts && point->copy != NULL &&
+            text_equals(point->copy->name, part->item.name))
+            request.parts[i].id = point->id;
+    }
+    return request;
 }
 
-struct source timeline_choose(const struct timeline *timeline, const struct point *point,
-                              const struct part *part)
+void timeline_describe(const struct timeline *timeline, const struct point *point,
+                       struct restore_plan *plan)
 {
-    struct source source;
+    struct restore_sources sources = {0};
+    struct restore_request request = timeline_request(timeline, point, &sources);
 
-    if (point->snapshot != NULL)
-        return choose_offsite(point, part);
-    if (point->label != NULL)
-        return choose_stored(point, part);
-    source = choose_newest(timeline, part, point->time);
-    if (is_archived(part, point->time) && (point->copy == NULL || source.entry != point->copy))
-        return (struct source){.archive_ms = point->time * 1000};
-    if (source.kind == SOURCE_MISSING && part_is_empty(part) && !part->item.claim.exists)
-        return (struct source){SOURCE_EMPTY, .time = point->time};
-    return source;
+    request.accepts_failed = true;
+    restore_plan_make(&request, plan);
+    restore_sources_free(&sources);
 }
 
 /* ---- the code ---- */

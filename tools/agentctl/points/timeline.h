@@ -1,4 +1,5 @@
-/* An app's restore points, and where each part of one comes from. Pure. Times are Unix seconds.
+/* An app's restore points, and what the planner needs to know of them. Pure. Times are Unix
+ * seconds.
  *
  * A stored point is a copy with the dumps ENTRY.dump, and a label in JSON:
  *
@@ -14,9 +15,10 @@
 #define COVEY_AGENTCTL_POINTS_TIMELINE_H
 
 #include "agent/data/listing.h"
+#include "agent/data/restore/plan.h"
 #include "tools/agentctl/catalog/link.h"
 
-#define PARTS_MAX 16
+#define PARTS_MAX RESTORE_PARTS_MAX
 #define SPANS_MAX 32
 #define POINT_FILES "folder"
 #define POINT_OFFSITE "offsite" /* a reason, and the label of files that were fetched for it */
@@ -52,30 +54,19 @@ struct timeline {
     size_t count;
 };
 
-enum source_kind {
-    SOURCE_MISSING,
-    SOURCE_LEFT_OUT, /* the point was made without this part */
-    SOURCE_EMPTY,    /* the app had no files */
-    SOURCE_FILES,
-    SOURCE_POINT, /* a file of a stored point */
-    SOURCE_SERVER_DUMP,
-    SOURCE_OFFSITE,
-};
-
-struct source {
-    enum source_kind kind;
-    int64_t time;
-    const struct listing_entry *entry;
-    int64_t archive_ms; /* if not 0, the log archive is taken instead, up to this time */
-};
-
 bool timeline_list_points(struct timeline *timeline); /* false: no memory */
 void timeline_free(struct timeline *timeline);        /* leaves it without parts and points */
 const struct point *timeline_find(const struct timeline *timeline, const char *id); /* or NULL */
 
-/* A source is never from after its point. */
-struct source timeline_choose(const struct timeline *timeline, const struct point *point,
-                              const struct part *part);
+/* Fills @sources, which the caller frees, and returns the request for all parts of @point. The
+ * .origin of a source is the listing's entry, or a snapshot. */
+struct restore_request timeline_request(const struct timeline *timeline, const struct point *point,
+                                        struct restore_sources *sources);
+/* What @point has of each part. A part has it if its choice has no refusal and a source. */
+void timeline_describe(const struct timeline *timeline, const struct point *point,
+                       struct restore_plan *plan);
+/* The undamaged copy or folder of @part that the @label of a stored point names, or NULL. */
+const struct listing_entry *timeline_find_files(const json_t *label, const struct part *part);
 
 /* The release that ran at @point, or NULL. */
 const json_t *timeline_release(const struct timeline *timeline, const struct point *point);
