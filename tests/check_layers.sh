@@ -89,7 +89,7 @@ msgpack\.h: proto/wire/codec
 sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/manage/os_database
 uv\.h: .*/(uv_|owner)|agent/(runtime|link|persist|trust|daemon)/[^o]|agent/main\.c
 yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/admin/kube_file
-jansson\.h: agent/(web|data|daemon/api|logs|k3s|one_off)/|tools/|workloads/
+jansson\.h: agent/(web|data|daemon/api|jobs|logs|k3s|one_off)/|tools/|workloads/
 microhttpd\.h: agent/http/
 libpq-fe\.h: workloads/(lib/pg|smartbiz-(api|move-in))/
 libmnl/.*: agent/(net|vip)/os_

@@ -67,6 +67,7 @@ struct agent {
     struct data_runner data;
     struct offsite_runner offsite;
     struct uv_jobs jobs;
+    struct job_table job_table;
     struct upgrade upgrade;
     struct updater updater;
     struct api api;

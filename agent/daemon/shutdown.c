@@ -77,6 +77,7 @@ void agent_close(struct agent *agent)
     uv_sync_close(agent->repository.sync);
     wire_close(&agent->wire);
     uv_jobs_close(&agent->jobs);
+    job_table_close(&agent->job_table);
     executor_close(&agent->executor, !agent->released);
     folders_close(&agent->folders);
     server_watch_close(&agent->servers);

@@ -105,6 +105,7 @@ static void on_periodic(uv_timer_t *timer)
         data_machine_check(&agent->data.machine);
         remotes_check(&agent->repository.remotes);
     }
+    job_table_expire(&agent->job_table);
     offsite_runner_check(&agent->offsite);
     point_runner_wake(&agent->executor.points);
     return_free_memory(agent);
@@ -326,8 +327,9 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                             .locker = {.self = self, .queue = queue}};
     a->names = (struct names){self, journal, queue, .program = a->publisher};
     a->ship = (struct ship){self, journal, queue, .program = a->shipper};
+    a->job_table = (struct job_table){self, .agentctl = a->agentctl};
     a->k3s = k3s_create(&(struct k3s_setup){self, journal, queue, &a->wire, jobs, a->k3s_keeper,
-                                            a->applier, a->agentctl});
+                                            a->applier, &a->job_table});
     a->copier = (struct copier){self, journal, queue, &a->wire, jobs, .program = a->data_program};
     a->executor = (struct executor){self,
                                     journal,
@@ -368,14 +370,14 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                          .program = a->system_program,
                          .host = {update_drain, restart_proxy, restart_agent, find_agent_state, a}};
     a->api.updater = &a->updater;
-    a->api.app_lists = (struct app_lists){self, .agentctl = a->agentctl};
+    a->api.app_lists = (struct app_lists){.table = &a->job_table};
     a->api.k3s = a->k3s;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
     a->api.data = a->executor.data = &a->data.machine;
-    a->offsite = (struct offsite_runner){self, journal, queue, jobs, .agentctl = a->agentctl};
+    a->offsite = (struct offsite_runner){self, journal, queue, jobs, .table = &a->job_table};
     a->api.offsite = &a->offsite;
     a->executor.points = (struct point_runner){self,     journal,         queue,
-                                               &a->wire, &a->api.fetcher, .agentctl = a->agentctl};
+                                               &a->wire, &a->api.fetcher, .table = &a->job_table};
     a->api.certifier = &a->certifier;
     a->api.jobs = &jobs->queue;
 }

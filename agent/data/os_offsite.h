@@ -15,10 +15,6 @@
 #define OFFSITE_INDEX OFFSITE_FOLDER "/index"     /* of the snapshots, in JSON */
 #define OFFSITE_REQUEST OFFSITE_FOLDER "/request" /* a restore that must be finished */
 
-/* Where agentctl offsite-work finds its request, and the file for its standard output. */
-#define OFFSITE_REQUEST_FD 3
-#define OFFSITE_OUTPUT_FD 4
-
 bool os_offsite_has_request(const char *state_dir);
 
 /* In Unix seconds; 0: this card has made no complete backup to @repository. */

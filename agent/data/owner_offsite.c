@@ -122,8 +122,11 @@ static void set_problem(struct offsite_runner *runner, const char *problem)
 
 static void cancel_job(struct offsite_runner *runner)
 {
-    runner->has_reported = true; /* its end is no failure */
-    job_queue_end(&runner->jobs->queue, &runner->job);
+    if (runner->job.is_running)
+        agent_job_cancel(job_table_next(runner->table, NULL, AGENT_JOB_OFFSITE_BACKUP, NULL),
+                         "the settings have changed");
+    else
+        job_queue_end(&runner->jobs->queue, &runner->job);
 }
 
 static void follow_settings(struct offsite_runner *runner, const struct desired *desired)
@@ -160,7 +163,6 @@ void offsite_runner_report(struct offsite_runner *runner, const char *problem)
 
     if (desired == NULL || desired->offsite == NULL)
         return;
-    runner->has_reported = true;
     read_results(runner, desired->offsite);
     set_problem(runner, problem);
     if (!runner->schedule.backup.running)
@@ -173,18 +175,11 @@ void offsite_runner_report(struct offsite_runner *runner, const char *problem)
     journal_note(runner->journal, EFFECT_INFO, "offsite", "the off-site backup is complete");
 }
 
-static void on_done(void *context, const struct uv_job_result *result)
+/* The process has ended without a word, so it has not stored its problem either. */
+static void report_exit(struct offsite_runner *runner, const struct uv_job_result *result)
 {
-    struct offsite_runner *runner = context;
-    bool succeeded = result->signal == 0 && result->status == 0;
     char problem[VALUE_REASON_MAX];
 
-    job_queue_end(&runner->jobs->queue, &runner->job);
-    backup_end(&runner->schedule.backup, &runner->schedule.plan, succeeded, os_clock_now());
-    if (succeeded) /* an agentctl of release 0.3 does not record that */
-        runner->schedule.proven = runner->schedule.settings;
-    if (succeeded || runner->has_reported)
-        return;
     if (result->status < 0)
         snprintf(problem, sizeof problem, "agentctl %s", result->why);
     else
@@ -195,21 +190,32 @@ static void on_done(void *context, const struct uv_job_result *result)
     set_problem(runner, problem);
 }
 
+static void on_backup_ended(void *context, struct agent_job *job)
+{
+    struct offsite_runner *runner = context;
+    bool succeeded = job->err.code == ERR_NONE;
+
+    job_queue_end(&runner->jobs->queue, &runner->job);
+    if (succeeded || job->has_reported_error)
+        offsite_runner_report(runner, job->err.text);
+    else if (!job->is_cancelled)
+        report_exit(runner, &job->exit);
+    backup_end(&runner->schedule.backup, &runner->schedule.plan, succeeded, os_clock_now());
+}
+
 static void start_job(void *context, struct queued_job *job)
 {
     struct offsite_runner *runner = context;
-    char socket[PATH_MAX];
-    const char *const args[] = {runner->agentctl, "--socket", socket,        "-q",
-                                "offsite",        "backup",   "--scheduled", NULL};
-    const struct uv_job_spec spec = {.args = args,
-                                     .timeout_ms = (int64_t)OFFSITE_TIMEOUT_S * 1000,
-                                     .done = on_done,
-                                     .context = runner};
+    const struct agent_job_spec spec = {
+        AGENT_JOB_OFFSITE_BACKUP, "",     json_object(),
+        on_backup_ended,          runner, .timeout_ms = OFFSITE_TIMEOUT_S * 1000LL};
 
-    snprintf(socket, sizeof socket, "%.4000s/agent.sock", runner->self->config->run_dir);
-    runner->has_reported = false;
+    job_queue_begin(&runner->jobs->queue, job, JOB_OFFSITE, os_clock_now());
     backup_begin(&runner->schedule.backup, NODE_NONE, os_clock_wall_ms() / 1000);
-    (void)uv_jobs_run(runner->jobs, job, &spec);
+    if (job_table_start(runner->table, &spec, NULL) != NULL)
+        return;
+    job_queue_end(&runner->jobs->queue, job);
+    backup_end(&runner->schedule.backup, &runner->schedule.plan, false, os_clock_now());
 }
 
 /* Only this node takes @command, and the reader may have asked another one for the status. */
@@ -252,11 +258,49 @@ static void follow_schedule(struct offsite_runner *runner)
 
     report_repository(runner, wall > backup_overdue_at(&schedule->plan, schedule->last));
     schedule->plan.obstacles = node_obstacles(runner->self->node);
-    is_due = offsite_schedule_step(schedule, os_clock_now(), wall) &&
-             !runner->requests.job.is_running &&
+    is_due = offsite_schedule_step(schedule, os_clock_now(), wall) && !runner->request.is_running &&
              access(OFFSITE_RESTIC, X_OK) == 0; /* else it is being installed */
     runner->jobs->owners[JOB_OFFSITE] = (struct job_owner){start_job, NULL, runner};
     job_queue_set_due(&runner->jobs->queue, &runner->job, JOB_OFFSITE, is_due, os_clock_now());
+}
+
+/* ---- commands, and the stored request ---- */
+
+static void on_request_ended(void *context, struct agent_job *job)
+{
+    struct offsite_runner *runner = context;
+
+    job_queue_end(&runner->jobs->queue, &runner->request);
+    if (job->exit.signal != 0 || job->exit.status < 0) {
+        dprintf(job->files[AGENT_JOB_MESSAGES], "agentctl %s. Run this again\n", job->exit.why);
+        job->exit.status = err_exit_status(ERR_IO);
+    }
+    offsite_runner_check(runner); /* the client may ask for the status next */
+}
+
+static struct agent_job_spec specify_request(struct offsite_runner *runner, json_t *request)
+{
+    return (struct agent_job_spec){AGENT_JOB_OFFSITE, "",     request,
+                                   on_request_ended,  runner, .keeps_output = true};
+}
+
+/* In the queue, @job counts as pending work. It may be NULL. */
+static void enter_queue(struct offsite_runner *runner, const struct agent_job *job)
+{
+    if (agent_job_is_running(job))
+        job_queue_begin(&runner->jobs->queue, &runner->request, JOB_OFFSITE_NOW, os_clock_now());
+}
+
+const struct agent_job *offsite_runner_submit(struct offsite_runner *runner, json_t *request,
+                                              struct err *err)
+{
+    struct agent_job_spec spec = specify_request(runner, request);
+    const struct agent_job *job;
+
+    spec.is_secret = true;
+    job = job_table_start(runner->table, &spec, err);
+    enter_queue(runner, job);
+    return job;
 }
 
 static void follow_stored_request(struct offsite_runner *runner)
@@ -264,8 +308,16 @@ static void follow_stored_request(struct offsite_runner *runner)
     static const struct problem unfinished = {
         .what = "the restore from the off-site backup is not finished",
         .next = {"It goes on by itself: see {}", {"agentctl events"}}};
-    bool is_stored = !runner->self->replaced && offsite_requests_resume(runner);
+    bool is_stored =
+        !runner->self->replaced && os_offsite_has_request(runner->self->config->state_dir);
 
+    if (is_stored) {
+        const struct agent_job_spec spec =
+            specify_request(runner, json_pack("{s:s}", "verb", "resume"));
+
+        enter_queue(runner,
+                    job_table_resume(runner->table, &spec, JOB_RETRY_MS, JOB_FAILED_MAX_MS));
+    }
     publish_trouble(runner, TROUBLE_RESTORE, is_stored ? &unfinished : &no_problem);
 }
 

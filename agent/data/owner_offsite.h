@@ -1,12 +1,14 @@
-/* Schedules the off-site backups of cluster.yaml and reports their problems. The work is done by
- * agentctl offsite backup, so restic and the files stay out of agentd. Loop thread only. */
+/* Schedules the off-site backups of cluster.yaml and reports their problems. Also runs the
+ * off-site commands of a client that is not root or may lose its connection, and the stored request
+ * that an interruption has left. Jobs do the work, so restic and the files stay out of agentd.
+ * docs/design/offsite.md has the rules. Loop thread only. */
 #ifndef COVEY_DATA_OWNER_OFFSITE_H
 #define COVEY_DATA_OWNER_OFFSITE_H
 
 #include <jansson.h>
 
 #include "agent/data/offsite_schedule.h"
-#include "agent/data/owner_offsite_requests.h"
+#include "agent/jobs/uv_job_table.h"
 #include "agent/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
@@ -17,14 +19,13 @@ struct offsite_runner {
     struct journal *journal;
     struct queue *queue;
     struct uv_jobs *jobs;
-    const char *agentctl;
+    struct job_table *table;
 
     struct offsite_schedule schedule; /* its .settings are 0 if this node makes no backups */
     char problem[VALUE_REASON_MAX];   /* of the last attempt; "": it succeeded */
-    bool has_reported;                /* the running job has called offsite_runner_report */
     unsigned troubles;                /* a bit for each trouble that is published */
-    struct queued_job job;
-    struct offsite_requests requests;
+    struct queued_job job;            /* of the scheduled backup */
+    struct queued_job request;        /* of a command */
 };
 
 void offsite_runner_check(struct offsite_runner *runner); /* call periodically */
@@ -37,5 +38,9 @@ json_t *offsite_runner_settings(const struct offsite_runner *runner, bool is_opt
 
 /* Takes the result of a backup, scheduled or not. @problem is "" after a complete one. */
 void offsite_runner_report(struct offsite_runner *runner, const char *problem);
+
+/* Starts a job for @request, which it takes over. Errors: ERR_BUSY (one is running), ERR_NOMEM. */
+const struct agent_job *offsite_runner_submit(struct offsite_runner *runner, json_t *request,
+                                              struct err *err);
 
 #endif

@@ -24,7 +24,8 @@ struct k3s_setup {
     struct queue *queue;
     struct wire *wire;
     struct uv_jobs *jobs;
-    const char *agent_k3s, *agent_kube, *agentctl; /* paths of the programs */
+    const char *agent_k3s, *agent_kube; /* paths of the programs */
+    struct job_table *table;
 };
 
 struct k3s *k3s_create(const struct k3s_setup *setup); /* NULL: out of memory */

@@ -19,8 +19,7 @@ struct k3s *k3s_create(const struct k3s_setup *setup)
         return NULL;
     k3s->runner =
         (struct k3s_runner){self, journal, queue, setup->wire, .program = setup->agent_k3s};
-    k3s->runner.jobs =
-        (struct k3s_jobs){self, journal, queue, setup->jobs, .agentctl = setup->agentctl};
+    k3s->runner.jobs = (struct k3s_jobs){self, journal, queue, setup->jobs, .table = setup->table};
     k3s->kube = (struct kube_runner){self, journal, queue, .program = setup->agent_kube};
     k3s->kube.services = (struct kube_services){.self = self, .journal = journal, .queue = queue};
     return k3s;

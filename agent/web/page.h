@@ -29,7 +29,7 @@ struct page_event { /* newest first; texts are escaped by the page */
 struct page_app { /* what only that view shows; borrowed */
     const char *name;
     const json_t *instances; /* of all apps, as listing_make expects them */
-    /* What agentctl page-work has printed, or NULL while it runs. Each line names its "list":
+    /* What the job for the page has listed, or NULL while it runs. Each line names its "list":
      *   releases   commit, source, time, subject, result, reason, running, canReturn
      *   points     the members of agentctl points list, made and lacksPart; "file" is only true
      * A line with a "problem" says why its list is incomplete, or without a list, why both are. */

@@ -1,4 +1,4 @@
-/* POST /v1/points, and the process "agentctl points work ID ORDER", which an agent runs as a job.
+/* POST /v1/points, and the jobs (proto/wire/jobs.h) that it starts.
  * docs/design/restore-points.md says how they work together.
  *
  * A request has a verb and an app. It goes to its node, or else to all present ones. The answer's
@@ -17,16 +17,13 @@
  *   label     {copy, label}: stores that text with the copy at that path
  *   step      {workload, version, done}: whether the data has been through that release step
  *
- * A job prints the lines below. After POINTS_STORED, one of type "push" reads a line with the Unix
+ * A job prints the notes below. After POINTS_STORED, one of type "push" reads a line with the Unix
  * time in milliseconds at which the release step has begun, or 0 if it will not. */
 #ifndef COVEY_WIRE_POINTS_H
 #define COVEY_WIRE_POINTS_H
 
-#define POINTS_SAY "say "        /* a line for the user */
 #define POINTS_STORED "stored"   /* the release step may begin */
 #define POINTS_TESTING "testing" /* the rest is a test of the point, which another job may end */
-#define POINTS_RESULT "result "  /* JSON */
-#define POINTS_ERROR "error "    /* an enum err_code, and its text */
 
 #define POINTS_TROUBLE "restore/" /* before an app's name: the subject of a node's hold */
 #define POINTS_SUFFIX ".points"   /* after an app's name: the copies that hold its dumps */

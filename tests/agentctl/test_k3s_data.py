@@ -50,8 +50,10 @@ def back_up(other: dict) -> tuple[str, str]:
             "/v1/k3s/kubeconfig": {"kubeconfig": "", "server": "unused"}}
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
-            job = subprocess.run([AGENTCTL, "--socket", server.server_address, "k3s-data", "backup",
-                                  "shop_db"], capture_output=True, text=True, check=False)
+            Path(top, "order").write_text(json.dumps({"verb": "backup", "name": "shop_db"}))
+            job = subprocess.run(["sh", "-c", '"$@" 3<order 4>output 5>messages', "sh", AGENTCTL,
+                                  "--socket", server.server_address, "job-work", "k3s", "1"],
+                                 cwd=top, capture_output=True, text=True, check=False)
         finally:
             server.shutdown()
         return job.stdout + job.stderr, Path(top, "calls").read_text()
@@ -65,6 +67,17 @@ class Holders(unittest.TestCase):
             output, calls = back_up(other)
             self.assertIn("no other Pi is available", output)
             self.assertEqual(len(calls.splitlines()), 1, calls)
+
+
+class OlderAgent(unittest.TestCase):
+    def test_its_jobs_are_refused_with_the_next_step(self):
+        for words in (["k3s-data", "restore", "k3s", "1@pi2"], ["offsite-work"],
+                      ["-q", "page-work", "shop"]):
+            job = subprocess.run([AGENTCTL, "--socket", "/nonexistent", *words],
+                                 capture_output=True, text=True, check=False)
+            self.assertNotEqual(job.returncode, 0)
+            self.assertEqual(job.stdout, "")
+            self.assertIn("agentctl upgrade", job.stderr)
 
 
 if __name__ == "__main__":

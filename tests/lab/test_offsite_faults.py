@@ -80,7 +80,7 @@ class Faults(offsite_lab.OffsiteTest):
 
     def test_3b_a_killed_backup_is_remembered(self):
         def backups():
-            return run("pgrep", "-P", self.pi1.process.pid, "-f", "offsite backup --scheduled",
+            return run("pgrep", "-P", self.pi1.process.pid, "-f", "job-work offsite-backup",
                        check=False).stdout.split()
 
         with self.no_retry():

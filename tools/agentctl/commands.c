@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/jobs/work.h"
 
 extern const struct command status_command, members_command, net_command, apps_command,
     describe_command, top_command, cron_command, vip_command, routes_command, names_command,
@@ -13,12 +14,11 @@ extern const struct command status_command, members_command, net_command, apps_c
     history_command, push_command, ssh_key_command, releases_command, rollback_command,
     secret_command, suspend_command, resume_command, trust_command, explain_command,
     software_command, upgrade_command, validate_command, completion_command, version_command,
-    hook_command, data_command, builds_command, file_command, offsite_command, k3s_data_command,
-    renew_command;
+    hook_command, data_command, builds_command, file_command, offsite_command, renew_command;
 extern const struct command points_command, system_command, remote_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
-extern const struct command offsite_work_command, page_command, page_work_command;
+extern const struct command job_work_command, page_command;
 extern const struct command bootstrap_command, import_command, config_command, shell_command,
     app_hook_command;
 
@@ -60,8 +60,8 @@ static const struct {
     {"Troubleshoot", {
         &doctor_command, &bugreport_command, &version_command}},
     {"Shell", {
-        &completion_command, &hook_command, &k3s_data_command, &shell_command, &app_hook_command,
-        &offsite_work_command, &files_work_command, &page_work_command}},
+        &completion_command, &hook_command, &shell_command, &app_hook_command,
+        &job_work_command, &files_work_command}},
 };
 /* clang-format on */
 
@@ -85,7 +85,7 @@ const struct command *command_named(const char *name)
     for (size_t i = 0; i < SLOTS; i++)
         if (get_slot(i) != NULL && strcmp(get_slot(i)->name, name) == 0)
             return get_slot(i);
-    return NULL;
+    return job_work_find_retired(name);
 }
 
 const char *command_heading(const struct command *command)

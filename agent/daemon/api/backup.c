@@ -1,11 +1,13 @@
 /* Copies the store between two writes, for agentctl backup, and serves agentctl offsite. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "agent/daemon/api/inside.h"
 #include "agent/data/listing.h"
 #include "agent/data/os_offsite.h"
 #include "agent/data/owner_offsite.h"
 #include "agent/desired/offsite.h"
+#include "proto/base/encoding.h"
 
 static json_t *run_copy(struct api *api, void *value, struct store *store, struct err *err)
 {
@@ -95,6 +97,8 @@ void api_post_offsite(struct api *api, struct http_request *request)
 
 /* ---- the commands that the agent carries out ---- */
 
+#define PART_BYTES 3072 /* of each stream in one answer */
+
 static void reply(struct http_request *request, const char *kind, json_t *answer,
                   const struct err *err)
 {
@@ -119,25 +123,56 @@ bool api_admit_to_offsite(const struct api *api, struct http_request *request)
     return false;
 }
 
+/* While a job runs, the answer names that one, and the request is not accepted. */
 void api_post_offsite_request(struct api *api, struct http_request *request)
 {
+    const struct agent_job *job =
+        job_table_next(api->offsite->table, NULL, AGENT_JOB_OFFSITE, NULL);
+    bool is_accepted = !agent_job_is_running(job);
     struct err err;
 
-    if (api_admit_to_offsite(api, request) && api_body_string(api, request, "verb", "add") != NULL)
-        reply(request, "OffsiteRequest",
-              offsite_requests_submit(api->offsite, request->body, request->size, &err), &err);
+    if (!api_admit_to_offsite(api, request) || api_body_string(api, request, "verb", "add") == NULL)
+        return;
+    err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (is_accepted)
+        job = offsite_runner_submit(api->offsite, json_incref(api->body), &err);
+    reply(request, "OffsiteRequest",
+          job != NULL ? json_pack("{s:s, s:b}", "id", job->id, "accepted", is_accepted) : NULL,
+          &err);
+}
+
+static json_t *encode_part(const struct agent_job *job, enum agent_job_stream stream, long at)
+{
+    size_t size = 0;
+    char text[BASE64_TEXT(PART_BYTES)], *bytes = agent_job_read(job, stream, at, PART_BYTES, &size);
+
+    if (bytes == NULL)
+        return NULL;
+    base64_encode(BASE64_STANDARD, bytes, size, text);
+    free(bytes);
+    return json_string(text);
 }
 
 void api_get_offsite_request(struct api *api, struct http_request *request)
 {
+    const struct agent_job *job =
+        job_table_find(api->offsite->table, AGENT_JOB_OFFSITE, http_query(request, "id"));
+    json_t *answer = NULL;
     struct err err;
 
-    if (api_admit_to_offsite(api, request))
-        reply(request, "OffsiteRequest",
-              offsite_requests_read(&api->offsite->requests, http_query(request, "id"),
-                                    api_query_number(request, "output", 0),
-                                    api_query_number(request, "messages", 0), &err),
-              &err);
+    if (!api_admit_to_offsite(api, request))
+        return;
+    err_set(&err, ERR_NOTFOUND,
+            "the agent does not know that request, and may have been restarted");
+    if (job != NULL) {
+        err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        answer = json_pack(
+            "{s:b, s:i, s:o, s:o}", "running", agent_job_is_running(job), "status",
+            job->exit.status, "output",
+            encode_part(job, AGENT_JOB_OUTPUT, api_query_number(request, "output", 0)), "messages",
+            encode_part(job, AGENT_JOB_MESSAGES, api_query_number(request, "messages", 0)));
+    }
+    reply(request, "OffsiteRequest", answer, &err);
 }
 
 static bool read_claim(const json_t *body, struct data_claim *claim)

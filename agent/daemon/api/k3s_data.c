@@ -37,6 +37,7 @@ json_t *api_answer_k3s_job(struct api *api, const json_t *arguments, struct err 
     struct k3s_jobs *jobs = &api->k3s->runner.jobs;
     const char *verb = string_of(arguments, "verb"), *name = string_of(arguments, "name");
     const char *copy = string_of(arguments, "copy");
+    const struct agent_job *job;
     int rc = ERR_NONE;
 
     if (verb != NULL && (!is_user_verb(verb) || name == NULL || !copy_name_valid(name) ||
@@ -46,11 +47,15 @@ json_t *api_answer_k3s_job(struct api *api, const json_t *arguments, struct err 
         rc = k3s_jobs_request(jobs, verb, name, copy, err);
     if (rc != ERR_NONE)
         return rc == ERR_BUSY ? json_pack("{s:s}", "state", "busy") : NULL;
-    return json_pack("{s:I, s:s, s:s?}", "number", (json_int_t)jobs->requested.number, "state",
-                     jobs->running == K3S_JOB_REQUESTED ? "running"
-                     : jobs->requested.failed           ? "failed"
-                                                        : "done",
-                     "message", jobs->requested.message);
+    job = job_table_next(jobs->table, NULL, AGENT_JOB_K3S, K3S_JOB_REQUESTED);
+    if (job == NULL)
+        return json_pack("{s:i, s:s, s:s}", "number", 0, "state", "done", "message", "");
+    /* A restarted agent does not use this number again. */
+    return json_pack("{s:I, s:s, s:s}", "number", (json_int_t)job->began.ms + 1, "state",
+                     agent_job_is_running(job)   ? "running"
+                     : job->err.code != ERR_NONE ? "failed"
+                                                 : "done",
+                     "message", k3s_jobs_describe(job));
 }
 
 void api_post_k3s_job(struct api *api, struct http_request *request)
@@ -141,7 +146,7 @@ static int start_copy(struct api *api, struct http_request *request, const struc
                     "live", &live, "keep", &keep) != 0 ||
         kind < 0 || kind >= COPY_KINDS || keep < 0 || strlen(source) >= sizeof copy.source ||
         strlen(name) >= sizeof copy.name || strlen(folder) >= sizeof copy.folder)
-        return err_set(err, ERR_INVALID, "this is not a valid agentctl k3s-data request");
+        return err_set(err, ERR_INVALID, "this is not a valid request of a k3s job");
     if (!find_node(status, from_name, &from) || !find_node(status, to_name, &to))
         return err_set(err, ERR_NOTFOUND, "%.63s or %.63s is not a member", from_name, to_name);
     copy = (struct copy_request){

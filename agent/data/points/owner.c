@@ -1,32 +1,117 @@
 /* Starts the jobs that are due, and answers the requests of agentctl. */
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/node_troubles.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/points/owner_inside.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
+#include "proto/base/unicode.h"
 
 #define CHECK_MS 500  /* while something waits */
 #define RETRY_MS 1000 /* before a job is repeated; it doubles each time */
-#define FIRST_DOUBLINGS_MAX 8
-#define RESUME_DOUBLINGS_MAX 4
+#define FIRST_RETRY_MAX_MS 256000
+#define RESUME_RETRY_MAX_MS 16000
+#define QUIET_REPEATS 2         /* a link's database may come a moment after its server is ready */
+#define OUTPUT_MAX 8192         /* bytes that a client gets */
+#define PUSH_TIMEOUT_MS 1800000 /* for the point that a release step waits for */
+#define TIMEOUT_MS 86400000
+
+/* ---- a job ---- */
+
+/* A job's subject is its app. Its tag is the number of the release step's request, until that step
+ * begins; or 0. It is optional while it only tests its point. */
+static struct agent_job *next_job(const struct point_runner *runner, const struct agent_job *after,
+                                  const char *app)
+{
+    return job_table_next(runner->table, after, AGENT_JOB_POINTS, app);
+}
+
+struct agent_job *point_jobs_find(const struct point_runner *runner, const char *app)
+{
+    return next_job(runner, NULL, app);
+}
+
+static void answer_step(const struct point_runner *runner, const struct agent_job *job,
+                        const char *problem)
+{
+    struct node_event event = {.type = NODE_POINT,
+                               .point = {.kind = NODE_POINT_MADE, .number = job->spec.tag}};
+
+    if (job->spec.tag == 0)
+        return;
+    snprintf(event.point.name, sizeof event.point.name, "%s",
+             listing_text(job->spec.order, "workload"));
+    shorten_format(event.point.problem, sizeof event.point.problem, "%s", problem);
+    queue_submit(runner->queue, &event);
+}
+
+static void tell_step(struct agent_job *job, int64_t began_ms)
+{
+    char line[24];
+
+    job->spec.tag = 0;
+    snprintf(line, sizeof line, "%" PRId64 "\n", began_ms);
+    if (uv_job_write(job->process, line, strlen(line)) != ERR_NONE)
+        uv_job_kill(job->process, SIGKILL); /* the point is stored, without that time */
+}
+
+static void on_note(void *context, struct agent_job *job, const char *line)
+{
+    if (strcmp(line, POINTS_STORED) == 0)
+        answer_step(context, job, "");
+    else if (strcmp(line, POINTS_TESTING) == 0)
+        job->is_optional = true;
+}
+
+static void on_ended(void *context, struct agent_job *job)
+{
+    struct point_runner *runner = context;
+    const char *event = listing_text(job->result, "message");
+    const char *type = listing_text(job->spec.order, "type");
+    bool is_repeated = text_equals(type, "first") || text_equals(type, "resume");
+    bool is_news = !is_repeated || job->is_optional || job->repeats == QUIET_REPEATS;
+
+    if (job->err.code != ERR_NONE && is_news)
+        journal_report(runner->journal, EFFECT_WARNING, job->subject, "restore point of %s: %s",
+                       job->subject, job->err.text);
+    else if (event[0] != '\0')
+        journal_report(runner->journal, EFFECT_INFO, job->subject, "%s", event);
+    answer_step(runner, job, job->err.text);
+    job->spec.tag = 0;
+    point_runner_wake(runner);
+}
+
+static struct agent_job_spec specify_job(struct point_runner *runner, json_t *order)
+{
+    return (struct agent_job_spec){
+        AGENT_JOB_POINTS, listing_text(order, "app"), order, on_ended, runner,
+        on_note,          .timeout_ms = TIMEOUT_MS};
+}
 
 /* ---- jobs that nobody has typed ---- */
 
-static bool may_start(const struct point_runner *runner, const char *app, unsigned doublings_max)
+static void start_push(struct point_runner *runner, const struct point_request *request)
 {
-    const struct point_job *last = point_jobs_find(runner, app);
-    unsigned doublings;
+    struct agent_job_spec spec =
+        specify_job(runner, json_pack("{s:s, s:s, s:s}", "type", "push", "app", request->app,
+                                      "workload", request->workload));
 
-    if (last == NULL || point_job_is_running(last))
-        return last == NULL;
-    if (node_obstacles(runner->self->node) < last->obstacles)
-        return true;
-    doublings = last->repeats < doublings_max ? last->repeats : doublings_max;
-    return mono_diff(os_clock_now(), last->ended) >= (int64_t)RETRY_MS << doublings;
+    spec.timeout_ms = PUSH_TIMEOUT_MS;
+    spec.tag = request->number;
+    (void)job_table_start(runner->table, &spec, NULL);
+}
+
+/* Takes @order over. False: its last job is running, or has ended too recently. */
+static bool repeat_job(struct point_runner *runner, json_t *order, int64_t retry_max_ms)
+{
+    const struct agent_job_spec spec = specify_job(runner, order);
+
+    return job_table_resume(runner->table, &spec, RETRY_MS, retry_max_ms) != NULL;
 }
 
 static bool is_requested(const struct node *node, uint64_t number)
@@ -47,16 +132,13 @@ static bool serve_release_steps(struct point_runner *runner)
     struct point_request request;
     bool waits = false;
 
-    for (struct point_job *job = runner->jobs; job != NULL; job = job->next)
-        if (job->request != 0 && !is_requested(node, job->request))
-            point_job_tell_step(job, 0);
+    for (struct agent_job *job = NULL; (job = next_job(runner, job, NULL)) != NULL;)
+        if (job->spec.tag != 0 && !is_requested(node, job->spec.tag))
+            tell_step(job, 0);
     for (size_t at = 0; node_next_point_request(node, &at, &request);) {
         waits = true;
         if (!request.is_made && point_holds_find(runner, request.app) == NULL)
-            (void)point_job_start(runner,
-                                  json_pack("{s:s, s:s, s:s}", "type", "push", "app", request.app,
-                                            "workload", request.workload),
-                                  request.number, NULL);
+            start_push(runner, &request);
     }
     return waits;
 }
@@ -71,12 +153,17 @@ static bool make_first_points(struct point_runner *runner)
         enum first_point state = node_check_first_point(runner->self->node, w);
 
         waits = waits || state != FIRST_POINT_NOT_HERE;
-        if (state == FIRST_POINT_DUE && point_holds_find(runner, w->app) == NULL &&
-            may_start(runner, w->app, FIRST_DOUBLINGS_MAX))
-            (void)point_job_start(runner, json_pack("{s:s, s:s}", "type", "first", "app", w->app),
-                                  0, NULL);
+        if (state == FIRST_POINT_DUE && point_holds_find(runner, w->app) == NULL)
+            (void)repeat_job(runner, json_pack("{s:s, s:s}", "type", "first", "app", w->app),
+                             FIRST_RETRY_MAX_MS);
     }
     return waits;
+}
+
+static json_t *order_resumption(const struct point_hold *hold)
+{
+    return json_pack("{s:s, s:s, s:s, s:b}", "type", "resume", "app", hold->app, "restore",
+                     hold->id, "wasAway", hold->is_inherited);
 }
 
 static bool resume_restores(struct point_runner *runner)
@@ -89,14 +176,8 @@ static bool resume_restores(struct point_runner *runner)
         waits = waits || is_own;
         if (!is_own)
             point_hold_ask_owner(runner, hold);
-        else if (!may_start(runner, hold->app, RESUME_DOUBLINGS_MAX))
+        else if (!repeat_job(runner, order_resumption(hold), RESUME_RETRY_MAX_MS))
             point_hold_extend(runner, hold);
-        else
-            (void)point_job_start(runner,
-                                  json_pack("{s:s, s:s, s:s, s:b}", "type", "resume", "app",
-                                            hold->app, "restore", hold->id, "wasAway",
-                                            hold->is_inherited),
-                                  0, NULL);
     }
     return waits;
 }
@@ -108,7 +189,6 @@ static void on_timer(uv_timer_t *timer)
 
     if (runner->self->stopping || node_desired(runner->self->node) == NULL)
         return;
-    point_jobs_expire(runner);
     waits = resume_restores(runner);
     waits = serve_release_steps(runner) || waits;
     waits = make_first_points(runner) || waits;
@@ -124,11 +204,11 @@ void point_runner_wake(struct point_runner *runner)
 
 void point_runner_note_start(struct point_runner *runner, const char *process)
 {
-    for (struct point_job *job = runner->jobs; job != NULL; job = job->next) {
-        const char *workload = listing_text(job->order, "workload");
+    for (struct agent_job *job = NULL; (job = next_job(runner, job, NULL)) != NULL;) {
+        const char *workload = listing_text(job->spec.order, "workload");
 
-        if (job->request != 0 && points_is_step_of(process, workload))
-            point_job_tell_step(job, os_clock_wall_ms());
+        if (job->spec.tag != 0 && points_is_step_of(process, workload))
+            tell_step(job, os_clock_wall_ms());
     }
 }
 
@@ -136,12 +216,12 @@ bool point_runner_is_busy(const struct point_runner *runner)
 {
     const struct desired *desired = node_desired(runner->self->node);
 
-    for (const struct point_job *job = runner->jobs; job != NULL; job = job->next)
-        if (point_job_is_running(job))
+    for (struct agent_job *job = NULL; (job = next_job(runner, job, NULL)) != NULL;)
+        if (agent_job_is_running(job))
             return true;
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
-        const struct point_job *last = point_jobs_find(runner, w->app);
+        const struct agent_job *last = point_jobs_find(runner, w->app);
         bool keeps_failing = last != NULL && last->err.code != ERR_NONE && last->repeats > 0;
 
         if (!keeps_failing && node_check_first_point(runner->self->node, w) == FIRST_POINT_DUE)
@@ -164,7 +244,6 @@ void point_runner_close(struct point_runner *runner)
         return;
     runner->is_open = false;
     uv_close((uv_handle_t *)&runner->timer, NULL);
-    point_jobs_expire(runner);
     point_holds_free(runner);
 }
 
@@ -174,13 +253,13 @@ struct call {
     struct point_runner *runner;
     const json_t *request;
     const char *app;
-    struct point_job *job; /* the newest of that app; it may be NULL, like its hold */
+    struct agent_job *job; /* the newest of that app; it may be NULL, like its hold */
     struct point_hold *hold;
 };
 
-static bool is_working(const struct point_job *job)
+static bool is_working(const struct agent_job *job)
 {
-    return job != NULL && point_job_is_running(job) && !job->is_testing;
+    return agent_job_is_running(job) && !job->is_optional;
 }
 
 static json_t *verb_state(const struct call *call, struct err *err)
@@ -188,7 +267,7 @@ static json_t *verb_state(const struct call *call, struct err *err)
     const struct node *node = call->runner->self->node;
     const struct desired *desired = node_desired(node);
     const struct point_hold *hold = point_holds_find(call->runner, call->app);
-    const struct point_job *ended = call->job;
+    const struct agent_job *ended = call->job;
     char digest[NODE_ID_TEXT];
     uint64_t sum = 0;
 
@@ -197,8 +276,8 @@ static json_t *verb_state(const struct call *call, struct err *err)
         if (strcmp(desired->workloads[i].app, call->app) == 0)
             sum += desired->workloads[i].generation;
     node_id_format((node_id){sum}, digest);
-    while (ended != NULL && (point_job_is_running(ended) || strcmp(ended->app, call->app) != 0))
-        ended = ended->next;
+    if (agent_job_is_running(ended))
+        ended = next_job(call->runner, ended, call->app);
     return json_pack(
         "{s:s, s:s, s:b, s:s, s:s, s:b}", "job", is_working(call->job) ? call->job->id : "", "hold",
         hold != NULL ? hold->id : "", "stopped",
@@ -206,28 +285,60 @@ static json_t *verb_state(const struct call *call, struct err *err)
         "lastError", ended != NULL ? ended->err.text : "", "keeps", true);
 }
 
+static json_t *describe_job(const struct agent_job *job)
+{
+    char *output = agent_job_read(job, AGENT_JOB_OUTPUT, 0, OUTPUT_MAX, NULL);
+    bool is_done = !agent_job_is_running(job);
+    json_t *answer =
+        json_pack("{s:s, s:b, s:s, s:O*, s:i, s:s}", "id", job->id, "done", is_done, "output",
+                  output != NULL ? utf8_repair(output) : NULL, "result", job->result, "code",
+                  is_done ? job->err.code : 0, "error", job->err.text);
+
+    free(output);
+    return answer;
+}
+
+static const struct agent_job *start_for_client(const struct call *call, struct err *err)
+{
+    struct agent_job_spec spec = specify_job(call->runner, json_deep_copy(call->request));
+    const struct agent_job *job;
+
+    spec.keeps_output = true;
+    job = job_table_start(call->runner->table, &spec, err);
+    if (job != NULL || err->code != ERR_BUSY)
+        return job;
+    if (agent_job_is_running(call->job))
+        err_set(err, ERR_BUSY, "another command works on the restore points of %s", call->app);
+    else
+        err_set(err, ERR_BUSY, "%s works on the restore points of %d apps already",
+                call->runner->self->name, AGENT_JOBS_POINTS_MAX);
+    return NULL;
+}
+
 static json_t *verb_start(const struct call *call, struct err *err)
 {
     static const char *const types[] = {"create", "fetch", "keep", "restore", NULL};
-    const struct point_job *job = NULL;
+    const struct agent_job *job = NULL;
 
     if (!text_list_has(types, listing_text(call->request, "type")))
         err_set(err, ERR_INVALID, "expected the type create, fetch, keep or restore");
-    else if (is_working(call->job) && json_equal(call->job->order, call->request))
+    else if (is_working(call->job) && json_equal(call->job->spec.order, call->request))
         job = call->job;
     else if (call->hold != NULL)
         err_set(err, ERR_BUSY, "a restore of %s has not ended. See: agentctl points list %s",
                 call->app, call->app);
     else
-        job = point_job_start(call->runner, json_deep_copy(call->request), 0, err);
-    return job != NULL ? point_job_describe(job) : NULL;
+        job = start_for_client(call, err);
+    return job != NULL ? describe_job(job) : NULL;
 }
 
 static json_t *verb_progress(const struct call *call, struct err *err)
 {
-    for (const struct point_job *job = call->job; job != NULL; job = job->next)
-        if (strcmp(job->id, listing_text(call->request, "id")) == 0)
-            return point_job_describe(job);
+    const struct agent_job *job =
+        job_table_find(call->runner->table, AGENT_JOB_POINTS, listing_text(call->request, "id"));
+
+    if (job != NULL)
+        return describe_job(job);
     err_set(err, ERR_NOTFOUND, "the agent of %s was restarted", call->runner->self->name);
     return NULL;
 }
@@ -236,10 +347,8 @@ static json_t *verb_cancel(const struct call *call, struct err *err)
 {
     json_t *before = verb_state(call, err);
 
-    if (is_working(call->job)) {
-        err_set(&call->job->err, ERR_CONFLICT, "it was cancelled");
-        uv_job_kill(call->job->process, SIGTERM); /* it first stops its command in the server */
-    }
+    if (is_working(call->job)) /* it first stops its command in the server */
+        agent_job_cancel(call->job, "it was cancelled");
     if (call->hold != NULL && json_is_true(json_object_get(call->request, "force")))
         point_hold_end(call->runner, call->hold);
     return before;

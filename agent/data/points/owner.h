@@ -4,6 +4,7 @@
 #define COVEY_DATA_POINTS_OWNER_H
 
 #include "agent/data/owner.h"
+#include "agent/jobs/uv_job_table.h"
 
 struct point_runner {
     struct self *self;
@@ -11,11 +12,10 @@ struct point_runner {
     struct queue *queue;
     struct wire *wire;
     struct worker **worker; /* the one that lists the copies, so a list has each earlier label */
-    const char *agentctl;
+    struct job_table *table;
 
     bool is_open;
     uv_timer_t timer;
-    struct point_job *jobs; /* newest first */
     struct point_hold *holds;
 };
 

@@ -192,12 +192,12 @@ static void ignore_answer(void *context, int code, uint8_t *data, size_t size, c
 
 void point_hold_extend(struct point_runner *runner, const struct point_hold *hold)
 {
-    const struct point_job *job = point_jobs_find(runner, hold->app);
+    const struct agent_job *job = point_jobs_find(runner, hold->app);
     char line[NODE_NAME_MAX + 128], owner[NODE_ID_TEXT];
     node_id peer;
 
     /* To a job that resumes the restore, a missing hold means that the owner has cancelled it. */
-    if (!point_job_is_running(job) || strcmp(job->id, hold->id) != 0)
+    if (!agent_job_is_running(job) || strcmp(job->id, hold->id) != 0)
         return;
     node_id_format(hold->owner, owner);
     snprintf(line, sizeof line,

@@ -8,23 +8,6 @@
 #include "proto/base/text.h"
 #include "proto/wire/points.h"
 
-struct point_job {
-    struct point_job *next;
-    struct point_runner *runner;
-    json_t *order;
-    const char *app, *type; /* in .order */
-    char id[NODE_ID_TEXT];
-    struct uv_job *process; /* NULL: it has ended */
-    struct text output;
-    json_t *result;
-    struct err err;
-    unsigned repeats;   /* the jobs of this type that the app has had right before it */
-    unsigned obstacles; /* node_obstacles at its start */
-    mono_t ended;
-    bool is_testing, is_displaced; /* POINTS_TESTING; another job has ended that test */
-    uint64_t request; /* the number of the release step's request, until that step begins; or 0 */
-};
-
 struct point_hold {
     struct point_hold *next;
     char app[NODE_NAME_MAX + 1];
@@ -34,15 +17,8 @@ struct point_hold {
     bool is_inherited; /* from the previous agentd */
 };
 
-/* owner_jobs.c */
-struct point_job *point_jobs_find(const struct point_runner *runner, const char *app); /* newest */
-bool point_job_is_running(const struct point_job *job); /* @job may be NULL */
-/* Takes @order over. A process that cannot be started is a job that has failed. NULL: @err. */
-struct point_job *point_job_start(struct point_runner *runner, json_t *order, uint64_t request,
-                                  struct err *err);
-void point_job_tell_step(struct point_job *job, int64_t began_ms);
-json_t *point_job_describe(const struct point_job *job);
-void point_jobs_expire(struct point_runner *runner); /* all of them, once the runner is closed */
+/* owner.c: the newest job of @app, or NULL. */
+struct agent_job *point_jobs_find(const struct point_runner *runner, const char *app);
 
 /* owner_holds.c */
 struct point_hold *point_holds_find(const struct point_runner *runner, const char *app);

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/data/listing.h"
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
-#include "proto/base/shorten.h"
 
 #define FAILURES_QUIET 2 /* the status reports more failures in a row */
 
@@ -21,10 +21,34 @@ static struct backup_plan make_plan(const struct k3s_jobs *jobs)
     return plan;
 }
 
-static void finish_nightly(struct k3s_jobs *jobs, bool failed, const char *message)
+const char *k3s_jobs_describe(const struct agent_job *job)
 {
-    const struct backup_plan plan = make_plan(jobs);
+    if (agent_job_is_running(job))
+        return listing_text(job->result, "progress");
+    return job->err.code != ERR_NONE ? job->err.text : listing_text(job->result, "message");
+}
 
+static void read_folders(struct k3s_jobs *jobs, const json_t *ids)
+{
+    jobs->folder_count = 0;
+    for (size_t i = 0; i < json_array_size(ids) && jobs->folder_count < VALUE_COPIES_MAX; i++) {
+        const char *id = json_string_value(json_array_get(ids, i));
+        node_id folder; /* a folder id is written as a node id is */
+
+        if (id != NULL && node_id_parse(id, &folder) == ERR_NONE)
+            jobs->folders[jobs->folder_count++] = folder.v;
+    }
+}
+
+static void on_nightly_ended(void *context, struct agent_job *job)
+{
+    struct k3s_jobs *jobs = context;
+    const struct backup_plan plan = make_plan(jobs);
+    const char *message = k3s_jobs_describe(job);
+    bool failed = job->err.code != ERR_NONE;
+
+    job_queue_end(&jobs->background->queue, &jobs->job);
+    read_folders(jobs, json_object_get(job->result, "folders"));
     backup_end(&jobs->nightly, &plan, !failed, os_clock_now());
     jobs->last_night = jobs->nightly.copied;
     if (message[0] != '\0' && jobs->nightly.failures <= 1)
@@ -33,89 +57,61 @@ static void finish_nightly(struct k3s_jobs *jobs, bool failed, const char *messa
                   jobs->nightly.failures > FAILURES_QUIET ? message : NULL);
 }
 
-static void finish_job(struct k3s_jobs *jobs, bool failed, const char *message)
+static void on_check_ended(void *context, struct agent_job *job)
 {
-    enum k3s_job job = jobs->running;
+    struct k3s_jobs *jobs = context;
 
-    jobs->running = K3S_JOB_NONE;
     job_queue_end(&jobs->background->queue, &jobs->job);
-    if (job == K3S_JOB_NIGHTLY) {
-        finish_nightly(jobs, failed, message);
-    } else if (job == K3S_JOB_CHECK) {
-        jobs->fresh_start = !failed;
-        snprintf(jobs->hold_reason, sizeof jobs->hold_reason, "%s", failed ? message : "");
-    } else if (job == K3S_JOB_REQUESTED) {
-        jobs->fresh_start = jobs->fresh_start || (jobs->requested.is_new && !failed);
-        jobs->requested.failed = failed;
-        if (failed) /* the nightly job removes a taint that this one may have left */
-            jobs->last_night = jobs->nightly.copied = 0;
-        else /* the user may have fixed what made the nightly job fail */
-            jobs->nightly.retry_at = MONO_ZERO;
-        snprintf(jobs->requested.message, sizeof jobs->requested.message, "%s", message);
-        journal_report(jobs->journal, failed ? EFFECT_WARNING : EFFECT_INFO, "k3s", "%s", message);
-    }
-    if (!failed && job != K3S_JOB_NIGHTLY)
+    jobs->fresh_start = job->err.code == ERR_NONE;
+    snprintf(jobs->hold_reason, sizeof jobs->hold_reason, "%s", job->err.text);
+    if (jobs->fresh_start)
         jobs->may_start(jobs->context);
 }
 
-static void on_output(void *context, const char *line)
+static void on_request_ended(void *context, struct agent_job *job)
 {
     struct k3s_jobs *jobs = context;
-    node_id folder; /* a folder id is written as a node id is */
+    bool failed = job->err.code != ERR_NONE;
 
-    if (strncmp(line, "ok ", 3) == 0 || strncmp(line, "! ", 2) == 0)
-        snprintf(jobs->result, sizeof jobs->result, "%s", line);
-    else if (strncmp(line, "- ", 2) == 0 && jobs->running == K3S_JOB_REQUESTED)
-        snprintf(jobs->requested.message, sizeof jobs->requested.message, "%s", line + 2);
-    else if (strncmp(line, "folder ", 7) == 0 && jobs->folder_count < VALUE_COPIES_MAX &&
-             node_id_parse(line + 7, &folder) == ERR_NONE)
-        jobs->folders[jobs->folder_count++] = folder.v;
+    job_queue_end(&jobs->background->queue, &jobs->job);
+    journal_report(jobs->journal, failed ? EFFECT_WARNING : EFFECT_INFO, "k3s", "%s",
+                   k3s_jobs_describe(job));
+    if (failed) { /* the nightly job removes a taint that this one may have left */
+        jobs->last_night = jobs->nightly.copied = 0;
+        return;
+    }
+    if (strcmp(listing_text(job->spec.order, "verb"), "new") == 0)
+        jobs->fresh_start = true;
+    jobs->nightly.retry_at = MONO_ZERO; /* the user may have fixed what made the nightly job fail */
+    jobs->may_start(jobs->context);
 }
 
-static void on_done(void *context, const struct uv_job_result *result)
+/* Takes @order over. Errors: ERR_BUSY, ERR_NOMEM. */
+static int start_job(struct k3s_jobs *jobs, const char *subject, json_t *order,
+                     void (*ended)(void *context, struct agent_job *job), struct err *err)
 {
-    struct k3s_jobs *jobs = context;
-    char message[K3S_JOB_TEXT];
+    const struct agent_job_spec spec = {AGENT_JOB_K3S, subject, order, ended, .context = jobs};
+    const struct agent_job *job = job_table_start(jobs->table, &spec, err);
 
-    if (jobs->result[0] != '\0')
-        shorten_format(message, sizeof message, "%s", strchr(jobs->result, ' ') + 1);
-    else
-        snprintf(message, sizeof message, "agentctl k3s-data has failed: it %s", result->why);
-    finish_job(jobs, jobs->result[0] != 'o', message);
-}
-
-static bool is_free(const struct k3s_jobs *jobs)
-{
-    return !jobs->self->stopping &&
-           job_queue_may_start(&jobs->background->queue, JOB_K3S_NOW, os_clock_now());
-}
-
-static void start_job(struct k3s_jobs *jobs, enum k3s_job job, const char *verb, const char *name,
-                      const char *copy)
-{
-    char socket[PATH_MAX];
-    const char *const args[] = {jobs->agentctl, "--socket", socket, "k3s-data",
-                                verb,           name,       copy,   NULL};
-    const struct uv_job_spec spec = {
-        .args = args, .line = on_output, .done = on_done, .context = jobs};
-
-    snprintf(socket, sizeof socket, "%.4000s/agent.sock", jobs->self->config->run_dir);
-    jobs->running = job;
-    jobs->result[0] = '\0';
-    jobs->job.kind = job == K3S_JOB_NIGHTLY ? JOB_K3S_COPY : JOB_K3S_NOW;
-    (void)uv_jobs_run(jobs->background, &jobs->job, &spec);
+    if (agent_job_is_running(job))
+        job_queue_begin(&jobs->background->queue, &jobs->job,
+                        ended == on_nightly_ended ? JOB_K3S_COPY : JOB_K3S_NOW, os_clock_now());
+    return job != NULL ? ERR_NONE : err->code;
 }
 
 static void start_nightly(void *context, struct queued_job *job)
 {
     struct k3s_jobs *jobs = context;
-    char failures[16];
+    const struct backup_plan plan = make_plan(jobs);
+    json_t *order =
+        json_pack("{s:s, s:I}", "verb", "nightly", "failures", (json_int_t)jobs->nightly.failures);
+    struct err err;
 
-    (void)job;
     backup_begin(&jobs->nightly, jobs->self->identity.id, os_clock_wall_ms() / 1000);
-    jobs->folder_count = 0;
-    snprintf(failures, sizeof failures, "%u", jobs->nightly.failures);
-    start_job(jobs, K3S_JOB_NIGHTLY, "nightly", failures, NULL);
+    if (start_job(jobs, "nightly", order, on_nightly_ended, &err) == ERR_NONE)
+        return;
+    job_queue_end(&jobs->background->queue, job);
+    backup_end(&jobs->nightly, &plan, false, os_clock_now());
 }
 
 /* Whether another node is present, and whether one has a copy of @folder that is not lost. */
@@ -187,7 +183,7 @@ static bool is_nightly_due(struct k3s_jobs *jobs)
 
 void k3s_jobs_check(struct k3s_jobs *jobs, bool is_wanted, bool is_ready)
 {
-    bool is_due = is_ready && jobs->running == K3S_JOB_NONE && has_data() && is_nightly_due(jobs);
+    bool is_due = is_ready && !jobs->job.is_running && has_data() && is_nightly_due(jobs);
 
     jobs->background->owners[JOB_K3S_COPY] = (struct job_owner){start_nightly, NULL, jobs};
     job_queue_set_due(&jobs->background->queue, &jobs->job, JOB_K3S_COPY, is_due, os_clock_now());
@@ -196,22 +192,18 @@ void k3s_jobs_check(struct k3s_jobs *jobs, bool is_wanted, bool is_ready)
 
 bool k3s_jobs_may_start(struct k3s_jobs *jobs)
 {
+    struct err ignored; /* the next call tries again */
+
     if (jobs->fresh_start || access(K3S_TOKEN, F_OK) == 0 || access(K3S_RESTORE_DIR, F_OK) == 0)
         return true;
-    if (is_free(jobs)) /* or at the next call */
-        start_job(jobs, K3S_JOB_CHECK, "check", NULL, NULL);
+    (void)start_job(jobs, "check", json_pack("{s:s}", "verb", "check"), on_check_ended, &ignored);
     return false;
 }
 
 int k3s_jobs_request(struct k3s_jobs *jobs, const char *verb, const char *name, const char *copy,
                      struct err *err)
 {
-    if (!is_free(jobs))
-        return err_set(err, ERR_BUSY, "another job is running");
-    /* A number that a restarted agent does not use again. */
-    jobs->requested.number = (uint64_t)os_clock_now().ms + 1;
-    jobs->requested.is_new = strcmp(verb, "new") == 0;
-    jobs->requested.message[0] = '\0';
-    start_job(jobs, K3S_JOB_REQUESTED, verb, name, copy);
-    return ERR_NONE;
+    return start_job(jobs, K3S_JOB_REQUESTED,
+                     json_pack("{s:s, s:s, s:s*}", "verb", verb, "name", name, "copy", copy),
+                     on_request_ended, err);
 }

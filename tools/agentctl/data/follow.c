@@ -1,6 +1,5 @@
 /* Starts a data operation on an agent and shows its progress. The operation does not depend on
  * agentctl: it goes on if agentctl is killed or its ssh connection is lost. */
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,6 +8,7 @@
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/lib/wait/wait.h"
 
 #define CLEAR_LINE "\r\033[K" /* written past the output filter */
@@ -80,61 +80,41 @@ int data_cancel(const struct context *context, const json_t *operation, struct e
     return client_post(context, "/v1/data/cancel", body, NULL, err);
 }
 
-struct following {
-    const json_t *request;
-    json_t **operation;
-    struct progress progress;
-};
-
-static enum wait_state start_operation(struct wait *wait, struct err *err)
+static int submit_operation(struct job_call *call, struct err *err)
 {
-    struct following *f = wait->subject;
-    int rc = client_request(wait->context, "POST", "/v1/data/operations", f->request, f->operation,
-                            NULL, err);
-
-    if (rc == ERR_UNREACHABLE && !wait->is_interrupted)
-        return WAIT_PENDING;
-    return rc == ERR_NONE ? WAIT_DONE : WAIT_FAILED;
+    return job_call_ask(call, "POST", "/v1/data/operations", call->order, err);
 }
 
-static enum wait_state check_operation(struct wait *wait, struct err *err)
+static int read_operation(struct job_call *call, struct err *err)
 {
-    struct following *f = wait->subject;
+    if (call->asked > 0 && data_refresh(call->context, &call->state, err) != ERR_NONE)
+        return err_wrap(err, "the operation was interrupted, and no data is lost. See agentctl "
+                             "data, and run this again if it is needed. The cause");
+    call->is_done =
+        member_is(call->state, "step", "done") || member_is(call->state, "step", "offer");
+    if (!call->is_done && !call->context->quiet)
+        print_progress(call->own, call->state);
+    return ERR_NONE;
+}
 
-    if (wait->is_interrupted && data_cancel(wait->context, *f->operation, err) != ERR_NONE)
-        return WAIT_FAILED;
-    if (wait->checks > 0 && data_refresh(wait->context, f->operation, err) != ERR_NONE) {
-        err_wrap(err, "the operation was interrupted, and no data is lost. See agentctl data, and "
-                      "run this again if it is needed. The cause");
-        return err->code == ERR_NOTFOUND ? WAIT_FAILED : WAIT_SILENT;
-    }
-    if (member_is(*f->operation, "step", "done") || member_is(*f->operation, "step", "offer"))
-        return WAIT_DONE;
-    if (!wait->context->quiet)
-        print_progress(&f->progress, *f->operation);
-    return WAIT_PENDING;
+static int cancel_operation(struct job_call *call, struct err *err)
+{
+    return data_cancel(call->context, call->state, err);
 }
 
 int data_perform(const struct context *context, json_t *request, json_t **operation,
                  struct err *err)
 {
-    struct following f = {.request = request, .operation = operation};
-    sigset_t interrupt, before;
-    struct wait wait = {context, &f,         wait_deadline(DATA_SETTLE_MS),
-                        POLL_MS, SILENCE_MS, .signals = &interrupt};
-    int rc;
+    static const struct job_route route = {submit_operation, read_operation,  cancel_operation,
+                                           POLL_MS,          ERR_UNREACHABLE, DATA_SETTLE_MS,
+                                           SILENCE_MS};
+    struct progress progress = {0};
+    struct job_call call = {context, &route, request, .own = &progress};
+    int rc = job_call_run(&call, err);
 
-    *operation = NULL;
-    sigemptyset(&interrupt);
-    sigaddset(&interrupt, SIGINT);
-    sigprocmask(SIG_BLOCK, &interrupt, &before);
-    rc = wait_until(&wait, start_operation, err);
+    end_line(&progress);
     json_decref(request);
-    wait.end = MONO_NEVER;
-    if (rc == ERR_NONE)
-        rc = wait_until(&wait, check_operation, err);
-    end_line(&f.progress);
-    sigprocmask(SIG_SETMASK, &before, NULL);
+    *operation = call.state;
     if (rc == ERR_NONE && !member_is(*operation, "error", ""))
         return err_set(err, ERR_IO, "%s", member_string(*operation, "error"));
     return rc;

@@ -2,21 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/jobs/call.h"
 
 #define POLL_MS 250
 #define QUIET_POLLS 8 /* before the user is told that another job is running */
-
-static int poll_job(const struct context *context, const json_t *body, json_t **job,
-                    struct err *err)
-{
-    if (*job != NULL)
-        os_clock_sleep(POLL_MS);
-    json_decref(*job);
-    *job = NULL;
-    return client_request(context, "POST", "/v1/k3s/job", body, job, NULL, err);
-}
 
 static void show_progress(const struct context *context, const char *text, char shown[ERR_TEXT_MAX])
 {
@@ -26,37 +16,53 @@ static void show_progress(const struct context *context, const char *text, char 
     fprintf(stderr, "%s\n", harmless(shown));
 }
 
+static int submit_job(struct job_call *call, struct err *err)
+{
+    int rc = job_call_ask(call, "POST", "/v1/k3s/job", call->order, err);
+
+    if (rc != ERR_NONE || !member_is(call->state, "state", "busy"))
+        return rc;
+    if (call->asked == QUIET_POLLS)
+        show_progress(call->context, "Waiting for another copy or restore on that Pi", call->own);
+    return err_set(err, ERR_BUSY, "another job is running");
+}
+
+/* Without a verb, the same request asks for the node's last job. */
+static int read_job(struct job_call *call, struct err *err)
+{
+    long long number = member_integer(call->state, "number");
+
+    json_object_del(call->order, "verb");
+    if (call->asked > 0 && job_call_ask(call, "POST", "/v1/k3s/job", call->order, err) != ERR_NONE)
+        return err->code;
+    if (member_integer(call->state, "number") != number)
+        return err_set(err, ERR_UNREACHABLE,
+                       "%s no longer has the result of the job: see agentctl events",
+                       member_string(call->order, "node"));
+    call->is_done = !member_is(call->state, "state", "running");
+    if (!call->is_done)
+        show_progress(call->context, member_string(call->state, "message"), call->own);
+    return ERR_NONE;
+}
+
 int data_await_k3s_job(const struct context *context, const char *node, const char *verb,
                        const char *name, const struct listing_entry *entry, char done[ERR_TEXT_MAX],
                        struct err *err)
 {
-    json_t *body = json_pack("{s:s, s:s, s:s}", "node", node, "verb", verb, "name", name);
+    static const struct job_route route = {submit_job, read_job, NULL, POLL_MS,
+                                           .busy_code = ERR_BUSY};
     char shown[ERR_TEXT_MAX] = "";
-    json_t *job = NULL;
-    json_int_t number;
+    json_t *order = json_pack("{s:s, s:s, s:s}", "node", node, "verb", verb, "name", name);
+    struct job_call call = {context, &route, order, .own = shown};
     int rc;
 
     if (entry != NULL)
-        json_object_set_new(body, "copy", json_sprintf("%s@%s", entry->id, entry->node));
-    rc = poll_job(context, body, &job, err);
-    for (int polls = 0; rc == ERR_NONE && member_is(job, "state", "busy"); polls++) {
-        if (polls == QUIET_POLLS)
-            show_progress(context, "Waiting for another copy or restore on that Pi", shown);
-        rc = poll_job(context, body, &job, err);
-    }
-    number = json_integer_value(json_object_get(job, "number"));
-    json_object_del(body, "verb");
-    while (rc == ERR_NONE && member_is(job, "state", "running")) {
-        show_progress(context, member_string(job, "message"), shown);
-        rc = poll_job(context, body, &job, err);
-        if (rc == ERR_NONE && json_integer_value(json_object_get(job, "number")) != number)
-            rc = err_set(err, ERR_UNREACHABLE,
-                         "%s no longer has the result of the job: see agentctl events", node);
-    }
-    if (rc == ERR_NONE && !member_is(job, "state", "done"))
-        rc = err_set(err, ERR_IO, "%s: %s", name, member_string(job, "message"));
-    snprintf(done, ERR_TEXT_MAX, "%s", member_string(job, "message"));
-    json_decref(job);
-    json_decref(body);
+        json_object_set_new(order, "copy", json_sprintf("%s@%s", entry->id, entry->node));
+    rc = job_call_run(&call, err);
+    if (rc == ERR_NONE && !member_is(call.state, "state", "done"))
+        rc = err_set(err, ERR_IO, "%s: %s", name, member_string(call.state, "message"));
+    snprintf(done, ERR_TEXT_MAX, "%s", member_string(call.state, "message"));
+    json_decref(call.state);
+    json_decref(order);
     return rc;
 }

@@ -16,6 +16,9 @@
 #include "agent/sys/os_folder.h"
 #include "proto/base/rfc3339.h"
 #include "proto/wire/keys.h"
+#include "tools/agentctl/lib/jobs/work.h"
+
+#define FOLDERS_REPORTED_MAX 64 /* more than the agent follows, and they fit in one report */
 
 /* Waits for a job that an agent left behind when it was killed. */
 static int lock_jobs(struct job *job, struct err *err)
@@ -31,7 +34,7 @@ int job_open(struct job *job, const struct context *context, struct err *err)
     const json_t *machine;
     int rc;
 
-    *job = (struct job){.context = *context, .lock = -1};
+    *job = (struct job){.context = *context, .lock = -1, .folders = json_array()};
     job->context.timeout_s = JOB_LONG_MS / 1000;
     rc = keys_start(err);
     if (rc == ERR_NONE)
@@ -57,20 +60,20 @@ void job_close(struct job *job)
     if (job->lock >= 0)
         close(job->lock);
     json_decref(job->status);
+    json_decref(job->folders);
     listing_free(&job->list);
     text_free(&job->done);
 }
 
 void job_progress(const char *format, ...)
 {
+    char text[JOBS_TEXT_MAX];
     va_list args;
 
     va_start(args, format);
-    fputs("- ", stdout);
-    vprintf(format, args);
+    vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    putchar('\n');
-    fflush(stdout);
+    job_report_text("progress", text);
 }
 
 int job_empty_dir(const char *path, mode_t mode, struct err *err)
@@ -134,7 +137,10 @@ static const char *choose_holder(const struct job *job, const char *name, const 
 /* Without a holder the copy counts as due, so that the job fails and is tried again. */
 bool job_is_due(struct job *job, const char *name, const char *folder)
 {
-    printf("folder %s\n", folder);
+    if (json_array_size(job->folders) < FOLDERS_REPORTED_MAX) {
+        json_array_append_new(job->folders, json_string(folder));
+        job_report_result(json_pack("{s:O}", "folders", job->folders));
+    }
     job->needs_copies = true;
     if (os_storage_backup_time(job->state_dir) == 0) /* so that a first copy can become overdue */
         (void)os_storage_set_backup_time(job->state_dir, os_clock_wall_ms() / 1000, NULL);

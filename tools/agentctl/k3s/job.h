@@ -21,6 +21,7 @@ struct job {
     int lock;           /* on that directory */
     char out[PATH_MAX]; /* below it: what is being sent */
     bool needs_copies;  /* job_is_due has been asked about something */
+    json_t *folders;    /* the ids of those that do */
     unsigned failures;  /* of the nightly job before this one, in a row */
     struct text done;   /* the message of a successful job */
     /* kubectl.c; set by its first call */

@@ -66,29 +66,31 @@ static int list_snapshots(struct offsite *offsite, struct err *err)
     return ERR_NONE;
 }
 
-/* The agent shows the result in the status. A message may quote any file name, or end within a
- * character, and JSON needs UTF-8. */
-static void report_result(const struct offsite *offsite, const struct context *context, int rc,
-                          const struct err *err)
-{
-    char problem[ERR_TEXT_MAX];
-
-    snprintf(problem, sizeof problem, "%s", rc == ERR_NONE ? "" : err->text);
-    if (member_true(offsite->settings, "makesBackups"))
-        (void)os_offsite_write_problem(offsite->state_dir, problem, OS_DURABLE, NULL);
-    (void)client_post(context, "/v1/offsite", json_pack("{s:s}", "problem", utf8_repair(problem)),
-                      NULL, NULL);
-}
-
-int offsite_back_up_and_report(struct offsite *offsite, const struct context *context, bool repairs,
+int offsite_back_up_and_record(struct offsite *offsite, const struct context *context, bool repairs,
                                struct err *err)
 {
     int rc = offsite_open(offsite, context, err);
 
     if (rc == ERR_NONE)
         rc = offsite_backup(offsite, repairs, err);
+    if (member_true(offsite->settings, "makesBackups"))
+        (void)os_offsite_write_problem(offsite->state_dir, rc == ERR_NONE ? "" : err->text,
+                                       OS_DURABLE, NULL);
+    return rc;
+}
+
+/* The agent shows the result in the status. A message may quote any file name, or end within a
+ * character, and JSON needs UTF-8. */
+int offsite_back_up_and_report(struct offsite *offsite, const struct context *context, bool repairs,
+                               struct err *err)
+{
+    int rc = offsite_back_up_and_record(offsite, context, repairs, err);
+    char problem[ERR_TEXT_MAX];
+
+    snprintf(problem, sizeof problem, "%s", rc == ERR_NONE ? "" : err->text);
     if (member_true(offsite->settings, "makesBackups") || option_given(context, "--scheduled"))
-        report_result(offsite, context, rc, err);
+        (void)client_post(context, "/v1/offsite",
+                          json_pack("{s:s}", "problem", utf8_repair(problem)), NULL, NULL);
     return rc;
 }
 

@@ -202,6 +202,9 @@ int download_unpack_whole(void *download, const char *folder, struct err *err);
 /* cmd_offsite.c. The first opens @offsite, and tells the agent the result. */
 int offsite_back_up_and_report(struct offsite *offsite, const struct context *context, bool repairs,
                                struct err *err);
+/* The same for a job, which reports by itself: this only stores the result on the card. */
+int offsite_back_up_and_record(struct offsite *offsite, const struct context *context, bool repairs,
+                               struct err *err);
 void offsite_print_snapshots(const struct offsite *offsite, json_t *snapshots);
 
 /* backup.c. Errors: ERR_NOTFOUND (it can be reached, and has no repository), and restic_run's. */

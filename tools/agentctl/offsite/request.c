@@ -5,10 +5,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
+#include "proto/base/id.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/lib/jobs/call.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/offsite/sheet.h"
 
 #define POLL_MS 200
@@ -30,65 +32,74 @@ static size_t print_part(const json_t *progress, const char *name, FILE *to)
     return size;
 }
 
-/* Of another client's run, only the messages are shown: its output may be a recovery sheet. */
-static int follow_run(const struct context *context, const json_t *run, mono_t end, int *status,
-                      struct err *err)
+struct run { /* this client's job, or the one that it waits for */
+    char id[NODE_ID_TEXT];
+    size_t output_at, messages_at;
+};
+
+/* Of another client's job, only the messages are shown: its output may be a recovery sheet. */
+static int read_run(struct job_call *call, struct err *err)
 {
-    FILE *output = member_true(run, "accepted") ? stdout : NULL;
-    size_t output_at = 0, messages_at = 0;
+    struct run *run = call->own;
+    size_t before;
 
-    while (!mono_reached(os_clock_now(), end)) {
-        size_t before = output_at + messages_at;
-        json_t *progress;
+    do {
         char path[128];
-        bool is_running;
 
-        snprintf(path, sizeof path, "/v1/offsite/requests?id=%.16s&output=%zu&messages=%zu",
-                 member_string(run, "id"), output_at, messages_at);
-        progress = client_get(context, path, err);
-        if (progress == NULL)
+        before = run->output_at + run->messages_at;
+        snprintf(path, sizeof path, "/v1/offsite/requests?id=%s&output=%zu&messages=%zu", run->id,
+                 run->output_at, run->messages_at);
+        if (job_call_ask(call, "GET", path, NULL, err) != ERR_NONE)
             return err->code;
-        messages_at += print_part(progress, "messages", stderr);
-        output_at += print_part(progress, "output", output);
-        is_running = member_true(progress, "running");
-        *status = (int)member_integer(progress, "status");
-        json_decref(progress);
-        if (output_at + messages_at > before)
-            continue;
-        if (!is_running)
+        run->messages_at += print_part(call->state, "messages", stderr);
+        run->output_at += print_part(call->state, "output", call->is_accepted ? stdout : NULL);
+    } while (run->output_at + run->messages_at > before);
+    call->is_done = !member_true(call->state, "running");
+    return ERR_NONE;
+}
+
+static int submit_run(struct job_call *call, struct err *err)
+{
+    struct run *run = call->own;
+
+    if (call->asked == 0 || call->is_done) {
+        if (job_call_ask(call, "POST", "/v1/offsite/requests", call->order, err) != ERR_NONE)
+            return err->code;
+        *run = (struct run){0};
+        snprintf(run->id, sizeof run->id, "%s", member_string(call->state, "id"));
+        if (member_true(call->state, "accepted"))
             return ERR_NONE;
-        os_clock_sleep(POLL_MS);
+        fputs("An earlier off-site command is running, and this one waits for it:\n", stderr);
     }
-    return err_set(err, ERR_TIMEOUT, "the time is up, and the Pi goes on");
+    if (read_run(call, err) != ERR_NONE)
+        return err->code;
+    return err_set(err, ERR_BUSY, "the time is up, and the Pi goes on");
 }
 
 /* Takes @request over. */
 static int submit(const struct context *context, json_t *request)
 {
+    static const struct job_route route = {submit_run, read_run, NULL, POLL_MS,
+                                           .busy_code = ERR_BUSY};
     const struct context patient = branch_extend_timeout(context);
-    int64_t wait_ms = (int64_t)context->timeout_s * 1000;
-    mono_t end = context->timeout_given ? mono_add(os_clock_now(), wait_ms) : MONO_NEVER;
-    bool is_accepted = false;
-    int rc = ERR_NONE, status = 0;
+    struct run run = {0};
+    struct job_call call = {&patient, &route, request, .own = &run};
     struct err err;
+    int rc, status;
 
+    if (context->timeout_given)
+        call.end = wait_deadline(context->timeout_s * 1000LL);
     json_object_set_new(request, "quiet", json_boolean(context->quiet));
     json_object_set_new(request, "form", json_integer(context->form));
-    while (rc == ERR_NONE && !is_accepted) {
-        json_t *run = NULL;
-
-        rc = client_request(&patient, "POST", "/v1/offsite/requests", request, &run, NULL, &err);
-        is_accepted = member_true(run, "accepted");
-        if (rc == ERR_NONE && !is_accepted)
-            fputs("An earlier off-site command is running, and this one waits for it:\n", stderr);
-        if (rc == ERR_NONE)
-            rc = follow_run(&patient, run, end, &status, &err);
-        json_decref(run);
-    }
+    rc = job_call_run(&call, &err);
+    status = (int)member_integer(call.state, "status");
+    json_decref(call.state);
     json_decref(request);
-    if (rc != ERR_NONE && is_accepted)
+    if (rc != ERR_NONE && call.is_accepted)
         return fail_with(ERR_TIMEOUT, "the result is not known (%s). To see it, run this again",
                          err.text);
+    if (rc == ERR_BUSY)
+        return fail_with(ERR_TIMEOUT, "%s", err.text);
     return rc == ERR_NONE ? status : fail(&err);
 }
 

@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/db/db.h"
+#include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/points/points.h"
 
 #define BUSY_MS 30000      /* the wait for another job, such as the point of a push */
@@ -67,75 +67,65 @@ static bool has_job_elsewhere(const struct context *context, const char *app, co
     return found;
 }
 
-static int start_job(const struct context *context, const char *app, json_t *order, json_t **job,
-                     struct err *err)
+/* Releases @request, and prints what the job has said since the last answer. */
+static int ask_about_job(struct job_call *call, const char *verb, json_t *request, struct err *err)
 {
-    mono_t end = mono_add(os_clock_now(), BUSY_MS);
-    const char *node = member_string(order, "node");
+    size_t printed = strlen(member_string(call->state, "output"));
+    json_t *answers;
+    int rc = points_ask(call->context, verb, *(const char **)call->own, request, &answers, err);
 
-    for (;; os_clock_sleep(POINTS_POLL_MS)) {
-        bool is_late = mono_reached(os_clock_now(), end);
-        json_t *answers;
-        int rc;
-
-        if (!is_late && has_job_elsewhere(context, app, node))
-            continue;
-        rc = points_ask(context, "start", app, json_incref(order), &answers, err);
-        *job = json_incref(json_object_get(answers, node));
-        json_decref(answers);
-        if (rc != ERR_BUSY || is_late)
-            return rc;
-    }
-}
-
-static int follow_job(const struct context *context, const char *app, const char *node,
-                      json_t **job, struct err *err)
-{
-    mono_t heard = os_clock_now();
-
-    for (size_t printed = 0;; os_clock_sleep(POINTS_POLL_MS)) {
-        json_t *answers,
-            *request = json_pack("{s:s, s:s}", "node", node, "id", member_string(*job, "id"));
-        int rc = points_ask(context, "progress", app, request, &answers, err);
+    if (rc == ERR_NONE) {
         const char *output;
 
-        if (rc == ERR_NONE) {
-            heard = os_clock_now();
-            json_decref(*job);
-            *job = json_incref(json_object_get(answers, node));
-        }
-        json_decref(answers);
-        output = member_string(*job, "output");
-        if (strlen(output) > printed && !context->quiet)
-            fputs(output + printed, context->json ? stderr : stdout);
+        json_decref(call->state);
+        call->state = json_incref(json_object_get(answers, member_string(call->order, "node")));
+        call->is_done = member_true(call->state, "done");
+        output = member_string(call->state, "output");
+        if (strlen(output) > printed && !call->context->quiet)
+            fputs(output + printed, call->context->json ? stderr : stdout);
         fflush(stdout);
-        printed = strlen(output);
-        if (member_true(*job, "done"))
-            return ERR_NONE;
-        if (rc == ERR_NOTFOUND || mono_diff(os_clock_now(), heard) > SILENCE_MS)
-            return err_wrap(err,
-                            "the result is unknown. %s finishes or undoes the work by itself, and "
-                            "it is safe to run this again. The cause",
-                            node);
     }
+    json_decref(answers);
+    return rc;
+}
+
+static int submit_job(struct job_call *call, struct err *err)
+{
+    const char *app = *(const char **)call->own;
+
+    if (!call->is_late && has_job_elsewhere(call->context, app, member_string(call->order, "node")))
+        return err_set(err, ERR_BUSY, "another command works on the restore points of %s", app);
+    return ask_about_job(call, "start", json_incref(call->order), err);
+}
+
+static int read_job(struct job_call *call, struct err *err)
+{
+    return ask_about_job(call, "progress",
+                         json_pack("{s:s, s:s}", "node", member_string(call->order, "node"), "id",
+                                   member_string(call->state, "id")),
+                         err);
 }
 
 int points_run_job(const struct context *context, const char *app, json_t *order, json_t **result,
                    struct err *err)
 {
-    json_t *job = NULL;
-    int rc = order != NULL ? start_job(context, app, order, &job, err)
+    static const struct job_route route = {submit_job, read_job, NULL,      POINTS_POLL_MS,
+                                           ERR_BUSY,   BUSY_MS,  SILENCE_MS};
+    struct job_call call = {context, &route, order, .own = &app};
+    int rc = order != NULL ? job_call_run(&call, err)
                            : err_set(err, ERR_USAGE, "the arguments must be UTF-8");
-    long long code;
+    long long code = member_integer(call.state, "code");
 
-    if (rc == ERR_NONE)
-        rc = follow_job(context, app, member_string(order, "node"), &job, err);
-    code = member_integer(job, "code");
-    if (rc == ERR_NONE && code != ERR_NONE)
+    if (rc != ERR_NONE && call.is_accepted)
+        err_wrap(err,
+                 "the result is unknown. %s finishes or undoes the work by itself, and it is safe "
+                 "to run this again. The cause",
+                 member_string(order, "node"));
+    else if (rc == ERR_NONE && code != ERR_NONE)
         rc = err_set(err, code > 0 && code < ERR_CODES ? (int)code : ERR_IO, "%s",
-                     member_string(job, "error"));
-    *result = rc == ERR_NONE ? json_incref(json_object_get(job, "result")) : NULL;
-    json_decref(job);
+                     member_string(call.state, "error"));
+    *result = rc == ERR_NONE ? json_incref(json_object_get(call.state, "result")) : NULL;
+    json_decref(call.state);
     json_decref(order);
     return rc;
 }

@@ -365,7 +365,7 @@ static int cmd_points(const struct context *context, int argc, char **argv)
                  {"remove", run_remove, 1}};
 
     if (argc == 3 && strcmp(argv[0], "work") == 0)
-        return points_work(context, argv[1], argv[2]);
+        return points_work_for_0_6(context, argv[1], argv[2]);
     for (size_t i = 0; argc >= 2 && i < sizeof verbs / sizeof verbs[0]; i++) {
         struct call call = {.context = context, .app = argv[1], .words = argv + 2};
         json_t *document;

@@ -15,6 +15,7 @@
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/jobs/work.h"
 
 #define DUMP_PATH "%s/%s.dump"
 #define LINE_MAX_BYTES 1024
@@ -27,16 +28,12 @@ void job_say(const char *format, ...)
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    dprintf(STDOUT_FILENO, POINTS_SAY "%s\n", harmless(line));
+    dprintf(JOBS_OUTPUT_FD, "%s\n", harmless(line));
 }
 
 void job_print_result(const struct job *job)
 {
-    char *result = json_dumps(job->result, JSON_COMPACT);
-
-    if (result != NULL)
-        dprintf(STDOUT_FILENO, POINTS_RESULT "%s\n", result);
-    free(result);
+    job_report_result(json_incref(job->result));
 }
 
 int job_refresh(struct job *job, struct err *err)
@@ -194,24 +191,36 @@ static int run_in_folder(struct job *job, const json_t *status, struct err *err)
     return rc;
 }
 
-int points_work(const struct context *context, const char *id, const char *order)
+int points_work(const struct context *context, const char *id, json_t *order)
 {
     const struct context patient = branch_extend_timeout(context);
-    json_t *parsed = json_loads(order, 0, NULL), *status;
-    struct job job = {&patient, id, member_string(parsed, "app"), parsed, .result = json_object()};
+    json_t *status;
+    struct job job = {&patient, id, member_string(order, "app"), order, .result = json_object()};
     struct err err;
     int rc;
 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the next agentd resumes the work */
     status = client_get(&patient, "/v1/status", &err);
     rc = status != NULL ? run_in_folder(&job, status, &err) : err.code;
-    if (rc != ERR_NONE)
-        dprintf(STDOUT_FILENO, POINTS_ERROR "%d %s\n", rc, harmless(err.text));
-    else
+    if (rc == ERR_NONE)
         job_print_result(&job);
     survey_free(&job.survey);
     json_decref(job.result);
     json_decref(status);
-    json_decref(parsed);
-    return rc == ERR_NONE ? 0 : err_exit_status(rc);
+    return job_report_end(rc, &err);
+}
+
+/* A release step waits for this, so it also works while an upgrade has not restarted agentd yet.
+ * That agentd has no file for the output, and reads the same reports. */
+int points_work_for_0_6(const struct context *context, const char *id, const char *text)
+{
+    int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC), status;
+    json_t *order;
+
+    if (nowhere < 0 || (nowhere != JOBS_OUTPUT_FD && dup3(nowhere, JOBS_OUTPUT_FD, O_CLOEXEC) < 0))
+        return fail_with(ERR_IO, "open /dev/null: %s", strerror(errno));
+    order = json_loads(text, 0, NULL);
+    status = points_work(context, id, order);
+    json_decref(order);
+    return status;
 }

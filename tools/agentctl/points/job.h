@@ -24,7 +24,7 @@ struct job {
 /* ---- job.c ---- */
 
 void job_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
-void job_print_result(const struct job *job);      /* the agent takes the first */
+void job_print_result(const struct job *job);      /* to the agent */
 int job_refresh(struct job *job, struct err *err); /* reads .survey again */
 int job_clear(struct err *err);                    /* leaves the folder without files */
 int job_write_json(const char *path, const json_t *json, struct err *err); /* durably */

@@ -75,6 +75,7 @@ const struct listing_entry *keep_find_aside(const struct listing_item *item, con
 int points_list(const struct context *context, const char *app); /* list.c */
 /* cmd_points.c: restores @app as point, only and keepCode of @order say, which it releases. */
 int points_restore(const struct context *context, const char *app, json_t *order);
-int points_work(const struct context *context, const char *id, const char *order); /* job.c */
+/* job.c */
+int points_work_for_0_6(const struct context *context, const char *id, const char *text);
 
 #endif

@@ -1,11 +1,10 @@
 #include "agent/daemon/api/page/app_lists.h"
 
-#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/core/status_disk.h"
-#include "agent/runtime/uv_job.h"
 #include "agent/sys/os_clock.h"
 
 #define FRESH_MS 15000   /* a reading measures every data folder, so it is not repeated sooner */
@@ -13,6 +12,8 @@
 #define PAUSE_MS 500     /* after a reading, in which those who have waited for it take it */
 #define PATIENCE_MS 3000 /* after which a page is sent without waiting any longer */
 #define TIMEOUT_MS 30000
+#define NOT_STARTED "the program that reads it cannot be started"
+#define OUTPUT_MAX 65536 /* bytes of both lists as JSON */
 
 /* It changes with each new release, and with its result. */
 static uint64_t digest_state(const struct status *status, const char *app)
@@ -52,64 +53,48 @@ static size_t find_kept(const struct app_lists *lists, const char *app, bool has
     return APP_LISTS_KEPT - 1;
 }
 
-/* @problem is NULL after a success. */
-static void end_reading(struct app_lists *lists, const char *problem)
+/* Takes @lines over. If they are NULL, the page shows @problem. */
+static void end_reading(struct app_lists *lists, json_t *lines, const char *problem)
 {
     struct app_listing *reading = &lists->reading;
     bool is_found;
     size_t replaced = find_kept(lists, reading->app, reading->has_output, &is_found);
 
-    if (problem != NULL)
-        json_array_append_new(reading->lines, json_pack("{s:s}", "problem", problem));
+    reading->lines = lines != NULL ? lines : json_pack("[{s:s}]", "problem", problem);
     reading->time = os_clock_now();
     json_decref(lists->kept[replaced].lines);
     memmove(&lists->kept[1], &lists->kept[0], replaced * sizeof lists->kept[0]);
     lists->kept[0] = *reading;
     *reading = (struct app_listing){0};
-    lists->job = NULL;
 }
 
-static void on_line(void *context, const char *line)
+static void on_ended(void *context, struct agent_job *job)
 {
-    struct app_lists *lists = context;
+    char *output = agent_job_read(job, AGENT_JOB_OUTPUT, 0, OUTPUT_MAX, NULL);
+    bool has_succeeded = job->err.code == ERR_NONE && output != NULL;
 
-    json_array_append_new(lists->reading.lines, json_loads(line, 0, NULL));
-}
-
-static void on_done(void *context, const struct uv_job_result *result)
-{
-    bool has_succeeded = result->status == 0 && result->signal == 0;
-
-    end_reading(context, has_succeeded ? NULL : "the program that reads it has failed");
+    end_reading(context, has_succeeded ? json_loads(output, 0, NULL) : NULL,
+                job->exit.status < 0 ? NOT_STARTED : "the program that reads it has failed");
+    free(output);
 }
 
 static void start_reading(struct app_lists *lists, const struct status *status, const char *app,
                           bool has_output)
 {
-    char socket[PATH_MAX];
-    const char *const args[] = {lists->agentctl,
-                                "--socket",
-                                socket,
-                                "-q",
-                                "page-work",
-                                app,
-                                has_output ? "output" : NULL,
-                                NULL};
-    const struct uv_job_spec spec = {
-        .args = args, .timeout_ms = TIMEOUT_MS, .line = on_line, .done = on_done, .context = lists};
-    struct err err;
+    struct agent_job_spec spec = {AGENT_JOB_PAGE, "",    NULL,
+                                  on_ended,       lists, .timeout_ms = TIMEOUT_MS};
 
-    snprintf(socket, sizeof socket, "%.4000s/agent.sock", lists->self->config->run_dir);
-    lists->reading = (struct app_listing){.has_output = has_output,
-                                          .state = digest_state(status, app),
-                                          .time = os_clock_now(),
-                                          .lines = json_array()};
+    lists->reading = (struct app_listing){
+        .has_output = has_output, .state = digest_state(status, app), .time = os_clock_now()};
     snprintf(lists->reading.app, sizeof lists->reading.app, "%s", app);
     /* Starting a program from a card that hangs would stop the event loop. */
-    if (problem_is_disk_failure(status_disk_problem(status, status->self)))
-        end_reading(lists, "the card of this Pi has failed. Open this page on another Pi");
-    else if (uv_job_start(lists->self->loop, &spec, &lists->job, &err) != ERR_NONE)
-        end_reading(lists, "the program that reads it cannot be started");
+    if (problem_is_disk_failure(status_disk_problem(status, status->self))) {
+        end_reading(lists, NULL, "the card of this Pi has failed. Open this page on another Pi");
+        return;
+    }
+    spec.order = json_pack("{s:s, s:b}", "app", app, "output", has_output);
+    if (job_table_start(lists->table, &spec, NULL) == NULL)
+        end_reading(lists, NULL, NOT_STARTED);
 }
 
 bool app_lists_refresh(struct app_lists *lists, const struct status *status, const char *app,
@@ -120,9 +105,9 @@ bool app_lists_refresh(struct app_lists *lists, const struct status *status, con
     /* Whoever has waited takes the result, or a state that keeps changing would hold them. */
     int64_t fresh_ms = kept->state == digest_state(status, app) ? FRESH_MS : PAUSE_MS;
 
-    if ((is_found && age_ms(kept) < fresh_ms) || lists->self->stopping)
+    if ((is_found && age_ms(kept) < fresh_ms) || lists->table->self->stopping)
         return false;
-    if (lists->job != NULL)
+    if (agent_job_is_running(job_table_next(lists->table, NULL, AGENT_JOB_PAGE, NULL)))
         return age_ms(&lists->reading) < PATIENCE_MS;
     if (age_ms(&lists->kept[0]) >= PAUSE_MS)
         start_reading(lists, status, app, has_output);
@@ -139,9 +124,7 @@ const json_t *app_lists_get(const struct app_lists *lists, const char *app, bool
 
 void app_lists_close(struct app_lists *lists)
 {
-    uv_job_close(lists->job, SIGKILL);
-    json_decref(lists->reading.lines);
     for (size_t i = 0; i < APP_LISTS_KEPT; i++)
         json_decref(lists->kept[i].lines);
-    *lists = (struct app_lists){.self = lists->self};
+    *lists = (struct app_lists){.table = lists->table};
 }

@@ -1,12 +1,11 @@
 /* The releases and restore points of the apps that the status page has shown last. agentd knows no
- * database, so it runs "agentctl page-work" for them: one at a time, because any visitor can ask.
- */
+ * database, so a job reads them: one at a time, because any visitor can ask. */
 #ifndef COVEY_DAEMON_API_PAGE_APP_LISTS_H
 #define COVEY_DAEMON_API_PAGE_APP_LISTS_H
 
 #include <jansson.h>
 
-#include "agent/runtime/self.h"
+#include "agent/jobs/uv_job_table.h"
 
 #define APP_LISTS_KEPT 4
 
@@ -18,10 +17,8 @@ struct app_listing {
     json_t *lines;   /* as struct page_app has them */
 };
 
-struct app_lists { /* begins with its first two members */
-    const struct self *self;
-    const char *agentctl;
-    struct uv_job *job; /* that fills .reading, or NULL */
+struct app_lists { /* begins with its first member */
+    struct job_table *table;
     struct app_listing reading, kept[APP_LISTS_KEPT];
 };
 

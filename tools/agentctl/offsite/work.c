@@ -1,5 +1,6 @@
-/* agentctl offsite-work: carries out one request of request.c for agentd, or resumes the stored
- * one. */
+/* The off-site jobs of agentd: a request of request.c, the stored one, and the scheduled backup. */
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -7,6 +8,8 @@
 #include "agent/data/os_offsite.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/lib/jobs/work.h"
+#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/offsite/recovery/recovery.h"
 #include "tools/agentctl/shell/access.h"
 #include "tools/agentctl/shell/os_login.h"
@@ -29,7 +32,7 @@ static int run_words(struct context context, const json_t *words)
     context.line = &line;
     if (!command_line_parse(&line, (int)argc, argv) || line.command != command ||
         text_equals(line.argv[0], "recover"))
-        status = usage("offsite-work", "does not take that command");
+        status = usage(JOBS_COMMAND, "does not take that command");
     else if (access_check(&access, &workload, &err) != ERR_NONE)
         status = fail_with(err.code, "only root may run offsite with those arguments: use sudo");
     else
@@ -75,41 +78,58 @@ static int run_request(const struct context *context, json_t *request)
     return rc == ERR_NONE ? 0 : fail(&err);
 }
 
-static int cmd_work(const struct context *given, int argc, char **argv)
+/* Nobody answers a question of restic or ssh, so they must find the end of their input. */
+static int redirect_streams(bool has_output, struct err *err)
+{
+    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC), rc = ERR_NONE;
+
+    if (nothing < 0 || dup2(nothing, STDIN_FILENO) < 0 ||
+        dup2(JOBS_MESSAGES_FD, STDERR_FILENO) < 0 ||
+        (has_output && dup2(JOBS_OUTPUT_FD, STDOUT_FILENO) < 0))
+        rc = err_errno(err, ERR_IO, errno, "redirect the job's input and output");
+    if (nothing >= 0)
+        close(nothing);
+    return rc;
+}
+
+int offsite_work(const struct context *given, const char *id, json_t *request)
 {
     struct context context = branch_extend_timeout(given);
-    json_t *request;
-    long long form;
+    long long form = member_integer(request, "form");
     struct err err;
-    int status;
 
-    (void)argv;
-    if (argc > 0 || dup2(OFFSITE_OUTPUT_FD, STDOUT_FILENO) < 0)
-        return usage("offsite-work", "is run by agentd");
-    if (keys_start(&err) != ERR_NONE)
+    (void)id;
+    if (redirect_streams(true, &err) != ERR_NONE || keys_start(&err) != ERR_NONE)
         return fail(&err);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the next agentd resumes what is stored */
     offsite_allow_oom_kill();
-    request = json_loadfd(OFFSITE_REQUEST_FD, 0, NULL);
-    close(OFFSITE_REQUEST_FD);
-    close(OFFSITE_OUTPUT_FD);
-    form = member_integer(request, "form");
     context.quiet = member_true(request, "quiet");
     context.json = form >= FORM_JSON && form <= FORM_NAME;
     context.form = context.json ? (enum form)form : FORM_TABLE;
     if (member_is(request, "verb", "command"))
-        status = run_words(context, json_object_get(request, "words"));
-    else
-        status = run_request(&context, request);
-    json_decref(request);
-    return status;
+        return run_words(context, json_object_get(request, "words"));
+    return run_request(&context, request);
 }
 
-const struct command offsite_work_command = {
-    .name = "offsite-work",
-    .arguments = "",
-    .summary = "carry out an off-site command for agentd",
-    .help = "For internal use: agentd passes the request.\n",
-    .hidden = true,
-    .run = cmd_work,
-};
+int offsite_backup_work(const struct context *given, const char *id, json_t *order)
+{
+    char name[] = "offsite", verb[] = "backup", option[] = "--scheduled";
+    char *argv[] = {name, verb, option, NULL};
+    struct offsite offsite = {.lock = -1};
+    struct context context = *given;
+    struct command_line line;
+    struct err err;
+    int rc = redirect_streams(false, &err);
+
+    (void)id;
+    (void)order;
+    os_hangup_ignore(); /* if agentd is killed, the backup goes on */
+    context.line = &line;
+    if (!command_line_parse(&line, 3, argv))
+        rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE)
+        rc = offsite_back_up_and_record(&offsite, &context, false, &err);
+    offsite_close(&offsite);
+    command_line_free(&line);
+    return job_report_end(rc, &err);
+}

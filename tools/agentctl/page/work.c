@@ -1,10 +1,10 @@
-/* agentctl page-work: lists an app's releases and restore points for its view on the status page.
- * struct page_app in agent/web/page.h describes the lines. */
-#include <stdio.h>
+/* The job that lists an app's releases and restore points for its view on the status page.
+ * struct page_app in agent/web/page.h describes the lines of its output, a JSON array. */
 #include <stdlib.h>
 
 #include "proto/base/text.h"
 #include "tools/agentctl/apps/releases.h"
+#include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/points/points.h"
 
@@ -12,12 +12,10 @@
 #define POINTS_SHOWN 3 /* for each reason */
 
 /* Takes @line over. */
-static void print_line(const char *list, json_t *line)
+static void add_line(json_t *lines, const char *list, json_t *line)
 {
     json_object_set_new(line, "list", json_string(list));
-    json_dumpf(line, stdout, JSON_COMPACT);
-    putchar('\n');
-    json_decref(line);
+    json_array_append_new(lines, line);
 }
 
 /* A rollback brings back code and keeps the settings, so the same code would change nothing. */
@@ -29,7 +27,7 @@ static bool can_return_to(const struct timeline *timeline, const json_t *release
            !member_is(release, "code", member_string(running, "code"));
 }
 
-static void print_release(const struct timeline *timeline, const json_t *release)
+static void add_release(json_t *lines, const struct timeline *timeline, const json_t *release)
 {
     static const char *const members[] = {"commit", "time",    "subject", "result",
                                           "reason", "running", NULL};
@@ -39,17 +37,17 @@ static void print_release(const struct timeline *timeline, const json_t *release
 
     for (const char *const *name = members; *name != NULL; name++)
         json_object_set(line, *name, json_object_get(release, *name));
-    print_line("releases", line);
+    add_line(lines, "releases", line);
 }
 
 /* Many failed pushes must not hide the release that runs. */
-static void print_releases(const struct timeline *timeline)
+static void add_releases(json_t *lines, const struct timeline *timeline)
 {
     for (size_t i = 0; i < json_array_size(timeline->releases); i++) {
         const json_t *release = json_array_get(timeline->releases, i);
 
         if (i < RELEASES_SHOWN || member_true(release, "running"))
-            print_release(timeline, release);
+            add_release(lines, timeline, release);
     }
 }
 
@@ -61,7 +59,7 @@ static bool lacks_part(const struct timeline *timeline, const struct point *poin
     return plan.refusal != RESTORE_ACCEPTED;
 }
 
-static void print_points(const struct survey *survey)
+static void add_points(json_t *lines, const struct survey *survey)
 {
     const struct timeline *timeline = &survey->timeline;
 
@@ -77,42 +75,39 @@ static void print_points(const struct survey *survey)
                             json_boolean(lacks_part(timeline, &timeline->points[i])));
         json_object_set_new(line, "made",
                             json_string(points_describe_reason(timeline->points[i].reason)));
-        print_line("points", line);
+        add_line(lines, "points", line);
     }
     if (survey->list.problems != NULL)
-        print_line("points",
-                   json_pack("{s:s+}", "problem", survey->list.problems->node, " does not answer"));
+        add_line(lines, "points",
+                 json_pack("{s:s+}", "problem", survey->list.problems->node, " does not answer"));
 }
 
 /* The log archive is not asked, because that would run a script of its server. */
-static int cmd_page_work(const struct context *context, int argc, char **argv)
+int page_work(const struct context *context, const char *id, json_t *order)
 {
+    const char *app = member_string(order, "app");
     struct survey survey = {0};
     struct err err;
+    json_t *lines;
     int rc;
 
-    if (argc < 1 || !name_valid(argv[0]))
-        return usage("page-work", "needs the name of an app");
+    (void)id;
+    if (!name_valid(app))
+        return usage(JOBS_COMMAND, "needs the name of an app");
     /* With this variable, the agent hides what its messages quote. */
-    if (!text_equals(argv[1], "output") && setenv(LIMITED_KEY_VARIABLE, argv[0], 1) != 0)
+    if (!member_true(order, "output") && setenv(LIMITED_KEY_VARIABLE, app, 1) != 0)
         return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    rc = survey_read(context, argv[0], &survey, &err);
-    print_releases(&survey.timeline);
+    lines = json_array();
+    rc = survey_read(context, app, &survey, &err);
+    add_releases(lines, &survey.timeline);
     if (rc != ERR_NONE && survey.timeline.releases == NULL)
-        print_line("releases", json_pack("{s:s}", "problem", err.text));
+        add_line(lines, "releases", json_pack("{s:s}", "problem", err.text));
     if (rc != ERR_NONE)
-        print_line("points", json_pack("{s:s}", "problem", err.text));
+        add_line(lines, "points", json_pack("{s:s}", "problem", err.text));
     else
-        print_points(&survey);
+        add_points(lines, &survey);
     survey_free(&survey);
-    return 0;
+    rc = json_dumpfd(lines, JOBS_OUTPUT_FD, JSON_COMPACT) == 0 ? ERR_NONE : ERR_IO;
+    json_decref(lines);
+    return err_exit_status(rc);
 }
-
-const struct command page_work_command = {
-    .name = "page-work",
-    .arguments = "APP [output]",
-    .summary = "list an app's releases and restore points for the status page",
-    .help = "For internal use: the agent runs it.\n",
-    .hidden = true,
-    .run = cmd_page_work,
-};

@@ -1,7 +1,6 @@
-/* agentctl k3s-data: a job of agentd, in the protocol of agent/k3s/storage/owner.h. */
+/* The jobs of agentd for k3s' data. agent/k3s/storage/owner.h describes the order and the result.
+ */
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/data/source.h"
 #include "tools/agentctl/k3s/job.h"
+#include "tools/agentctl/lib/jobs/work.h"
 
 static bool has_other_holder(const struct job *job)
 {
@@ -85,65 +85,51 @@ static int run_remove(struct job *job, const struct listing_entry *entry, struct
     return os_folder_remove(path, err);
 }
 
-static int run_job(struct job *job, int argc, char **argv, struct err *err)
+static int run_job(struct job *job, const json_t *order, struct err *err)
 {
-    bool datastore = argc > 1 && strcmp(argv[1], K3S_DATASTORE_NAME) == 0;
+    const char *name = member_string(order, "name"), *copy = member_string(order, "copy");
+    bool datastore = strcmp(name, K3S_DATASTORE_NAME) == 0;
+    bool removes = member_is(order, "verb", "remove");
     const struct listing_entry *entry;
     struct listing_item item;
 
-    if ((argc == 1 || argc == 2) && strcmp(argv[0], "nightly") == 0) {
-        job->failures = argc == 2 ? (unsigned)strtoul(argv[1], NULL, 10) : 0;
+    job->failures = (unsigned)member_integer(order, "failures");
+    if (member_is(order, "verb", "nightly"))
         return run_nightly(job, err);
-    }
-    if (argc == 1 && strcmp(argv[0], "check") == 0)
+    if (member_is(order, "verb", "check"))
         return datastore_check_fresh(job, err);
-    if (argc == 2 && strcmp(argv[0], "new") == 0 && datastore)
+    if (member_is(order, "verb", "new") && datastore)
         return run_new(job, err);
-    if (argc == 2 && strcmp(argv[0], "backup") == 0)
-        return datastore ? datastore_backup(job, err) : volumes_backup(job, argv[1], err);
-    if (argc == 2 && strcmp(argv[0], "delete-node") == 0)
-        return node_delete(job, argv[1], err);
-    if (argc != 3)
+    if (member_is(order, "verb", "backup"))
+        return datastore ? datastore_backup(job, err) : volumes_backup(job, name, err);
+    if (member_is(order, "verb", "delete-node"))
+        return node_delete(job, name, err);
+    if (copy[0] == '\0' || !(removes || member_is(order, "verb", "restore")))
         return err_set(err, ERR_USAGE, "there is no such job");
-    item = listing_find(&job->list, argv[1]);
-    entry = source_find_entry(&item, argv[2], err);
+    item = listing_find(&job->list, name);
+    entry = source_find_entry(&item, copy, err);
     if (entry == NULL)
         return err->code;
-    if (strcmp(argv[0], "remove") == 0)
+    if (removes)
         return run_remove(job, entry, err);
     if (entry->kind == LISTING_ASIDE && strcmp(entry->node, job->node) != 0)
-        return err_set(err, ERR_INVALID, "%s can only be restored on %s", argv[2], entry->node);
+        return err_set(err, ERR_INVALID, "%s can only be restored on %s", copy, entry->node);
     return datastore ? datastore_restore(job, entry, err) : volumes_restore(job, entry, err);
 }
 
-static int cmd_k3s_data(const struct context *context, int argc, char **argv)
+int k3s_work(const struct context *context, const char *id, json_t *order)
 {
     struct job job;
-    struct text result = {0};
     struct err err;
     int rc;
 
+    (void)id;
     signal(SIGPIPE, SIG_IGN); /* if agentd is gone, the job still cleans up */
     rc = job_open(&job, context, &err);
     if (rc == ERR_NONE)
-        rc = run_job(&job, argc, argv, &err);
-    text_put(&result, "%s %.480s", rc == ERR_NONE ? "ok" : "!",
-             rc != ERR_NONE          ? err.text
-             : job.done.data != NULL ? job.done.data
-                                     : "");
+        rc = run_job(&job, order, &err);
+    if (rc == ERR_NONE && job.done.data != NULL)
+        job_report_text("message", job.done.data);
     job_close(&job);
-    puts(result.data != NULL ? harmless(result.data) : "! out of memory");
-    text_free(&result);
-    return err_exit_status(rc);
+    return job_report_end(rc, &err);
 }
-
-const struct command k3s_data_command = {
-    .name = "k3s-data",
-    .arguments =
-        "nightly [FAILURES] | check | backup NAME | restore NAME COPY | remove NAME COPY | new k3s"
-        " | delete-node NAME",
-    .summary = "copy and restore the data of k3s on behalf of agentd",
-    .help = "For internal use. Use agentctl data instead.\n",
-    .hidden = true,
-    .run = cmd_k3s_data,
-};
