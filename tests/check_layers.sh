@@ -1,7 +1,7 @@
 #!/bin/bash
 # Checks the rules of CONTRIBUTING.md that a machine can see: which folder may include which, where each
-# library is used, what pure files may not call, what a 32-bit time_t forbids, and how large files and
-# folders may be.
+# library is used, what pure files may not call, what a 32-bit time_t forbids, where agentctl sleeps, and
+# how large files and folders may be.
 #
 #   tests/check_layers.sh [ROOT]       prints each breach as file:line: what; 1 if there is one
 #   tests/check_layers.sh --self-test  breaks each rule once and sees it found
@@ -115,6 +115,9 @@ export PURE_HEADERS_BUT='^agent/(core|desired)/.*<signal\.h>' # names of signals
 TIME_T_CASTS='agent/data/copy/os_copies|agent/k3s/client/os_lease|agent/shim/os_life'
 TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/agentctl/points/times'
 
+# agentctl waits in wait_until. These pause once, to measure: between two samples, and for ARP's answers.
+SLEEPERS='tools/agentctl/(lib/wait/wait|inspect/cmd_top|apps/os_address)'
+
 sources() {
     { find proto agent store workloads tools -name '*.[ch]' 2>/dev/null || true; } | sort
 }
@@ -226,6 +229,12 @@ check_time_t() {
             "this fails for a file dated after 2038: call its os_ form in agent/sys/os_file.h"
 }
 
+check_sleeps() {
+    sources | { grep '^tools/agentctl/' || true; } | { grep -vE "^$SLEEPERS\.c$" || true; } |
+        refuse '(^|[^A-Za-z0-9_.>])((os_clock_|u|nano|clock_nano)?sleep\(|sigtimedwait\(|poll\(NULL)' \
+            "agentctl waits only in wait_until: see tools/agentctl/lib/wait/wait.h"
+}
+
 check_folder_sizes() {
     sources | sed 's|/[^/]*$||' | sort | uniq -c |
         awk -v max="$FILES_MAX" '$1 > max { print $2 ": more than " max " files: split the folder" }'
@@ -253,7 +262,7 @@ check_lengths() {
 check_tree() {
     local breaches
     cd "$1"
-    breaches=$(check_sources && check_time_t && check_lengths && check_folder_sizes)
+    breaches=$(check_sources && check_time_t && check_sleeps && check_lengths && check_folder_sizes)
     if [[ -n $breaches ]]; then
         echo "$breaches"
         return 1
@@ -328,6 +337,8 @@ self_test() {
     breaks workloads/dev/x.mk 'compile := cc -D_TIME_BITS=64'
     breaks workloads/x.c '    seconds = (time_t)days * 86400;'
     breaks tools/agentctl/x.c '    if (lstat(path, &info) != 0)'
+    breaks tools/agentctl/data/x.c '        os_clock_sleep(POLL_MS);'
+    breaks tools/agentctl/x.c '    sleep(1);'
     mapfile -t long < <(seq $((LINES_MAX + 1)))
     breaks agent/sys/os_x.c "${long[@]}"
     holds agent/core/x.c '/* time(NULL) is not called, nor' ' * rand() */' 'x = "open(";' 'node->write(1);' \

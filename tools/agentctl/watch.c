@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define INTERVAL_MS 1000
 #define CLEAR_SCREEN "\033[H\033[J" /* written past the output filter */
@@ -66,30 +66,44 @@ int capture_output(const struct context *context, const struct command *command,
     return status;
 }
 
+struct watched {
+    const struct command *command;
+    int argc;
+    char **argv;
+    struct output before;
+    int status;
+};
+
+static enum wait_state show_change(struct wait *wait, struct err *err)
+{
+    const struct context *context = wait->context;
+    struct watched *w = wait->subject;
+    struct output now = {0};
+
+    (void)err;
+    w->status = run_captured(context, w->command, w->argc, w->argv, &now);
+    if (outputs_differ(&w->before, &now)) {
+        if (isatty(STDOUT_FILENO))
+            (void)os_write_all(STDOUT_FILENO, CLEAR_SCREEN, strlen(CLEAR_SCREEN));
+        else if (w->before.text[0] != NULL && context->form < FORM_JSON)
+            putchar('\n');
+        else if (context->form == FORM_YAML)
+            puts("---");
+        fputs(now.text[0] != NULL ? now.text[0] : "", stdout);
+        fputs(now.text[1] != NULL ? now.text[1] : "", stderr);
+    }
+    free_output(&w->before);
+    w->before = now;
+    /* A usage error ends it, and so does a reader that has gone. */
+    return w->status == 2 || fflush(stdout) != 0 ? WAIT_DONE : WAIT_PENDING;
+}
+
 int watch(const struct context *context, const struct command *command, int argc, char **argv)
 {
-    bool screen = isatty(STDOUT_FILENO);
-    struct output before = {0};
+    struct watched watched = {command, argc, .argv = argv};
+    struct wait wait = {context, &watched, MONO_NEVER, .interval_ms = INTERVAL_MS};
 
-    while (true) {
-        struct output now = {0};
-        int status = run_captured(context, command, argc, argv, &now);
-        if (outputs_differ(&before, &now)) {
-            if (screen)
-                (void)os_write_all(STDOUT_FILENO, CLEAR_SCREEN, strlen(CLEAR_SCREEN));
-            else if (before.text[0] != NULL && context->form < FORM_JSON)
-                putchar('\n');
-            else if (context->form == FORM_YAML)
-                puts("---");
-            fputs(now.text[0] != NULL ? now.text[0] : "", stdout);
-            fputs(now.text[1] != NULL ? now.text[1] : "", stderr);
-        }
-        free_output(&before);
-        before = now;
-        if (status == 2 || fflush(stdout) != 0) { /* a usage error, or the reader has gone */
-            free_output(&before);
-            return status == 2 ? 2 : 1;
-        }
-        os_clock_sleep(INTERVAL_MS);
-    }
+    (void)wait_until(&wait, show_change, NULL);
+    free_output(&watched.before);
+    return watched.status == 2 ? 2 : 1;
 }

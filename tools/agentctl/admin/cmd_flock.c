@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include "agent/desired/versions.h"
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/os_hangup.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define TYPED_MAX 2048
 #define VOTERS_WAIT_MS 4000 /* a new node has heard of every live voter by then */
@@ -173,19 +173,22 @@ static int cmd_token(const struct context *context, int argc, char **argv)
     return post(context, "/v1/tokens/revoke", json_pack("{s:s}", "id", argv[1]), "message");
 }
 
+static enum wait_state check_voters(struct wait *wait, struct err *err)
+{
+    json_t *members = client_get(wait->context, "/v1/members", NULL); /* NULL: not approved yet */
+    bool absent = json_is_false(json_object_get(members, "votersAlive"));
+
+    json_decref(members);
+    return absent ? wait_pending(err, "a voter is absent") : WAIT_DONE;
+}
+
 /* A node that has just joined knows only the one that admitted it. False: a voter stays absent. */
 static bool await_voters(const struct context *context)
 {
-    for (int waited = 0; waited < VOTERS_WAIT_MS; waited += VOTERS_POLL_MS) {
-        json_t *members = client_get(context, "/v1/members", NULL); /* NULL: not approved yet */
-        bool absent = json_is_false(json_object_get(members, "votersAlive"));
+    struct wait wait = {context, NULL, wait_deadline(VOTERS_WAIT_MS),
+                        .interval_ms = VOTERS_POLL_MS};
 
-        json_decref(members);
-        if (!absent)
-            return true;
-        os_clock_sleep(VOTERS_POLL_MS);
-    }
-    return false;
+    return wait_until(&wait, check_voters, NULL) == ERR_NONE;
 }
 
 static int cmd_join(const struct context *context, int argc, char **argv)

@@ -4,6 +4,7 @@
 
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define LOOK_MS 100
 #define ALIVE_MS 10000    /* a member that stays alive this long answers through other nodes */
@@ -93,22 +94,35 @@ static bool is_final(const json_t *status, enum evidence evidence)
            is_confirmed(json_object_get(status, "apps"));
 }
 
+struct inquiry {
+    const char *id;
+    json_t **status;
+    mono_t began;
+    enum evidence evidence;
+};
+
+/* The last look must begin after EVIDENCE_MS, because weigh counts that time. */
+static enum wait_state check_evidence(struct wait *wait, struct err *err)
+{
+    struct inquiry *inquiry = wait->subject;
+    int64_t waited_ms = mono_diff(os_clock_now(), inquiry->began);
+
+    json_decref(*inquiry->status);
+    *inquiry->status = client_get(wait->context, "/v1/status", err);
+    inquiry->evidence = weigh(*inquiry->status, inquiry->id, waited_ms);
+    if (is_final(*inquiry->status, inquiry->evidence) || waited_ms >= EVIDENCE_MS)
+        return WAIT_DONE;
+    return WAIT_PENDING;
+}
+
 /* Waits until it is known whether the member @id runs. *@status is the last one seen, or NULL. */
 static enum evidence await_evidence(const struct context *context, const char *id, json_t **status)
 {
-    mono_t began = os_clock_now();
+    struct inquiry inquiry = {id, status, .began = os_clock_now()};
+    struct wait wait = {context, &inquiry, MONO_NEVER, .interval_ms = LOOK_MS};
 
-    for (;;) {
-        int64_t waited_ms = mono_diff(os_clock_now(), began);
-        enum evidence evidence;
-
-        json_decref(*status);
-        *status = client_get(context, "/v1/status", NULL);
-        evidence = weigh(*status, id, waited_ms);
-        if (is_final(*status, evidence) || waited_ms >= EVIDENCE_MS)
-            return evidence;
-        os_clock_sleep(LOOK_MS);
-    }
+    (void)wait_until(&wait, check_evidence, NULL);
+    return inquiry.evidence;
 }
 
 /* The member that @wanted names in @nodes; NULL: there is none, which the agent will say. */

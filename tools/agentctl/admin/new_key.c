@@ -2,29 +2,32 @@
 
 #include <stdio.h>
 
-#include "agent/sys/os_clock.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define RESTART_WAIT_MS 60000
 #define RESTART_POLL_MS 100
 
+static enum wait_state check_restart(struct wait *wait, struct err *err)
+{
+    json_t *answer = client_get(wait->context, "/v1/upgrade", NULL);
+    enum wait_state state = WAIT_DONE;
+
+    if (answer == NULL || member_is(answer, "state", "trial")) {
+        state = wait_pending(err, "agentd has not restarted");
+    } else if (!member_is(answer, "state", "done")) {
+        err_set(err, ERR_IO, "%s", member_string(answer, "failure"));
+        state = WAIT_FAILED;
+    }
+    json_decref(answer);
+    return state;
+}
+
 static int await_restart(const struct context *context, struct err *err)
 {
-    int rc = ERR_TIMEOUT;
+    struct wait wait = {context, NULL, wait_deadline(RESTART_WAIT_MS), RESTART_POLL_MS,
+                        .pauses_first = true};
 
-    for (int waited = 0; rc == ERR_TIMEOUT && waited < RESTART_WAIT_MS; waited += RESTART_POLL_MS) {
-        json_t *answer;
-
-        os_clock_sleep(RESTART_POLL_MS);
-        answer = client_get(context, "/v1/upgrade", NULL);
-        if (answer == NULL || member_is(answer, "state", "trial"))
-            rc = err_set(err, ERR_TIMEOUT, "agentd has not restarted");
-        else if (member_is(answer, "state", "done"))
-            rc = ERR_NONE;
-        else
-            rc = err_set(err, ERR_IO, "%s", member_string(answer, "failure"));
-        json_decref(answer);
-    }
-    return rc;
+    return wait_until(&wait, check_restart, err);
 }
 
 int new_key_activate(const struct context *context, struct err *err)

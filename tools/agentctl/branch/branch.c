@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/branch/os_sign.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define PAUSE_MIN_MS 50 /* between two requests for a turn */
 #define PAUSE_SPREAD_MS 500
@@ -55,23 +55,25 @@ static int request_turn(const struct context *context, const char *parent, struc
     return rc;
 }
 
+static enum wait_state check_turn(struct wait *wait, struct err *err)
+{
+    int rc = request_turn(wait->context, *(const char **)wait->subject, err);
+    uint16_t random;
+
+    if (rc != ERR_CONFLICT)
+        return rc == ERR_NONE ? WAIT_DONE : WAIT_FAILED;
+    keys_random(&random, sizeof random); /* two Pis that have both given way must not again */
+    wait->interval_ms = PAUSE_MIN_MS + random % PAUSE_SPREAD_MS;
+    return WAIT_PENDING;
+}
+
 int branch_await_turn(const struct context *context, const char *parent, struct err *err)
 {
     const struct context patient = branch_extend_timeout(context);
-    int64_t wait_s = context->timeout_given ? context->timeout_s : BRANCH_TURN_S;
-    mono_t end = mono_add(os_clock_now(), wait_s * 1000);
+    struct wait wait = {&patient, &parent,
+                        .end = wait_deadline(wait_timeout_s(context, BRANCH_TURN_S) * 1000LL)};
 
-    if (keys_start(err) != ERR_NONE)
-        return err->code;
-    for (;;) {
-        int rc = request_turn(&patient, parent, err);
-        uint16_t random;
-
-        if (rc != ERR_CONFLICT || mono_reached(os_clock_now(), end))
-            return rc;
-        keys_random(&random, sizeof random); /* two Pis that have both given way must not again */
-        os_clock_sleep(PAUSE_MIN_MS + random % PAUSE_SPREAD_MS);
-    }
+    return keys_start(err) == ERR_NONE ? wait_until(&wait, check_turn, err) : err->code;
 }
 
 int branch_await_load(const struct context *context, struct err *err)

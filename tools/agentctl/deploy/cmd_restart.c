@@ -2,12 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "agent/sys/os_clock.h"
 #include "proto/base/filler.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_workloads.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define WAIT_S 300 /* the default of --timeout for this command */
 #define POLL_MS 300
@@ -202,31 +201,46 @@ static bool is_idle(const json_t *instances)
     return json_array_size(instances) > 0;
 }
 
+struct restarts {
+    const struct restart *request;
+    long wait_s;
+    bool may_report;
+    int idle_polls;
+    json_t *now; /* the instances at the last check */
+};
+
+static enum wait_state check_restarts(struct wait *wait, struct err *err)
+{
+    struct restarts *restarts = wait->subject;
+    const struct restart *r = restarts->request;
+    bool scheduled;
+
+    json_decref(restarts->now);
+    restarts->now = fetch_instances(r, &scheduled, err);
+    if (restarts->now != NULL)
+        remove_restarted(r, restarts->now);
+    if (restarts->may_report && report_crash(r, restarts->now, restarts->wait_s))
+        restarts->may_report = false;
+    restarts->idle_polls = is_idle(restarts->now) ? restarts->idle_polls + 1 : 0;
+    if (restarts->idle_polls == IDLE_POLLS) {
+        (void)request_each(r, err);
+        restarts->idle_polls = 0;
+    }
+    return json_array_size(r->instances) > 0 ? wait_pending(err, "not all have restarted")
+                                             : WAIT_DONE;
+}
+
 static int wait_for_restarts(const struct restart *r)
 {
-    long wait_s = r->context->timeout_given ? r->context->timeout_s : WAIT_S;
-    time_t end = time(NULL) + wait_s;
-    bool may_report = !r->context->quiet && !r->context->json;
-    bool scheduled;
-    struct err err;
-    int status = 0, idle_polls = 0;
+    long wait_s = wait_timeout_s(r->context, WAIT_S);
+    struct restarts restarts = {r, wait_s, .may_report = !r->context->quiet && !r->context->json};
+    struct wait wait = {r->context, &restarts, wait_deadline(wait_s * 1000LL),
+                        .interval_ms = POLL_MS};
+    int status = 0;
 
-    while (json_array_size(r->instances) > 0 && status == 0) {
-        json_t *now = fetch_instances(r, &scheduled, &err);
-        if (now != NULL)
-            remove_restarted(r, now);
-        if (may_report && report_crash(r, now, wait_s))
-            may_report = false;
-        idle_polls = is_idle(now) ? idle_polls + 1 : 0;
-        if (idle_polls == IDLE_POLLS) {
-            (void)request_each(r, &err);
-            idle_polls = 0;
-        }
-        if (json_array_size(r->instances) > 0 && time(NULL) >= end)
-            status = report_timeout(r, now);
-        json_decref(now);
-        os_clock_sleep(POLL_MS);
-    }
+    if (json_array_size(r->instances) > 0 && wait_until(&wait, check_restarts, NULL) != ERR_NONE)
+        status = report_timeout(r, restarts.now);
+    json_decref(restarts.now);
     return status;
 }
 

@@ -8,6 +8,7 @@
 #include "proto/base/earlier.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define POLL_MS 200
 #define SILENCE_MS 60000 /* how long a node may be out of reach, as while its agent restarts */
@@ -52,33 +53,44 @@ static bool report_wait(const struct context *context, const json_t *run)
     return printed;
 }
 
+struct phase {
+    const char *state;
+    json_t **run;
+    bool is_silent;
+};
+
+static enum wait_state check_run(struct wait *wait, struct err *err)
+{
+    struct phase *phase = wait->subject;
+
+    if (wait->checks > 0) {
+        json_t *next = NULL;
+
+        if (client_request(wait->context, "POST", "/v1/run", *phase->run, &next, NULL, err) !=
+            ERR_NONE)
+            return WAIT_SILENT;
+        json_decref(*phase->run);
+        *phase->run = next;
+    }
+    if (!member_is(*phase->run, "state", phase->state))
+        return WAIT_DONE;
+    phase->is_silent = phase->is_silent || report_wait(wait->context, *phase->run);
+    return wait_pending(err, "the run goes on");
+}
+
 /* Updates *@run for as long as it is in @state, until @end. */
 static int wait_while(const struct context *context, const char *state, mono_t end, json_t **run,
                       struct err *err)
 {
-    mono_t heard = os_clock_now();
-    bool silent = context->quiet || context->json || strcmp(state, "claimed") != 0;
+    struct phase phase = {state, run,
+                          context->quiet || context->json || strcmp(state, "claimed") != 0};
+    struct wait wait = {context, &phase, end, POLL_MS, .silence_ms = SILENCE_MS};
+    int rc = wait_until(&wait, check_run, err);
 
-    while (member_is(*run, "state", state)) {
-        json_t *next = NULL;
-        int rc;
-
-        silent = silent || report_wait(context, *run);
-        if (mono_reached(os_clock_now(), end))
-            return err_set(err, ERR_TIMEOUT,
-                           "the run is still %s, and goes on. See agentctl cron %s", state,
-                           member_string(*run, "name"));
-        os_clock_sleep(POLL_MS);
-        rc = client_request(context, "POST", "/v1/run", *run, &next, NULL, err);
-        if (rc != ERR_NONE && mono_diff(os_clock_now(), heard) > SILENCE_MS)
-            return rc;
-        if (rc != ERR_NONE)
-            continue;
-        heard = os_clock_now();
-        json_decref(*run);
-        *run = next;
-    }
-    return ERR_NONE;
+    if (rc != ERR_NONE && mono_reached(os_clock_now(), end))
+        return err_set(err, ERR_TIMEOUT, "the run is still %s, and goes on. See agentctl cron %s",
+                       state, member_string(*run, "name"));
+    return rc;
 }
 
 static int check_result(const json_t *run, struct err *err)

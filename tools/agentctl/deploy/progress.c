@@ -15,6 +15,7 @@
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/status_poll.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
 #define AWAY_MS 10000    /* the agent may be unreachable so long, as during its restart */
@@ -38,6 +39,7 @@ struct progress {
     json_t *changed;          /* the names of the workloads that the commit has changed, as keys */
     bool is_brief;            /* it leaves out the steps that every good commit passes */
     bool is_first;            /* it is the first push of .app */
+    bool has_timeout;         /* else the time at a gate does not count */
     char advice[LINE_SIZE];   /* of report_port, */
     mono_t advised_at;        /* and since when it holds; 0 ms: it does not */
     mono_t start, printed_at;
@@ -473,32 +475,44 @@ static bool look(struct progress *p, const json_t *status, bool *held)
     return true;
 }
 
+static mono_t limit_wait(const struct progress *p, mono_t end)
+{
+    return mono_min(end, mono_add(p->start, PROGRESS_WAIT_MAX_S * 1000LL));
+}
+
+static enum wait_state check_push(struct wait *wait, struct err *err)
+{
+    struct progress *p = wait->subject;
+    enum wait_state state = WAIT_SILENT;
+    bool held = false;
+    json_t *status;
+
+    if (ferror(stderr)) {
+        err_set(err, ERR_IO, "the reader has gone");
+        return WAIT_FAILED;
+    }
+    status = status_poll(p->context, &p->last_status, err);
+    if (status != NULL && fetch_record(p, status, err))
+        state = look(p, status, &held) ? WAIT_DONE : wait_pending(err, "there is no verdict yet");
+    json_decref(status);
+    if (held && !p->has_timeout)
+        wait->end = limit_wait(p, wait_deadline(VERDICT_WAIT_S * 1000LL));
+    return state;
+}
+
 static void follow(struct progress *p, long seconds)
 {
-    mono_t limit = mono_add(p->start, PROGRESS_WAIT_MAX_S * 1000LL);
-    mono_t end = mono_add(p->start, (seconds > 0 ? seconds : VERDICT_WAIT_S) * 1000LL);
-    mono_t answered = p->start;
+    int64_t wait_s = seconds > 0 ? seconds : VERDICT_WAIT_S;
+    struct wait wait = {p->context, p, limit_wait(p, mono_add(p->start, wait_s * 1000)),
+                        VERDICT_POLL_MS, .silence_ms = AWAY_MS};
     struct err err;
 
-    while (!mono_reached(os_clock_now(), mono_min(end, limit)) && !ferror(stderr)) {
-        json_t *status = status_poll(p->context, &p->last_status, &err);
-        bool held = false, done = false;
-
-        if (status != NULL && fetch_record(p, status, &err)) {
-            answered = os_clock_now();
-            done = look(p, status, &held);
-        } else if (mono_diff(os_clock_now(), answered) >= AWAY_MS) {
-            progress_print_pending(p->commit, err.text);
-            done = true;
-        }
-        json_decref(status);
-        if (done)
-            return;
-        if (held && seconds == 0)
-            end = mono_add(os_clock_now(), VERDICT_WAIT_S * 1000LL);
-        os_clock_sleep(VERDICT_POLL_MS);
-    }
-    progress_print_pending(p->commit, "the health check continues without this push");
+    p->has_timeout = seconds != 0;
+    if (wait_until(&wait, check_push, &err) == ERR_NONE)
+        return;
+    progress_print_pending(p->commit, mono_reached(os_clock_now(), wait.end) || ferror(stderr)
+                                          ? "the health check continues without this push"
+                                          : err.text);
 }
 
 /* @p has only the context, and what is to be followed. */

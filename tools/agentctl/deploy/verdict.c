@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/builds.h"
 #include "tools/agentctl/deploy/progress/earlier_agent.h"
@@ -13,6 +12,7 @@
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/repeats.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define LOG_LINES 15      /* of the version that failed */
 #define LOG_COMPARED 300  /* lines among which repeated ones are looked for */
@@ -92,6 +92,23 @@ static bool is_settling(const json_t *record)
            json_object_get(record, "waitsFor") != NULL;
 }
 
+struct settling {
+    const char *path;
+    json_t *record;
+};
+
+static enum wait_state check_settling(struct wait *wait, struct err *err)
+{
+    struct settling *settling = wait->subject;
+    json_t *next = client_get(wait->context, settling->path, err);
+
+    if (next == NULL)
+        return WAIT_FAILED;
+    json_decref(settling->record);
+    settling->record = next;
+    return is_settling(next) && wait->checks + 1 < RETURN_POLLS ? WAIT_PENDING : WAIT_DONE;
+}
+
 json_t *verdict_fetch(const struct context *context, const json_t *status, const char *commit,
                       struct err *err)
 {
@@ -106,15 +123,12 @@ json_t *verdict_fetch(const struct context *context, const json_t *status, const
         json_decref(record);
         return earlier_agent_make_verdict(status, commit, err);
     }
-    for (int i = 0; i < RETURN_POLLS && is_settling(record); i++) {
-        json_t *next;
+    if (is_settling(record)) {
+        struct settling settling = {path, record};
+        struct wait wait = {context, &settling, MONO_NEVER, VERDICT_POLL_MS, .pauses_first = true};
 
-        os_clock_sleep(VERDICT_POLL_MS);
-        next = client_get(context, path, NULL);
-        if (next == NULL)
-            break;
-        json_decref(record);
-        record = next;
+        (void)wait_until(&wait, check_settling, NULL); /* else the last record stands */
+        return settling.record;
     }
     return record;
 }

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/sys/os_terminal.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define FOLLOW_MS 1000 /* between two polls of the local agent */
 #define FOLLOW_REMOTE_EVERY                                                                        \
@@ -126,25 +126,40 @@ static void keep_numbers_rising(const json_t *document, json_int_t *last)
     }
 }
 
+struct following {
+    struct event_query *query;
+    json_t *cursors;
+    json_int_t last;
+    int status;
+};
+
+static enum wait_state show_new_events(struct wait *wait, struct err *err)
+{
+    struct following *f = wait->subject;
+    json_t *document = NULL;
+
+    (void)err;
+    f->status =
+        fetch_events(wait->context, f->query, wait->checks > 0 ? f->cursors : NULL, &document);
+    if (f->status != 0)
+        return WAIT_DONE;
+    keep_numbers_rising(document, &f->last);
+    print_events(wait->context, document);
+    json_object_update(f->cursors, json_object_get(document, "places"));
+    json_decref(document);
+    f->query->limit = FOLLOW_MAX;
+    f->query->local_only = f->query->node == NULL && (wait->checks + 1) % FOLLOW_REMOTE_EVERY != 0;
+    return WAIT_PENDING;
+}
+
 static int follow(const struct context *context, struct event_query *query)
 {
-    json_t *cursors = create_cursors();
-    json_t *document = NULL;
-    json_int_t last = 0;
-    int status = fetch_events(context, query, NULL, &document);
+    struct following following = {query, .cursors = create_cursors()};
+    struct wait wait = {context, &following, MONO_NEVER, .interval_ms = FOLLOW_MS};
 
-    query->limit = FOLLOW_MAX;
-    for (unsigned poll = 1; status == 0; poll++) {
-        keep_numbers_rising(document, &last);
-        print_events(context, document);
-        json_object_update(cursors, json_object_get(document, "places"));
-        json_decref(document);
-        os_clock_sleep(FOLLOW_MS);
-        query->local_only = query->node == NULL && poll % FOLLOW_REMOTE_EVERY != 0;
-        status = fetch_events(context, query, cursors, &document);
-    }
-    json_decref(cursors);
-    return status;
+    (void)wait_until(&wait, show_new_events, NULL);
+    json_decref(following.cursors);
+    return following.status;
 }
 
 static int cmd_events(const struct context *context, int argc, char **argv)

@@ -12,6 +12,7 @@
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_workloads.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define LINES_DEFAULT 100
 #define LINES_MAX 10000
@@ -31,6 +32,7 @@ struct logs {
     bool raw;
     bool any;        /* line was printed */
     bool incomplete; /* a living node did not answer */
+    bool is_away;    /* the agent did not answer the last request */
     char **last;     /* while the whole log is searched: a ring of the last .lines lines */
     size_t found;    /* lines that were put into it */
     char *cursor;
@@ -298,26 +300,33 @@ static int ask(struct logs *logs, bool *more, struct err *err)
 }
 
 /* An agent that restarts is waited for by whoever follows: the cursor is good for the next one. */
+static enum wait_state show_more(struct wait *wait, struct err *err)
+{
+    struct logs *logs = wait->subject;
+    bool more = true;
+    int rc = ask(logs, &more, err);
+    bool may_return = rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT;
+
+    if (rc != ERR_NONE && !(logs->follow && logs->cursor != NULL && may_return))
+        return WAIT_FAILED;
+    if (rc != ERR_NONE && !logs->is_away)
+        fprintf(stderr, "agentctl: %s; waiting for it\n", err->text);
+    logs->is_away = rc != ERR_NONE;
+    if (logs->is_away)
+        wait->interval_ms = RETRY_MS;
+    else
+        wait->interval_ms = more ? 0 : FOLLOW_MS;
+    return more || logs->follow ? WAIT_PENDING : WAIT_DONE;
+}
+
 static int run(struct logs *logs)
 {
+    struct wait wait = {logs->context, logs, .end = MONO_NEVER};
     struct err err;
-    bool more = true;
-    bool away = false;
 
-    while (more || logs->follow) {
-        int rc = ask(logs, &more, &err);
-        if (rc != ERR_NONE && !(logs->follow && logs->cursor != NULL &&
-                                (rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT))) {
-            app_workloads_suggest(logs->context, logs->app, &err);
-            return fail(&err);
-        }
-        if (rc != ERR_NONE && !away)
-            fprintf(stderr, "agentctl: %s; waiting for it\n", err.text);
-        away = rc != ERR_NONE;
-        if (away)
-            os_clock_sleep(RETRY_MS);
-        else if (!more && logs->follow)
-            os_clock_sleep(FOLLOW_MS);
+    if (wait_until(&wait, show_more, &err) != ERR_NONE) {
+        app_workloads_suggest(logs->context, logs->app, &err);
+        return fail(&err);
     }
     if (logs->previous && !logs->any)
         fprintf(stderr, "agentctl: %s: no previous run has written a log line\n", logs->app);

@@ -6,6 +6,7 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define MOVE_POLL_MS 20
 #define MOVE_AGAIN_MS 3000 /* well above the time that a hand-over is given (proto/lease) */
@@ -103,34 +104,44 @@ static int ask(const struct context *context, const char *vip, const char *node,
     return client_post(context, "/v1/vips/move", body, answer, err);
 }
 
+struct move {
+    const char *address, *node;
+    mono_t again;
+    struct err why; /* the last request was refused */
+};
+
+static enum wait_state check_owner(struct wait *wait, struct err *err)
+{
+    struct move *move = wait->subject;
+    json_t *document = client_get(wait->context, "/v1/vips", err);
+    bool there = owned_by(document, move->address, move->node);
+
+    if (document == NULL)
+        return WAIT_FAILED;
+    json_decref(document);
+    if (there)
+        return WAIT_DONE;
+    if (mono_reached(os_clock_now(), move->again)) {
+        move->why.code = ask(wait->context, move->address, move->node, NULL, &move->why);
+        move->again = wait_deadline(MOVE_AGAIN_MS);
+    }
+    return wait_pending(err, "%s did not take %s within %ld s: %s", move->node, move->address,
+                        wait->context->timeout_s,
+                        move->why.code != ERR_NONE ? move->why.text
+                                                   : "see agentctl vip and agentctl events");
+}
+
 /* Until the flock says so, at most the time that the context gives. A hand-over whose invited node
  * was busy or cut off comes to nothing, so it is asked for again; that it cannot be at this moment,
  * since the node does not answer, say, may pass. */
 static int wait_for_owner(const struct context *context, const char *address, const char *node)
 {
-    mono_t end = mono_add(os_clock_now(), context->timeout_s * 1000LL);
-    mono_t again = mono_add(os_clock_now(), MOVE_AGAIN_MS);
-    struct err why = {.code = ERR_NONE};
+    struct move move = {address, node, .again = wait_deadline(MOVE_AGAIN_MS)};
+    struct wait wait = {context, &move, wait_deadline(context->timeout_s * 1000LL),
+                        .interval_ms = MOVE_POLL_MS};
     struct err err;
 
-    while (mono_before(os_clock_now(), end)) {
-        json_t *document = client_get(context, "/v1/vips", &err);
-        bool there = owned_by(document, address, node);
-
-        if (document == NULL)
-            return fail(&err);
-        json_decref(document);
-        if (there)
-            return 0;
-        if (mono_reached(os_clock_now(), again)) {
-            why.code = ask(context, address, node, NULL, &why);
-            again = mono_add(os_clock_now(), MOVE_AGAIN_MS);
-        }
-        os_clock_sleep(MOVE_POLL_MS);
-    }
-    return fail_with(ERR_TIMEOUT, "%s did not take %s within %ld s: %s", node, address,
-                     context->timeout_s,
-                     why.code != ERR_NONE ? why.text : "see agentctl vip and agentctl events");
+    return wait_until(&wait, check_owner, &err) == ERR_NONE ? 0 : fail(&err);
 }
 
 static int move(const struct context *context, const char *vip, const char *node)

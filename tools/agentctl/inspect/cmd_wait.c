@@ -7,6 +7,7 @@
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define REMOTE_S 60 /* sync waits at least this long for the remotes */
 
@@ -178,60 +179,72 @@ static int report_failure(const struct context *context, const struct condition 
     return 0;
 }
 
+struct awaited {
+    const struct condition *condition;
+    mono_t start;
+    char headline[ERR_TEXT_MAX], followed[COMMIT_TEXT];
+    int failure; /* the exit status, once it has been reported */
+};
+
+static void follow_probation(struct wait *wait, const json_t *status)
+{
+    struct awaited *a = wait->subject;
+    const char *probation = a->condition->healthy ? verdict_on_probation(status) : NULL;
+
+    /* A rollback from before this command does not count, because its fix may be on the way. */
+    if (probation != NULL && a->condition->commit == NULL)
+        snprintf(a->followed, sizeof a->followed, "%s", probation);
+    /* The default timeout is shorter than a health check, so it starts when that ends. */
+    if (probation != NULL && !wait->context->timeout_given)
+        wait->end = mono_min(wait_deadline(wait->context->timeout_s * 1000LL),
+                             mono_add(a->start, VERDICT_WAIT_S * 1000LL));
+}
+
+static enum wait_state check_condition(struct wait *wait, struct err *err)
+{
+    const struct context *context = wait->context;
+    struct awaited *a = wait->subject;
+    const struct condition *c = a->condition;
+    json_t *status = NULL, *record = NULL;
+    int rc = fetch_state(context, a->followed, &status, &record, err);
+    bool met =
+        rc == ERR_NONE && holds(c, status, record) && (!c->drained || is_drained(context, status));
+    bool shows_progress = !context->quiet && isatty(STDERR_FILENO);
+    const char *now;
+
+    if (met && c->settled) {
+        rc = check_settled(context, err);
+        met = rc == ERR_NONE;
+    }
+    now = rc == ERR_NONE ? member_string(status, "headline") : err->text;
+    a->failure = met ? 0 : report_failure(context, c, status, record);
+    follow_probation(wait, status);
+    if (!met && a->failure == 0 && shows_progress && strcmp(a->headline, now) != 0)
+        fprintf(stderr, "waiting: %s\n", now);
+    snprintf(a->headline, sizeof a->headline, "%s", now);
+    if (met && context->json)
+        print_json(context, status);
+    else if (met && !context->quiet)
+        printf("%s\n", a->headline);
+    json_decref(record);
+    json_decref(status);
+    if (a->failure == 0 && rc == ERR_DENIED)
+        a->failure = fail(err);
+    return met || a->failure != 0 ? WAIT_DONE : wait_pending(err, "%s", a->headline);
+}
+
 /* Polls until @c holds, or its commit is rolled back; says on a terminal what is still missing. */
 static int await(const struct context *context, const struct condition *c)
 {
-    bool progress = !context->quiet && isatty(STDERR_FILENO);
-    mono_t start = os_clock_now();
-    mono_t end = mono_add(start, context->timeout_s * 1000LL);
-    char headline[ERR_TEXT_MAX] = "", followed[COMMIT_TEXT];
-    struct err err;
+    struct awaited a = {c, .start = os_clock_now()};
+    struct wait wait = {context, &a, mono_add(a.start, context->timeout_s * 1000LL),
+                        .interval_ms = VERDICT_POLL_MS};
 
-    snprintf(followed, sizeof followed, "%s", c->commit != NULL ? c->commit : "");
-    for (;;) {
-        json_t *status = NULL, *record = NULL;
-        int rc = fetch_state(context, followed, &status, &record, &err);
-        bool met = rc == ERR_NONE && holds(c, status, record) &&
-                   (!c->drained || is_drained(context, status));
-
-        if (met && c->settled) {
-            rc = check_settled(context, &err);
-            met = rc == ERR_NONE;
-        }
-        const char *now = rc == ERR_NONE ? member_string(status, "headline") : err.text;
-        const char *probation = c->healthy ? verdict_on_probation(status) : NULL;
-        int failure = met ? 0 : report_failure(context, c, status, record);
-
-        json_decref(record);
-        if (failure != 0) {
-            json_decref(status);
-            return failure;
-        }
-        /* A rollback from before this command does not count, because its fix may be on the way. */
-        if (probation != NULL && c->commit == NULL)
-            snprintf(followed, sizeof followed, "%s", probation);
-        /* The default timeout is shorter than a health check, so it starts when that ends. */
-        if (probation != NULL && !context->timeout_given)
-            end = mono_min(mono_add(os_clock_now(), context->timeout_s * 1000LL),
-                           mono_add(start, VERDICT_WAIT_S * 1000LL));
-        if (!met && progress && strcmp(headline, now) != 0)
-            fprintf(stderr, "waiting: %s\n", now);
-        snprintf(headline, sizeof headline, "%s", now);
-        if (met && context->json)
-            print_json(context, status);
-        else if (met && !context->quiet)
-            printf("%s\n", headline);
-        json_decref(status);
-        if (met)
-            return 0;
-        if (rc == ERR_DENIED)
-            return fail(&err);
-        if (mono_reached(os_clock_now(), end))
-            break;
-        os_clock_sleep(VERDICT_POLL_MS);
-    }
-    return fail_with(ERR_TIMEOUT, "after %lld s: %s", (long long)mono_diff(end, start) / 1000,
-                     headline);
+    snprintf(a.followed, sizeof a.followed, "%s", c->commit != NULL ? c->commit : "");
+    if (wait_until(&wait, check_condition, NULL) == ERR_NONE)
+        return a.failure;
+    return fail_with(ERR_TIMEOUT, "after %lld s: %s",
+                     (long long)mono_diff(wait.end, a.start) / 1000, a.headline);
 }
 
 static int cmd_wait(const struct context *context, int argc, char **argv)

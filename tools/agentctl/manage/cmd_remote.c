@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/manage/remote.h"
 #include "tools/agentctl/shell/os_login.h"
 
@@ -72,31 +72,38 @@ static int print_remote(const struct context *context, const json_t *remote)
     return status;
 }
 
+struct exchange {
+    bool is_new;
+    json_t *remote; /* NULL after a failure */
+};
+
+static enum wait_state check_exchange(struct wait *wait, struct err *err)
+{
+    const struct context patient = remote_extend_timeout(wait->context);
+    struct exchange *exchange = wait->subject;
+
+    json_decref(exchange->remote);
+    exchange->remote = NULL;
+    if (client_post(&patient, "/v1/sync?remotes=1", NULL, NULL, err) == ERR_NONE)
+        exchange->remote = get_remote(wait->context, err);
+    if (exchange->remote == NULL)
+        return WAIT_FAILED;
+    if (member_is(exchange->remote, "state", "Syncing") ||
+        (exchange->is_new && member_is(exchange->remote, "state", "Held")))
+        return wait_pending(err, "the exchange has not ended yet. See agentctl remote");
+    return WAIT_DONE;
+}
+
 int remote_sync(const struct context *context, bool is_new)
 {
-    const struct context patient = remote_extend_timeout(context);
-    mono_t end = mono_add(os_clock_now(), SETTLE_MS);
-    json_t *remote = NULL;
+    struct exchange exchange = {.is_new = is_new};
+    struct wait wait = {context, &exchange, wait_deadline(SETTLE_MS), .interval_ms = PAUSE_MS};
     struct err err;
-    bool is_open;
-    int status;
+    int rc = wait_until(&wait, check_exchange, &err);
+    int status = exchange.remote != NULL ? print_remote(context, exchange.remote) : 0;
 
-    for (;; os_clock_sleep(PAUSE_MS)) {
-        json_decref(remote);
-        if (client_post(&patient, "/v1/sync?remotes=1", NULL, NULL, &err) != ERR_NONE)
-            return fail(&err);
-        remote = get_remote(context, &err);
-        if (remote == NULL)
-            return fail(&err);
-        is_open =
-            member_is(remote, "state", "Syncing") || (is_new && member_is(remote, "state", "Held"));
-        if (!is_open || mono_reached(os_clock_now(), end))
-            break;
-    }
-    status = print_remote(context, remote);
-    json_decref(remote);
-    return is_open ? fail_with(ERR_TIMEOUT, "the exchange has not ended yet. See agentctl remote")
-                   : status;
+    json_decref(exchange.remote);
+    return rc == ERR_NONE ? status : fail(&err);
 }
 
 int remote_commit(const struct context *context, const json_t *remote, const char *document,

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "agent/desired/versions.h"
-#include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/manage/remote.h"
 
 #define KEY_WAIT_MS 600000 /* for the owner to add the deploy key, unless --timeout is given */
@@ -110,31 +110,33 @@ static int check_host(const struct connecting *c, struct err *err)
     return ERR_NONE;
 }
 
+static enum wait_state check_access(struct wait *wait, struct err *err)
+{
+    struct connecting *c = wait->subject;
+    char state[32];
+
+    snprintf(state, sizeof state, "%s", member_string(c->survey, "state"));
+    if (wait->checks > 0 && take_survey(c, err) != ERR_NONE)
+        return WAIT_FAILED;
+    if (!member_is(c->survey, "state", state))
+        print_access(c);
+    if (may_write(c))
+        return WAIT_DONE;
+    return wait_pending(err, "the deploy key still does not work. Add it with write access, and "
+                             "repeat this command on the same Pi");
+}
+
 static int await_access(struct connecting *c, struct err *err)
 {
     int64_t wait_ms = c->context->timeout_given ? c->context->timeout_s * 1000LL : KEY_WAIT_MS;
-    mono_t end = mono_add(os_clock_now(), wait_ms);
+    struct wait wait = {c->context, c, wait_deadline(wait_ms), .interval_ms = PAUSE_MS};
     json_t *first = json_incref(c->survey);
-    int rc = ERR_NONE;
+    int rc;
 
     if (!may_write(c))
         fprintf(c->out, "Waiting for the key to work. Ctrl-C ends this, and changes nothing.\n");
     (void)fflush(c->out);
-    while (rc == ERR_NONE && !may_write(c)) {
-        char state[32];
-
-        snprintf(state, sizeof state, "%s", member_string(c->survey, "state"));
-        if (mono_reached(os_clock_now(), end)) {
-            rc = err_set(err, ERR_TIMEOUT,
-                         "the deploy key still does not work. Add it with write access, and repeat "
-                         "this command on the same Pi");
-            break;
-        }
-        os_clock_sleep(PAUSE_MS);
-        rc = take_survey(c, err);
-        if (rc == ERR_NONE && !member_is(c->survey, "state", state))
-            print_access(c);
-    }
+    rc = wait_until(&wait, check_access, err);
     if (rc == ERR_NONE && !member_is(c->survey, "fingerprint", member_string(first, "fingerprint")))
         rc = err_set(err, ERR_AUTH, "the host key has changed meanwhile. Repeat this command");
     json_decref(first);

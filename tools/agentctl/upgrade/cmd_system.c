@@ -5,6 +5,7 @@
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/wait/wait.h"
 
 #define PATH "/v1/system"
 #define POLL_MS 500
@@ -97,35 +98,41 @@ static int report(const struct context *context, const json_t *update)
     return 0;
 }
 
+struct following {
+    json_t *shown;
+    int status;
+};
+
+static enum wait_state check_update(struct wait *wait, struct err *err)
+{
+    const struct context *context = wait->context;
+    struct following *following = wait->subject;
+    json_t *update = client_get(context, PATH, err);
+    bool is_open = member_is(update, "outcome", "open");
+
+    if (update == NULL)
+        return WAIT_SILENT;
+    if (!context->json && !context->quiet)
+        print_progress(update, following->shown);
+    if (!is_open)
+        following->status = report(context, update);
+    json_decref(update);
+    return is_open ? wait_pending(err, "the system update goes on") : WAIT_DONE;
+}
+
 /* A newer update replaces this one and does its work, so the number does not matter. */
 static int follow(const struct context *context)
 {
-    mono_t start = os_clock_now(), heard = start;
-    json_t *shown = json_object();
+    struct following following = {.shown = json_object()};
+    mono_t end = context->timeout_given ? wait_deadline(context->timeout_s * 1000LL) : MONO_NEVER;
+    struct wait wait = {context, &following, end, POLL_MS, .silence_ms = SILENCE_MS};
     struct err err;
-    int status = -1;
+    int rc = wait_until(&wait, check_update, &err);
 
-    while (status < 0) {
-        json_t *update = client_get(context, PATH, &err);
-        bool is_late =
-            context->timeout_given && mono_diff(os_clock_now(), start) / 1000 >= context->timeout_s;
-
-        if (update != NULL)
-            heard = os_clock_now();
-        if (update != NULL && !context->json && !context->quiet)
-            print_progress(update, shown);
-        if (update != NULL && !member_is(update, "outcome", "open"))
-            status = report(context, update);
-        else if (is_late)
-            status = fail_with(ERR_TIMEOUT, "the system update goes on: see agentctl system");
-        else if (mono_diff(os_clock_now(), heard) >= SILENCE_MS)
-            status = fail(&err);
-        else
-            os_clock_sleep(POLL_MS);
-        json_decref(update);
-    }
-    json_decref(shown);
-    return status;
+    json_decref(following.shown);
+    if (rc != ERR_NONE && mono_reached(os_clock_now(), end))
+        return fail_with(ERR_TIMEOUT, "the system update goes on: see agentctl system");
+    return rc == ERR_NONE ? following.status : fail(&err);
 }
 
 static int begin_update(const struct context *context)

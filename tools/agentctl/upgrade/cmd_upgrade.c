@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "agent/desired/versions.h"
-#include "agent/sys/os_clock.h"
+#include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/upgrade/upgrade_report.h"
 
 #define WAIT_S 45 /* longer than a trial lasts */
@@ -70,23 +70,29 @@ static int report(const struct context *context, json_t *answer, const json_t *b
     return failed ? 1 : 0;
 }
 
+static enum wait_state check_trial(struct wait *wait, struct err *err)
+{
+    json_t **answer = wait->subject;
+
+    json_decref(*answer);
+    *answer = client_get(wait->context, "/v1/upgrade", NULL); /* for a moment nobody answers */
+    if (*answer != NULL && !member_is(*answer, "state", "trial"))
+        return WAIT_DONE;
+    return wait_pending(err,
+                        "the agent did not report the result of the upgrade; see agentctl events");
+}
+
 static int follow(const struct context *context, const json_t *before)
 {
-    for (int i = 0; i < WAIT_S * 1000 / POLL_MS; i++) {
-        json_t *answer;
+    json_t *answer = NULL;
+    struct wait wait = {context, &answer, wait_deadline(WAIT_S * 1000LL), POLL_MS,
+                        .pauses_first = true};
+    struct err err;
+    int status = wait_until(&wait, check_trial, &err) == ERR_NONE ? report(context, answer, before)
+                                                                  : fail(&err);
 
-        os_clock_sleep(POLL_MS);
-        answer = client_get(context, "/v1/upgrade", NULL); /* for a moment nobody answers */
-        if (answer != NULL && !member_is(answer, "state", "trial")) {
-            int status = report(context, answer, before);
-
-            json_decref(answer);
-            return status;
-        }
-        json_decref(answer);
-    }
-    return fail_with(ERR_TIMEOUT,
-                     "the agent did not report the result of the upgrade; see agentctl events");
+    json_decref(answer);
+    return status;
 }
 
 /* A check that cannot be made does not stop the upgrade, which may be the cure. */
