@@ -74,6 +74,7 @@ class Faults(offsite_lab.OffsiteTest):
             eventually(lambda: any(self.repository.glob("locks/" + "?" * 64)), "no lock")
             self.refused("locked", "offsite", "backup")
             self.says("locked")
+            self.refused(f"kill -INT {other.pid}", "offsite", "backup", "--unlock")
             other.kill()  # its lock stays
         self.must("offsite", "backup")
         self.says("All good")

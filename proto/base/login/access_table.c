@@ -111,7 +111,7 @@ static const struct access_row rows[] = {
     {"offsite", .verb = "", .is_like_root = true},
     {"offsite", .verb = "list", .is_like_root = true,
      .usage = "", .summary = "list the off-site snapshots"},
-    {"offsite", .verb = "backup", .is_like_root = true, .options = "--new"},
+    {"offsite", .verb = "backup", .is_like_root = true, .options = "--new --unlock"},
     {"offsite", .verb = "restore", .is_like_root = true, .options = "--snapshot --node"},
     {"offsite", .verb = "repair", .is_like_root = true},
     {"offsite", .verb = "forget", .is_like_root = true},

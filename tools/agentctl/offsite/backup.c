@@ -387,6 +387,8 @@ int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
         rc = os_offsite_write_proven(offsite->state_dir, "", err);
     if (rc == ERR_NONE)
         rc = open_repository(offsite, err);
+    if (rc == ERR_NONE && option_given(offsite->context, "--unlock"))
+        rc = locks_remove_all(offsite, err);
     if (rc != ERR_NONE)
         return rc;
     set_reserve(offsite, true);

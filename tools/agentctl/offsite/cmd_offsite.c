@@ -180,6 +180,8 @@ static const struct command_option offsite_options[] = {
     {"--ssh-key", "FILE",
      .help = "log in to SFTP with this private key, instead of the sealed one"},
     {"--new", .help = "create the repository again, as on a new disk", .verb = "backup"},
+    {"--unlock", .help = "first remove the repository's locks; no other restic may be using it",
+     .verb = "backup"},
     {"--scheduled", .help = "as on schedule: at idle priority, from the existing dumps and copies",
      .verb = "backup"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "recover"},

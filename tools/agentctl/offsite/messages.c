@@ -11,6 +11,9 @@
 static const char *const full[] = {"no space left", "quota exceeded", "storage cap exceeded",
                                    "minimum free drive threshold", NULL};
 
+/* The second is the advice of later releases about a lock that they cannot read. */
+static const char *const locked[] = {"repository is already locked", "unlock --remove-all", NULL};
+
 /* These mean damage whatever the command was. */
 static const char *const damaged[] = {"ciphertext verification failed",
                                       "invalid data returned",
@@ -52,7 +55,7 @@ int messages_classify(const char *messages, bool is_one_read)
 
     if (has_any(messages, len, full))
         return ERR_NOSPACE;
-    if (has(messages, len, "repository is already locked"))
+    if (has_any(messages, len, locked))
         return ERR_BUSY;
     if (is_one_read && has_any(messages, len, unreadable))
         return ERR_CORRUPT;

@@ -129,6 +129,8 @@ struct restic_call {
 /* Runs restic. Files that vanish during a backup are no error. Errors: ERR_NOTFOUND (there is no
  * repository), ERR_AUTH (the password), ERR_DENIED, ERR_TIMEOUT, and those of messages_classify. */
 int restic_run(const struct offsite *offsite, const struct restic_call *call, struct err *err);
+/* The same, but a lock that is in the way stays, and the error is ERR_BUSY. */
+int restic_run_once(const struct offsite *offsite, const struct restic_call *call, struct err *err);
 
 /* Returns @args and then the strings of the array @more, or the keys of that object. The caller
  * frees the array, whose strings are borrowed. NULL: out of memory. */
@@ -233,5 +235,14 @@ struct gathering {
  * either case. */
 int gather_all(const struct offsite *offsite, struct gathering *gathering, struct err *err);
 void gather_clean(const struct offsite *offsite, struct gathering *gathering);
+
+/* ---- locks.c ---- */
+
+/* Removes the repository's locks whose process is known to have ended. */
+int locks_remove_stale(const struct offsite *offsite, struct err *err);
+/* Removes all, on the owner's word. Errors: ERR_BUSY (a restic on this Pi holds one). */
+int locks_remove_all(const struct offsite *offsite, struct err *err);
+/* Sets @err to ERR_BUSY, with who has a lock and the next command. */
+int locks_explain(const struct offsite *offsite, struct err *err);
 
 #endif

@@ -151,7 +151,7 @@ static int explain_status(const struct offsite *offsite, const struct restic_cal
     return err_set(err, code, "restic: %s", line);
 }
 
-static int run_once(const struct offsite *offsite, const struct restic_call *call, struct err *err)
+int restic_run_once(const struct offsite *offsite, const struct restic_call *call, struct err *err)
 {
     int errors = memfd_create("restic", MFD_CLOEXEC);
     char *messages = calloc(1, MESSAGES_MAX);
@@ -179,17 +179,17 @@ static int run_once(const struct offsite *offsite, const struct restic_call *cal
     return rc;
 }
 
-/* A power cut leaves a lock behind. "restic unlock" removes only locks whose owner is gone. */
+/* A power cut leaves a lock behind. */
 int restic_run(const struct offsite *offsite, const struct restic_call *call, struct err *err)
 {
-    static const char *const unlock[] = {"unlock", NULL};
-    int rc = run_once(offsite, call, err);
+    int rc = restic_run_once(offsite, call, err);
 
-    if (rc == ERR_BUSY)
-        rc = run_once(offsite, &(struct restic_call){.args = unlock}, err) == ERR_NONE
-                 ? run_once(offsite, call, err)
-                 : err->code;
-    return rc;
+    if (rc != ERR_BUSY || text_list_has(call->args, "--no-lock"))
+        return rc;
+    if (locks_remove_stale(offsite, err) != ERR_NONE)
+        return err->code;
+    rc = restic_run_once(offsite, call, err);
+    return rc == ERR_BUSY ? locks_explain(offsite, err) : rc;
 }
 
 /* ---- arguments and output ---- */
