@@ -253,7 +253,8 @@ static bool only_reads_database(const struct one_offs *all, const json_t *reques
     is_script = strcmp(shell, "/bin/sh") == 0 && strcmp(option, "-c") == 0 &&
                 strcmp(line, ONE_OFF_SCRIPT) == 0 && text_list_has(scripts, script);
     return is_script && text_list_has(verbs, verb) && server != NULL &&
-           points_include_server(node_desired(all->self->node), app, server);
+           points_include_server(node_desired(all->self->node),
+                                 app + (app[0] == POINTS_SHARED_MARK), server);
 }
 
 static int check_order(const struct one_offs *all, const json_t *request, bool is_from_peer,

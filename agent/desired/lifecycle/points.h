@@ -4,8 +4,16 @@
 
 #include "agent/desired/desired.h"
 
-/* Whether @server has dumps, and a database for @app. A link is known by the name of its password:
- * SERVER-for-APP, or that of the app's own server, ENTRY-APP. */
+#define POINTS_SHARED_MARK                                                                         \
+    '@' /* before an app's name: it tells a server's script to use that one */
+
+/* The name of the database that @server makes at its first start, if @app has no link and uses that
+ * one; else NULL. The server offers it by the variable SHARED_DATABASE. */
+const char *points_find_shared(const struct desired *desired, const char *app,
+                               const struct desired_workload *server);
+
+/* Whether @server has dumps, and a database for @app: that one, or a link. A link is known by the
+ * name of its password: SERVER-for-APP, or that of the app's own server, ENTRY-APP. */
 bool points_include_server(const struct desired *desired, const char *app,
                            const struct desired_workload *server);
 

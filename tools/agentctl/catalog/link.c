@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/lifecycle/points.h"
 #include "agent/git/os_git_changes.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/manifest/manifest.h"
@@ -37,6 +38,14 @@ int app_link_describe(const struct tree_node *entry, const char *app, struct app
     return manifest_check_name(app, err);
 }
 
+void app_link_find_shared(struct app_link *link, const struct desired *desired)
+{
+    const struct desired_workload *server = desired_workload(desired, link->server);
+    const char *database = server != NULL ? points_find_shared(desired, link->app, server) : NULL;
+
+    snprintf(link->shared, sizeof link->shared, "%s", database != NULL ? database : "");
+}
+
 const char *app_link_find_owner(const struct tree_node *entry, const char *name)
 {
     size_t len = strlen(entry->key);
@@ -55,6 +64,8 @@ void app_link_expand(const struct app_link *link, const char *text, struct text 
     snprintf(user, sizeof user, "app_%.40s", link->app);
     for (char *at = user; (at = strchr(at, '-')) != NULL;)
         *at = '_';
+    if (link->shared[0] != '\0')
+        memcpy(user, link->shared, sizeof user);
     catalog_substitute(text, words, out);
 }
 

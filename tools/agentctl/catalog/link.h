@@ -15,6 +15,7 @@ struct app_link {
     const char *entry, *app;
     const char *scheme;             /* that the owner has chosen for the URL, or NULL */
     bool has_own_server;            /* which no other app uses; there is no .file then */
+    char shared[NODE_NAME_MAX + 1]; /* the server's database that it uses without a link, or "" */
     char server[NODE_NAME_MAX + 1]; /* the name of its app and of its workload */
     char secret[NODE_NAME_MAX + 1];
     char password[NODE_NAME_MAX + 32]; /* the reference to it */
@@ -32,6 +33,9 @@ struct link_repository {
  * ERR_INVALID (the entry has no links, or the app's name is not valid). */
 int app_link_describe(const struct tree_node *entry, const char *app, struct app_link *link,
                       struct err *err);
+
+/* Notes in @link if by @desired the app uses its server's shared database instead. */
+void app_link_find_shared(struct app_link *link, const struct desired *desired);
 
 /* The app whose own server of @entry would be called @name; or NULL. It points into @name. */
 const char *app_link_find_owner(const struct tree_node *entry, const char *name);

@@ -147,6 +147,7 @@ static int find_link(struct call *call, const char *app, struct err *err)
                        "%s has nothing in %s. db list shows what there is, and --in ENTRY "
                        "chooses another server",
                        app, entry->key);
+    app_link_find_shared(&call->link, call->repository.desired);
     app_link_expand(&call->link, tree_text(tree_get(call->link.spec, "refuses"), call->verb),
                     &refusal);
     if (refusal.size > 0)

@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/desired/lifecycle/points.h"
 #include "proto/wire/one_off.h"
 #include "proto/wire/points.h"
 #include "tools/agentctl/db/db.h"
@@ -34,8 +35,9 @@ static void explain_failure(const struct context *context, const struct app_link
 int db_try_script(const struct context *context, const struct app_link *link,
                   const struct db_script *script, int *status, struct err *err)
 {
+    char app[NODE_NAME_MAX + 2] = {link->shared[0] != '\0' ? POINTS_SHARED_MARK : '\0'};
     const char *argv[FIXED_WORDS + ARGUMENTS_MAX + 1] = {
-        "/bin/sh", "-c", ONE_OFF_SCRIPT, tree_text(link->spec, "script"), script->verb, link->app};
+        "/bin/sh", "-c", ONE_OFF_SCRIPT, tree_text(link->spec, "script"), script->verb, app};
     struct one_off run = {.workload = link->server,
                           .argv = argv,
                           .input = script->input,
@@ -46,6 +48,7 @@ int db_try_script(const struct context *context, const struct app_link *link,
     struct text file = {0};
     int rc;
 
+    text_join(app, sizeof app, "", "%s", link->app);
     for (size_t i = 0; script->arguments != NULL && script->arguments[i] != NULL; i++) {
         if (i == ARGUMENTS_MAX)
             return err_set(err, ERR_USAGE, "db passes at most %d arguments on", ARGUMENTS_MAX);

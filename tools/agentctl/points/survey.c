@@ -58,6 +58,7 @@ static int add_database(struct survey *survey, const struct tree_node *entry, st
     server = desired_workload(survey->desired, part.link.server);
     if (server == NULL || !points_include_server(survey->desired, survey->app, server))
         return ERR_NONE;
+    app_link_find_shared(&part.link, survey->desired);
     for (size_t i = survey->list.count; i-- > 0;)
         if (strcmp(survey->list.items[i].workload, server->name) == 0)
             part.item = survey->list.items[i];

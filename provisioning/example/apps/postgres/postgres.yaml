@@ -36,6 +36,7 @@ spec:
   env:
     - {name: POSTGRES_USER, value: covey}
     - {name: POSTGRES_DB, value: covey}
+    - {name: SHARED_DATABASE, value: covey} # an app that uses it gets restore points; its user has the same name
     # - {name: POSTGRES_PASSWORD, value: "${secret:postgres/password}"}
     # - {name: BACKUP_PASSWORD, value: "${secret:postgres-backup/password}"}
   ports:

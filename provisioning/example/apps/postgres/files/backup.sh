@@ -72,7 +72,7 @@ SELECT (SELECT string_agg(CASE WHEN byte < 128 AND chr(byte) ~ '[A-Za-z0-9_]' TH
 FROM pg_database, convert_to(datname, 'SQL_ASCII') AS bytes
 WHERE (datallowconn OR datname ~ '^app_[a-z0-9_]+$') -- an app that has closed its own is reported
     AND datconnlimit <> -2 AND datname NOT IN ('template0', 'covey_rewind')
-    AND datname !~ '^app_[a-z0-9_]+[.](import|interim)$' -- those of db.sh
+    AND datname !~ '^(covey|app_[a-z0-9_]+)[.](import|interim)$' -- those of db.sh
 ORDER BY datname
 SQL
 }

@@ -12,6 +12,7 @@
 #   db.sh undo APP [--yes]         exchanges the database with the one that the last import has replaced.
 #                                  After a replace, that needs --yes
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
+# With @APP, a verb works on the database $SHARED_DATABASE, which the app uses as the server's first user.
 # An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
 # Only with --yes does it replace an existing NAME.previous.
 # An import that is typed again, as after a lost connection, leaves NAME.previous alone. What it replaces becomes
@@ -34,6 +35,8 @@ export PGPORT PGHOST=127.0.0.1 PGCONNECT_TIMEOUT=30
 verb=${1:-} app=${2:-} consent=${3:-}
 name=app_$(printf %s "$app" | tr - _)
 work=$HOME/import/$app
+is_shared=false
+case $app in @*) app=${app#@} name=$SHARED_DATABASE work=$HOME/import/.shared is_shared=true ;; esac
 
 # shellcheck source=provisioning/example/apps/postgres/files/session.sh
 . "$CONFIG_DIR/session.sh"
@@ -42,8 +45,12 @@ as_superuser() { # COMMAND...
     PGUSER=covey_backup PGPASSWORD=$BACKUP_PASSWORD PGOPTIONS=$neutral_options "$@"
 }
 
+print_password() {
+    if $is_shared; then printf %s "$POSTGRES_PASSWORD"; else tr -d '\r\n' <"$CONFIG_DIR/links/$app"; fi
+}
+
 as_app() { # COMMAND...
-    PGUSER=$name PGPASSWORD=$(tr -d '\r\n' <"$CONFIG_DIR/links/$app") "$@"
+    PGUSER=$name PGPASSWORD=$(print_password) "$@"
 }
 
 sql() { # [DATABASE], with statements on standard input
@@ -57,12 +64,13 @@ has_database() { # name|previous
 }
 
 require_database() {
+    ! $is_shared || return 0
     databases=$(list)
     echo "$databases" | cut -f1 | grep -qxF -- "$app" || fail "$app has no database in PostgreSQL. See: db list"
 }
 
 require_link() {
-    [ -e "$CONFIG_DIR/links/$app" ] || fail "$app is not linked to PostgreSQL. Run: add postgres --for $app"
+    $is_shared || [ -e "$CONFIG_DIR/links/$app" ] || fail "$app is not linked to PostgreSQL. Run: add postgres --for $app"
 }
 
 lock() {
@@ -110,8 +118,10 @@ load() {
     trap 'exit 1' HUP INT TERM
     mkdir -p "$work"
     receive
+    # It holds the settings of a role while their database is not in use. Only the first link would make it.
+    printf '%s\n' "SELECT 'CREATE ROLE covey_apps' WHERE to_regrole('covey_apps') IS NULL \gexec" | sql
     echo 'DROP DATABASE IF EXISTS :"import" WITH (FORCE)' | sql
-    APP_PASSWORD=$(tr -d '\r\n' <"$CONFIG_DIR/links/$app") TMPDIR=$work \
+    APP_PASSWORD=$(print_password) TMPDIR=$work \
         as_superuser bash "$CONFIG_DIR/load.sh" "$bin" import "$work/dump" "$name.import" "$name"
 }
 
@@ -220,6 +230,7 @@ To get the database from before that import all the same, add --yes"
 }
 
 delete() {
+    ! $is_shared || fail "$app uses the database $name, which belongs to the server and cannot be deleted"
     [ ! -e "$CONFIG_DIR/links/$app" ] || fail "$app still uses its database. First run: db unlink $app"
     trap '' HUP INT TERM
     sql >/dev/null <<'SQL'
