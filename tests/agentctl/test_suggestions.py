@@ -102,7 +102,9 @@ class Suggestions(unittest.TestCase):
             return "not for the user covey"
         if is_whole and prefix == "agentctl" and line["login"] == "root":
             return "needs sudo"
-        if is_whole and words[0][0] != "-" and line["allowed"] != (line["login"] == "covey"):
+        # The login covey would take the file of a node's backup for an app.
+        is_allowed = line["allowed"] and (words[0], line["login"]) != ("restore", "root")
+        if is_whole and words[0][0] != "-" and is_allowed != (line["login"] == "covey"):
             return "suggested for another login than the one that may run it"
         return None
 

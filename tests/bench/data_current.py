@@ -54,6 +54,17 @@ rsync -a --inplace --no-whole-file "$2/shop.db" "$3/"
 rsync -a --inplace --no-whole-file --delete --exclude='/shop.db*' "$1/" "$3/"
 rm "$2/shop.db"; sync -f "$3"
 """
+# Asks without a pause until its input ends, and prints the longest wait for an answer.
+ASKER = """import http.client, select, sys, time
+longest = 0
+while not select.select([sys.stdin], [], [], 0)[0]:
+    began = time.monotonic()
+    connection = http.client.HTTPConnection(sys.argv[1], int(sys.argv[2]))
+    connection.request(sys.argv[3], "/asked")
+    connection.getresponse().read()
+    longest = max(longest, time.monotonic() - began)
+print(longest)
+"""
 
 
 class Cards(Flock):
@@ -192,6 +203,30 @@ def measure_rounds(notes: Notes, report: Report, size: int, count: int) -> None:
     report.add("  written to the app's card, its own writes included", day[0], "MB")
 
 
+def time_longest_request(notes: Notes, method: str, action: Callable[[], object]) -> float:
+    """In milliseconds, straight at the app's port."""
+    pid = notes.home.own_instances("shop")[0]["pid"]
+    variables = dict(line.partition("=")[::2]
+                     for line in Path(f"/proc/{pid}/environ").read_text().split("\0"))
+    command = notes.flock.lab.command(notes.home.name, sys.executable, "-c", ASKER, "127.0.0.1",
+                                      variables["PORT"], method)
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as asker:
+        action()
+        return float(asker.communicate()[0]) * 1000
+
+
+def measure_delay(notes: Notes, report: Report) -> None:
+    """The peer is the same client for as long, while nothing is copied by a command."""
+    for method, label in (("GET", "that only reads"), ("POST", "that writes without a pause")):
+        began = time.monotonic()
+        longest = time_longest_request(notes, method, lambda: [
+            notes.run("data", "backup", "shop") for _ in range(1 if SMOKE else 10)])
+        seconds = time.monotonic() - began
+        alone = time_longest_request(notes, method, lambda seconds=seconds: time.sleep(seconds))
+        report.add(f"  longest request during copies, of an app {label}", longest, "ms", peer=alone,
+                   goal=250)
+
+
 def measure_move(notes: Notes, report: Report) -> None:
     client = notes.flock.lab.command("client", sys.executable, "-c", CLIENT, notes.address,
                                      str(notes.ca))
@@ -235,6 +270,7 @@ def measure_current(flock: Cards, report: Report, size: int) -> None:
     notes = Notes(flock)
     notes.fill(size)
     measure_rounds(notes, report, size, 1 if SMOKE else 4)
+    measure_delay(notes, report)
     measure_move(notes, report)
     if not SMOKE:
         measure_dead_card(notes, report)

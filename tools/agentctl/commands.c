@@ -37,8 +37,8 @@ static const struct {
         &status_command, &apps_command, &logs_command, &page_command, &restart_command,
         &one_off_command,
         &config_command, &settings_command, &stop_command, &start_command, &files_command,
-        &releases_command, &rollback_command, &data_command, &add_command,
-        &db_command, &points_command, &domain_command, &password_command, &destroy_command}},
+        &releases_command, &rollback_command, &restore_command, &data_command, &add_command,
+        &db_command, &domain_command, &password_command, &destroy_command}},
     {"Inspect the cluster", {
         &describe_command, &events_command, &top_command, &cron_command, &alerts_command,
         &members_command, &net_command, &vip_command, &routes_command, &names_command,
@@ -48,11 +48,11 @@ static const struct {
         &builds_command, &history_command, &get_command, &explain_command, &secret_command,
         &bootstrap_command, &import_command, &rebuild_command, &pool_command, &remote_command}},
     {"Operate workloads and data", {
-        &exec_command, &suspend_command, &resume_command, &file_command, &offsite_command}},
+        &exec_command, &suspend_command, &resume_command, &points_command, &file_command, &offsite_command}},
     {"Manage nodes", {
         &init_command, &token_command, &join_command, &node_command, &drain_command,
         &undrain_command, &upgrade_command, &system_command, &protect_command, &software_command,
-        &backup_command, &restore_command}},
+        &backup_command}},
     {"Control access", {
         &ssh_key_command, &trust_command, &keys_command, &renew_command}},
     {"k3s", {

@@ -13,6 +13,7 @@
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/restore/restore.h"
 
 #define SSH_ARGS_MAX 32
 #define FOLDER_MAX 64
@@ -74,8 +75,8 @@ static int prompt_locally(const struct context *context, struct err *err)
 {
     const char *command = context->line->name;
     bool backup = strcmp(command, "backup") == 0;
-    bool prompts =
-        (backup || strcmp(command, "restore") == 0) && !option_given(context, "--passphrase-file");
+    bool prompts = (backup || (strcmp(command, "restore") == 0 && !restore_is_for_app(context))) &&
+                   !option_given(context, "--passphrase-file");
     char *passphrase = NULL;
     size_t len = 0;
     int ends[2];

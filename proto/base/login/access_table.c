@@ -57,14 +57,15 @@ static const struct access_row rows[] = {
     {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
      .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
 
-    {"points", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .options = "--all",
-     .usage = "APP", .summary = "list an app's restore points"},
-    {"points", .verb = "create", .right = RIGHT_DATA, .scope = SCOPE_APP,
-     .usage = "APP", .summary = "back up its files and databases now"},
     /* It can fill another app, and works on a server that other apps share. */
+    {"restore", .right = RIGHT_DATA, .implied = "--app",
+     .options = "--app --at --list --undo --only --file --into --keep-code --dry-run --cancel "
+                "--all --node --force --empty",
+     .usage = "APP [ID|--at TIME]", .summary = "bring its data back, also after a dead Pi"},
+    {"points", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .options = "--all"},
+    {"points", .verb = "create", .right = RIGHT_DATA, .scope = SCOPE_APP},
     {"points", .verb = "restore", .right = RIGHT_DATA,
-     .options = "--at --only --file --into --keep-code --dry-run --force",
-     .usage = "APP ID|--at TIME", .summary = "take them back to a point or a time"},
+     .options = "--at --only --file --into --keep-code --dry-run --force"},
     {"points", .verb = "cancel", .right = RIGHT_DATA, .options = "--force"},
     {"points", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes"},
 
@@ -72,10 +73,9 @@ static const struct access_row rows[] = {
     {"data", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
      .usage = "[APP]", .summary = "list the data and its backups"},
     {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD,
-     .usage = "APP", .summary = "copy only its files now"},
+     .usage = "APP", .summary = "copy its files now"},
     /* Its COPY may be that of another app. */
-    {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force --all",
-     .usage = "APP [COPY]", .summary = "restore only its files"},
+    {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force --all"},
     {"data", .verb = "verify", .right = RIGHT_DATA},
     {"data", .verb = "move", .right = RIGHT_DATA, .options = "--all"},
     {"data", .verb = "upgrade", .right = RIGHT_DATA, .options = "--node"},
@@ -96,8 +96,7 @@ static const struct access_row rows[] = {
      .usage = "APP", .summary = "replace it by a dump"},
     {"db", .verb = "export", .right = RIGHT_DATA, .options = "--in",
      .usage = "APP", .summary = "print a dump of it"},
-    {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in --yes --force",
-     .usage = "APP [COPY]", .summary = "restore it from a backup"},
+    {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in --yes --force"},
     {"db", .verb = "undo", .right = RIGHT_DATA, .options = "--in --yes --force"},
     {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
     {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
@@ -159,7 +158,10 @@ static const struct {
                      {"offsite", " --from"},
                      {"offsite", " --password-file"},
                      {"offsite", " --ssh-key"},
-                     {"restore", ""}};
+                     {"restore", " --from"},
+                     {"restore", "restore /"},
+                     {"restore", "restore BACKUP"},
+                     {"restore", "restore FILE"}};
 
 const struct access_row *access_row_at(size_t index)
 {

@@ -52,4 +52,7 @@ int backup_write_end(struct backup_writer *writer, bool good, struct err *err);
 int backup_read(FILE *in, const char *passphrase, size_t len, struct archive_reader *reader,
                 struct err *err);
 
+/* agentctl restore FILE. Returns the exit status. */
+int restore_node(const struct context *context, int argc, char **argv);
+
 #endif

@@ -30,6 +30,9 @@ void db_name_dump(const struct app_link *link, const struct listing_entry *copy,
 int db_list(const struct context *context, const struct catalog *catalog,
             const struct link_repository *repository);
 
+/* Sets *@exists to whether the server has a database of the app, linked or not. Likewise. */
+int db_check_exists(const struct context *context, const struct app_link *link, bool *exists);
+
 /* restore.c: imports the app's part of the server's backup @copy, or with NULL of its newest one.
  * Returns the exit status. */
 int db_restore(const struct context *context, const struct app_link *link, const char *copy);

@@ -50,6 +50,19 @@ static int ask_server(const struct context *context, const struct app_link *link
     return status;
 }
 
+int db_check_exists(const struct context *context, const struct app_link *link, bool *exists)
+{
+    struct text answer = {0};
+    int status = link->has_own_server ? 0 : ask_server(context, link, &answer);
+    char *lines = answer.data;
+
+    *exists = link->has_own_server;
+    for (char *line; (line = strsep(&lines, "\n")) != NULL;)
+        *exists = *exists || strcmp(strsep(&line, "\t"), link->app) == 0;
+    text_free(&answer);
+    return status;
+}
+
 /* Whether @w is a server of @entry that has the script. If so, @link leads to it. */
 static bool is_server(const struct tree_node *entry, const struct desired_workload *w,
                       struct app_link *link)

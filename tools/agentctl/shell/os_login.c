@@ -74,8 +74,9 @@ static int refuse_unknown(const char *name)
 {
     const char *names[ROWS_MAX + 1] = {NULL}, *closest;
 
-    if (strcmp(name, "backup") == 0 || strcmp(name, "restore") == 0)
-        return fail_with(ERR_USAGE, "for the backups of an app, write: points list APP");
+    if (strcmp(name, "backup") == 0)
+        return fail_with(ERR_USAGE, "to back an app up now, write: data backup APP. To list its "
+                                    "backups: restore APP --list");
     if (command_named(name) != NULL)
         return fail_with(ERR_DENIED,
                          "the user covey cannot run %s. Log in to a Pi as yourself, and run "

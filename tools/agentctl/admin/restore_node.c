@@ -1,5 +1,5 @@
-/* agentctl restore: turns a new SD card into the node that was backed up. On a member of the same
- * cluster, it restores only the cluster key. */
+/* agentctl restore FILE: turns a new SD card into the node that was backed up. On a member of the
+ * same cluster, it restores only the cluster key. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -343,7 +343,7 @@ int restore_node_into(const char *folder, FILE *in, struct err *err)
     return rc;
 }
 
-static int cmd_restore(const struct context *context, int argc, char **argv)
+int restore_node(const struct context *context, int argc, char **argv)
 {
     const char *passphrase_file = option_value(context, "--passphrase-file");
     struct restore_job r;
@@ -359,24 +359,3 @@ static int cmd_restore(const struct context *context, int argc, char **argv)
     keys_wipe(&r, sizeof r);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
-
-static const struct command_option restore_options[] = {
-    {"--passphrase-file", "FILE", .help = "read the passphrase from this file"},
-    {"--state-dir", "DIR", .help = "restore into this directory (the agent's, or /var/lib/covey)"},
-    {0},
-};
-
-const struct command restore_command = {
-    .name = "restore",
-    .arguments = "FILE [--passphrase-file FILE] [--state-dir DIR]",
-    .summary = "restore a node, or only the cluster key, from a backup",
-    .help = "With an empty state directory and agentd stopped, this machine becomes the node\n"
-            "in the backup. On a member of the same cluster, only the cluster key is\n"
-            "restored, so that this Pi can admit and revoke nodes.\n",
-    .examples = "  sudo systemctl stop agentd\n"
-                "  sudo agentctl restore /media/stick/pi1.backup\n"
-                "  sudo systemctl start agentd\n",
-    .options = restore_options,
-    .place = PLACE_PI,
-    .run = cmd_restore,
-};

@@ -1,0 +1,71 @@
+"""restore APP from the PC: after a mistake, for a renamed app, for the shop, and after a dead Pi."""
+
+import re
+import time
+
+import flock
+from flock import eventually
+from points_lab import FIRST, PointsTest, write
+
+
+class Restore(PointsTest):
+    def restore(self, *words: str, **options: object) -> str:
+        done = self.shell("restore", *words, input="", **options)
+        return done.stdout + done.stderr
+
+    def test_1_a_mistake_is_undone_and_so_is_the_restore(self):
+        self.shell("add", "postgres", "redis", "--for", "shop", "--node", "pi1")
+        self.push("shop", FIRST)
+        self.inside("shop", write("a"))
+        point = self.create()
+        self.inside("shop", write("b"))
+        self.refused("nothing has changed", "restore", "shop")
+        self.assertIn(point, self.restore("shop", "--list"))
+        self.refused("one id or one of", "restore", "shop", point, "--undo")
+        self.refused("cannot use --node", "restore", "shop", point, "--node", "pi1")
+        self.refused("cannot use", "restore", "/etc/passwd", "--state-dir", "/tmp/x")
+        self.assertEqual(self.state(), ["b"] * 3)
+        self.restore("shop", point)
+        self.assertEqual(self.state(), ["a"] * 3)
+        self.restore("shop", "--undo")
+        self.assertEqual(self.state(), ["b"] * 3)
+
+    def test_2_a_renamed_app_gets_its_files_and_databases(self):
+        self.shell("destroy", "shop", "--yes")
+        self.shell("add", "postgres", "--for", "store")
+        self.push("store", FIRST)
+        self.restore("store", "shop")
+        self.assertEqual(self.state("store"), ["b"] * 3)
+
+    def test_3_the_shop_of_the_catalogue_goes_back_to_a_time(self):
+        def sql(statement):
+            return self.db("open", "smartbiz", "--", "-qAt", input=statement).stdout.strip()
+
+        self.shell("add", "smartbiz")
+        eventually(lambda: [p for p in self.listed("smartbiz") if p["reason"] == "first"],
+                   self.pi1.headline)
+        sql("CREATE TABLE kept AS SELECT 'apples' AS item")
+        mark = int(time.time()) + 1
+        eventually(lambda: time.time() > mark + 1, "the clock stands still")
+        sql("DELETE FROM kept")
+        self.restore("smartbiz", "--at", time.strftime("%F %T +0000", time.gmtime(mark)))
+        self.assertEqual(sql("TABLE kept"), "apples")
+        self.refused("cannot be deleted", "db", "delete", "smartbiz", "--yes")
+
+    def test_4_after_a_dead_pi_the_same_command_starts_the_app(self):
+        self.push("notes", {"serve": FIRST["serve"], "Procfile": "web: python3 serve\n"})
+        self.inside("notes", 'echo kept >"$HOME/note"')
+        home = next(pi for pi in self.flock.pis if "notes.0" in dict(pi.processes()))
+        other = self.flock.other(home)
+        eventually(lambda: re.search(r"notes\.0 .*up to date", self.shell("data").stdout),
+                   lambda: self.shell("data").stdout, 120)
+        self.flock.await_votes()
+        self.flock.power_off(home)
+        eventually(lambda: "restore" in other.headline(), other.headline)
+        self.restore("notes", pi=other.name)
+        self.assertEqual((other.state / "instances/notes.0/note").read_text(), "kept\n")
+        self.assertIn("notes.0", dict(other.processes()))
+
+
+if __name__ == "__main__":
+    flock.main()
