@@ -13,6 +13,7 @@
  * Only for root, and so for a job:
  *
  *   hold      {id, owner}: keeps the app stopped, also after a power cut, while the node owner does
+ *             With {restored}, the app only uses a database of that one, and ends with its hold
  *   release   {id}
  *   label     {copy, label}: stores that text with the copy at that path
  *   step      {workload, version, done}: whether the data has been through that release step

@@ -1,10 +1,22 @@
 """An undo takes back the last restore or import, whichever command has made it. PostgreSQL and the
 app's files are on pi1. The tests run in the order of their names."""
 
+import re
+
 import flock
 from points_lab import FIRST, PointsTest, write
 
 NOTES = "CREATE TABLE notes AS SELECT '%s'::text AS note;"
+CLIENT = """apiVersion: covey.dev/v1
+kind: Workload
+metadata: {name: %s}
+spec:
+  replicas: 2
+  command: [sleep, infinity]
+  env: [{name: PGPASSWORD, value: "${secret:%s/password}"}, {name: PGDATABASE, value: %s}]
+"""
+LOGINS = {"admin": ("postgres", "app_shop"), "neighbour": ("postgres", "app_shop_two"),
+          "report": ("postgres-for-shop", "any")}
 
 
 class Undo(PointsTest):
@@ -50,6 +62,22 @@ class Undo(PointsTest):
         self.assertEqual(self.state(), ["a"] * 3)
         copies.unlink()
         copies.with_name("away").rename(copies)
+
+    def test_3_whoever_uses_the_database_is_stopped_and_named(self) -> None:
+        self.pull()
+        self.flock.write({f"apps/{name}/{name}.yaml": CLIENT % (name, *login)
+                          for name, login in LOGINS.items()})
+        self.flock.git("push", "covey@pi1:flock.git", "HEAD:main")
+        self.flock.settle()
+        before = {name: self.pids(name) for name in LOGINS}
+        said = self.points("restore", "shop", self.a, "--only", "db")
+        self.assertEqual(sorted(re.findall(r"Stopping (\w+) too", said)), ["admin", "report"])
+        self.flock.settle()
+        self.assertEqual([name for name in LOGINS if self.pids(name) != before[name]],
+                         ["admin", "report"])
+        self.assertTrue(all(self.pids(*LOGINS)))
+        self.assertEqual([*self.pi1.state.glob("data/points/*.hold"),
+                          *self.pi2.state.glob("data/points/*.hold")], [])
 
 
 if __name__ == "__main__":

@@ -176,7 +176,8 @@ static bool resume_restores(struct point_runner *runner)
         waits = waits || is_own;
         if (!is_own)
             point_hold_ask_owner(runner, hold);
-        else if (!repeat_job(runner, order_resumption(hold), RESUME_RETRY_MAX_MS))
+        else if (point_hold_is_for_other(runner, hold) ||
+                 !repeat_job(runner, order_resumption(hold), RESUME_RETRY_MAX_MS))
             point_hold_extend(runner, hold);
     }
     return waits;

@@ -1,5 +1,6 @@
 /* Keeps an app stopped on this node while its parts may be from different times. A hold is the file
- * APP.hold with the ids of the restore and of its node, so it outlasts a power cut. */
+ * APP.hold with the ids of the restore and of its node, so it outlasts a power cut. A third word
+ * names the app that is restored, which is another one if APP only uses its database. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +11,7 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
-#define HOLD_TEXT (2 * NODE_ID_TEXT + 2)
+#define HOLD_TEXT (2 * NODE_ID_TEXT + NODE_NAME_MAX + 3)
 
 struct hold_task {
     struct point_runner *runner;
@@ -25,6 +26,13 @@ struct point_hold *point_holds_find(const struct point_runner *runner, const cha
     while (hold != NULL && strcmp(hold->app, app) != 0)
         hold = hold->next;
     return hold;
+}
+
+bool point_hold_is_for_other(const struct point_runner *runner, const struct point_hold *hold)
+{
+    const struct point_hold *first = point_holds_find(runner, hold->restored);
+
+    return first != NULL && first != hold && strcmp(first->id, hold->id) == 0;
 }
 
 static struct point_hold *find_original(const struct hold_task *task)
@@ -46,7 +54,7 @@ static void write_hold(void *value, struct store *store)
                        task->runner->self->config->state_dir, task->hold.app) != ERR_NONE)
         return;
     node_id_format(task->hold.owner, owner);
-    snprintf(text, sizeof text, "%s %s\n", task->hold.id, owner);
+    snprintf(text, sizeof text, "%s %s %s\n", task->hold.id, owner, task->hold.restored);
     if (task->is_over && unlink(path) == 0)
         (void)os_file_sync_parent(AT_FDCWD, path, NULL); /* else its owner ends it again */
     else if (!task->is_over && os_folder_make_parents(path, 0700, true, NULL) == ERR_NONE)
@@ -76,8 +84,9 @@ static int store_hold(struct point_runner *runner, const struct point_hold *hold
 
 /* ---- the node ---- */
 
-static void tell_node(const struct point_runner *runner, const char *app, bool on)
+static void tell_node(const struct point_runner *runner, const struct point_hold *hold, bool on)
 {
+    const char *app = hold->app;
     struct node_event event = {.type = NODE_POINT, .point = {.kind = NODE_POINT_HOLD, .on = on}};
     char subject[sizeof POINTS_TROUBLE + NODE_NAME_MAX];
     struct problem problem = {0};
@@ -88,7 +97,7 @@ static void tell_node(const struct point_runner *runner, const char *app, bool o
     if (on) {
         problem_describe(&problem, "%s is stopped for a restore", app);
         advice_set(&problem.next, "To see how far it is, run: {}");
-        advice_add_command(&problem.next, "agentctl points list %s", app);
+        advice_add_command(&problem.next, "agentctl points list %s", hold->restored);
     }
     queue_problem(runner->queue, subject, &problem);
 }
@@ -108,13 +117,14 @@ static int add_hold(struct point_runner *runner, const struct point_hold *wanted
     *hold = *wanted;
     hold->next = runner->holds;
     runner->holds = hold;
-    tell_node(runner, hold->app, true);
+    tell_node(runner, hold, true);
     return ERR_NONE;
 }
 
 int point_hold_begin(struct point_runner *runner, const json_t *request, struct err *err)
 {
     const struct point_hold *present = point_holds_find(runner, listing_text(request, "app"));
+    const char *restored = listing_text(request, "restored");
     struct point_hold hold = {0};
     node_id id;
 
@@ -122,11 +132,12 @@ int point_hold_begin(struct point_runner *runner, const json_t *request, struct 
         node_id_parse(listing_text(request, "owner"), &hold.owner) != ERR_NONE)
         return err_set(err, ERR_INVALID, "expected the ids of a restore and of its node");
     snprintf(hold.app, sizeof hold.app, "%s", listing_text(request, "app"));
+    snprintf(hold.restored, sizeof hold.restored, "%s", name_valid(restored) ? restored : hold.app);
     node_id_format(id, hold.id);
     if (present != NULL && strcmp(present->id, hold.id) != 0)
         return err_set(err, ERR_CONFLICT,
                        "another restore of %s has not ended. See: agentctl points list %s",
-                       hold.app, hold.app);
+                       present->restored, present->restored);
     if (present != NULL)
         return ERR_NONE;
     if (add_hold(runner, &hold, err) != ERR_NONE)
@@ -134,17 +145,25 @@ int point_hold_begin(struct point_runner *runner, const json_t *request, struct 
     return store_hold(runner, &hold, false, err);
 }
 
+/* The holds of the apps that use its databases end with it. */
 void point_hold_end(struct point_runner *runner, struct point_hold *hold)
 {
-    struct point_hold **at = &runner->holds;
+    const struct point_hold ended = *hold;
     struct err ignored; /* the next agentd finds that the restore is over */
 
-    while (*at != hold)
-        at = &(*at)->next;
-    *at = hold->next;
-    (void)store_hold(runner, hold, true, &ignored);
-    tell_node(runner, hold->app, false);
-    free(hold);
+    for (struct point_hold **at = &runner->holds; (hold = *at) != NULL;) {
+        bool belongs_to_it =
+            strcmp(hold->app, ended.app) == 0 || strcmp(hold->restored, ended.app) == 0;
+
+        if (!belongs_to_it || strcmp(hold->id, ended.id) != 0) {
+            at = &hold->next;
+            continue;
+        }
+        *at = hold->next;
+        (void)store_hold(runner, hold, true, &ignored);
+        tell_node(runner, hold, false);
+        free(hold);
+    }
 }
 
 /* ---- a release that this node has missed ---- */
@@ -192,8 +211,8 @@ static void ignore_answer(void *context, int code, uint8_t *data, size_t size, c
 
 void point_hold_extend(struct point_runner *runner, const struct point_hold *hold)
 {
-    const struct agent_job *job = point_jobs_find(runner, hold->app);
-    char line[NODE_NAME_MAX + 128], owner[NODE_ID_TEXT];
+    const struct agent_job *job = point_jobs_find(runner, hold->restored);
+    char line[2 * NODE_NAME_MAX + 128], owner[NODE_ID_TEXT];
     node_id peer;
 
     /* To a job that resumes the restore, a missing hold means that the owner has cancelled it. */
@@ -201,8 +220,9 @@ void point_hold_extend(struct point_runner *runner, const struct point_hold *hol
         return;
     node_id_format(hold->owner, owner);
     snprintf(line, sizeof line,
-             "points {\"verb\":\"hold\",\"app\":\"%s\",\"id\":\"%s\",\"owner\":\"%s\"}", hold->app,
-             hold->id, owner);
+             "points {\"verb\":\"hold\",\"app\":\"%s\",\"id\":\"%s\",\"owner\":\"%s\","
+             "\"restored\":\"%s\"}",
+             hold->app, hold->id, owner, hold->restored);
     for (size_t at = 0; node_next_unheld_peer(runner->self->node, hold->app, &at, &peer);)
         wire_query(runner->wire, peer, line, ignore_answer, NULL);
 }
@@ -220,6 +240,8 @@ static void load_hold(struct point_runner *runner, const char *path)
     (void)os_file_read_into(AT_FDCWD, path, O_NOFOLLOW, text, sizeof text);
     if (copy_read_word(&at, hold.id, sizeof hold.id) && copy_read_word(&at, owner, sizeof owner))
         (void)node_id_parse(owner, &hold.owner);
+    if (!copy_read_word(&at, hold.restored, sizeof hold.restored) || !name_valid(hold.restored))
+        memcpy(hold.restored, hold.app, sizeof hold.restored);
     if (name_valid(hold.app))
         (void)add_hold(runner, &hold, NULL);
 }

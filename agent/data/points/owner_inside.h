@@ -11,8 +11,9 @@
 struct point_hold {
     struct point_hold *next;
     char app[NODE_NAME_MAX + 1];
-    char id[NODE_ID_TEXT]; /* of the restore */
-    node_id owner;         /* runs that restore */
+    char restored[NODE_NAME_MAX + 1]; /* .app, or the one whose database it uses */
+    char id[NODE_ID_TEXT];            /* of the restore */
+    node_id owner;                    /* runs that restore */
     bool is_stored;
     bool is_inherited; /* from the previous agentd */
 };
@@ -23,6 +24,8 @@ struct agent_job *point_jobs_find(const struct point_runner *runner, const char 
 /* owner_holds.c */
 struct point_hold *point_holds_find(const struct point_runner *runner, const char *app);
 int point_hold_begin(struct point_runner *runner, const json_t *request, struct err *err);
+/* Whether @hold only accompanies that of the restored app, and so has no job of its own. */
+bool point_hold_is_for_other(const struct point_runner *runner, const struct point_hold *hold);
 void point_hold_end(struct point_runner *runner, struct point_hold *hold);
 void point_hold_ask_owner(struct point_runner *runner, const struct point_hold *hold);
 /* Gives this node's own @hold to the present peers that lack it. */

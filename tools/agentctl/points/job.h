@@ -76,11 +76,12 @@ int plan_restore(struct job *job, json_t *journal, struct err *err);
 
 /* ---- hold.c ---- */
 
-/* Returns when the app has stopped. The caller releases *@states: those of the nodes, by name. */
-int hold_begin(const struct job *job, json_t **states, struct err *err);
+/* Returns when the app has stopped, and the others that use the databases of @journal. Adds to
+ * that: nodes, their states by name; and others, for each of those apps one such database. */
+int hold_begin(const struct job *job, json_t *journal, struct err *err);
 /* Asks the nodes of @before whether the app has been stopped ever since. */
 int hold_confirm(const struct job *job, json_t *before, bool *is_cancelled, struct err *err);
-void hold_end(const struct job *job);
+void hold_end(const struct job *job, const json_t *journal);
 
 /* ---- restore.c ---- */
 

@@ -1,6 +1,6 @@
 /* Performs the steps of a restore. agent/data/restore/machine.h decides their order.
  *
- * The journal has the plan (job.h), and: id; nodes, their states when the app was stopped; label,
+ * The journal has the plan (job.h), and: id; nodes and others (hold_begin); label,
  * of the point with what is replaced; and struct restore_journal as begun, installs, forward and
  * each folder's isDone. Covey 0.6 has the same format. */
 #include <errno.h>
@@ -105,17 +105,6 @@ static int fetch(struct run *run, struct err *err)
     return ERR_NONE;
 }
 
-static int hold(const struct run *run, struct err *err)
-{
-    json_t *states = NULL;
-    int rc;
-
-    job_say("Stopping %s", run->job->app);
-    rc = hold_begin(run->job, &states, err);
-    json_object_set_new(run->journal, "nodes", states);
-    return rc;
-}
-
 static int share(const struct run *run, struct err *err)
 {
     if (check_no_push(run->job, err) != ERR_NONE)
@@ -203,7 +192,7 @@ static int release(const struct run *run, struct err *err)
         return err_errno(err, ERR_IO, errno, "remove the restore's journal");
     if (os_file_sync_parent(AT_FDCWD, JOB_JOURNAL, err) != ERR_NONE)
         return ERR_IO;
-    hold_end(run->job);
+    hold_end(run->job, run->journal);
     return ERR_NONE;
 }
 
@@ -217,7 +206,7 @@ static enum restore_outcome perform(struct run *run)
     case RESTORE_FETCH:
         return outcome_of(fetch(run, err));
     case RESTORE_HOLD:
-        return outcome_of(hold(run, err));
+        return outcome_of(hold_begin(run->job, run->journal, err));
     case RESTORE_KEEP:
         return outcome_of(keep_present(run->job, run->journal, err));
     case RESTORE_SHARE:
