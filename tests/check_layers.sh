@@ -67,7 +67,7 @@ tools/agentctl/offsite
 tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s
 tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
 tools/agentctl/points
-tools/agentctl/db/cmd_db.
+tools/agentctl/data/cmd_data. tools/agentctl/db/cmd_db.
 tools/agentctl tools/schema workloads'
 
 # "FILES: ALL THAT THEY MAY INCLUDE", for what must use less than the order above allows.

@@ -152,8 +152,8 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
                                copy->folder, copy->time, copy->bytes, copy->damaged});
     char label[POINTS_LABEL_MAX];
 
-    if (inventory->points[0] != '\0' &&
-        os_copies_read_label(inventory->state_dir, copy, label, sizeof label))
+    if (os_copies_read_label(inventory->state_dir, copy, label, sizeof label) &&
+        (inventory->points[0] != '\0' || strcmp(label, POINTS_REPLACED) == 0))
         json_object_set_new(entry, "label", json_string(label));
     if (verdict.time != 0)
         json_object_set_new(entry, "verification",

@@ -10,7 +10,8 @@
 #define INVENTORY_MEASURE_MS 2000
 
 /* Returns the "entries" of listing.h, or NULL and @err.
- * Unless @points is "", the list has the restore points of that app, and each copy's label. */
+ * Unless @points is "", the list has the restore points of that app, and each copy's label.
+ * The label POINTS_REPLACED is in every list. */
 json_t *os_inventory_list(const char *state_dir, const char *points, struct err *err);
 
 /* Adds "file" (listing.h) to each of the @entries of @name that has the file @path. */

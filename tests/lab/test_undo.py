@@ -2,9 +2,10 @@
 app's files are on pi1. The tests run in the order of their names."""
 
 import re
+from pathlib import Path
 
 import flock
-from points_lab import FIRST, PointsTest, write
+from points_lab import FIRST, PointsTest, advice, write
 
 NOTES = "CREATE TABLE notes AS SELECT '%s'::text AS note;"
 CLIENT = """apiVersion: covey.dev/v1
@@ -33,6 +34,14 @@ class Undo(PointsTest):
 
     def kept(self) -> list[dict]:
         return [point for point in self.listed() if point["reason"] == "restore"]
+
+    def copies(self) -> list[Path]:
+        """Of the app's files, the oldest first."""
+        found = [path for pi in self.flock.pis for path in pi.state.glob("data/copies/shop.0/*/2*")]
+        return sorted(found, key=lambda path: path.name)
+
+    def note_in(self, copy: Path) -> str:
+        return "".join(note.read_text() for note in copy.rglob("note")).strip()
 
     def test_1_db_undo_follows_imports_and_restores(self) -> None:
         self.refused("no import or restore", "db", "undo", "shop")
@@ -78,6 +87,31 @@ class Undo(PointsTest):
         self.assertTrue(all(self.pids(*LOGINS)))
         self.assertEqual([*self.pi1.state.glob("data/points/*.hold"),
                           *self.pi2.state.glob("data/points/*.hold")], [])
+
+    def test_4_an_app_that_does_not_start_gets_the_copy_before(self) -> None:
+        self.push("shop", {"Procfile": "web: ! grep -q bad $HOME/note && python3 serve\n"})
+        good = self.create()
+        self.inside("shop", write("bad"))
+        bad = self.create()
+        self.inside("shop", write("b"))
+        done = self.shell("points", "restore", "shop", bad, check=False)
+        self.assertIn("shop does not start from it", done.stderr)
+        self.assertEqual(advice(done.stderr)[-1], good)
+        self.shell(*advice(done.stderr))
+        self.assertEqual(self.state(), ["b"] * 3)
+
+        copy = next(copy for copy in self.copies() if self.note_in(copy) == "bad")
+        done = self.shell("data", "restore", "shop", copy.name, check=False)
+        self.assertIn("does not start from that copy", done.stderr)
+        self.shell(*re.search(r"data restore \S+ \w+", done.stderr)[0].split())
+        self.assertEqual(self.state(), ["b"] * 3)
+
+    def test_5_data_restore_may_be_typed_again(self) -> None:
+        self.inside("shop", write("c"))
+        for _ in range(2):
+            self.shell("data", "restore", "shop")
+            self.assertEqual(self.state(), ["a", "c", "c"])
+        self.assertEqual(self.note_in(self.copies()[-2]), "c")
 
 
 if __name__ == "__main__":

@@ -6,8 +6,10 @@
 #include "agent/k3s/k3s.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/os_hangup.h"
+#include "tools/agentctl/points/undo.h"
 
 struct call {
     const struct context *context;
@@ -24,39 +26,15 @@ static int run_move(const struct call *call, struct err *err)
     return data_move(call->context, call->item, call->argument, err);
 }
 
-json_t *data_make_restore_request(const struct listing_item *item,
-                                  const struct listing_entry *source, const char *node)
-{
-    json_t *request =
-        data_make_request(item, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
-
-    json_object_set_new(request, "sourceNode", json_string(source->node));
-    json_object_set_new(request, "source", json_string(source->path));
-    /* The folder keeps its identity, and with it its copies. Another instance's gets a new one. */
-    if (strcmp(source->name, item->name) == 0)
-        json_object_set_new(request, "folder", json_string(source->folder));
-    return request;
-}
-
-int data_install(const struct context *context, const struct listing_item *item,
-                 const struct listing_entry *source, const char *node, struct err *err)
-{
-    json_t *operation;
-    int rc = data_perform(context,
-                          source != NULL ? data_make_restore_request(item, source, node)
-                                         : data_make_request(item, "new", node),
-                          &operation, err);
-
-    json_decref(operation);
-    return rc;
-}
-
+/* @before is the copy to take instead, or NULL. */
 static int restore_from(const struct call *call, const struct listing_entry *source,
-                        struct err *err)
+                        const char *before, struct err *err)
 {
     const char *node =
         choose_node(call->item, option_value(call->context, "--node"), source->node, err);
     char outcome[ERR_TEXT_MAX], text[24];
+    struct undo_point point;
+    int rc;
 
     if (node == NULL)
         return err->code;
@@ -71,10 +49,16 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
     else
         snprintf(outcome, sizeof outcome, "was restored from %s (%s old)", source->id,
                  age_of(source->time, text, sizeof text));
-    if (data_install_and_wait(call->context, call->item,
-                              data_make_restore_request(call->item, source, node), outcome,
-                              err) != ERR_NONE)
+    if (undo_point_keep_folder(call->context, call->item, "data restore", &point, err) != ERR_NONE)
         return err->code;
+    rc = data_install_and_wait(call->context, call->item,
+                               data_make_restore_request(call->item, source, node), outcome, err);
+    undo_point_settle(call->context, &point, rc == ERR_NONE);
+    if ((rc == ERR_DEGRADED || rc == ERR_TIMEOUT) && before != NULL)
+        text_join(err->text, sizeof err->text, ". ",
+                  "For the copy before this one: agentctl data restore %s %s", call->name, before);
+    if (rc != ERR_NONE)
+        return rc;
     data_report_newer_writes(call->context, call->item, source);
     return source->kind == LISTING_DUMP ? data_check_restored(call->context, call->name, err)
                                         : ERR_NONE;
@@ -86,6 +70,7 @@ static int restore_chosen(const struct call *call, struct err *err)
                                        .use = SOURCE_TO_RESTORE};
     struct restore_choice choice;
     int rc = source_choose(&query, &choice, err);
+    bool is_own;
 
     if (rc == ERR_NONE && choice.source.kind == RESTORE_FROM_CURRENT)
         return data_restore_current(call->context, call->item, err);
@@ -97,7 +82,10 @@ static int restore_chosen(const struct call *call, struct err *err)
         data_warn_predates(call->item, choice.source.origin);
     }
     source_warn(&choice);
-    return restore_from(call, choice.source.origin, err);
+    /* The copies of another name are not known by their ids alone. */
+    is_own = choice.before.origin != NULL &&
+             text_equals(((const struct listing_entry *)choice.before.origin)->name, call->name);
+    return restore_from(call, choice.source.origin, is_own ? choice.before.id : NULL, err);
 }
 
 static int run_restore(const struct call *call, struct err *err)
@@ -115,7 +103,7 @@ static int run_restore(const struct call *call, struct err *err)
     rc = data_import(call->context, call->item, data_unpack_archive, (void *)call->context, from,
                      &imported, err);
     if (rc == ERR_NONE)
-        rc = restore_from(call, &imported, err);
+        rc = restore_from(call, &imported, NULL, err);
     json_decref(imported.json);
     return rc;
 }
@@ -135,14 +123,6 @@ static int run_new(const struct call *call, struct err *err)
 }
 
 /* ---- the other verbs ---- */
-
-int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
-                 struct err *err)
-{
-    const char *node = item->dump_node != NULL ? item->dump_node : item->node;
-
-    return data_perform(context, data_make_request(item, "backup", node), operation, err);
-}
 
 /* An app without files may have all its data in a linked database. */
 static void point_to_database(const struct call *call, struct err *err)
@@ -504,7 +484,10 @@ static const struct command_option data_options[] = {
     {"--accept-loss", .help = "confirm that the other copy's newer data may be lost",
      .verb = "promote"},
     {"--node", "NODE", .help = "use the copy on this node", .verb = "promote"},
-    {"--force", .help = "go on although a silent node is still running", .verb = "restore"},
+    {"--force",
+     .help = "go on although a silent node is still running, or the\nother Pi cannot store what is "
+             "replaced",
+     .verb = "restore"},
     {"--force", .help = "go on although a silent node is still running", .verb = "new"},
     {"--force", .help = "go on although a silent node is still running", .verb = "promote"},
     {0},

@@ -3,6 +3,7 @@
 #ifndef COVEY_AGENTCTL_DATA_DATA_H
 #define COVEY_AGENTCTL_DATA_DATA_H
 
+#include "proto/base/mono.h"
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/data/source.h"
 #include "tools/agentctl/lib/agentctl.h"
@@ -29,12 +30,14 @@ size_t data_warn_only_on(const struct context *context, const char *node);
 /* Prints the workloads that no other node takes over while theirs is upgraded. */
 void data_warn_downtime(const struct context *context);
 
-/* ---- cmd_data.c ---- */
+/* ---- settle.c ---- */
 
 /* Fetches the whole list. A restore usually follows a join or a push at once, so this waits until
  * the item @name, or with NULL every item, is settled. */
 int data_fetch_settled(const struct context *context, const char *name, struct listing *list,
                        struct err *err);
+
+/* ---- install.c ---- */
 
 /* Makes a copy or a dump of @item now. *@operation is as in data_perform. */
 int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
@@ -48,8 +51,6 @@ int data_install(const struct context *context, const struct listing_item *item,
 /* The request by which @item gets a folder on @node from @source. */
 json_t *data_make_restore_request(const struct listing_item *item,
                                   const struct listing_entry *source, const char *node);
-
-/* ---- install.c ---- */
 
 int data_require_kept(const struct listing_item *item, struct err *err);
 json_t *data_make_request(const struct listing_item *item, const char *type, const char *node);
@@ -126,12 +127,23 @@ int data_perform(const struct context *context, json_t *request, json_t **operat
 int data_refresh(const struct context *context, json_t **operation, struct err *err);
 int data_cancel(const struct context *context, const json_t *operation, struct err *err);
 
+struct crash_count { /* of one instance; begins as {0} */
+    bool is_known;
+    long long restarts; /* at the first sight */
+    mono_t since;
+};
+
+/* Whether @instance of the status, which may be NULL, has failed so often since the first call that
+ * its program counts as not starting. */
+bool data_keeps_crashing(struct crash_count *count, const json_t *instance);
+
 /* Waits until the instance @name is ready on @node. */
 int data_wait_ready(const struct context *context, const char *name, const char *node,
                     struct err *err);
 
 /* The same for the instance of @operation, which has ended. Errors: also ERR_CONFLICT, when the
- * operation was undone because the program does not start. */
+ * operation was undone because the program does not start; ERR_DEGRADED, when it keeps crashing on
+ * a restored folder. */
 int data_wait_started(const struct context *context, const json_t *operation, struct err *err);
 
 /* ---- points.c ---- */

@@ -7,15 +7,18 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/lib/wait/wait.h"
 
 #define CLEAR_LINE "\r\033[K" /* written past the output filter */
 #define POLL_MS 200
-#define LINE_MS 5000     /* between progress lines, if stderr is no terminal */
-#define SILENCE_MS 30000 /* after which agentctl stops waiting for the operation's node */
-#define READY_S 300      /* the default of --timeout for the start afterwards */
+#define LINE_MS 5000      /* between progress lines, if stderr is no terminal */
+#define SILENCE_MS 30000  /* after which agentctl stops waiting for the operation's node */
+#define RESTARTS_MAX 2    /* a program that fails once more does not start from its data */
+#define OLD_STATE_MS 5000 /* for so long, the status may be from before the restore */
+#define READY_S 300       /* the default of --timeout for the start afterwards */
 
 struct progress {
     char step[32]; /* the last one that was printed */
@@ -183,6 +186,19 @@ static bool report_crash(const json_t *instance, long wait_s)
     return true;
 }
 
+bool data_keeps_crashing(struct crash_count *count, const json_t *instance)
+{
+    long long restarts = member_integer(instance, "restarts");
+
+    if (instance == NULL)
+        return false;
+    if (!count->is_known || restarts < count->restarts)
+        *count = (struct crash_count){true, restarts, os_clock_now()};
+    if (member_is(instance, "state", "failed")) /* it is not started again */
+        return mono_diff(os_clock_now(), count->since) >= OLD_STATE_MS;
+    return member_is(instance, "state", "backoff") && restarts - count->restarts >= RESTARTS_MAX;
+}
+
 /* Replaces *@operation, which may be NULL, by its present state. */
 static bool is_undone(const struct context *context, json_t **operation)
 {
@@ -194,12 +210,16 @@ struct start {
     const char *name, *node;
     json_t **operation;
     bool is_silent;
+    struct crash_count crashes;
 };
 
 static enum wait_state check_start(struct wait *wait, struct err *err)
 {
     struct start *start = wait->subject;
+    /* A move waits until its agent takes it back. */
+    bool is_restore = text_starts_with(member_string(*start->operation, "type"), "restore");
     json_t *apps = client_get(wait->context, "/v1/apps", err);
+    bool has_failed = false;
 
     if (apps != NULL) {
         const json_t *instance = find_instance(apps, start->name, start->node);
@@ -209,8 +229,15 @@ static enum wait_state check_start(struct wait *wait, struct err *err)
             check_serving(wait->context, start->name, err);
         if (!start->is_silent)
             start->is_silent = report_crash(instance, wait_timeout_s(wait->context, READY_S));
+        has_failed = is_restore && data_keeps_crashing(&start->crashes, instance);
+        if (has_failed)
+            err_set(err, ERR_DEGRADED,
+                    "it does not start from that copy: %.120s. See agentctl logs -p %s",
+                    member_string(instance, "reason"), start->name);
     }
     json_decref(apps);
+    if (has_failed)
+        return WAIT_FAILED;
     if (err->code == ERR_NONE)
         return WAIT_DONE;
     return is_undone(wait->context, start->operation) ? WAIT_FAILED : WAIT_PENDING;

@@ -27,6 +27,41 @@ json_t *data_make_request(const struct listing_item *item, const char *type, con
                      "epoch", item->claim.exists ? json_integer(item->claim.epoch) : NULL);
 }
 
+json_t *data_make_restore_request(const struct listing_item *item,
+                                  const struct listing_entry *source, const char *node)
+{
+    json_t *request =
+        data_make_request(item, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
+
+    json_object_set_new(request, "sourceNode", json_string(source->node));
+    json_object_set_new(request, "source", json_string(source->path));
+    /* The folder keeps its identity, and with it its copies. Another instance's gets a new one. */
+    if (strcmp(source->name, item->name) == 0)
+        json_object_set_new(request, "folder", json_string(source->folder));
+    return request;
+}
+
+int data_install(const struct context *context, const struct listing_item *item,
+                 const struct listing_entry *source, const char *node, struct err *err)
+{
+    json_t *operation;
+    int rc = data_perform(context,
+                          source != NULL ? data_make_restore_request(item, source, node)
+                                         : data_make_request(item, "new", node),
+                          &operation, err);
+
+    json_decref(operation);
+    return rc;
+}
+
+int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
+                 struct err *err)
+{
+    const char *node = item->dump_node != NULL ? item->dump_node : item->node;
+
+    return data_perform(context, data_make_request(item, "backup", node), operation, err);
+}
+
 int data_install_and_wait(const struct context *context, const struct listing_item *item,
                           json_t *request, const char *outcome, struct err *err)
 {

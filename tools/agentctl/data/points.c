@@ -34,6 +34,20 @@ int data_remove_points(const struct context *context, const char *app, const cha
     return rc;
 }
 
+/* The point of a data restore only names copies of the files. */
+static bool has_contents(const struct listing_entry *copy)
+{
+    bool found = false;
+
+    for (; copy != NULL && !found; copy = copy->next) {
+        json_t *label = stored_point_label(copy);
+
+        found = json_object_get(label, "folder") == NULL;
+        json_decref(label);
+    }
+    return found;
+}
+
 void data_note_points(const struct context *context, const char *name)
 {
     char app[NODE_NAME_MAX + 1];
@@ -42,7 +56,7 @@ void data_note_points(const struct context *context, const char *name)
 
     snprintf(app, sizeof app, "%.*s", (int)strcspn(name, "."), name);
     (void)stored_points_fetch(context, app, &list, &stored, NULL);
-    if (stored.copies != NULL && !context->quiet)
+    if (has_contents(stored.copies) && !context->quiet)
         fprintf(stderr,
                 "The dumps in the restore points of %s stay. To delete them: agentctl points "
                 "remove %s --yes\n",

@@ -6,6 +6,7 @@
 #include "agent/k3s/k3s.h"
 #include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
+#include "proto/wire/points.h"
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/lib/agentctl.h"
 
@@ -14,6 +15,8 @@
 struct restore_source source_describe(const struct listing_entry *entry)
 {
     bool is_folder = entry->kind == LISTING_FOLDER || entry->kind == LISTING_ASIDE;
+    /* Otherwise a restore that is typed again would bring back what it is meant to replace. */
+    bool was_replaced = member_is(entry->json, "label", POINTS_REPLACED);
 
     return (struct restore_source){.kind = !is_folder                     ? RESTORE_FROM_BACKUP
                                            : entry->kind == LISTING_ASIDE ? RESTORE_FROM_ASIDE
@@ -25,7 +28,7 @@ struct restore_source source_describe(const struct listing_entry *entry)
                                    .is_damaged = entry->damaged,
                                    .has_failed =
                                        entry->problem != NULL && entry->problem[0] != '\0',
-                                   .needs_name = is_folder,
+                                   .needs_name = is_folder || was_replaced,
                                    .is_emptied = entry->emptied,
                                    .origin = entry};
 }

@@ -3,12 +3,10 @@
 #include <string.h>
 
 #include "agent/sys/os_clock.h"
-#include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/points/points.h"
 
-#define READY_S 120 /* the default of --timeout for the start afterwards */
 #define TIME_WORDS_MAX 128
 
 struct call {
@@ -19,75 +17,6 @@ struct call {
 };
 
 /* ---- restore ---- */
-
-static bool is_ready(const struct context *context, const char *app)
-{
-    json_t *status = client_get(context, "/v1/status", NULL);
-    const json_t *workloads = json_object_get(status, "apps");
-    bool ready = status != NULL;
-
-    for (size_t i = 0; i < json_array_size(workloads); i++) {
-        const json_t *w = json_array_get(workloads, i);
-
-        if (member_is(w, "app", app) && member_is(w, "schedule", "") &&
-            member_integer(w, "desired") > 0 && member_integer(w, "ready") == 0)
-            ready = false;
-    }
-    json_decref(status);
-    return ready;
-}
-
-/* Errors: ERR_DEGRADED (the app cannot start, because a silent node has its files). */
-static int check_files_are_present(const struct context *context, const char *app, struct err *err)
-{
-    struct survey survey = {0};
-    int rc = ERR_NONE;
-
-    (void)survey_read(context, app, &survey, err); /* else the wait for the app shows it */
-    for (size_t i = 0; i < survey.timeline.part_count && rc == ERR_NONE; i++) {
-        const struct part *part = &survey.timeline.parts[i];
-
-        if (part_is_folder(part) && part->item.claim.exists &&
-            listing_lacks(&survey.list, part->item.node))
-            rc = err_set(err, ERR_DEGRADED,
-                         "the data is restored, but %s waits for %s, which has its files. See: "
-                         "agentctl status",
-                         app, part->item.node);
-    }
-    survey_free(&survey);
-    return rc;
-}
-
-static enum wait_state check_app(struct wait *wait, struct err *err)
-{
-    const char *app = *(const char **)wait->subject;
-
-    if (is_ready(wait->context, app))
-        return WAIT_DONE;
-    return wait_pending(err, "the data is restored, but %s is not ready. See: agentctl logs %s",
-                        app, app);
-}
-
-static int await_app(const struct context *context, const char *app, const json_t *result)
-{
-    struct wait wait = {context, &app, wait_deadline(wait_timeout_s(context, READY_S) * 1000LL),
-                        .interval_ms = POINTS_POLL_MS};
-    struct err err;
-
-    if (!member_is(result, "commit", ""))
-        return apps_await_commit(context, member_string(result, "commit"), app);
-    if (is_ready(context, app))
-        return 0;
-    if (check_files_are_present(context, app, &err) != ERR_NONE)
-        return fail(&err);
-    if (!context->quiet)
-        fprintf(stderr, "Waiting until %s is ready. Ctrl-C ends only the waiting\n", app);
-    if (wait_until(&wait, check_app, &err) != ERR_NONE)
-        return fail(&err);
-    if (!context->quiet)
-        fprintf(stderr, "%s is ready\n", app);
-    return 0;
-}
 
 /* ssh drops the quotes of --at "10 minutes ago", so the words after the app belong to the time. */
 static int read_time(const struct call *call, int64_t *time, struct err *err)
@@ -213,11 +142,12 @@ static int perform_restore(const struct call *call, const char *target, json_t *
     json_object_set_new(order, "force", json_boolean(option_given(context, "--force")));
     if (rc == ERR_NONE)
         rc = points_run_job(context, target, json_incref(order), &result, &err);
-    json_decref(order);
     if (rc != ERR_NONE)
-        return fail(&err);
-    status = is_dry ? 0 : await_app(context, target, result);
-    if (context->json)
+        status = fail(&err);
+    else
+        status = is_dry ? 0 : points_await_start(context, target, order, result);
+    json_decref(order);
+    if (rc == ERR_NONE && context->json)
         print_document(context, "Restore", json_incref(result));
     json_decref(result);
     return status;

@@ -55,17 +55,21 @@ static int refuse_unless_forced(const struct job *job, struct err *err)
 }
 
 /* A node with Covey 0.6 would delete old copies for the new one, and perhaps the restore's source.
- */
+ * Nor would it list the label POINTS_REPLACED. */
 static bool can_copy(const struct job *job, const struct part *part)
 {
     const struct listing_item *item = &part->item;
     bool has_backup = item->backup == LISTING_BACKUP_FILES || item->backup == LISTING_BACKUP_STOP;
-    json_t *states;
-    struct err ignored; /* the node then counts as an older one */
-    bool is_able;
+    json_t *states, *state;
+    const char *node;
+    struct err ignored; /* there is no copy then */
+    bool is_able =
+        points_ask(job->context, "state", job->app, json_object(), &states, &ignored) == ERR_NONE;
 
-    (void)points_ask(job->context, "state", job->app, json_object(), &states, &ignored);
-    is_able = member_true(json_object_get(states, item->node), "keeps");
+    json_object_foreach(states, node, state)
+    {
+        is_able = is_able && member_true(state, "keeps");
+    }
     json_decref(states);
     return is_able && has_backup && !item->backup_suspended && item->state == LISTING_IN_USE;
 }

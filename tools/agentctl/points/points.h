@@ -73,6 +73,9 @@ const struct listing_entry *keep_find_aside(const struct listing_item *item, con
 /* ---- each returns the exit status ---- */
 
 int points_list(const struct context *context, const char *app); /* list.c */
+/* start.c: waits for @app after the job of the restore @order has ended with @result. */
+int points_await_start(const struct context *context, const char *app, const json_t *order,
+                       const json_t *result);
 /* cmd_points.c: restores @app as point, only and keepCode of @order say, which it releases. */
 int points_restore(const struct context *context, const char *app, json_t *order);
 /* job.c */

@@ -54,7 +54,8 @@ static void add_stored(struct timeline *timeline, const struct listing_entry *co
 static bool shows_its_time(const struct timeline *timeline, const struct part *part,
                            const struct listing_entry *copy)
 {
-    if (member_is(copy->json, "label", POINT_OFFSITE))
+    if (member_is(copy->json, "label", POINT_OFFSITE) ||
+        member_is(copy->json, "label", POINTS_REPLACED))
         return false;
     return part_is_folder(part) || copy->time_us / RFC3339_SECOND >= timeline->began;
 }
@@ -125,13 +126,16 @@ void timeline_free(struct timeline *timeline)
 const struct listing_entry *timeline_find_files(const json_t *label, const struct part *part)
 {
     const json_t *files = json_object_get(json_object_get(label, "files"), part->name);
-    const struct listing_entry *entry = NULL;
+    const struct listing_entry *entry = NULL, *copy = NULL;
 
-    while ((entry = listing_next(&part->item, entry)) != NULL)
+    while ((entry = listing_next(&part->item, entry)) != NULL) {
         if (member_is(files, "id", entry->id) && !entry->damaged &&
             (entry->kind != LISTING_ASIDE || member_is(files, "node", entry->node)))
             return entry;
-    return NULL;
+        if (member_is(files, "copy", entry->id) && !entry->damaged && entry->kind == LISTING_FILES)
+            copy = entry;
+    }
+    return copy; /* of the folder that was set aside, whose Pi is off */
 }
 
 static struct restore_source describe_stored_files(const struct point *point,
