@@ -1,14 +1,16 @@
-/* The machine of a restore, on a model of an app's parts. It tries every sequence of up to
- * FAULTS_MAX faults at every step, so it needs no seed. The invariants:
+/* The planner and the machine of a restore, on a model of an app's parts. It tries every sequence
+ * of up to FAULTS_MAX faults at every step, so it needs no seed. The invariants:
  *
  * - The app never runs on a mix of old and restored parts, unless the owner has overruled that.
  * - What was replaced can be brought back with its last write, from either Pi that is on.
  * - Nothing is replaced while the app runs, and the result that the restore reports is true.
+ * - No part is restored from a damaged backup or a later one, and a refused plan changes nothing.
  * - Once the faults are over, the restore ends and the app runs. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "agent/data/restore/machine.h"
+#include "agent/data/restore/plan.h"
 
 #define FAULTS_MAX 3
 #define EACH_MAX 2 /* databases, and folders */
@@ -18,6 +20,11 @@
 #define TRACE_MAX ((FAULTS_MAX + 1) * (CALM_STEPS_MAX + 1))
 #define RESTORED (-1) /* any other content is the number of the app's last write */
 #define NO_PART PARTS
+
+/* Each part has backups at OLDER_S, NEWER_S and LATER_S, and the owner asks for WANTED_S. */
+enum { OLDER_S = 10, NEWER_S = 20, WANTED_S = 30, LATER_S = 40, KEPT_S = 50 };
+
+enum damage { DAMAGE_NONE, DAMAGE_NEWER, DAMAGE_BOTH, DAMAGES }; /* to those of the last part */
 
 enum fault {
     FAULT_NONE,
@@ -54,6 +61,7 @@ struct point {
 struct world {
     struct restore_parts parts;
     bool is_other_on;
+    enum damage damage;
     struct restore machine;
 
     int contents[PARTS]; /* the databases, the folders, and the file */
@@ -141,6 +149,77 @@ static void replace(struct world *w, size_t part, int content)
     w->contents[part] = content;
 }
 
+/* ---- the planner ---- */
+
+/* Asks for @point or @time. @kept, which may be NULL, is the point that one Pi has stored. */
+static enum restore_refusal make_plan(const struct world *w, const struct point *kept,
+                                      const char *point, int64_t time, struct restore_plan *plan)
+{
+    struct restore_source items[4 * PARTS];
+    struct restore_sources sources = {.items = items};
+    struct restore_request request = {&sources, .part_count = PARTS, .point = point, .time = time};
+    enum damage damage = w->damage;
+
+    for (size_t part = PARTS; part-- > 0;) {
+        request.parts[part].is_unwanted = !has_part(w, part);
+        if (!has_part(w, part))
+            continue;
+        if (kept != NULL)
+            items[sources.count++] = (struct restore_source){RESTORE_FROM_POINT,
+                                                             part,
+                                                             .point = "kept",
+                                                             .time = KEPT_S,
+                                                             .needs_name = true,
+                                                             .is_at_rest = true,
+                                                             .origin = &kept->contents[part]};
+        items[sources.count++] =
+            (struct restore_source){RESTORE_FROM_BACKUP, part, .time = LATER_S};
+        items[sources.count++] = (struct restore_source){RESTORE_FROM_BACKUP, part, .time = NEWER_S,
+                                                         .is_damaged = damage >= DAMAGE_NEWER};
+        items[sources.count++] = (struct restore_source){RESTORE_FROM_BACKUP, part, .time = OLDER_S,
+                                                         .is_damaged = damage == DAMAGE_BOTH};
+        damage = DAMAGE_NONE;
+    }
+    return restore_plan_make(&request, plan);
+}
+
+/* Gives the machine the parts of the plan. False: the planner has refused. */
+static bool plan_restore(struct world *w)
+{
+    struct restore_parts parts = {0};
+    struct restore_plan plan;
+
+    if (make_plan(w, NULL, NULL, WANTED_S, &plan) != RESTORE_ACCEPTED)
+        return false;
+    for (size_t part = 0; part < PARTS; part++) {
+        const struct restore_source *source = &plan.choices[part].source;
+
+        if (source->kind == RESTORE_FROM_NOTHING)
+            continue;
+        require(w, !source->is_damaged && source->time <= WANTED_S,
+                "a source is sound, and not too new");
+        parts.databases += part < EACH_MAX;
+        parts.folders += part >= EACH_MAX && part != FILE_PART;
+        parts.has_file = part == FILE_PART;
+    }
+    w->machine.parts = parts;
+    return true;
+}
+
+static void check_undo(const struct world *w, const struct point *kept)
+{
+    struct restore_plan plan;
+
+    require(w, make_plan(w, kept, "kept", 0, &plan) == RESTORE_ACCEPTED && plan.is_one_moment,
+            "an undo goes back to one moment");
+    for (size_t part = 0; part < PARTS; part++) {
+        const int *content = plan.choices[part].source.origin;
+
+        require(w, !has_part(w, part) || (content != NULL && *content == w->writes),
+                "an undo brings the last write back");
+    }
+}
+
 /* ---- the steps ---- */
 
 static void take_effect(struct world *w)
@@ -148,9 +227,6 @@ static void take_effect(struct world *w)
     size_t part = w->machine.part;
 
     switch (w->machine.step) {
-    case RESTORE_FETCH:
-        w->machine.parts = w->parts;
-        break;
     case RESTORE_HOLD:
         w->is_held = true;
         break;
@@ -211,6 +287,8 @@ static enum restore_outcome succeed(struct world *w)
         w->calm_steps = 0;
         return RESTORE_FAILED;
     }
+    if (w->machine.step == RESTORE_FETCH && !plan_restore(w))
+        return RESTORE_REFUSED;
     take_effect(w);
     if (w->machine.step == RESTORE_CONFIRM && w->is_overruled)
         return RESTORE_OVERRULED;
@@ -272,7 +350,12 @@ static void check_end(const struct world *w)
     bool was_reported = w->machine.is_kept || !w->machine.is_settling;
 
     require(w, !w->is_held && !w->has_journal, "the app runs in the end");
-    require(w, w->faults > 0 || result == RESTORE_COMPLETE, "without a fault, it is complete");
+    require(w, w->damage != DAMAGE_BOTH || (is_all_as_before(w) && !w->here.exists),
+            "a refused plan changes nothing");
+    require(w, w->faults > 0 || w->damage == DAMAGE_BOTH || result == RESTORE_COMPLETE,
+            "without a fault, it is complete");
+    if (count_restored(w) > 0)
+        check_undo(w, w->is_other_on ? &w->there : &w->here);
     require(w, result != RESTORE_COMPLETE || is_all_restored(w), "a complete restore is so");
     require(w, result != RESTORE_UNCHANGED || !was_reported || is_all_as_before(w),
             "an undone restore has changed nothing");
@@ -310,10 +393,15 @@ static unsigned long explore(const struct world *before)
 static unsigned long explore_parts(struct restore_parts parts)
 {
     struct world w = {.parts = parts, .machine = restore_begin(), .pending = NO_PART};
-    unsigned long courses = explore(&w);
+    unsigned long courses = 0;
 
-    w.is_other_on = true;
-    return courses + explore(&w);
+    for (w.damage = DAMAGE_NONE; w.damage < DAMAGES; w.damage++) {
+        w.is_other_on = false;
+        courses += explore(&w);
+        w.is_other_on = true;
+        courses += explore(&w);
+    }
+    return courses;
 }
 
 int main(void)
