@@ -22,10 +22,10 @@ static enum wait_state try_to_submit(struct wait *wait, struct err *err)
     int rc;
 
     call->asked = wait->checks;
-    call->is_late = mono_reached(os_clock_now(), wait->end);
+    call->is_late = mono_reached(os_clock_now(), call->busy_end);
     rc = call->route->submit(call, err);
     call->is_accepted = rc == ERR_NONE;
-    if (rc == call->route->busy_code && !wait->is_interrupted)
+    if (rc == call->route->busy_code && !call->is_late && !wait->is_interrupted)
         return WAIT_PENDING;
     return call->is_accepted ? WAIT_DONE : WAIT_FAILED;
 }
@@ -59,10 +59,8 @@ int job_call_run(struct job_call *call, struct err *err)
         wait.signals = &interrupt;
     }
     sigprocmask(SIG_BLOCK, &interrupt, &before);
-    if (route->busy_ms > 0)
-        wait.end = mono_min(end, wait_deadline(route->busy_ms));
+    call->busy_end = route->busy_ms > 0 ? wait_deadline(route->busy_ms) : MONO_NEVER;
     rc = wait_until(&wait, try_to_submit, err);
-    wait.end = end;
     if (rc == ERR_NONE)
         rc = wait_until(&wait, check_progress, err);
     sigprocmask(SIG_SETMASK, &before, NULL);

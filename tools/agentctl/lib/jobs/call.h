@@ -13,9 +13,10 @@ struct job_call {
     void *own;  /* for the route */
     mono_t end; /* of the whole call; MONO_ZERO: there is none */
 
-    json_t *state;  /* the agent's last answer, which the caller releases */
-    unsigned asked; /* the route's earlier calls of the same function */
-    bool is_late;   /* this is the last attempt to submit it */
+    json_t *state;   /* the agent's last answer, which the caller releases */
+    unsigned asked;  /* the route's earlier calls of the same function */
+    mono_t busy_end; /* one more attempt to submit it begins after this */
+    bool is_late;    /* this is that attempt */
     bool is_accepted;
     bool is_done; /* the route sets it */
 };
