@@ -145,7 +145,8 @@ def read_sqlite(path):
 def read_spool(top):
     last = int((top / "last").read_text())
     names = {int(path.name) for path in (top / "spool").iterdir()}
-    assert set(range(max(1, last - 49), last + 1)) <= names <= set(range(last - 50, last + 2)), names
+    assert names >= set(range(max(1, last - 49), last + 1)), names
+    assert names <= set(range(last - 50, last + 2)), names
     assert all((top / f"spool/{number}").read_text() == amount(number)
                for number in names if number <= last)
     return last
@@ -159,11 +160,15 @@ def read_json(top):
     return checked(*json.loads((top / "ledger.json").read_text()))
 
 
+def read_pickle(top):
+    return checked(*pickle.loads((top / "ledger.pickle").read_bytes()))
+
+
 MAPPED = {"writemap": True, "sync": False}
 KINDS = {
     "json": (write_json, read_json),
     "slow-json": (lambda: write_json(0.1), read_json),
-    "pickle": (write_pickle, lambda top: checked(*pickle.loads((top / "ledger.pickle").read_bytes()))),
+    "pickle": (write_pickle, read_pickle),
     "tinydb": (write_tinydb, read_tinydb),
     "lmdb": (write_lmdb, read_lmdb),
     "mapped-lmdb": (lambda: write_lmdb(**MAPPED), lambda top: read_lmdb(top, **MAPPED)),

@@ -176,12 +176,14 @@ class ReplacedCard(DataTest):
 
 class Emptied(DataTest):
     def test_a_program_that_removes_its_last_file_starts_again(self):
-        script = ("touch letter; trap 'rm letter; exit' TERM; sleep 1d & wait")
+        script = "trap 'rm letter; exit' TERM; touch letter; sleep 1d & wait"
         self.flock.apply({"apps/spool/spool.yaml": workload("spool", ["sh", "-c", script],
                                                            data="keep")})
         home = eventually(lambda: next((pi for pi in self.flock.pis
-                                        if (folder(pi, "spool") / "letter").exists()), None), "no file")
-        eventually(lambda: "used" in (home.state / "data/ids/spool.0").read_text(), "it is not used")
+                                        if (folder(pi, "spool") / "letter").exists()), None),
+                          "it has no file")
+        identity = home.state / "data/ids/spool.0"
+        eventually(lambda: "used" in identity.read_text(), "its file was not seen")
         first = dict(home.processes())["spool.0"]
         os.kill(first, signal.SIGTERM)
         eventually(lambda: dict(home.processes()).get("spool.0", first) != first, home.headline)

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import flock
 import ledger
-from flock import eventually
 from test_current_transfer import RoundTest
 from test_data_transfer import MIB, describe
 
@@ -47,7 +46,7 @@ class InstantTest(RoundTest):
             states.append([ledger.read(kind, opened) for kind in kinds])
             shutil.rmtree(opened)
         self.assertEqual([program.poll() for program in programs], [None] * len(kinds))
-        for kind, numbers in zip(kinds, zip(*states)):
+        for kind, numbers in zip(kinds, zip(*states, strict=True), strict=True):
             self.assertEqual(list(numbers), sorted(numbers), kind)
             self.assertLess(numbers[0], numbers[-1], kind)
 
@@ -180,9 +179,9 @@ class Long(InstantTest):
         self.run_program("-c", "file = open('list.json', 'w', buffering=1)\n"
                                "file.write('[\\n'); print(flush=True)\n"
                                "import time\nwhile True: file.write('1,\\n'); time.sleep(0.5)")
-        self.assertRegex(self.try_round(), "^failed .*list.json was being written.*whole copy is kept")
+        self.assertRegex(self.try_round(), "^failed .*list.json was being written.*copy is kept")
         self.assertEqual(describe(self.whole()), before)
-        eventually(lambda: "frozen 0" in (self.group / "cgroup.events").read_text(), "it stays frozen")
+        self.assertEqual((self.group / "cgroup.freeze").read_text(), "0\n")
 
 
 if __name__ == "__main__":

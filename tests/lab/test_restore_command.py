@@ -1,4 +1,4 @@
-"""restore APP from the PC: after a mistake, for a renamed app, for the shop, and after a dead Pi."""
+"""restore APP from the PC: after a mistake, after a rename, for the shop, and after a dead Pi."""
 
 import re
 import time

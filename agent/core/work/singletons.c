@@ -6,6 +6,13 @@
 #include "agent/core/data/replaced.h"
 #include "agent/core/work/work.h"
 
+static void note_lease(struct work *work, const struct process *process, mono_t until)
+{
+    bool runs_under_it = supervise_alive(&process->machine) && process->machine.leased;
+
+    replaced_note_lease(work->data, process->instance->name, runs_under_it, until);
+}
+
 void singletons_apply_changes(struct work *work)
 {
     struct singleton_news news;
@@ -18,12 +25,9 @@ void singletons_apply_changes(struct work *work)
                                                               : SUPERVISE_LEASE_LOST};
             if (work->instances[i]->lease != news.lease)
                 continue;
-            if (news.held)
-                replaced_note_lease(work->data, work->instances[i]->name,
-                                    processes[0]->machine.leased &&
-                                        instance_is_alive(work->instances[i]),
-                                    news.until);
             for (int k = 0; k < 2 && processes[k] != NULL; k++) {
+                if (news.held)
+                    note_lease(work, processes[k], news.until);
                 if (processes[k]->machine.leased != news.held) {
                     process_step(work, processes[k], &event);
                     concern_mark(work, work->instances[i]->workload);

@@ -449,14 +449,14 @@ bool os_look_review_large(struct look *look, const struct look_source *source)
     for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++) {
         const struct tree_entry as_seen = {.path = e->path, .stat = e->stat};
         struct stat now;
+        bool exists;
 
         if (e->role != LOOK_LARGE)
             continue;
-        if (!os_tree_stat(source->path, e->path, &now))
-            are_whole = false;
-        else if (look_is_same_version(&now, &e->stat) && !may_hide_change(&now, look->stamp))
+        exists = os_tree_stat(source->path, e->path, &now);
+        if (exists && look_is_same_version(&now, &e->stat) && !may_hide_change(&now, look->stamp))
             hashes_add(&look->versions, hash_version(&as_seen));
-        else if (has_only_grown(source, e, &now))
+        else if (exists && has_only_grown(source, e, &now))
             hashes_add(&look->finished, hash64_string(e->path));
         else
             are_whole = false;
