@@ -3,8 +3,16 @@
 /usr/bin/python3 tests/postgres/test_settings.py build/debug/bin [TestCase.test_name ...]"""
 
 import signal
+from unittest import mock
 
 from test_hooks import WAIT_S, Server, WithServers, eventually, main
+
+# pair.sh first calls base64 after it has compared the files, and before it replaces one.
+ALTERS_ONCE = """#!/bin/sh
+mkdir "$TMPDIR/altered-{size}" 2>/dev/null &&
+    psql -qX -h /tmp -p {port} -U postgres covey -c 'ALTER SYSTEM SET geqo_threshold = {size}'
+exec /usr/bin/base64 "$@"
+"""
 
 
 class Settings(WithServers):
@@ -50,12 +58,18 @@ class Settings(WithServers):
     def show(self, name: str) -> list[str]:
         return [server.sql(f"SHOW {name}") for server in self.servers]
 
-    def carry(self) -> None:
-        """One probe of each server."""
-        self.primary.hook("ready", script="postgres.sh")
+    def announce(self) -> None:
+        self.primary.hook("carry")
         self.primary.sql("CHECKPOINT")  # the probe does not wait until its write is in the log
         self.primary.hook("pair")  # waits until the standby has replayed everything
-        self.standby.hook("ready", script="postgres.sh")
+
+    def carry(self) -> None:
+        """What one probe of each server does, without the time limit that postpones the rest."""
+        self.announce()
+        self.standby.hook("carry")
+
+    def read_altered(self) -> list[str]:
+        return [(each.home / "data/postgresql.auto.conf").read_text() for each in self.servers]
 
     def count_logins(self) -> int:
         return self.primary.log.read_text().count("application_name=psql SSL")
@@ -65,12 +79,60 @@ class Settings(WithServers):
         for size, server in enumerate(self.servers, 70):
             server.sql(f"ALTER SYSTEM SET maintenance_work_mem = '{size}MB'")
             self.carry()
-            for each in self.servers:
-                self.assertIn(f"{size}MB", (each.home / "data/postgresql.auto.conf").read_text())
+            for altered in self.read_altered():
+                self.assertIn(f"{size}MB", altered)
             logins = self.count_logins()
             self.carry()
             self.assertGreater(logins, 0)
             self.assertEqual(self.count_logins(), logins)
+
+    def test_0a_the_readiness_probe_carries_a_change(self) -> None:
+        def probe() -> bool:
+            for server in self.servers:
+                server.hook("ready", script="postgres.sh")
+            return all("72MB" in altered for altered in self.read_altered())
+
+        self.primary.sql("ALTER SYSTEM SET maintenance_work_mem = '72MB'")
+        eventually(probe, self.read_altered, WAIT_S)
+
+    def test_0b_changes_on_both_pis_are_merged(self) -> None:
+        def alter(server: Server, *changes: str) -> None:
+            for change in changes:
+                self.assertEqual(server.sql(f"ALTER SYSTEM {change}"), "")
+
+        alter(self.primary, "SET geqo_effort = 1", "SET geqo_seed = 1", r"SET event_source = 'a\n'")
+        self.carry()
+        alter(self.primary, "RESET geqo_effort", "SET geqo_threshold = 3", "SET geqo_pool_size = 3")
+        alter(self.standby, "RESET geqo_seed", "SET geqo_generations = 4", "SET geqo_pool_size = 4")
+        self.carry()
+        on_primary, on_standby = self.read_altered()
+        self.assertEqual(on_primary, on_standby)
+        self.assertCountEqual(
+            [line for line in on_primary.splitlines() if line.startswith(("geqo", "event"))],
+            [
+                r"event_source = 'a\\n'",
+                "geqo_threshold = '3'",
+                "geqo_generations = '4'",
+                "geqo_pool_size = '3'",
+            ],
+        )
+        replaced = self.standby.home / "pair/postgresql.auto.conf.replaced"
+        self.assertIn("geqo_pool_size = '4'", replaced.read_text())
+
+    def test_0c_a_change_during_the_transfer_is_not_overwritten(self) -> None:
+        tools = self.folder / "tools"
+        tools.mkdir()
+        for size, (sender, receiver) in enumerate((self.servers, self.servers[::-1]), 80):
+            (tools / "base64").write_text(ALTERS_ONCE.format(size=size, port=receiver.port))
+            (tools / "base64").chmod(0o755)
+            sender.sql(f"ALTER SYSTEM SET geqo_generations = {size}")
+            with mock.patch.dict(self.standby.env, PATH=f"{tools}:{self.standby.env['PATH']}"):
+                self.announce()
+                self.standby.attempt("carry")
+            self.carry()
+            for altered in self.read_altered():
+                self.assertIn(f"geqo_threshold = '{size}'", altered)
+                self.assertIn(f"geqo_generations = '{size}'", altered)
 
     def test_1_alter_system_is_carried_over_in_both_directions(self) -> None:
         self.primary.sql("ALTER SYSTEM SET max_connections = 150")

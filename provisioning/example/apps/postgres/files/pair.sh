@@ -14,6 +14,7 @@ STALL_S=4     # a standby whose replay stands still for this long could not take
 LAG_S=30      # nor could one whose replay is this far behind, within the timeout of "alone"
 ARCHIVE_S=20  # a standby fetches the log archive for this long before it starts, and the rest afterwards
 CARRIED='postgresql.conf postgresql.auto.conf pg_hba.conf pg_ident.conf'
+ALTERED=postgresql.auto.conf # where ALTER SYSTEM writes
 # A standby stops replaying if one of these is lower than on the primary.
 LIMITS='max_connections max_worker_processes max_wal_senders max_prepared_transactions max_locks_per_transaction'
 # The owner's defaults must not stop the hooks.
@@ -199,18 +200,50 @@ checksum() { # NAME
 }
 
 # A statement whose text is the file, and not a COPY of it, so that a broken connection writes nothing.
-send_file() { # NAME
+# This and replace_file fail if the file has changed since the comparison. The next probe compares again.
+send_file() { # NAME, CHECKSUM of the primary's
     printf '%s\n' "COPY (SELECT '$(base64 -w0 "$data/$1")')" \
-        "TO PROGRAM 'base64 -d >$1.sent && sync $1.sent && mv $1.sent $1';" "SELECT FROM pg_reload_conf();" | admin
+        "TO PROGRAM 'base64 -d >$1.sent && sync $1.sent && cat $1 2>/dev/null | md5sum | grep -q $2 && mv $1.sent $1';" \
+        "SELECT FROM pg_reload_conf();" | admin
 }
 
-fetch_file() { # NAME
+fetch_file() { # NAME: writes the primary's to NAME.sent
     text=$(echo "SELECT encode(pg_read_binary_file('$1'), 'base64')" | admin) &&
-        echo "$text" | base64 -d >"$data/$1.sent" && sync "$data/$1.sent" && mv "$data/$1.sent" "$data/$1"
+        echo "$text" | base64 -d >"$data/$1.sent"
+}
+
+replace_file() { # NAME, its CHECKSUM: with NAME.sent
+    sync "$data/$1.sent" && [ "$(checksum "$1")" = "$2" ] && mv "$data/$1.sent" "$data/$1"
+}
+
+last_altered() { # prints $ALTERED as it was at the last comparison
+    sed -n 's/^> //p' "$data/carried"
+}
+
+# Whether both Pis have changed $ALTERED, and its earlier text is known. An older script did not keep that.
+needs_merge() { # NAME, its CHECKSUM here, its CHECKSUM at the last comparison
+    [ "$1" = $ALTERED ] && [ "$2" != "$3" ] && last_altered | md5sum | grep -q "^$3 "
+}
+
+# Gives the primary's $ALTERED.sent each setting that only this Pi has set or reset.
+merge_altered() {
+    merged=$(last_altered | awk '
+        { name = match($0, /^[ \t]*[A-Za-z0-9_.]+/) ? tolower(substr($0, 1, RLENGTH)) : ""; gsub(/[ \t]/, "", name) }
+        name == "" { if (side == "theirs") print; next }
+        { line[side, name] = $0 }
+        !(name in seen) { seen[name]; names[++count] = name }
+        END {
+            for (i = 1; i <= count; i++) {
+                side = line["theirs", names[i]] == line["last", names[i]] ? "own" : "theirs"
+                if (line[side, names[i]] != "") print line[side, names[i]]
+            }
+        }' side=last - side=own "$data/$ALTERED" side=theirs "$data/$ALTERED.sent") &&
+        printf '%s\n' "$merged" >"$data/$ALTERED.sent"
 }
 
 # The file "carried" has the checksums at the last comparison, so it tells which Pi has changed a file
-# since. If both have, the primary's counts, and the other is kept as NAME.replaced.
+# since. If both have, the primary's counts, and the other is kept as NAME.replaced. ALTER SYSTEM's file
+# is compared setting by setting, so "carried" also has its lines, each after "> ".
 # Before the first comparison, the newer file counts.
 carry_settings() { # running|stopped
     [ -e "$data/carried" ] || touch "$data/carried"
@@ -225,16 +258,24 @@ EOF
         own=$(checksum "$name")
         last=$(sed -n "s/^$name //p" "$data/carried")
         if [ "$name" = carried ]; then
-            [ "$(cat "$data/carried")" = "$sums" ] || echo "$sums" >"$data/carried"
-            [ "$(checksum carried)" = "$theirs" ] || send_file carried || return 1
+            sums=$(echo "$sums" && sed 's/^/> /' "$data/$ALTERED")
+            [ "$(cat "$data/carried")" = "$sums" ] || printf '%s\n' "$sums" >"$data/carried"
+            [ "$(checksum carried)" = "$theirs" ] || send_file carried "$theirs" || return 1
         elif [ "$own" = "$theirs" ]; then
             :
         elif [ "$last" = "$theirs" ] || { [ -z "$last" ] && [ "$(stat -c %Y "$data/$name")" -gt "${time:-0}" ]; }; then
-            send_file "$name" || return 1
+            send_file "$name" "$theirs" || return 1
             echo "$name was changed on this Pi, and is carried over to the primary"
+        elif needs_merge "$name" "$own" "$last"; then
+            cp "$data/$name" "$settings/$name.replaced"
+            { fetch_file "$name" && merge_altered && replace_file "$name" "$own"; } || return 1
+            [ "$1" = stopped ] || echo "SELECT FROM pg_reload_conf()" | sql
+            own=$(checksum "$name")
+            send_file "$name" "$theirs" || return 1
+            echo "$name was changed on both Pis, and is merged; the primary's value counts where both have set one"
         else
             [ "$own" = "$last" ] || cp "$data/$name" "$settings/$name.replaced"
-            fetch_file "$name" || return 1
+            { fetch_file "$name" && replace_file "$name" "$own"; } || return 1
             echo "$name was changed on the primary, and is carried over to this Pi"
             own=$theirs
             [ "$1" = stopped ] || echo "SELECT FROM pg_reload_conf()" | sql
