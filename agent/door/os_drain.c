@@ -1,32 +1,31 @@
 #include "agent/door/os_drain.h"
 
 #include <dirent.h>
+#include <netinet/in.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "agent/door/plan/config.h"
 #include "agent/door/os_runtime.h"
+#include "agent/door/os_sockets.h"
 #include "agent/door/plan/rules.h"
 #include "agent/door/plan/stats.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_child.h"
 
 #define REPEAT_MS 50  /* repeat interval, to reach a HAProxy that has just started */
-#define POLL_MS 2     /* interval between checks of an exiting HAProxy */
 #define RESERVE_MS 60 /* reserved before the deadline for nft and for closing sessions */
 #define LOOK_MS 50    /* pause before the open requests are listed again */
 #define NFT_MS 1000
-#define FORMER_MS 1000 /* time for a replaced HAProxy to close its connections */
-#define END_ROUNDS 5   /* attempts to close sessions and check that they are gone */
+#define END_ROUNDS 5 /* attempts to close sessions and check that they are gone */
 
 struct drain {
     const struct os_shims *shims;
     const struct addr *vips;
     size_t count;
     mono_t until;
-    uint32_t newest; /* highest number of a HAProxy that listed its sessions */
     struct text *sessions;
     bool unlisted;
 };
@@ -80,11 +79,9 @@ static bool close_listed_sessions(struct drain *drain, uint32_t number)
     bool any;
 
     if (os_runtime_send(drain->shims->run_dir, number, "show sess all\n", &sessions, NULL) ==
-        ERR_NONE) {
-        drain->newest = number > drain->newest ? number : drain->newest;
-        if (sessions.data != NULL)
-            door_sessions_end(sessions.data, drain->vips, drain->count, &commands);
-    }
+            ERR_NONE &&
+        sessions.data != NULL)
+        door_sessions_end(sessions.data, drain->vips, drain->count, &commands);
     any = commands.data != NULL && !commands.failed;
     if (any)
         (void)os_runtime_send(drain->shims->run_dir, number, commands.data, NULL, NULL);
@@ -109,29 +106,19 @@ static uint32_t find_number(const struct shim_record *record)
     return dot != NULL ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
 }
 
-/* Terminates a replaced HAProxy, which has no runtime API and serves only long streams. Its record
- * may not show yet that it is stopping. A newer process that does not answer is still starting, and
- * is left alone. */
-static void stop_replaced(void *context, enum os_shim_found how, const struct shim_record *record)
+/* Ends a connection to a drained address that the runtime API has not listed, such as one of a
+ * replaced HAProxy. That process must live on, because it also serves the addresses that stay. */
+static void shut_down_socket(const void *context, int fd)
 {
     const struct drain *drain = context;
-    uint32_t number = find_number(record);
-    struct os_shim_event event;
-    struct os_shim *shim;
+    struct sockaddr_in local = {0};
+    socklen_t size = sizeof local;
 
-    if (how != OS_SHIM_FOUND_ALIVE || number >= drain->newest ||
-        os_runtime_send(drain->shims->run_dir, number, "show version\n", NULL, NULL) == ERR_NONE ||
-        os_shim_connect(drain->shims, record->instance, &shim, NULL) != ERR_NONE)
+    if (getsockname(fd, (struct sockaddr *)&local, &size) != 0 || local.sin_family != AF_INET)
         return;
-    (void)os_shim_stop(shim, SIGTERM, FORMER_MS, NULL);
-    /* Its last packets can only be sent while the address is here. */
-    while (!mono_reached(os_clock_now(), drain->until)) {
-        os_shim_read(shim, &event);
-        if (event.type == OS_SHIM_EXITED || event.type == OS_SHIM_LOST)
-            break;
-        poll(NULL, 0, POLL_MS);
-    }
-    os_shim_close(shim);
+    for (size_t i = 0; i < drain->count; i++)
+        if (memcmp(&local.sin_addr, drain->vips[i].ip, sizeof local.sin_addr) == 0)
+            (void)shutdown(fd, SHUT_RDWR);
 }
 
 static void block_new_connections(const struct drain *drain)
@@ -151,7 +138,6 @@ void os_drain(const struct os_shims *shims, const struct addr *vips, size_t coun
     mono_t block_at = mono_min(mono_add(os_clock_now(), OS_DRAIN_CLOSE_MS),
                                mono_add(until, -OS_DRAIN_FINISH_MS - RESERVE_MS));
     int64_t ms;
-    unsigned damaged;
 
     while ((ms = mono_diff(block_at, os_clock_now())) > 0) {
         for_each_haproxy(&drain, mark_draining);
@@ -164,7 +150,7 @@ void os_drain(const struct os_shims *shims, const struct addr *vips, size_t coun
     if (ms > 0)
         poll(NULL, 0, (int)(ms < OS_DRAIN_FINISH_MS ? ms : OS_DRAIN_FINISH_MS));
     for_each_haproxy(&drain, close_sessions);
-    (void)os_shim_scan(shims, stop_replaced, &drain, &damaged, NULL);
+    os_sockets_scan(shims, shut_down_socket, &drain);
 }
 
 static void list_sessions(void *context, enum os_shim_found how, const struct shim_record *record)

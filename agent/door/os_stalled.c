@@ -1,14 +1,10 @@
 #include "agent/door/os_stalled.h"
 
-#include <dirent.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
+#include "agent/door/os_sockets.h"
 #include "agent/door/plan/config.h"
 #include "agent/net/os_mnl.h"
 #include "agent/sys/os_clock.h"
@@ -82,8 +78,9 @@ static void set_keepalive(int fd, int seconds)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof seconds);
 }
 
-static void check_socket(const struct check *check, int fd)
+static void check_socket(const void *context, int fd)
 {
+    const struct check *check = context;
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC}; /* connect(2): resets the socket */
     struct os_stalled_endpoint *endpoint = find_peer(check->stalled, fd);
     int64_t watched_ms;
@@ -101,38 +98,14 @@ static void check_socket(const struct check *check, int fd)
         set_keepalive(fd, DOOR_KEEPALIVE_S);
 }
 
-static void check_process(void *check, enum os_shim_found how, const struct shim_record *record)
-{
-    int process = how == OS_SHIM_FOUND_ALIVE ? (int)syscall(SYS_pidfd_open, record->pid, 0) : -1;
-    const struct dirent *entry;
-    char path[32];
-    DIR *folder;
-
-    if (process < 0)
-        return;
-    snprintf(path, sizeof path, "/proc/%d/fd", (int)record->pid);
-    folder = opendir(path);
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        int fd = (int)syscall(SYS_pidfd_getfd, process, (int)strtol(entry->d_name, NULL, 10), 0);
-        if (fd < 0)
-            continue;
-        check_socket(check, fd);
-        close(fd);
-    }
-    if (folder != NULL)
-        closedir(folder);
-    close(process);
-}
-
 bool os_stalled_check(struct os_stalled *stalled, const struct os_shims *shims)
 {
     struct check check = {.stalled = stalled, .now = os_clock_now()};
-    unsigned damaged;
 
     for (size_t i = 0; i < stalled->count; i++)
         stalled->list[i].connected = false;
     if (stalled->count > 0)
-        (void)os_shim_scan(shims, check_process, &check, &damaged, NULL);
+        os_sockets_scan(shims, check_socket, &check);
     for (size_t i = stalled->count; i-- > 0;) {
         struct os_stalled_endpoint *endpoint = &stalled->list[i];
         if (!endpoint->probed) {

@@ -30,6 +30,8 @@ exec /usr/sbin/haproxy "$@"
 """
 LOAD = ROOT / "tests/lib/http_load.py"
 TALKER = Path(__file__).with_name("talker.py")
+WEBSOCKET = ("Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+             "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n")
 UPLOAD = bytes(50_000_000)
 LOAD_S = 4
 STREAMS = 200  # HAProxy takes longer to end so many than an address takes to go
@@ -201,10 +203,10 @@ class Door(unittest.TestCase):
 
         eventually(lambda: "HTTP/1.1 200" in ask(), ask)
 
-    def ask_talker(self, path: str, headers: str = "") -> socket.socket:
+    def ask_talker(self, path: str, headers: str = "", address: str = "") -> socket.socket:
         link = self.flock.socket("client", socket.AF_INET, socket.SOCK_STREAM)
         link.settimeout(WAIT_S)
-        link.connect((self.addresses[0], 5005))
+        link.connect((address or self.addresses[0], 5005))
         link.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\n{headers}\r\n".encode())
         return link
 
@@ -218,9 +220,7 @@ class Door(unittest.TestCase):
 
     def test_1c_what_browsers_speak(self) -> None:
         self.expect(200, 5005)
-        with self.ask_talker("/socket", "Connection: Upgrade\r\nUpgrade: websocket\r\n"
-                             "Sec-WebSocket-Version: 13\r\n"
-                             "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n") as link:
+        with self.ask_talker("/socket", WEBSOCKET) as link:
             self.assertIn(b" 101 ", self.read_until(link, b"\r\n\r\n"))
             link.sendall(b"\x81\x85maskhello")
             self.read_until(link, b"hello")
@@ -310,6 +310,23 @@ class Door(unittest.TestCase):
         kill_all(killed)
         eventually(lambda: set(self.haproxies(pi1)) - set(killed), "HAProxy does not come back")
         self.expect(200)
+
+    def test_3a_a_move_leaves_the_other_addresses_of_a_replaced_haproxy_alone(self) -> None:
+        pi1, pi2 = self.flock.pi1, self.flock.pi2
+        at = {v["name"]: v["address"] for v in pi1.items("vip")}
+        for name in ("front", "second"):
+            self.flock.hand_to(pi2, name)
+        self.expect(200, 5005)
+        with (self.ask_talker("/socket", WEBSOCKET, at["front"]) as leaving,
+              self.ask_talker("/socket", WEBSOCKET, at["second"]) as staying):
+            for link in (leaving, staying):
+                self.assertIn(b" 101 ", self.read_until(link, b"\r\n\r\n"))
+            pushed = self.flock.push({"apps/web/last.yaml": http_workload("last", port=5007)})
+            self.flock.must(pi1, "--timeout", "120", "wait", "healthy", f"commit={pushed}")
+            self.flock.hand_to(pi1)
+            self.assertEqual(leaving.recv(4096), b"")
+            staying.sendall(b"\x81\x85maskhello")
+            self.read_until(staying, b"hello")
 
     def test_3b_what_haproxy_refuses_is_not_in_force(self) -> None:
         picky = self.flock.folder / "picky/haproxy"
