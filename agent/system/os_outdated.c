@@ -109,15 +109,22 @@ static void watch_folder_of(struct os_outdated *check, const char *path)
     check->folders_size += length + 1;
 }
 
+static uint64_t add_change_time(uint64_t digest, const char *folder)
+{
+    struct stat info;
+
+    if (os_stat(folder, &info) != 0)
+        return digest;
+    return hash64_mix(hash64_mix(digest, (uint64_t)info.st_ctim.tv_sec),
+                      (uint64_t)info.st_ctim.tv_nsec);
+}
+
 static uint64_t digest_folders(const struct os_outdated *check)
 {
     uint64_t digest = 0;
-    struct stat info;
 
     for (size_t at = 0; at < check->folders_size; at += strlen(check->folders + at) + 1)
-        if (os_stat(check->folders + at, &info) == 0)
-            digest = hash64_mix(hash64_mix(digest, (uint64_t)info.st_ctim.tv_sec),
-                                (uint64_t)info.st_ctim.tv_nsec);
+        digest = add_change_time(digest, check->folders + at);
     return digest;
 }
 
@@ -310,15 +317,16 @@ static void check_processes(struct os_outdated *check)
  * folder therefore costs one more reading. */
 void os_outdated_check(struct os_outdated *check, bool is_forced)
 {
-    bool has_found = check->found.file[0] != '\0' || check->firmware[0] != '\0';
+    uint64_t packages_digest = add_change_time(0, PACKAGE_FILES);
     uint64_t digest;
 
     watch_folder_of(check, PACKAGE_FILES);
     digest = digest_folders(check);
-    if (is_forced || has_found || digest != check->folders_digest) {
+    if (is_forced || check->found.file[0] != '\0' || digest != check->folders_digest)
         check_processes(check);
+    if (is_forced || check->firmware[0] != '\0' || packages_digest != check->packages_digest)
         find_firmware(check);
-    }
     check->folders_digest = digest;
+    check->packages_digest = packages_digest;
     find_reboot(check);
 }

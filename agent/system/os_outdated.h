@@ -23,11 +23,12 @@ struct os_outdated {
     char firmware[OUTDATED_NAME_MAX];   /* a package; "": none was installed since the boot */
     char folders[OUTDATED_FOLDERS_MAX]; /* that are watched; each path ends with a zero */
     size_t folders_size;
-    uint64_t folders_digest; /* of their change times */
+    uint64_t folders_digest;  /* of their change times */
+    uint64_t packages_digest; /* of the change time of dpkg's folder */
 };
 
-/* Updates .found. Unless @is_forced, it reads the processes and dpkg's folder only if a watched
- * folder has changed, or if it has found something there. */
+/* Updates .found. Unless @is_forced, it reads the processes only if a watched folder has changed or
+ * one of them was outdated, and dpkg's folder only if that has changed or had new firmware. */
 void os_outdated_check(struct os_outdated *check, bool is_forced);
 
 #endif
