@@ -23,6 +23,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
 from ctest import list_tests  # noqa: E402
+from seed import VIOLATION_FIELD  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_SEED = 1_000_000  # above the fixed seeds
@@ -142,8 +143,8 @@ class Search:
 
 
 def reports_violation(output: str) -> bool:
-    """The campaign goes on after a find."""
-    return "VIOLATION in round" in output
+    """The campaign goes on after a find, and has no exit status of its own if it is stopped."""
+    return any(line.startswith(VIOLATION_FIELD) for line in output.splitlines())
 
 
 def stop(process: subprocess.Popen) -> None:
