@@ -112,6 +112,17 @@ static void check_verbs(struct command_line *line)
     }
 }
 
+/* ssh drops the quotes of --at "16:55 -0500", and no option begins with a digit. */
+static bool continues_time(const struct command_line *line, const char *word)
+{
+    if (word[1] < '0' || word[1] > '9')
+        return false;
+    for (const struct parsed_option *given = line->options; given->option != NULL; given++)
+        if (given->option->value != NULL && strcmp(given->option->value, "TIME") == 0)
+            return true;
+    return false;
+}
+
 bool command_line_parse(struct command_line *line, int argc, char *const *argv)
 {
     size_t capacity = (size_t)argc + 1;
@@ -123,7 +134,8 @@ bool command_line_parse(struct command_line *line, int argc, char *const *argv)
     if (line->argv == NULL || line->options == NULL || line->remote_argv == NULL)
         return false;
     for (int i = 0; i < argc; i++) {
-        if (line->separator >= 0 || argv[i][0] != '-' || argv[i][1] == '\0') {
+        if (line->separator >= 0 || argv[i][0] != '-' || argv[i][1] == '\0' ||
+            continues_time(line, argv[i])) {
             add_argument(line, argv[i]);
         } else if (strcmp(argv[i], "--") == 0) {
             line->separator = line->argc;
