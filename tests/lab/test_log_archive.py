@@ -53,6 +53,11 @@ class Archive(LinkTest):
         self.shell("data", "verify", "postgres")
         self.await_status("All good")
 
+    def test_2_a_wrong_setting_is_refused(self) -> None:
+        for setting in ("ARCHIVE_DAYS=14d", "ARCHIVE_DAYS=-1", "ARCHIVE_MAX_MB=0"):
+            self.refused("expected a number of", "config", "postgres", "set", setting)
+        self.shell("config", "shop", "set", "ARCHIVE_DAYS=14d")  # it has no archive
+
     def test_3_a_new_standby_gets_the_history(self) -> None:
         self.sql("shop", "INSERT INTO notes VALUES ('kept')")
         Archive.moment = time.time()

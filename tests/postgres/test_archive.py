@@ -260,6 +260,15 @@ class Single(WithArchive):
         self.assertEqual(rows_at(server, moment - 7 * DAY_S), "abc")
         self.assertEqual(problem(server), "")
 
+    def test_wrong_settings_are_reported_and_the_archive_goes_on(self) -> None:
+        server = self.new_server()
+        server.env.update(ARCHIVE_DAYS="two weeks", ARCHIVE_MAX_MB="8G")
+        server.hook("init", script="postgres.sh")
+        server.start("postgres.sh")
+        until(server, lambda: "ARCHIVE_DAYS is not a number of days" in problem(server))
+        self.assertTrue(files(server, "*.tar.zst"))
+        self.assertEqual(verify(server)[0], 0)
+
     def test_the_limit_takes_the_oldest_history(self) -> None:
         server = self.start(ARCHIVE_MAX_MB="24")
         early = add(server, "a")

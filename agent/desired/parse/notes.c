@@ -6,6 +6,7 @@
 
 #include "agent/desired/exposure.h"
 #include "agent/desired/k3s_version.h"
+#include "agent/desired/lifecycle/archive.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/protection.h"
 #include "proto/base/id.h"
@@ -286,6 +287,8 @@ int desired_admit(const struct desired *before, const struct desired *next, bool
     workloads_report_order(before, next, &lines);
     check_k3s_version(before, next, &faults, &lines);
     limits_check(before, next, &faults, &lines);
+    if (archive_check_settings(before, next, &line) != ERR_NONE)
+        report_err(&faults, &line);
     for (int check = 0; check < 2; check++) {
         int found = check == 1        ? check_all_capacities(before, next,
                                                       network != NULL ? network->nodes : 0, &line)

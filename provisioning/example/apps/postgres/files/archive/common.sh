@@ -19,7 +19,10 @@ scripts=$CONFIG_DIR/archive
 data=$HOME/data
 archive=$HOME/archive
 files=$archive/files
-days=${ARCHIVE_DAYS:-7}
+# A wrong setting must cost no history. The archive goes on, that setting removes nothing, and the status says so.
+days=${ARCHIVE_DAYS:-7} max_mb=${ARCHIVE_MAX_MB:-} has_wrong_days=false has_wrong_limit=false
+case $days in *[!0-9]* | 0?* | ?????*) days=7 has_wrong_days=true ;; esac
+case $max_mb in *[!0-9]* | 0* | ??????????*) max_mb=999999999 has_wrong_limit=true ;; esac
 read -r major <"$data/PG_VERSION"
 bin=/usr/lib/postgresql/$major/bin
 IFS=- read -r boot _ </proc/sys/kernel/random/boot_id
@@ -133,7 +136,7 @@ index() { # QUESTION [ARGUMENT]
 measure_card() { # sets $limit_kb of the archive, and $room_kb that may still be taken of the card
     sizes=$(stat -f -c '%b * %S / 1024,%a * %S / 1024' "$HOME")
     card_kb=$((${sizes%,*}))
-    limit_kb=$((${ARCHIVE_MAX_MB:-$((card_kb / 1024 / 5))} * 1024))
+    limit_kb=$((${max_mb:-$((card_kb / 1024 / 5))} * 1024))
     room_kb=$((${sizes#*,} - (card_kb / 8 < FLOOR_MAX_KB ? card_kb / 8 : FLOOR_MAX_KB)))
 }
 

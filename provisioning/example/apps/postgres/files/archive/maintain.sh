@@ -100,9 +100,9 @@ make_base() {
 # The newest base backup from before the period is the start for its first days.
 remove_expired() {
     expired=$(awk -v since=$((clock - days * DAY_S)) '$3 <= since { name = $1 } END { print name }' "$NOTES/bases")
-    [ -z "$expired" ] || remove_before "$expired"
+    [ -z "$expired" ] || $has_wrong_days || remove_before "$expired"
     make_room 0 || :
-    find "$archive.former" "$archive/damaged" -maxdepth 0 -mtime +$((days - 1)) -exec rm -rf {} + 2>/dev/null || :
+    $has_wrong_days || find "$archive.former" "$archive/damaged" -maxdepth 0 -mtime +$((days - 1)) -exec rm -rf {} + 2>/dev/null || :
     [ ! -e "$archive/scratch" ] || flock -n "$archive/replay.lock" rm -rf "$archive/scratch" || :
 }
 
@@ -147,6 +147,10 @@ describe_problem() {
         describe_gap
     elif [ -e "$archive/unreplayable" ]; then
         echo "$error"
+    elif $has_wrong_days; then
+        echo "ARCHIVE_DAYS is not a number of days, so the log archive goes on and nothing expires. Run: config ${INSTANCE%.*} set ARCHIVE_DAYS=7"
+    elif $has_wrong_limit; then
+        echo "ARCHIVE_MAX_MB is not a number above 0, so the log archive goes on without a limit. Run: config ${INSTANCE%.*} unset ARCHIVE_MAX_MB"
     fi
 }
 

@@ -120,12 +120,6 @@ session() {
     done
 }
 
-check_settings() {
-    case $days in *[!0-9]* | 0?* | ?????*) report "ARCHIVE_DAYS is not a number of days, so no log is archived" && exit ;; esac
-    case ${ARCHIVE_MAX_MB:-1} in *[!0-9]* | 0*) report "ARCHIVE_MAX_MB is not a number above 0, so no log is archived" && exit ;; esac
-    [ "$days" != 0 ] || { report '' && exit; }
-}
-
 # The lock file may be that of another server, beside which this one fails to start.
 # In run_raised of pair.sh, the server is a child of PID.
 is_ready() { # PID
@@ -135,7 +129,7 @@ is_ready() { # PID
 }
 
 beside() { # PID
-    check_settings
+    [ "$days" != 0 ] || { report '' && exit; }
     NOTES=$(mktemp -d) # in memory
     export NOTES
     trap 'rm -rf "$NOTES"' EXIT
