@@ -1,4 +1,4 @@
-summary: Redis with a nightly dump; --for APP gives an app its own
+summary: Redis with an hourly dump; --for APP gives an app its own
 from: recipes/redis
 secrets:
   - {name: "@NAME@", key: password}

@@ -334,8 +334,9 @@ static uint64_t choose_generation(struct work *work, struct instance *instance, 
 {
     struct process *process = instance->process;
     const struct desired_workload *w = instance->workload;
+    bool awaits_dump = update_dump_is_awaited(work, instance, generation); /* beside the copy */
 
-    if (update_copy_is_awaited(work, instance, generation) ||
+    if (update_copy_is_awaited(work, instance, generation) || awaits_dump ||
         (generation != process->machine.run_generation && recreate_delays_stop(work, instance))) {
         instance->placement = placement_state_step(instance->placement, PLACEMENT_ON_WAIT);
         return process->machine.run_generation;

@@ -131,6 +131,13 @@ struct update_copy {   /* of backup.beforeUpdate (update_copy.c) */
     bool is_first_try;      /* that version is the first since the good one */
 };
 
+struct update_dump {           /* of the app's own server, before an update (update_copy.c) */
+    uint64_t generation;       /* of the document for which it was last asked for */
+    char server[INSTANCE_MAX]; /* "": it is not awaited */
+    int64_t older;             /* as above */
+    mono_t since;
+};
+
 struct recreate_step { /* the release step for which a data folder is closed (recreate.c) */
     uint64_t version;  /* 0: none */
     char workload[NODE_NAME_MAX + 1];
@@ -154,6 +161,7 @@ struct instance {
     mono_t wake_at;        /* see instance_reached */
     struct instance_trial *trial; /* private to trial/ */
     struct update_copy copy;
+    struct update_dump dump;
     struct recreate_step step;
     uint64_t services; /* the workloads whose endpoints it has named, as in struct concern */
     uint64_t lease;    /* of a singleton, or of the one whose lease it shares; else 0 */

@@ -12,7 +12,13 @@ spec:
     - {path: redis.sh, source: redis.sh, template: false}
     - {path: settings.conf, source: settings.conf, template: false}
   data: keep
+  # As often as an app's files are copied. beforeUpdate also holds for the updates of the app that it belongs to.
   backup:
+    schedule: "@hourly"
+    keep: 24
+    keepDaily: 14
+    keepWeekly: 8
+    beforeUpdate: true
     exec: {command: [/bin/sh, "${file:redis.sh}", dump, "${service:redis/redis}"]}
     restore:
       exec: {command: [/bin/sh, "${file:redis.sh}", restore]}

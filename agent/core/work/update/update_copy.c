@@ -5,6 +5,7 @@
 
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/update/update_copy.h"
+#include "agent/desired/lifecycle/points.h"
 #include "proto/base/bytes.h"
 
 #define KEY "copy-wanted/" /* followed by the instance; the value is update_copy.older */
@@ -117,6 +118,87 @@ bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64
     process->reason[0] = '\0';
     if (mono_diff(work->core->now, copy->since) < UPDATE_COPY_WAIT_MS)
         instance->placed_at = work->core->now;
+    (void)instance_reached(work, instance, mono_add(work->core->now, CHECK_MS));
+    return true;
+}
+
+/* The name of an app's own server ends in that of the app. A release step gets a restore point,
+ * which has the dump already. */
+static const struct desired_workload *find_server_to_dump(const struct work *work,
+                                                          const struct desired_workload *w)
+{
+    const struct desired *desired = work->core->desired;
+
+    for (size_t i = 0; i < desired->workload_count && w->release.hook.command == NULL; i++) {
+        const struct desired_workload *server = &desired->workloads[i];
+
+        if (server->backup.before_update && strchr(server->name, '-') != NULL &&
+            points_include_server(desired, w->app, server) && work_ready(work, server->name))
+            return points_are_automatic(desired, w->app) ? server : NULL;
+    }
+    return NULL;
+}
+
+static int64_t find_newest_dump(const struct work *work, const char *server)
+{
+    const struct data_claim *claim = data_find(work->data, server);
+    int64_t newest = 0;
+
+    if (claim != NULL)
+        (void)data_find_copy(work->data, claim->folder, &newest);
+    return newest;
+}
+
+/* The instances of one app on this node share the request. */
+static void end_dump_wait(struct work *work, struct instance *instance)
+{
+    bool is_shared = false;
+
+    for (size_t i = 0; i < work->instance_count; i++)
+        is_shared |= work->instances[i] != instance &&
+                     strcmp(work->instances[i]->dump.server, instance->dump.server) == 0;
+    if (!is_shared)
+        request(work, instance->dump.server, 0);
+    instance->dump.server[0] = '\0';
+    if (!instance->copy.awaited)
+        instance->next_reason[0] = '\0';
+}
+
+/* The wait is short, because the update may be the remedy for a server that cannot be dumped. */
+bool update_dump_is_awaited(struct work *work, struct instance *instance, uint64_t generation)
+{
+    struct update_dump *dump = &instance->dump;
+    bool is_replaced = generation != instance->process->machine.run_generation &&
+                       process_counts(instance->process);
+    bool is_over;
+
+    if (is_replaced && dump->generation != instance->workload->generation &&
+        begins_update(instance)) {
+        const struct desired_workload *server = find_server_to_dump(work, instance->workload);
+
+        dump->generation = instance->workload->generation;
+        if (server != NULL) {
+            snprintf(dump->server, sizeof dump->server, "%s.0", server->name);
+            dump->older = find_older(work, find_newest_dump(work, dump->server));
+            dump->since = work->core->now;
+            request(work, dump->server, dump->older);
+        }
+    }
+    if (dump->server[0] == '\0')
+        return false;
+    is_over = !is_replaced || find_newest_dump(work, dump->server) > dump->older;
+    if (!is_over && mono_diff(work->core->now, dump->since) >= UPDATE_DUMP_WAIT_MS) {
+        outbox_app_event(work->outbox, EFFECT_WARNING, instance->workload->name,
+                         "%s is updated without a fresh dump of %s", instance->name, dump->server);
+        is_over = true;
+    }
+    if (is_over) {
+        end_dump_wait(work, instance);
+        return false;
+    }
+    snprintf(instance->next_reason, sizeof instance->next_reason, "waits for a dump of %.80s",
+             dump->server);
+    instance->placed_at = work->core->now;
     (void)instance_reached(work, instance, mono_add(work->core->now, CHECK_MS));
     return true;
 }

@@ -6,12 +6,16 @@
 
 #define UPDATE_COPY_WAIT_MS 600000 /* after this wait the commit's health timeout runs */
 #define UPDATE_COPY_CLOSED_MS 5000 /* the longest wait for a copy while no version serves */
+#define UPDATE_DUMP_WAIT_MS 30000  /* after which an update goes on without the dump */
 #define UPDATE_COPY_REASON "waits for a backup of its data folder (backup.beforeUpdate)"
 
 /* Whether the process of @instance must not be replaced by @generation yet. Call it with each
  * update of the instance. */
 bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64_t generation);
 void update_copy_cancel(struct work *work, struct instance *instance);
+
+/* Like update_copy_is_awaited, for the dump of the app's own server, such as its Redis. */
+bool update_dump_is_awaited(struct work *work, struct instance *instance, uint64_t generation);
 
 /* For a release step: asks for a copy of the folder of @first, the first replica, and returns the
  * Unix time that it must be newer than; 0: none is needed. */
