@@ -193,6 +193,8 @@ struct backup_plan node_backup_plan(const struct node *node, const char *schedul
 int64_t node_wanted_copy(const struct node *node, const char *instance);
 /* The copies of the folder of @instance from before the versions that have not passed on it. */
 struct value_copy_before node_copy_before(const struct node *node, const char *instance);
+/* The commit of the last release that has run on that folder, or "". Valid until the next step. */
+const char *node_folder_release(const struct node *node, const char *instance);
 /* The state of the first thing that @workload needs and this node lacks, which @reason then
  * describes. It stays PREREQUISITE_UNKNOWN for a workload that may not run on this node. */
 enum prerequisite_state node_check_prerequisites(const struct node *node,

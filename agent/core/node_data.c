@@ -115,6 +115,11 @@ struct value_copy_before node_copy_before(const struct node *node, const char *i
     return copy_before_read(&node->work, instance);
 }
 
+const char *node_folder_release(const struct node *node, const char *instance)
+{
+    return copy_before_find_release(&node->work, instance);
+}
+
 enum prerequisite_state node_check_prerequisites(const struct node *node,
                                                  const struct desired_workload *workload,
                                                  char *reason, size_t size)

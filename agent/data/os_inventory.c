@@ -155,6 +155,8 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
     if (os_copies_read_label(inventory->state_dir, copy, label, sizeof label) &&
         (inventory->points[0] != '\0' || strcmp(label, POINTS_REPLACED) == 0))
         json_object_set_new(entry, "label", json_string(label));
+    if (inventory->points[0] != '\0' && copy->release[0] != '\0')
+        json_object_set_new(entry, "release", json_string(copy->release));
     if (verdict.time != 0)
         json_object_set_new(entry, "verification",
                             json_pack("{s:o, s:s, s:s}", "time", listing_time(verdict.time), "copy",

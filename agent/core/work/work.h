@@ -14,6 +14,7 @@
 #include "agent/core/machine/supervise.h"
 #include "agent/core/status.h"
 #include "agent/core/work/update/concern.h"
+#include "agent/core/work/update/update_copy.h"
 #include "agent/core/work/shutdown.h"
 #include "agent/core/work/singletons.h"
 #include "agent/desired/cron/cron.h"
@@ -115,27 +116,6 @@ struct process {
     char outside[VALUE_REASON_MAX]; /* the public URL of its tunnel; "": none */
     char before[VALUE_REASON_MAX];  /* how its last run ended, if unexpectedly */
     uint64_t before_generation;     /* of that run; another version does not show it */
-};
-
-struct update_copy {   /* of backup.beforeUpdate (update_copy.c) */
-    uint64_t from, to; /* generations of the documents of the last update */
-    bool awaited;
-    mono_t since;
-    int64_t older;        /* Unix seconds: copies up to this time do not count */
-    bool follows_step;    /* update_copy_follow_step has published a request */
-    bool is_slow;         /* the last copy took too long for clients to wait for another */
-    int64_t closed_older; /* .older for the copy of the closed folder; 0: none was asked for */
-    mono_t closed_since;
-    uint64_t passed_number; /* of the last desired state whose version passed (copy_before.c) */
-    int64_t late_until;     /* Unix seconds: a copy up to then precedes the version on trial */
-    bool is_first_try;      /* that version is the first since the good one */
-};
-
-struct update_dump {           /* of the app's own server, before an update (update_copy.c) */
-    uint64_t generation;       /* of the document for which it was last asked for */
-    char server[INSTANCE_MAX]; /* "": it is not awaited */
-    int64_t older;             /* as above */
-    mono_t since;
 };
 
 struct recreate_step { /* the release step for which a data folder is closed (recreate.c) */

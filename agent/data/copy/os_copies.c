@@ -70,7 +70,8 @@ static bool parse_info(const char *at, struct copy_info *info)
            copy_read_number(&at, &info->added) && copy_read_word(&at, digest, sizeof digest) &&
            base64_decode(BASE64_URL, digest, strlen(digest), info->digest.bytes, TREE_DIGEST,
                          &size) &&
-           size == TREE_DIGEST;
+           size == TREE_DIGEST &&
+           (*at == '\0' || copy_read_word(&at, info->release, sizeof info->release));
 }
 
 /* A copy whose info cannot be read counts as damaged. */
@@ -190,8 +191,9 @@ static int write_info(const char *dir, const char *copy, const struct copy_info 
     int rc = os_path_format(path, err, "%s/%s/info", dir, copy);
 
     base64_encode(BASE64_URL, info->digest.bytes, TREE_DIGEST, digest);
-    snprintf(text, sizeof text, "1 %s %s %" PRIu64 " %" PRIu64 " %" PRIu64 " %s\n",
-             copy_kind_name(info->kind), info->from, info->files, info->bytes, info->added, digest);
+    snprintf(text, sizeof text, "1 %s %s %" PRIu64 " %" PRIu64 " %" PRIu64 " %s%s%s\n",
+             copy_kind_name(info->kind), info->from, info->files, info->bytes, info->added, digest,
+             info->release[0] != '\0' ? " " : "", info->release);
     return rc == ERR_NONE ? os_file_replace(AT_FDCWD, path, text, strlen(text), 0600,
                                             durable ? OS_DURABLE : OS_VOLATILE, err)
                           : rc;

@@ -1,7 +1,7 @@
 /* The copies and the staged directories on this node. These functions block.
  *
  *   STATE/data/copies/NAME/FOLDER/TIME/files     the files, with their numeric owners
- *                                     /info      kind, origin, size and checksum
+ *                                     /info      kind, origin, size, checksum and release
  *                                     /stamp     when its sender began to look (os_look.h)
  *                                     /damaged   exists once a verification has failed
  *                                     /label     exists if the copy is a part of a restore point
@@ -40,6 +40,7 @@ struct copy_info {
     int64_t time;                 /* the same in Unix seconds */
     enum copy_kind kind;          /* COPY_FILES or COPY_DUMP */
     char from[NODE_NAME_MAX + 1]; /* the node that sent it */
+    char release[COMMIT_TEXT];    /* the commit that had written the data; "": not known */
     uint64_t files;
     uint64_t bytes; /* on the disk, as if it shared no file with another copy */
     uint64_t added; /* of those, what it does not share with the copy before it */

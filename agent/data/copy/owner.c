@@ -137,6 +137,25 @@ static void on_process_exit(void *context, const struct uv_job_result *result)
     close_if_idle(job);
 }
 
+/* Says which release has written the data, if @job stores a backup of a folder in use. */
+static int write_release(const struct copy_job *job, const char *verb)
+{
+    const struct node *node = job->copier->self->node;
+    char text[sizeof COPY_RELEASE_PREFIX + COMMIT_TEXT];
+    struct copy_order order;
+    const char *release;
+
+    if (node == NULL || copy_order_read(job->input, &order, NULL) != ERR_NONE)
+        return ERR_NONE;
+    keys_wipe(order.key, sizeof order.key);
+    if ((order.send && strcmp(verb, "local") != 0) || order.request.kind != COPY_FILES ||
+        !text_starts_with(order.request.source, "instances/"))
+        return ERR_NONE;
+    release = node_folder_release(node, order.request.name);
+    snprintf(text, sizeof text, COPY_RELEASE_PREFIX "%.40s ", release);
+    return release[0] != '\0' ? uv_job_write(job->process, text, strlen(text)) : ERR_NONE;
+}
+
 static int spawn_process(struct copy_job *job, const char *verb, struct err *err)
 {
     const struct copier *copier = job->copier;
@@ -158,7 +177,8 @@ static int spawn_process(struct copy_job *job, const char *verb, struct err *err
         args[count++] = job->groups.data + at;
     rc = uv_job_start(copier->self->loop, &spec, &job->process, err);
 
-    if (rc == ERR_NONE && (uv_job_write(job->process, job->input, strlen(job->input)) != ERR_NONE ||
+    if (rc == ERR_NONE && (write_release(job, verb) != ERR_NONE ||
+                           uv_job_write(job->process, job->input, strlen(job->input)) != ERR_NONE ||
                            uv_job_write(job->process, "\n", 1) != ERR_NONE))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return rc;

@@ -266,7 +266,7 @@ static bool read_claim(const char **at, struct copy_request *request)
            node_id_parse(origin, &request->origin) == ERR_NONE;
 }
 
-int copy_order_read(const char *line, struct copy_order *order, struct err *err)
+static int read_order(const char *line, struct copy_order *order, struct err *err)
 {
     struct copy_request *r = &order->request;
     char role[sizeof "receive"], key[BASE64_TEXT(COPY_KEY)];
@@ -277,7 +277,6 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
     uint64_t live, keep, daily = 0, weekly = 0;
     size_t key_size;
 
-    memset(order, 0, sizeof *order);
     if (!has_history && !has_only && !has_claim &&
         strncmp(line, LINE_PREFIX, strlen(LINE_PREFIX)) != 0)
         return err_set(err, ERR_INVALID, "the nodes run different versions: upgrade the older one");
@@ -309,6 +308,17 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
 bool copy_is_first_pass(const struct copy_request *request)
 {
     return request->kind == COPY_STAGED && request->live && data_instance_valid(request->name);
+}
+
+int copy_order_read(const char *line, struct copy_order *order, struct err *err)
+{
+    memset(order, 0, sizeof *order);
+    if (strncmp(line, COPY_RELEASE_PREFIX, strlen(COPY_RELEASE_PREFIX)) == 0) {
+        line += strlen(COPY_RELEASE_PREFIX);
+        if (!copy_read_word(&line, order->release, sizeof order->release))
+            return err_set(err, ERR_INVALID, "the request for a copy is malformed");
+    }
+    return read_order(line, order, err);
 }
 
 bool copy_is_last_round(const struct copy_request *request)

@@ -14,6 +14,9 @@
 #define COPY_ONLY_MAX 1000 /* bytes of a path inside a folder, likewise */
 #define COPY_ID_TEXT 65    /* bytes of a folder id, likewise */
 #define COPY_TIME_TEXT 17  /* "20260131T093000Z" and the terminating zero */
+/* The receiving agent puts this and a commit before the order for its own agent-data, which stores
+ * it with the copy as the release that has written the data. No peer sees it. */
+#define COPY_RELEASE_PREFIX "release "
 #define COPY_KEY 32
 #define COPY_LINE_MAX 2048
 #define COPY_KEEP_MAX 1000
@@ -66,6 +69,7 @@ struct copy_order {
     bool send;                    /* the reader of the line sends; else it receives */
     char from[NODE_NAME_MAX + 1]; /* the name of the sending node */
     uint8_t key[COPY_KEY];        /* random, for this transfer alone */
+    char release[COMMIT_TEXT];    /* see COPY_RELEASE_PREFIX; "": it is not known */
 };
 
 /* Whether @name is safe as one part of a path: a-z, A-Z, 0-9, '.', '_' and '-', not starting with

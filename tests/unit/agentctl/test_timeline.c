@@ -11,6 +11,7 @@
 #undef fail /* agentctl has a function of that name */
 
 #include "proto/base/rfc3339.h"
+#include "tools/agentctl/lib/options.h"
 #include "tools/agentctl/points/points.h"
 
 #define LABEL                                                                                      \
@@ -131,6 +132,26 @@ static void test_a_release_runs_from_when_it_was_applied(void **state)
     json_decref(deployments);
 }
 
+/* Another app's push has been applied with the commit "new" long before this app's step ran. */
+static void test_a_recorded_release_overrules_the_history(void **state)
+{
+    struct fixture *f = *state;
+    json_t *releases =
+        json_pack("[{s:s, s:s, s:o}, {s:s, s:s, s:o}]", "commit", "new", "result", "ready", "time",
+                  listing_time(90), "commit", "old", "result", "ready", "time", listing_time(50));
+    const json_t *old = json_array_get(releases, 1);
+
+    f->timeline.releases = releases;
+    f->files[1].json = json_pack("{s:s}", "release", "old");
+    assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "b")), old);
+    assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "d")), old);
+    assert_ptr_equal(timeline_release(&f->timeline, &(struct point){.time = 199}), old);
+    assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "c")),
+                     json_array_get(releases, 0));
+    json_decref(f->files[1].json);
+    json_decref(releases);
+}
+
 static void test_times(void **state)
 {
     static const char *const wrong[] = {"", "10", "25:00", "10 minutes", "5 minutes 1 hour ago"};
@@ -152,6 +173,45 @@ static void test_times(void **state)
         assert_int_equal(point_time_parse(wrong[i], INT64_MAX, &time, &err), ERR_USAGE);
 }
 
+static void test_a_time_may_have_any_zone(void **state)
+{
+    static const char *const noons[] = {
+        "2026-01-31 07:00 -0500",  "2026-01-31 17:30 +05:30", "2026-01-31 12:00 Z",
+        "2026-01-31 12:00 utc",    "2026-01-31T12:00:00Z",    "2026-01-31T08:30:00-03:30",
+        "2026-01-31 7:00am UTC-5", "2026-01-31 07:00 EST",    "2026-01-31 21:00 Asia/Tokyo"};
+    static const char *const wrong[] = {"16:55 Europe/Berlim", "16:55 Europe/../UTC",
+                                        "16:55 +2500"};
+    static const char *const midnights[] = {"00:00 -1200", "00:00 +1400"};
+    int64_t now = time(NULL), parsed;
+    struct err err;
+
+    (void)state;
+    setenv("TZ", "CET-1", 1);
+    for (size_t i = 0; i < sizeof noons / sizeof noons[0]; i++) {
+        assert_int_equal(point_time_parse(noons[i], INT64_MAX, &parsed, &err), ERR_NONE);
+        assert_int_equal(parsed, 1769860800);
+    }
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        assert_int_equal(point_time_parse(wrong[i], INT64_MAX, &parsed, &err), ERR_USAGE);
+    /* One of these zones always has another date than this machine. */
+    for (size_t i = 0; i < sizeof midnights / sizeof midnights[0]; i++) {
+        assert_int_equal(point_time_parse(midnights[i], INT64_MAX, &parsed, &err), ERR_NONE);
+        assert_in_range(parsed, now - 86400, time(NULL));
+    }
+}
+
+static void test_a_western_zone_is_no_option(void **state)
+{
+    char *words[] = {"points", "restore", "shop", "--at", "16:55", "-0500", "--dry-run"};
+    struct command_line line;
+
+    (void)state;
+    assert_true(command_line_parse(&line, sizeof words / sizeof words[0], words));
+    assert_null(line.unknown);
+    assert_string_equal(line.argv[2], "-0500");
+    command_line_free(&line);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,7 +220,11 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_release_runs_from_when_it_was_applied, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_a_recorded_release_overrules_the_history, set_up,
+                                        tear_down),
         cmocka_unit_test(test_times),
+        cmocka_unit_test(test_a_time_may_have_any_zone),
+        cmocka_unit_test(test_a_western_zone_is_no_option),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -336,10 +336,23 @@ static void plan_withdrawal(const struct plan *plan, const json_t *running)
     json_object_set(plan->journal, "withdrawn", json_object_get(head, "commit"));
 }
 
+/* The last backup before a time may be from before a release step, and then needs the older code.
+ */
+static const json_t *find_release(const struct plan *plan)
+{
+    const struct timeline *timeline = &plan->from->timeline;
+    const struct restore_source *first = &plan->chosen.choices[0].source;
+    const struct point saved = {.time = plan->chosen.moment,
+                                .copy = first->kind == RESTORE_FROM_BACKUP ? first->origin : NULL};
+    bool follows_data = plan->point.id == NULL && timeline->has_step && plan->chosen.is_one_moment;
+
+    return timeline_release(timeline, follows_data ? &saved : &plan->point);
+}
+
 static int choose_code(const struct plan *plan, struct err *err)
 {
     const struct timeline *timeline = &plan->from->timeline;
-    const json_t *then = timeline_release(timeline, &plan->point);
+    const json_t *then = find_release(plan);
     const json_t *now = timeline_flagged_release(timeline, "running");
     const json_t *push = then != NULL ? releases_find_push(timeline->releases, then) : NULL;
     const char *commit = member_string(then, "commit");

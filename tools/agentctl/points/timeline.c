@@ -250,9 +250,19 @@ const json_t *timeline_flagged_release(const struct timeline *timeline, const ch
     return NULL;
 }
 
+/* The release that is stored with @point, or NULL. */
+static const json_t *find_recorded(const struct timeline *timeline, const struct point *point)
+{
+    const json_t *record = point->label != NULL  ? point->label
+                           : point->copy != NULL ? point->copy->json
+                                                 : NULL;
+
+    return member_find(timeline->releases, "commit", member_string(record, "release"));
+}
+
 /* A commit is older than its build and than the copies before it. With a release step, those are
  * made before it is applied, and otherwise before it is ready. */
-static int64_t find_start(const struct timeline *timeline, const json_t *release)
+static int64_t estimate_start(const struct timeline *timeline, const json_t *release)
 {
     const json_t *deployment =
         member_find(timeline->deployments, "commit", member_string(release, "commit"));
@@ -263,16 +273,43 @@ static int64_t find_start(const struct timeline *timeline, const json_t *release
            (timeline->has_step ? 0 : member_integer(deployment, "seconds"));
 }
 
+static size_t find_release_index(const struct timeline *timeline, const json_t *release)
+{
+    size_t index = 0;
+
+    while (index < json_array_size(timeline->releases) &&
+           json_array_get(timeline->releases, index) != release)
+        index++;
+    return index;
+}
+
+/* The history's times are those of whole commits, and may be early beside another app's push. But
+ * the data is saved before each update, and no release is newer than the next one on record. */
+static size_t find_newest_possible(const struct timeline *timeline, int64_t time)
+{
+    for (size_t i = timeline->count; i-- > 0;) {
+        const struct point *later = &timeline->points[i];
+        const json_t *release = later->time >= time ? find_recorded(timeline, later) : NULL;
+
+        if (release != NULL)
+            return find_release_index(timeline, release);
+    }
+    return 0;
+}
+
 const json_t *timeline_release(const struct timeline *timeline, const struct point *point)
 {
-    if (json_object_get(point->label, "release") != NULL)
-        return member_find(timeline->releases, "commit", member_string(point->label, "release"));
-    for (size_t i = 0; i < json_array_size(timeline->releases); i++) {
+    const json_t *recorded = find_recorded(timeline, point);
+
+    if (recorded != NULL || json_object_get(point->label, "release") != NULL)
+        return recorded;
+    for (size_t i = find_newest_possible(timeline, point->time);
+         i < json_array_size(timeline->releases); i++) {
         const json_t *release = json_array_get(timeline->releases, i);
         bool has_run = member_is(release, "result", "ready") ||
                        member_is(release, "result", "replaced") || member_true(release, "running");
 
-        if (find_start(timeline, release) >= point->time)
+        if (estimate_start(timeline, release) >= point->time)
             continue;
         if (has_run || member_is(release, "result", "unknown"))
             return has_run ? release : NULL;

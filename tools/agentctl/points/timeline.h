@@ -68,7 +68,7 @@ void timeline_describe(const struct timeline *timeline, const struct point *poin
 /* The undamaged copy or folder of @part that the @label of a stored point names, or NULL. */
 const struct listing_entry *timeline_find_files(const json_t *label, const struct part *part);
 
-/* The release that ran at @point, or NULL. */
+/* The release that ran at @point, or NULL. Stored points and copies of files have it on record. */
 const json_t *timeline_release(const struct timeline *timeline, const struct point *point);
 /* The first release whose member @flag is true, or NULL. */
 const json_t *timeline_flagged_release(const struct timeline *timeline, const char *flag);

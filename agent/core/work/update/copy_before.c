@@ -62,6 +62,22 @@ struct value_copy_before copy_before_read(const struct work *work, const char *n
     return value;
 }
 
+const char *copy_before_find_release(const struct work *work, const char *name)
+{
+    struct value_copy_before value = copy_before_read(work, name);
+    uint64_t last = value.tried != 0 ? value.tried : value.good;
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(work->data, name, &replica);
+    const struct app *app = w != NULL ? revisions_find(&work->commits->revisions, w->app) : NULL;
+
+    if (app == NULL || last == 0)
+        return "";
+    if (last == find_version(work->core->desired, name))
+        return app_choose(app);
+    /* A new release is applied, but waits for this very copy. */
+    return value.tried == 0 && strcmp(app_choose(app), app->value.good) != 0 ? app->value.good : "";
+}
+
 /* Without a known good version, a start may as well be the rollback after a failed one. */
 bool copy_before_is_untried(const struct work *work, const struct desired *desired,
                             const char *name)

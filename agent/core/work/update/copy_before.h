@@ -9,6 +9,10 @@
 /* What the node that has the folder @name has recorded; all zero: nothing. */
 struct value_copy_before copy_before_read(const struct work *work, const char *name);
 
+/* The commit of the last release that has run on the folder @name; "": it is not known, as while a
+ * release step runs. */
+const char *copy_before_find_release(const struct work *work, const char *name);
+
 /* Whether @desired has a version for the folder @name that has not run on it yet. */
 bool copy_before_is_untried(const struct work *work, const struct desired *desired,
                             const char *name);

@@ -2,12 +2,36 @@
 #ifndef COVEY_CORE_WORK_UPDATE_UPDATE_COPY_H
 #define COVEY_CORE_WORK_UPDATE_UPDATE_COPY_H
 
-#include "agent/core/work/work.h"
+#include "agent/core/core.h"
 
 #define UPDATE_COPY_WAIT_MS 600000 /* after this wait the commit's health timeout runs */
 #define UPDATE_COPY_CLOSED_MS 5000 /* the longest wait for a copy while no version serves */
 #define UPDATE_DUMP_WAIT_MS 30000  /* after which an update goes on without the dump */
 #define UPDATE_COPY_REASON "waits for a backup of its data folder (backup.beforeUpdate)"
+
+struct instance;
+struct work;
+
+struct update_copy {   /* of backup.beforeUpdate */
+    uint64_t from, to; /* generations of the documents of the last update */
+    bool awaited;
+    mono_t since;
+    int64_t older;        /* Unix seconds: copies up to this time do not count */
+    bool follows_step;    /* update_copy_follow_step has published a request */
+    bool is_slow;         /* the last copy took too long for clients to wait for another */
+    int64_t closed_older; /* .older for the copy of the closed folder; 0: none was asked for */
+    mono_t closed_since;
+    uint64_t passed_number; /* of the last desired state whose version passed (copy_before.c) */
+    int64_t late_until;     /* Unix seconds: a copy up to then precedes the version on trial */
+    bool is_first_try;      /* that version is the first since the good one */
+};
+
+struct update_dump {           /* of the app's own server, before an update */
+    uint64_t generation;       /* of the document for which it was last asked for */
+    char server[INSTANCE_MAX]; /* "": it is not awaited */
+    int64_t older;             /* as above */
+    mono_t since;
+};
 
 /* Whether the process of @instance must not be replaced by @generation yet. Call it with each
  * update of the instance. */

@@ -175,6 +175,7 @@ static int finish_copy(struct receiver *r, struct err *err)
                                .added = sum.added,
                                .digest = sum.digest};
     snprintf(info->from, sizeof info->from, "%s", r->transfer->order->from);
+    memcpy(info->release, r->transfer->order->release, sizeof info->release);
     rc = choose_time(r, &info->time, err);
     if (rc == ERR_NONE && r->stamp != 0 && !r->is_rescue)
         rc = os_copies_write_stamp(r->dir, r->stamp, err);
