@@ -43,6 +43,9 @@ class Undo(PointsTest):
     def note_in(self, copy: Path) -> str:
         return "".join(note.read_text() for note in copy.rglob("note")).strip()
 
+    def undo(self) -> None:
+        self.shell("restore", "shop", "--undo")
+
     def test_1_db_undo_follows_imports_and_restores(self) -> None:
         self.refused("no import or restore", "db", "undo", "shop")
         self.assertEqual(self.kept(), [])
@@ -106,12 +109,22 @@ class Undo(PointsTest):
         self.shell(*re.search(r"data restore \S+ \w+", done.stderr)[0].split())
         self.assertEqual(self.state(), ["b"] * 3)
 
-    def test_5_data_restore_may_be_typed_again(self) -> None:
+    def test_5_data_restore_is_undone_and_may_be_typed_again(self) -> None:
         self.inside("shop", write("c"))
         for _ in range(2):
             self.shell("data", "restore", "shop")
             self.assertEqual(self.state(), ["a", "c", "c"])
         self.assertEqual(self.note_in(self.copies()[-2]), "c")
+        self.inside("shop", write("d"))
+        self.shell("data", "restore", "shop")
+        self.undo()
+        self.assertEqual(self.state(), ["d"] * 3)
+        self.db("import", "shop", "--yes", input=NOTES % "imported")
+        self.undo()
+        self.assertEqual(self.state(), ["d"] * 3)
+        self.points("restore", "shop", self.a)
+        self.undo()
+        self.assertEqual(self.state(), ["d"] * 3)
 
 
 if __name__ == "__main__":

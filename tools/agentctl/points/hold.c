@@ -114,7 +114,8 @@ static bool has_word(const char *text, const char *word)
     for (const char *at = text; word != NULL && (at = strstr(at, word)) != NULL; at++) {
         char next = at[strlen(word)];
 
-        if (next != '_' && !isalnum((unsigned char)next))
+        /* Before a colon, it is the user in a URL, who has the name of the shared database. */
+        if (next != '_' && next != ':' && !isalnum((unsigned char)next))
             return true;
     }
     return false;
