@@ -19,16 +19,18 @@
 
 #define DUMP_PATH "%s/%s.dump"
 #define LINE_MAX_BYTES 1024
+#define SAY_0_6 "say "
 
 void job_say(const char *format, ...)
 {
+    bool is_file = lseek(JOBS_OUTPUT_FD, 0, SEEK_CUR) >= 0; /* see points_work_for_0_6 */
     char line[LINE_MAX_BYTES];
     va_list args;
 
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    dprintf(JOBS_OUTPUT_FD, "%s\n", harmless(line));
+    dprintf(JOBS_OUTPUT_FD, "%s%s\n", is_file ? "" : SAY_0_6, harmless(line));
 }
 
 void job_print_result(const struct job *job)
@@ -211,14 +213,14 @@ int points_work(const struct context *context, const char *id, json_t *order)
 }
 
 /* A release step waits for this, so it also works while an upgrade has not restarted agentd yet.
- * That agentd has no file for the output, and reads the same reports. */
+ * That agentd reads the same reports, and the output among them, each line after SAY_0_6. */
 int points_work_for_0_6(const struct context *context, const char *id, const char *text)
 {
-    int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC), status;
     json_t *order;
+    int status;
 
-    if (nowhere < 0 || (nowhere != JOBS_OUTPUT_FD && dup3(nowhere, JOBS_OUTPUT_FD, O_CLOEXEC) < 0))
-        return fail_with(ERR_IO, "open /dev/null: %s", strerror(errno));
+    if (dup3(STDOUT_FILENO, JOBS_OUTPUT_FD, O_CLOEXEC) < 0)
+        return fail_with(ERR_IO, "open the job's output: %s", strerror(errno));
     order = json_loads(text, 0, NULL);
     status = points_work(context, id, order);
     json_decref(order);
