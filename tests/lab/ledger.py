@@ -1,192 +1,130 @@
-"""Keeps a ledger in the present directory, and writes without a pause.
+"""A tiny replicated service for the tests of spec.pair: a list of lines in $HOME/ledger.
 
-usage: ledger.py KIND
+    ledger.py run                            the server
+    ledger.py follow|pair|alone|keeps-up     the hooks
 
-Entry N has the value amount(N), and `total` has the number and the sum of all entries. So a state
-that the program has really had can be told from any other. The tests import read().
-"""
+A request is one line, and so is its answer. "add WORD" is acknowledged with "ok"."""
 
-import fcntl
-import json
+import contextlib
 import os
-import pickle
-import sqlite3
+import signal
+import socket
+import socketserver
 import sys
-import time
-from contextlib import closing
+import threading
 from pathlib import Path
 
-WINDOW = 3000  # entries that are kept, so that the files also shrink
+FILE = Path.home() / "ledger"
+FORMAT = Path.home() / "format"  # the two copies must agree on it, as on a major version
 
 
-def amount(number):
-    return f"{number * 2654435761 % 1000003:x}" * (1 + number % 7)
+def ask(host: str, port: str, line: str) -> str:
+    with socket.create_connection((host, int(port))) as peer:
+        peer.sendall(f"{line}\n".encode())
+        return peer.makefile().readline().strip()
 
 
-def entries(last):
-    return {str(number): amount(number) for number in range(max(1, last - WINDOW + 1), last + 1)}
+def write(file: Path, words: list[str], mode: str) -> None:
+    with file.open(mode) as out:
+        out.writelines(f"{word}\n" for word in words)
+        out.flush()
+        os.fsync(out.fileno())
 
 
-def checked(last, found):
-    assert found == entries(last), f"the {len(found)} entries are not those up to {last}"
-    return last
+class Ledger:
+    def __init__(self) -> None:
+        self.words = FILE.read_text().split() if FILE.exists() else []
+        self.changed = threading.Condition()
+        self.follows = os.environ.get("PAIR_ROLE") == "standby"
+        self.waits_for = ""
+        self.flushed: dict[str, int] = {}  # by the names of connected standbys
+
+    def append(self, words: list[str]) -> None:
+        write(FILE, words, "a")
+        self.words += words
+        self.changed.notify_all()
+
+    def await_standby(self) -> str:
+        count = len(self.words)
+        self.changed.wait_for(
+            lambda: not self.waits_for or self.flushed.get(self.waits_for, -1) >= count)
+        return "ok"
+
+    def answer(self, verb: str, word: str = "") -> str:
+        with self.changed:
+            if verb == "add" and not self.follows:
+                if word not in self.words:
+                    self.append([word])
+                return self.await_standby()
+            if verb in ("pair", "alone"):
+                self.follows, self.waits_for = False, word
+                self.changed.notify_all()
+                return self.await_standby()
+            if verb == "keeps-up":
+                return "ok" if word in self.flushed else "not connected"
+            return " ".join(self.words) if verb == "list" else "refused"
+
+    def stream(self, handler: socketserver.StreamRequestHandler, name: str, count: int) -> None:
+        try:
+            while True:
+                with self.changed:
+                    self.flushed[name] = count
+                    self.changed.notify_all()
+                    self.changed.wait_for(lambda sent=count: len(self.words) > sent, 1)
+                    news = self.words[count:]
+                handler.wfile.write(f"{' '.join(news)}\n".encode())
+                count = int(handler.rfile.readline())
+        finally:
+            with self.changed:
+                del self.flushed[name]
+
+    def follow(self) -> None:
+        primary = os.environ["PAIR_PRIMARY_HOST"], int(os.environ["PAIR_PRIMARY_PORT"])
+        with contextlib.suppress(OSError), socket.create_connection(primary) as peer:
+            peer.sendall(f"stream {os.environ['PAIR_COPY']} {len(self.words)}\n".encode())
+            for line in peer.makefile():
+                with self.changed:
+                    if not self.follows or not line.endswith("\n"):
+                        return
+                    self.append(line.split())
+                    peer.sendall(f"{len(self.words)}\n".encode())
 
 
-# ---- writers: each is a generator that has stored one more entry at each yield ----
+def serve() -> None:
+    ledger = Ledger()
 
-def write_json(delay=0):
-    for last in range(WINDOW, sys.maxsize):
-        with open("ledger.json", "w") as file:
-            for count, piece in enumerate(json.JSONEncoder().iterencode([last, entries(last)])):
-                file.write(piece)
-                if delay and count % 1000 == 0:
-                    time.sleep(delay)
-        yield
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self) -> None:
+            with contextlib.suppress(OSError, ValueError):
+                verb, *words = self.rfile.readline().decode().split()
+                if verb == "stream":
+                    ledger.stream(self, words[0], int(words[1]))
+                self.wfile.write(f"{ledger.answer(verb, *words)}\n".encode())
 
-
-def write_pickle():
-    """As PHP's file_put_contents with LOCK_EX, but in a format that no check of Covey reads."""
-    for last in range(WINDOW, sys.maxsize):
-        with open(os.open("ledger.pickle", os.O_RDWR | os.O_CREAT), "r+b", buffering=0) as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
-            file.truncate()
-            file.write(pickle.dumps((last, entries(last))))
-        yield
+    write(FILE, [], "a")
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    if ledger.follows:
+        threading.Thread(target=ledger.follow, daemon=True).start()
+    socketserver.ThreadingTCPServer.allow_reuse_address = True
+    socketserver.ThreadingTCPServer((os.environ["HOST"], int(os.environ["PORT"])),
+                                    Handler).serve_forever()
 
 
-def write_tinydb():
-    import tinydb
-    db = tinydb.TinyDB("tiny.json")  # it keeps the file open
-    db.insert({"last": 0})
-    for last in range(WINDOW, sys.maxsize):
-        db.update({"last": last, "entries": entries(last), "pad": "x" * (last % 2 * 999)})
-        yield
-
-
-def write_lmdb(**options):
-    with lmdb_open(Path(), **options) as env:
-        for last in range(1, sys.maxsize):
-            with env.begin(write=True) as change:
-                change.put(str(last).encode(), amount(last).encode())
-                change.delete(str(last - WINDOW).encode())
-                change.put(b"last", str(last).encode())
-            yield
-
-
-def write_leveldb():
-    import plyvel
-    db = plyvel.DB("level", create_if_missing=True, write_buffer_size=256 << 10)
-    for last in range(1, sys.maxsize):
-        with db.write_batch() as change:
-            change.put(str(last).encode(), amount(last).encode())
-            change.delete(str(last - WINDOW).encode())
-            change.put(b"last", str(last).encode())
-        yield
-
-
-def write_sqlite(name, pragmas):
-    db = sqlite3.connect(name, timeout=0)  # so that any lock of a copy would end the program
-    db.executescript(pragmas + "; create table entry (number integer primary key, amount);"
-                     "create table total (last); insert into total values (0)")
-    for last in range(1, sys.maxsize):
-        db.execute("insert into entry values (?, ?)", (last, amount(last)))
-        db.execute("delete from entry where number = ?", (last - WINDOW,))
-        db.execute("update total set last = ?", (last,))
-        db.commit()
-        yield
-
-
-def write_spool():
-    """Each entry is a file, and the counter is replaced by a rename."""
-    Path("spool").mkdir()
-    for last in range(1, sys.maxsize):
-        Path(f"spool/{last}").write_text(amount(last))
-        Path("last.new").write_text(str(last))
-        os.rename("last.new", "last")
-        Path(f"spool/{last - 50}").unlink(missing_ok=True)
-        yield
-
-
-# ---- readers: each returns the number of the last entry, and may change the files ----
-
-def lmdb_open(top, **options):
-    import lmdb
-    return lmdb.open(str(top / ("mapped" if options else "lmdb")), map_size=16 << 20, **options)
-
-
-def read_pairs(pairs):
-    found = {key.decode(): value.decode() for key, value in pairs}
-    return checked(int(found.pop("last")), found)
-
-
-def read_lmdb(top, **options):
-    with lmdb_open(top, **options) as env, env.begin() as view:
-        return read_pairs(view.cursor())
-
-
-def read_leveldb(top):
-    import plyvel
-    with closing(plyvel.DB(str(top / "level"), paranoid_checks=True)) as db:
-        return read_pairs(db)
-
-
-def read_tinydb(top):
-    document = json.loads((top / "tiny.json").read_text())["_default"]["1"]
-    return checked(document["last"], document["entries"])
-
-
-def read_sqlite(path):
-    with closing(sqlite3.connect(path)) as db:
-        assert db.execute("pragma integrity_check").fetchone() == ("ok",)
-        found = {str(number): value for number, value in db.execute("select * from entry")}
-        return checked(db.execute("select last from total").fetchone()[0], found)
-
-
-def read_spool(top):
-    last = int((top / "last").read_text())
-    names = {int(path.name) for path in (top / "spool").iterdir()}
-    assert names >= set(range(max(1, last - 49), last + 1)), names
-    assert names <= set(range(last - 50, last + 2)), names
-    assert all((top / f"spool/{number}").read_text() == amount(number)
-               for number in names if number <= last)
-    return last
-
-
-def sqlite_kind(name, pragmas):
-    return lambda: write_sqlite(name, pragmas), lambda top: read_sqlite(top / name)
-
-
-def read_json(top):
-    return checked(*json.loads((top / "ledger.json").read_text()))
-
-
-def read_pickle(top):
-    return checked(*pickle.loads((top / "ledger.pickle").read_bytes()))
-
-
-MAPPED = {"writemap": True, "sync": False}
-KINDS = {
-    "json": (write_json, read_json),
-    "slow-json": (lambda: write_json(0.1), read_json),
-    "pickle": (write_pickle, read_pickle),
-    "tinydb": (write_tinydb, read_tinydb),
-    "lmdb": (write_lmdb, read_lmdb),
-    "mapped-lmdb": (lambda: write_lmdb(**MAPPED), lambda top: read_lmdb(top, **MAPPED)),
-    "leveldb": (write_leveldb, read_leveldb),
-    "spool": (write_spool, read_spool),
-    "wal": sqlite_kind("wal.db", "pragma journal_mode = wal"),
-    "journal": sqlite_kind("journal.db", "pragma journal_mode = delete"),
-    "exclusive": sqlite_kind("exclusive.db", "pragma locking_mode = exclusive"),
-    "exclusive-wal": sqlite_kind("both.db",
-                                 "pragma locking_mode = exclusive; pragma journal_mode = wal"),
-}
-
-
-def read(kind, top):
-    return KINDS[kind][1](top)
+def main() -> None:
+    verb = sys.argv[1]
+    if verb == "run":
+        serve()
+    elif verb == "follow":
+        if FORMAT.exists():
+            sys.exit(f"this node has format {FORMAT.read_text()}, and the primary has another")
+        words = ask(os.environ["PAIR_PRIMARY_HOST"], os.environ["PAIR_PRIMARY_PORT"], "list")
+        write(FILE.with_suffix(".new"), words.split(), "w")
+        FILE.with_suffix(".new").replace(FILE)
+    else:
+        said = ask(os.environ["HOST"], os.environ["PORT"],
+                   f"{verb} {os.environ.get('PAIR_STANDBY', '')}")
+        sys.exit(0 if said == "ok" else said)
 
 
 if __name__ == "__main__":
-    for count, _ in enumerate(KINDS[sys.argv[1]][0]()):
-        if count == 0:
-            print("stored", flush=True)
+    main()

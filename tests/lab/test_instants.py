@@ -8,7 +8,7 @@ import threading
 from pathlib import Path
 
 import flock
-import ledger
+import formats
 from test_current_transfer import RoundTest
 from test_data_transfer import MIB, describe
 
@@ -38,12 +38,12 @@ class InstantTest(RoundTest):
 
     def check_copies(self, kinds, count):
         """Every fourth copy is a backup, and the others are rounds."""
-        programs = [self.run_program(ledger.__file__, kind) for kind in kinds]
+        programs = [self.run_program(formats.__file__, kind) for kind in kinds]
         states = []
         for number in range(count):
             copy = self.backup(live=1, keep=2) / "files" if number % 4 == 3 else self.round()
             opened = shutil.copytree(copy, self.top / "opened")
-            states.append([ledger.read(kind, opened) for kind in kinds])
+            states.append([formats.read(kind, opened) for kind in kinds])
             shutil.rmtree(opened)
         self.assertEqual([program.poll() for program in programs], [None] * len(kinds))
         for kind, numbers in zip(kinds, zip(*states, strict=True), strict=True):
