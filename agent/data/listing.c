@@ -289,21 +289,21 @@ static json_t *note_waiting(const struct listing_item *item)
     if (item->standby_size.known && item->standby != NULL)
         return json_sprintf("%s. Its standby's folder is on %s", reason, item->standby);
     if (item->current.is_newest_data)
-        return json_sprintf("%s. To start it from its current copy: agentctl data restore %s",
-                            reason, name);
+        return json_sprintf("%s. To start it from its current copy: agentctl restore %s", reason,
+                            name);
     if (newer != NULL)
-        return json_sprintf("%s. A folder is newer than its copies: agentctl data restore %s %s",
-                            reason, name, newer->id);
+        return json_sprintf("%s. A folder is newer than its copies: agentctl restore %s %s", reason,
+                            name, newer->id);
     if (item->claim.renamed)
-        return json_sprintf("%s. To restore its data: agentctl data restore %s. To start empty: "
-                            "agentctl data new %s",
+        return json_sprintf("%s. To restore its data: agentctl restore %s. To start empty: "
+                            "agentctl restore %s --empty",
                             reason, name, name);
     if (item->others != NULL || listing_newest_copy(item, NULL) != NULL)
-        return json_sprintf("%s. To restore its data: agentctl data restore %s", reason, name);
+        return json_sprintf("%s. To restore its data: agentctl restore %s", reason, name);
     if (item->offsite)
         return json_sprintf("%s. To restore its data: agentctl offsite restore", reason);
-    return json_sprintf("%s. No copy was found. To start empty: agentctl data new %s", reason,
-                        name);
+    return json_sprintf("%s. No copy was found. To start empty: agentctl restore %s --empty",
+                        reason, name);
 }
 
 /* Sets the state of an item whose folder was not found. */
@@ -345,10 +345,10 @@ static json_t *make_note(const struct listing_item *item, bool is_complete)
     if (item->state == LISTING_UNUSED && (item->workload[0] != '\0' || item->copies == NULL))
         return json_string("");
     if (item->state == LISTING_UNUSED)
-        return json_sprintf("no responding node has it. To restore it: agentctl data restore %s",
+        return json_sprintf("no responding node has it. To restore it: agentctl restore %s",
                             item->name);
     if (item->awaited_by != NULL)
-        return json_sprintf("%s waits for it: agentctl data restore %s", item->awaited_by,
+        return json_sprintf("%s waits for it: agentctl restore %s", item->awaited_by,
                             item->awaited_by);
     return json_sprintf("no workload owns it. To delete it: agentctl data remove %s", item->name);
 }

@@ -85,7 +85,7 @@ static void put_with_copy(struct html *html, const struct desired_workload *w,
         html_put(html, " it starts from the copy after %u s.", (unsigned)w->backup.failover_s);
     } else {
         html_raw(html, " it waits for its Pi.");
-        put_way_out(html, survivor, "To start it from the copy instead", "data restore ", name);
+        put_way_out(html, survivor, "To start it from the copy instead", "restore ", name);
     }
     end_entry(html);
 }
@@ -136,7 +136,7 @@ static void put_without_copy(struct html *html, const struct status *status,
         html_raw(html, ".");
     }
     if (workload->last_backup != 0 && survivor != NULL)
-        put_way_out(html, survivor, "After a dead card", "data restore ", name);
+        put_way_out(html, survivor, "After a dead card", "restore ", name);
     end_entry(html);
 }
 

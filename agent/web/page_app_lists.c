@@ -121,7 +121,7 @@ static void put_point(struct html *html, const struct page *page, const json_t *
         html_raw(html, "<p class=\"cause\">A part of it is on no Pi that responds.</p>");
     else
         page_command(html, page, is_one_file ? "Restore its one file" : "Restore it",
-                     "points restore %s %s", page->app->name, id);
+                     "restore %s %s", page->app->name, id);
     html_raw(html, "</li>\n");
 }
 
@@ -139,7 +139,7 @@ void page_app_points(struct html *html, const struct page *page)
             html_raw(html, "<p class=\"reason\">A database with a log archive goes back to the "
                            "point's own time, even if its dump is older.</p>");
         page_command(html, page, "Make one now", "points create %s", page->app->name);
-        page_command(html, page, "List all", "points list %s --all", page->app->name);
+        page_command(html, page, "List all", "restore %s --list --all", page->app->name);
     } else if (has_backups) { /* a database server has dumps, but only its apps have points */
         page_command(html, page, "List the backups", "data list");
     }

@@ -89,7 +89,7 @@ static void put_others(struct html *html, const struct status *status, const str
         }
     }
     if (count > 0)
-        html_raw(html, "</tbody></table><p class=\"quiet\">To use one: <code>agentctl data restore "
+        html_raw(html, "</tbody></table><p class=\"quiet\">To use one: <code>agentctl restore "
                        "NAME COPY</code>. To delete one: <code>agentctl data remove NAME COPY"
                        "</code>.</p></section>\n");
 }

@@ -79,7 +79,7 @@ class Waiting(unittest.TestCase):
     def test_no_restore_is_advised_for_a_pair(self):
         self.assertTrue(self.is_revoked())
         self.assertIn(b"db.0: it has a standby on pi1", self.said)
-        self.assertNotIn(b"data restore", self.said)
+        self.assertNotIn(b" restore ", self.said)
 
     def test_the_second_test_of_the_router_decides(self):
         for kind in ("vips", "apps"):

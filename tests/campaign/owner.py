@@ -12,7 +12,7 @@ from flock import eventually
 from house import require
 
 PATIENCE = ("--timeout", "240")
-RESCUES = ("data move", "data restore", "data promote")
+RESCUES = ("data move", "restore ", "data promote")
 
 
 class Owner:
@@ -141,12 +141,12 @@ class Owner:
     def recover(self, pi, words, copied):
         """Runs a data command that Covey has named. A restore may lose the notes since @copied,
         but nothing excuses a loss in PostgreSQL."""
-        name = words[2].removesuffix(".0")
-        may_lose = words[1] == "restore" and name in apps.STORES
+        name = words[1 if words[0] == "restore" else 2].removesuffix(".0")
+        may_lose = words[0] == "restore" and name in apps.STORES
         span = self.apps[name].allow_loss(copied) if may_lose else [0, 0]
         done = self.house.agentctl(pi, *PATIENCE, *words)
         # Just after a move, the previous folder is the newest.
-        advice = re.search(r"agentctl (data restore \S+ aside-[\d-]+)", done.stderr)
+        advice = re.search(r"agentctl (restore \S+ aside-[\d-]+)", done.stderr)
         if done.returncode != 0 and advice:
             done = self.house.agentctl(pi, *PATIENCE, *advice[1].split())
         span[1] = time.monotonic()
@@ -161,7 +161,8 @@ class Owner:
         said = f"{summary['cause']} / {summary['next']}"
         commands = [step["command"].partition("agentctl ")[2].split()
                     for step in summary.get("commands", [])]
-        rescues = [words for words in commands if " ".join(words[:2]) in RESCUES]
+        rescues = [words for words in commands
+                   if " ".join(words).startswith(RESCUES) and "--empty" not in words]
         is_silent = summary.get("code") == "PiAway"
         if pi.is_on and (is_silent or f"switch {pi.name} off" in said):
             self.house.power_off(pi)  # the card would still fail, so it is left off

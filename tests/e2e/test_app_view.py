@@ -71,7 +71,7 @@ class AppView(PointsTest):
         self.inside("shop", "echo a > ~/note")
         point = self.create()
         self.inside("shop", "echo b > ~/note")
-        self.run_command(page, "points", f"points restore shop {point}")
+        self.run_command(page, "points", f"restore shop {point}")
         self.assertEqual(self.inside("shop", "cat ~/note"), "a")
         self.push("shop", {"version": "two"})
         self.run_command(page, "releases", "rollback shop")
@@ -120,7 +120,7 @@ class AppView(PointsTest):
     def test_5_it_fits_a_phone_and_a_desktop(self):
         for width, dark in (360, True), (1280, False):
             page = self.visit(self.link("shop"), width=width, dark=dark)
-            self.await_text(page, "failure", "data restore shop")
+            self.await_text(page, "failure", "restore shop")
             self.await_text(page, "log", "GET /echo")
             if "COVEY_PICTURES" in os.environ:
                 page.resize(width, page.evaluate("document.documentElement.scrollHeight"))
@@ -137,7 +137,7 @@ class AppView(PointsTest):
         self.flock.power_off(home)
         self.await_text(page, "points", f"may be incomplete: {node} does not answer")
         self.await_text(page, "failure", f"{node} does not respond")
-        self.run_command(page, "failure", "data restore shop")
+        self.run_command(page, "failure", "restore shop")
         self.assertEqual(self.inside("shop", "cat ~/note"), "a")
 
 

@@ -157,7 +157,7 @@ class Restore(CurrentTest):
         self.flock.power_off(home)
         self.flock.heal()
         eventually(lambda: "lacks at most" in other.ctl("status").stdout, other.headline)
-        eventually(lambda: "data restore --all" in other.ctl("status").stdout, other.headline)
+        eventually(lambda: "restore --all" in other.ctl("status").stdout, other.headline)
         self.assertEqual(self.running(other), [])
         done = json.loads(self.flock.must(other, "data", "restore", "--all", "-o", "json").stdout)
         self.assertEqual([(item["name"], item["missingSeconds"] > 0) for item in done["items"]],
@@ -205,7 +205,7 @@ class Redis(CurrentTest):
             "ab"[int((copy / "info").read_text().split()[7])] + "/*/*.aof")), home.headline, 120)
         self.flock.await_votes()
         self.flock.power_off(other)
-        eventually(lambda: "data restore" in home.headline(), home.headline)
+        eventually(lambda: "agentctl restore" in home.headline(), home.headline)
         self.flock.must(home, "data", "restore", "--all")
         self.assertEqual(self.redis(home, "get key"), "copied")
 

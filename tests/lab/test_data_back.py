@@ -28,7 +28,7 @@ class Back(data_lab.DataTest):
         self.flock.apply({"cluster.yaml": data_lab.cluster(), **notes("old", data="keep")})
         self.assertEqual(self.names("old"), ["old"])
         self.flock.push({"apps/old/app.yaml": None, **notes("new", data="keep")})
-        self.waits("new", "agentctl data restore new")
+        self.waits("new", "agentctl restore new")
         self.assertIn("new.0 waits for it", self.item("old")["note"])
         self.must("data", "restore", "new", "old")
         self.assertEqual(self.names("new"), ["old", "new"])
@@ -38,7 +38,7 @@ class Back(data_lab.DataTest):
         linger = self.kept("new").state / "instances/new.0/linger"
         linger.touch()
         self.flock.push({"apps/new/app.yaml": None, **notes("old")})
-        self.waits("old", "agentctl data restore old")
+        self.waits("old", "agentctl restore old")
         self.refused("old.0 waits for it", "data", "remove", "new", "--yes")
         linger.unlink()
         eventually(lambda: self.item("old").get("state") == "in use", self.pi1.headline, 60)

@@ -110,7 +110,7 @@ class Commands(data_lab.DataTest):
         advice = self.refused("earlier folder", "data", "restore", "notes")
         command = advice.partition("folder: agentctl ")[2].partition(". ")[0]
         self.assertIn(old, command)
-        self.assertRegex(advice, rf"present one: agentctl data restore notes.0 (?!{old})")
+        self.assertRegex(advice, rf"present one: agentctl restore notes.0 (?!{old})")
         self.must(*command.split())
         self.assertEqual(self.file().read_text(), "second")
 
@@ -171,7 +171,7 @@ class Commands(data_lab.DataTest):
         self.refused("still has an owner", "data", "remove", "notes", "--yes")
         commit = self.flock.push({PATH: NOTES.replace("{name: notes}", "{name: notebook}")})
         self.flock.must(self.pi2, "--timeout", "60", "wait", f"commit={commit}")
-        self.waits("notebook", "agentctl data restore notebook")
+        self.waits("notebook", "agentctl restore notebook")
         self.type(block("Rename a workload").replace("@pi1", "@pi2"))
         self.assertEqual(self.file("notebook").read_text(), "second")
         self.assertEqual(self.item("notes")["state"], "orphaned")

@@ -19,17 +19,17 @@ class DeadCard(data_lab.ShopTest):
 
         self.power_off(self.pi2)
         shutil.rmtree(self.pi2.state)
-        self.waits("postgres", "agentctl data restore postgres")
+        self.waits("postgres", "agentctl restore postgres")
         eventually(lambda: not list(self.pi1.state.glob("data/copies/*/*/part")),
                    "the last dump is still being stored")
         dumps = self.dumps()
         self.power_on(self.pi2)
         replace, restore = block("After a dead card").splitlines()
-        self.assertIn("It waits for: agentctl data restore postgres.0", self.type(replace))
+        self.assertIn("It waits for: agentctl restore postgres.0", self.type(replace))
 
         # The new card starts no empty database, so there is no dump of one either.
         self.see_each_other()
-        self.waits("postgres", "agentctl data restore postgres")
+        self.waits("postgres", "agentctl restore postgres")
         self.assertEqual(self.dumps(), dumps)
         self.assertIn(f"was restored from {dumps[0]}", self.type(restore))
         self.assertIs(self.kept("postgres"), self.pi2)

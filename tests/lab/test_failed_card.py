@@ -72,11 +72,11 @@ class ReadOnly(DataTest):
         self.follow("data move good")
         self.refused("integrity check", "data", "backup", "page")
         for name, (_, _, words) in DAMAGE.items():
-            self.assertIn("data restore", self.refused(words, "data", "move", name, "pi1"))
+            self.assertIn("restore", self.refused(words, "data", "move", name, "pi1"))
 
         self.pi2.kill()
         for name in sorted(DAMAGE):
-            self.follow(f"data restore {name}")
+            self.follow(f"restore {name}")
             self.assertIn("pi2: the disk of", self.summary()["cause"])
         self.power_off(self.pi2)
         card_lab.replace(self.pi2)

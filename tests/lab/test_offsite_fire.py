@@ -38,7 +38,7 @@ class Fire(offsite_lab.OffsiteTest, data_lab.ShopTest):
 
         self.burn()
         *rebuild, restore, wait = block("Recover the first Pi itself").splitlines()
-        self.assertNotIn("data new", self.follow("\n".join(rebuild)))
+        self.assertNotIn("--empty", self.follow("\n".join(rebuild)))
         self.see_each_other()
         eventually(lambda: "agentctl offsite restore" in self.pi1.headline(), self.pi1.headline)
         self.waits("postgres", "agentctl offsite restore")

@@ -60,12 +60,12 @@ class Points(PointsTest):
         self.inside("shop", write("b"))
         with self.asking("blog", f"{SQL} -c 'SELECT 1'") as answers:
             said = self.push("shop", {"migrate": f"{write('bad')}\n{DROPS}exit 1"}, succeeds=False)
-            self.assertNotIn("data restore", said)
+            self.assertNotIn("restore shop.0", said)
             for command in ("status", "releases shop"):
                 shown = self.shell(*command.split(), check=False).stdout
                 self.assertIn(" ".join(advice(said)), shown)
             said = self.shell(*advice(said)).stdout
-        self.assertNotIn("points restore", self.shell("status", check=False).stdout)
+        self.assertNotIn("restore shop", self.shell("status", check=False).stdout)
         eventually(lambda: self.shell("status", check=False).returncode == 0, self.pi1.headline)
         self.assertEqual(self.state(), ["b"] * 3)
         self.assertEqual(set(answers), {"1"})
@@ -179,7 +179,7 @@ class Points(PointsTest):
                        "PostgreSQL is not loaded", 180)
             self.pi1.kill()
             ssh.kill()
-        self.assertIn("points cancel shop --force", self.points("list", "shop", pi="pi2"))
+        self.assertIn("restore shop --cancel --force", self.points("list", "shop", pi="pi2"))
         self.points("cancel", "shop", "--force", pi="pi2")
         self.pi1.start()
         eventually(lambda: self.pi1.has_event("is left unfinished"), self.pi1.headline, 120)

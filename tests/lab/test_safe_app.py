@@ -44,7 +44,7 @@ class SafeApp(SafeTest):
         self.flock.await_votes()
         self.flock.power_off(home)
         home.erase()
-        eventually(lambda: "data restore" in other.headline(), other.headline)
+        eventually(lambda: "agentctl restore" in other.headline(), other.headline)
         self.follow_advice(other, other.headline())
         self.expect("notes", "/", "body")
         restored = self.notes("notes")

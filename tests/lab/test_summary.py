@@ -147,7 +147,7 @@ class Summary(SafeTest):
         self.flock.power_off(self.holder)
         cause = f"{self.holder.name} is not responding"
         step = self.expect_status(self.other, "Failed", cause, "notes is down.",
-                                  "Check the power.* data restore notes")
+                                  "Check the power.* restore notes")
         self.assertRegex(self.other.status()["headline"], f"^{cause}")
         self.run_step(step)
         self.expect("notes", "/", "two")

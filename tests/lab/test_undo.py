@@ -106,7 +106,7 @@ class Undo(PointsTest):
         copy = next(copy for copy in self.copies() if self.note_in(copy) == "bad")
         done = self.shell("data", "restore", "shop", copy.name, check=False)
         self.assertIn("does not start from that copy", done.stderr)
-        self.shell(*re.search(r"data restore \S+ \w+", done.stderr)[0].split())
+        self.shell(*re.search(r"(?<=agentctl )restore \S+ \w+", done.stderr)[0].split())
         self.assertEqual(self.state(), ["b"] * 3)
 
     def test_5_data_restore_is_undone_and_may_be_typed_again(self) -> None:

@@ -110,11 +110,11 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
     if (current.is_newest_data && has_other_waiting(data, claim)) {
         advice_set(&why->next, "%s%s: {}. For all apps: {}", condition,
                    has_condition ? " run" : "Run");
-        advice_add_command(&why->next, "agentctl data restore %s", find_name(data, claim));
-        advice_add_command(&why->next, "agentctl data restore --all");
+        advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
+        advice_add_command(&why->next, "agentctl restore --all");
     } else if (current.is_newest_data || peer != NULL) {
         advice_set(&why->next, "%s%s: {}", condition, has_condition ? " run" : "Run");
-        advice_add_command(&why->next, "agentctl data restore %s", find_name(data, claim));
+        advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
     } else if (absent != NULL) {
         text_join(why->what, sizeof why->what, "; ", "%s may have a copy, but is not responding",
                   absent->head.name);
@@ -131,7 +131,7 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
     } else {
         text_join(why->what, sizeof why->what, "; ", "no copy is known");
         advice_set(&why->next, "%s%s empty: {}", condition, has_condition ? " begin" : "To begin");
-        advice_add_command(&why->next, "agentctl data new %s", find_name(data, claim));
+        advice_add_command(&why->next, "agentctl restore %s --empty", find_name(data, claim));
     }
 }
 
@@ -145,8 +145,8 @@ static void describe_rename(const struct data *data, const struct data_claim *cl
     data_folder_format(claim->folder, id);
     problem_describe(why, "may be %s renamed", source != NULL ? source->instance : "a workload");
     advice_set(&why->next, "Use that data: {}, or begin empty: {}");
-    advice_add_command(&why->next, "agentctl data restore %s %s", name, id);
-    advice_add_command(&why->next, "agentctl data new %s", name);
+    advice_add_command(&why->next, "agentctl restore %s %s", name, id);
+    advice_add_command(&why->next, "agentctl restore %s --empty", name);
 }
 
 static bool describe_proposal(const struct data *data, const struct data_claim *claim,
@@ -161,7 +161,7 @@ static bool describe_proposal(const struct data *data, const struct data_claim *
     } else {
         problem_describe(why, "waits for %s, which may have data of it", peer->head.name);
         advice_set(&why->next, "If %s is off for good, begin empty: {}", peer->head.name);
-        advice_add_command(&why->next, "agentctl data new %s", find_name(data, claim));
+        advice_add_command(&why->next, "agentctl restore %s --empty", find_name(data, claim));
     }
     return true;
 }

@@ -65,7 +65,7 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
     else if (job->operation.type == OPERATION_UPGRADE)
         outcome = "It keeps its old folder, and no data is lost";
     else if (cause != NULL && cause->code == ERR_CORRUPT && data_job_source(job) != NULL)
-        outcome = "Nothing has changed. agentctl data restore goes back to a copy";
+        outcome = "Nothing has changed. agentctl restore goes back to a copy";
     else if (cause != NULL && node_yields(job->machine->node) &&
              job->operation.type == OPERATION_EXPORT)
         outcome = "Nothing has changed. This Pi's card has failed, so export it on another Pi";

@@ -326,7 +326,7 @@ static json_t *verb_start(const struct call *call, struct err *err)
     else if (is_working(call->job) && json_equal(call->job->spec.order, call->request))
         job = call->job;
     else if (call->hold != NULL)
-        err_set(err, ERR_BUSY, "a restore of %s has not ended. See: agentctl points list %s",
+        err_set(err, ERR_BUSY, "a restore of %s has not ended. See: agentctl restore %s --list",
                 call->app, call->app);
     else
         job = start_for_client(call, err);

@@ -97,7 +97,7 @@ static void tell_node(const struct point_runner *runner, const struct point_hold
     if (on) {
         problem_describe(&problem, "%s is stopped for a restore", app);
         advice_set(&problem.next, "To see how far it is, run: {}");
-        advice_add_command(&problem.next, "agentctl points list %s", hold->restored);
+        advice_add_command(&problem.next, "agentctl restore %s --list", hold->restored);
     }
     queue_problem(runner->queue, subject, &problem);
 }
@@ -136,7 +136,7 @@ int point_hold_begin(struct point_runner *runner, const json_t *request, struct 
     node_id_format(id, hold.id);
     if (present != NULL && strcmp(present->id, hold.id) != 0)
         return err_set(err, ERR_CONFLICT,
-                       "another restore of %s has not ended. See: agentctl points list %s",
+                       "another restore of %s has not ended. See: agentctl restore %s --list",
                        present->restored, present->restored);
     if (present != NULL)
         return ERR_NONE;

@@ -64,7 +64,7 @@ static void no_loss_is_advised_while_another_folder_may_exist(void **state)
     struct node *node = *state;
     struct data_claim claim = {"db.0", "pi2", .node = pi2, .folder = 7, .state = DATA_KEPT};
 
-    assert_true(advises(node, &claim, "begin empty: agentctl data new"));
+    assert_true(advises(node, &claim, "begin empty: agentctl restore"));
     claim.epoch = 1; /* it was moved */
     assert_true(advises(node, &claim, "To look for an older folder, run: agentctl data"));
     claim.epoch = 0; /* the move was interrupted */

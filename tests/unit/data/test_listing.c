@@ -184,7 +184,7 @@ static void test_a_copy_that_failed_its_verification_is_no_default(void **state)
     struct err err;
 
     assert_null(take(*state, item, NULL, &err));
-    assert_contains(err.text, "agentctl data restore db.0 1@pi1.");
+    assert_contains(err.text, "agentctl restore db.0 1@pi1.");
     /* A later copy has not been tested yet. */
     item = list(state, "[" DB "]",
                 "[" NODE("pi1", "1", COPY("F", "1", "") "," COPY("F", "2", FAILED("1"))) "]");
@@ -217,8 +217,7 @@ static void test_all_commands_agree_about_unsound_copies(void **state)
         assert_contains(warning, "it is corrupt");
     }
     assert_null(take(*state, item, "2", &err));
-    assert_contains(err.text,
-                    "is damaged. For the one before it: agentctl data restore db.0 1@pi1");
+    assert_contains(err.text, "is damaged. For the one before it: agentctl restore db.0 1@pi1");
 }
 
 static void test_copies_of_a_later_folder_are_no_default(void **state)
@@ -230,7 +229,7 @@ static void test_copies_of_a_later_folder_are_no_default(void **state)
     struct err err;
 
     assert_null(take(*state, item, NULL, &err));
-    assert_contains(err.text, "agentctl data restore db.0 2@pi1.");
+    assert_contains(err.text, "agentctl restore db.0 2@pi1.");
 }
 
 static void test_a_copy_is_no_default_beside_a_newer_folder(void **state)
@@ -242,13 +241,13 @@ static void test_a_copy_is_no_default_beside_a_newer_folder(void **state)
         list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("1") "," ASIDE) "]");
     struct err err;
 
-    assert_contains(item->note, "agentctl data restore db.0 aside-2");
+    assert_contains(item->note, "agentctl restore db.0 aside-2");
     assert_null(take(*state, item, NULL, &err));
-    assert_contains(err.text, "To use it: agentctl data restore db.0 aside-2.");
+    assert_contains(err.text, "To use it: agentctl restore db.0 aside-2.");
     assert_int_equal(take(*state, item, "1", &err)->kind, LISTING_DUMP);
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", COPY("F", "1", "") "," ASIDE) "]");
     assert_null(take(*state, item, NULL, &err));
-    assert_contains(err.text, "To use it: agentctl data restore db.0 aside-2.");
+    assert_contains(err.text, "To use it: agentctl restore db.0 aside-2.");
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("3") "," ASIDE) "]");
     assert_int_equal(take(*state, item, NULL, &err)->kind, LISTING_DUMP);
     item = list(state, "[{'name':'db.0','workload':'db','folder':'F','claim':{},'standby':'pi1'}]",

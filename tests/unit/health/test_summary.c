@@ -90,7 +90,7 @@ static struct status_data make_waiting(const struct data_claim *claim)
 
     problem_describe(&data.details, "%s waits", claim->instance);
     advice_set(&data.details.next, "Or run: {}");
-    advice_add_command(&data.details.next, "agentctl data restore %s", claim->instance);
+    advice_add_command(&data.details.next, "agentctl restore %s", claim->instance);
     problem_write(&data.details, data.text, sizeof data.text);
     return data;
 }
@@ -119,7 +119,7 @@ static void a_dead_pi_comes_before_its_data(void **state)
     w.status.data_count = 1;
     w.data = make_waiting(&claim);
     expect(SUMMARY_FAILED, "pi1 is not responding", "notes is down. notes.0 waits.",
-           "WiFi of pi1. Or run: agentctl data restore notes");
+           "WiFi of pi1. Or run: agentctl restore notes");
     assert_contains(w.status.headline, "pi1 is not responding. notes.0 waits");
 }
 
@@ -154,7 +154,7 @@ static void a_restore_comes_before_the_app_that_it_has_stopped(void **state)
     headline_evaluate(&w.status);
     assert_int_equal(w.status.health, STATUS_OK);
     w.app.ready = 0;
-    expect(SUMMARY_FAILED, "stopped for a restore", "notes is down.", "points list notes");
+    expect(SUMMARY_FAILED, "stopped for a restore", "notes is down.", "restore notes --list");
 }
 
 static void a_recovery_comes_before_the_data_that_it_fetches(void **state)
@@ -219,8 +219,7 @@ static void a_failed_card_is_given_up_only_after_its_data(void **state)
     w.nodes[0].machine_answers = true;
     w.app.ready = 0;
     w.data = make_waiting(&claim);
-    expect(SUMMARY_FAILED, "its card fails", "notes is down.",
-           "off. Or run: agentctl data restore");
+    expect(SUMMARY_FAILED, "its card fails", "notes is down.", "off. Or run: agentctl restore");
     assert_contains(w.status.headline, "pi1: its card fails");
 }
 
@@ -276,10 +275,10 @@ static void waiting_data_and_a_second_problem_are_both_named(void **state)
     w.status.data_count = 2;
     add_trouble("card", "its SD card reports errors");
     expect(SUMMARY_FAILED, "pi2 is not responding", "notes.0 waits. todo.0 waits for its data too.",
-           "data restore notes");
+           "restore notes");
     assert_string_equal(w.summary.also, "pi1: its SD card reports errors");
     fill_disk();
-    expect(SUMMARY_FAILED, "pi2 is not responding", "notes.0 waits.", "data restore notes");
+    expect(SUMMARY_FAILED, "pi2 is not responding", "notes.0 waits.", "restore notes");
     assert_string_equal(w.summary.also, "The disk of pi1 is full");
 }
 

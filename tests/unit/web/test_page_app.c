@@ -99,7 +99,7 @@ static void an_app_with_files_fails_over_only_with_a_copy_and_the_setting(void *
     assert_true(shows("from the copy after 90 s"));
     w.workloads[1].backup.failover_s = 0;
     assert_true(shows("waits</span> <b>shop"));
-    assert_true(shows(">ssh covey@pi2.local data restore shop<"));
+    assert_true(shows(">ssh covey@pi2.local restore shop<"));
 
     w.workloads[1].backup.failover_s = 90;
     w.status.troubles =
@@ -139,8 +139,8 @@ static void a_point_that_lacks_a_part_is_not_offered(void **state)
     (void)state;
     w.lines = "[{\"list\": \"points\", \"id\": \"one\", \"lacksPart\": true},"
               " {\"list\": \"points\", \"id\": \"two\"}]";
-    assert_false(shows("points restore shop one"));
-    assert_true(shows("points restore shop two"));
+    assert_false(shows("restore shop one"));
+    assert_true(shows("restore shop two"));
 }
 
 static void every_domain_is_shown(void **state)

@@ -63,7 +63,7 @@ static void print_steps(const struct context *context, const char *node, const j
         printf("The old %s is no longer a member: keep it switched off. On the new card:\n\n"
                "  1. install covey, with \"node: %s\" in /etc/covey/agent.yaml, or that host name\n"
                "  2. within a day: echo '%s' | sudo agentctl join -\n"
-               "  3. for each workload whose data was on the old card: agentctl data restore NAME\n"
+               "  3. for each workload whose data was on the old card: agentctl restore NAME\n"
                "  4. here: agentctl --timeout 60 wait healthy\n\n"
                "Secrets that name %s are sealed to the new card when it has joined.\n",
                node, node, member_string(token, "token"), node);

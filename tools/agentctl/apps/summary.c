@@ -44,7 +44,7 @@ static void describe_choice(const struct desired_workload *w, const char *name, 
                  (unsigned)w->backup.failover_s);
     else
         text_put(out,
-                 "after a power cut it waits for its Pi or for \"data restore %s\", unless you set "
+                 "after a power cut it waits for its Pi or for \"restore %s\", unless you set "
                  "backup.failoverAfterSeconds\n",
                  name);
 }

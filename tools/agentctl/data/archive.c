@@ -242,7 +242,7 @@ int data_export(const struct context *context, const struct listing_item *item,
     if (rc == ERR_NONE && context->json)
         print_member(context, "DataExport", "file", path);
     else if (rc == ERR_NONE && !context->quiet)
-        printf("%s (%s) is written. It is not encrypted.\nTo restore it: sudo agentctl data "
+        printf("%s (%s) is written. It is not encrypted.\nTo restore it: sudo agentctl "
                "restore %s --from %s\n",
                path, size_format((uint64_t)bytes, size), name, path);
     return rc;

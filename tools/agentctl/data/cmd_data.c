@@ -56,7 +56,7 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
     undo_point_settle(call->context, &point, rc == ERR_NONE);
     if ((rc == ERR_DEGRADED || rc == ERR_TIMEOUT) && before != NULL)
         text_join(err->text, sizeof err->text, ". ",
-                  "For the copy before this one: agentctl data restore %s %s", call->name, before);
+                  "For the copy before this one: agentctl restore %s %s", call->name, before);
     if (rc != ERR_NONE)
         return rc;
     data_report_newer_writes(call->context, call->item, source);

@@ -9,7 +9,7 @@ int data_require_kept(const struct listing_item *item, struct err *err)
 {
     if (item->workload[0] == '\0')
         return err_set(err, ERR_CONFLICT,
-                       "no workload owns %s. To give its data to a workload: agentctl data restore "
+                       "no workload owns %s. To give its data to a workload: agentctl restore "
                        "WORKLOAD %s",
                        item->name, item->name);
     if (item->data != LISTING_KEEP)
@@ -102,7 +102,7 @@ int data_move(const struct context *context, const struct listing_item *item, co
     if (item->state != LISTING_IN_USE)
         return err_set(err, ERR_CONFLICT,
                        "the folder of %s on %s is not available. To use its newest copy: agentctl "
-                       "data restore %s --node %s",
+                       "restore %s --node %s",
                        item->name, item->node, item->name, node);
     if (strcmp(item->node, node) == 0) {
         if (context->json)

@@ -108,7 +108,7 @@ static void print_entries(const struct context *context, const struct listing *l
     putchar('\n');
     table_print(table);
     if (!context->quiet)
-        puts("\nTo use one: agentctl data restore NAME COPY. To delete one: agentctl data remove "
+        puts("\nTo use one: agentctl restore NAME COPY. To delete one: agentctl data remove "
              "NAME COPY");
 }
 
@@ -291,8 +291,8 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         else if (item->state == LISTING_WAITING && !has_source && item->offsite)
             fputs(" It waits for: agentctl offsite restore", stderr);
         else if (item->state == LISTING_WAITING)
-            fprintf(stderr, " It waits for: agentctl data %s %s", has_source ? "restore" : "new",
-                    name);
+            fprintf(stderr, " It waits for: agentctl restore %s%s", name,
+                    has_source ? "" : " --empty");
         fputc('\n', stderr);
     }
     listing_free(&list);

@@ -190,11 +190,11 @@ static int refuse_without_copy(const struct source_query *query, const char *pre
     if (silent != NULL)
         return err_set(err, ERR_NOTFOUND,
                        "no copy of %s was found, but %s did not answer (%s). To start without the "
-                       "data: agentctl data new %s",
+                       "data: agentctl restore %s --empty",
                        name, silent->node, silent->problem, name);
     return err_set(err, ERR_NOTFOUND,
                    "%s has no copy. Restore an export with --from FILE, or start without the data: "
-                   "agentctl data new %s. For a linked database, see agentctl help points",
+                   "agentctl restore %s --empty. For a linked database, see agentctl help points",
                    name, name);
 }
 
@@ -308,7 +308,7 @@ static int plan_item(const struct source_query *query, const struct listing_item
     if (query->command != NULL)
         text_join(prefix, sizeof prefix, "", "%s ", query->command);
     else
-        text_join(prefix, sizeof prefix, "", "agentctl data restore %s ", query->item->name);
+        text_join(prefix, sizeof prefix, "", "agentctl restore %s ", query->item->name);
     if (query->item != item)
         text_join(prefix, sizeof prefix, "", "%s/", item->name);
     return refuse(&asked, prefix, choice, err);

@@ -362,7 +362,7 @@ bool data_refuse_other_system(const struct context *context, const struct listin
     if (refuses)
         err_set(err, ERR_CONFLICT,
                 "nothing was changed. That folder is from %s, and %s has %s. To go back to it, "
-                "without the later writes, run: agentctl data restore %s %s --node %s",
+                "without the later writes, run: agentctl restore %s %s --node %s",
                 debian_describe(written, own, written_text), node,
                 debian_describe(own, written, own_text), item->workload, source->id, source->node);
     return refuses;

@@ -181,7 +181,7 @@ int db_restore(const struct context *context, const struct app_link *link, const
     if (!context->quiet)
         fprintf(stderr,
                 "This leaves out the app's files, code and other databases. For all of them, or "
-                "another time: agentctl points list %s\n",
+                "another time: agentctl restore %s --list\n",
                 link->app);
     if (is_chosen)
         status = import_copy(context, link, &choice);

@@ -126,7 +126,7 @@ static int install_download(const struct listing_item *item, const struct listin
         (is_k3s || copy->kind == LISTING_DUMP || item->backup == LISTING_BACKUP_STOP))
         return err_set(err, ERR_CORRUPT,
                        "%s was not restored, because %zu of its files are damaged. To use the "
-                       "others all the same: agentctl data restore %s %s",
+                       "others all the same: agentctl restore %s %s",
                        name, damaged, name, copy->id);
     if (!is_k3s &&
         data_install(context, item, download->entries > 0 ? copy : NULL, node, err) != ERR_NONE)
@@ -138,7 +138,7 @@ static int install_download(const struct listing_item *item, const struct listin
             node, id, damaged);
     age(json_object_get(download->snapshot, "time"), text, sizeof text);
     if (!context->quiet && !context->json && is_k3s)
-        printf("%s has a copy from snapshot %s (%s old). To use it: agentctl data restore %s %s "
+        printf("%s has a copy from snapshot %s (%s old). To use it: agentctl restore %s %s "
                "--node NODE\n",
                name, id, text, name, copy->id);
     else if (!context->quiet && !context->json)
@@ -221,7 +221,7 @@ static int refuse_snapshot(const struct offsite *offsite, const struct listing_i
                        name, item->node, item->node);
     case RESTORE_PIS_HAVE_DATA:
         return err_set(err, ERR_CONFLICT,
-                       "the cluster has data of %s, which may be newer: agentctl data restore %s. "
+                       "the cluster has data of %s, which may be newer: agentctl restore %s. "
                        "For the snapshot: agentctl offsite restore %s --snapshot %s",
                        name, name, name, id);
     default:

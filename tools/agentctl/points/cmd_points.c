@@ -185,7 +185,8 @@ static int run_restore(const struct call *call)
     int rc;
 
     if (!has_time && (call->words[0] == NULL || call->words[1] != NULL))
-        return usage("points", "restore needs --at TIME, or one id from: agentctl points list %s",
+        return usage("points",
+                     "restore needs --at TIME, or one id from: agentctl restore %s --list",
                      call->app);
     if (!name_valid(target))
         return usage("points", "--into needs the name of an app");

@@ -263,7 +263,7 @@ void keep_say_how_to_undo(const struct job *job, const json_t *label)
     json_object_set_new(job->result, "undo", json_string(id));
     json_object_set_new(job->result, "message",
                         json_sprintf("The restore of %s to %s is done. To undo it: ssh "
-                                     "covey@%s.local points restore %s %s",
+                                     "covey@%s.local restore %s %s",
                                      job->app, member_string(label, "of"), job->node, job->app,
                                      id));
     job_say("%s", member_string(job->result, "message"));

@@ -183,9 +183,10 @@ static void print_restore(const struct context *context, const char *app)
             print_paragraph("The last attempt on %s: %s", node, member_string(state, "lastError"));
     }
     if (is_held)
-        print_paragraph("%s is stopped until the Pi that began its restore has finished or undone "
-                        "that. To start it on its data as it is: agentctl points cancel %s --force",
-                        app, app);
+        print_paragraph(
+            "%s is stopped until the Pi that began its restore has finished or undone "
+            "that. To start it on its data as it is: agentctl restore %s --cancel --force",
+            app, app);
     json_decref(states);
 }
 

@@ -101,12 +101,12 @@ static int refuse_missing(const struct plan *plan, const struct part *part, stru
     if (plan->point.time < oldest)
         return err_set(err, ERR_NOTFOUND,
                        "no backup has the %s of %s from then. Its oldest point is from %s. See: "
-                       "agentctl points list %s",
+                       "agentctl restore %s --list",
                        name_for_only(part), plan->from->app, point_time_format(oldest, time),
                        plan->from->app);
     return err_set(err, ERR_NOTFOUND,
                    "no backup has the %s of %s from then. Name the other parts with --only, or "
-                   "choose another point: agentctl points list %s",
+                   "choose another point: agentctl restore %s --list",
                    name_for_only(part), plan->from->app, plan->from->app);
 }
 
@@ -117,7 +117,7 @@ static const char *format_command(const struct plan *plan, const char *point, in
     char utc[RFC3339_TEXT];
 
     rfc3339_format(time * RFC3339_SECOND, 0, utc);
-    snprintf(text, SOURCE_COMMAND_TEXT, "agentctl points restore %s %s%s", plan->from->app,
+    snprintf(text, SOURCE_COMMAND_TEXT, "agentctl restore %s %s%s", plan->from->app,
              point != NULL ? "" : "--at ", point != NULL ? point : utc);
     if (plan->only != NULL)
         text_join(text, SOURCE_COMMAND_TEXT, " ", "--only %s", plan->only);
@@ -143,7 +143,7 @@ static int refuse(const struct plan *plan, struct err *err)
     if (choice->refusal == RESTORE_NOT_ARCHIVED)
         return err_set(err, ERR_NOTFOUND,
                        "the log archive of %s has nothing from then. It has every time since %s. "
-                       "For earlier times and dumps, see: agentctl points list %s",
+                       "For earlier times and dumps, see: agentctl restore %s --list",
                        part->name, point_time_format(choice->other.since, text), plan->from->app);
     if (choice->refusal != RESTORE_NO_MEMORY &&
         (before->kind == RESTORE_FROM_NOTHING || may_return))
@@ -440,7 +440,7 @@ static int add_folder(const struct plan *plan, const struct part *target,
     if (item->claim.exists && listing_lacks(&plan->job->survey.list, item->node))
         return err_set(err, ERR_CONFLICT,
                        "the present files are on %s, which does not answer. Wait for it. If its "
-                       "card is dead, first run: agentctl data restore %s",
+                       "card is dead, first run: agentctl restore %s",
                        item->node, item->name);
     node = choose_node(item, NULL, plan->job->node, err);
     if (node == NULL)
@@ -486,12 +486,12 @@ static int choose_point(struct plan *plan, struct err *err)
     if (id[0] != '\0' && point == NULL && absent != NULL)
         return err_set(err, ERR_NOTFOUND,
                        "the point %.40s is on no Pi that answers; it may be on %s. For those that "
-                       "can be used now, see: agentctl points list %s",
+                       "can be used now, see: agentctl restore %s --list",
                        id, absent->node, app);
     if (id[0] != '\0' && point == NULL)
         return err_set(err, ERR_NOTFOUND,
                        "%s has no point %.40s. A time needs --at. For the ids, see: agentctl "
-                       "points list %s",
+                       "restore %s --list",
                        app, id, app);
     plan->point =
         point != NULL ? *point : (struct point){.time = member_integer(plan->job->order, "at")};

@@ -281,7 +281,7 @@ int restore_job_begin(struct job *job, struct err *err)
     if (run.machine.step == RESTORE_WAIT)
         return err_wrap(err,
                         "%s stays stopped while %s tries to finish or undo the restore. See: "
-                        "agentctl points list %s. The cause",
+                        "agentctl restore %s --list. The cause",
                         job->app, job->node, job->app);
     (void)job_clear(NULL); /* else the next job does */
     if (run.machine.result == RESTORE_COMPLETE || run.cause.code == ERR_NONE)

@@ -120,7 +120,7 @@ int make_from_snapshot(struct job *job, struct err *err)
     int rc = ERR_NONE;
 
     if (point == NULL)
-        return err_set(err, ERR_NOTFOUND, "that snapshot is gone. See: agentctl points list %s",
+        return err_set(err, ERR_NOTFOUND, "that snapshot is gone. See: agentctl restore %s --list",
                        job->app);
     if (point->snapshot == NULL)
         return ERR_NONE;

@@ -116,7 +116,7 @@ static void suggest_before(const struct context *context, const char *app, const
     (void)survey_read(context, from, &survey, &ignored);
     point = find_before(&survey.timeline, json_object_get(result, "parts"));
     if (point != NULL) {
-        text_put(&command, "agentctl points restore %s %s", from, point->id);
+        text_put(&command, "agentctl restore %s %s", from, point->id);
         for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
             if (!member_is(order, options[i], ""))
                 text_put(&command, " --%s %s", options[i], member_string(order, options[i]));

@@ -159,7 +159,7 @@ static int undo_database(const struct context *context, const struct survey *sur
     if (parts > 1 && !context->quiet)
         fprintf(stderr,
                 "That restore has replaced other parts too, which stay as they are. For all of "
-                "them: agentctl points restore %s %s\n",
+                "them: agentctl restore %s %s\n",
                 link->app, member_string(label, "id"));
     return restore_point(context, link->app, label, link->entry);
 }
@@ -189,18 +189,18 @@ static int undo_last(const struct context *context, const struct survey *survey,
     if (label == NULL && later != NULL)
         return fail_with(ERR_NOTFOUND,
                          "no restore or import of %s is known. To get the last folder back that "
-                         "was set aside: agentctl data restore %s %s",
+                         "was set aside: agentctl restore %s %s",
                          app, later->name, later->id);
     if (label == NULL)
         return fail_with(ERR_NOTFOUND,
                          "no restore or import of %s is known. For its restore points, see: "
-                         "agentctl points list %s",
+                         "agentctl restore %s --list",
                          app, app);
     if (later != NULL)
         return fail_with(ERR_CONFLICT,
                          "the files of %s were moved or replaced after its last restore, so choose "
-                         "one. The files from before that: agentctl data restore %s %s. The data "
-                         "from before the restore: agentctl points restore %s %s",
+                         "one. The files from before that: agentctl restore %s %s. The data "
+                         "from before the restore: agentctl restore %s %s",
                          app, later->name, later->id, app, member_string(label, "id"));
     say_what(context, app, label);
     if (part == NULL)

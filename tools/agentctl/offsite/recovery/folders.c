@@ -122,8 +122,9 @@ static int fetch_folder(const struct recovery *recovery, json_t *folder,
     int rc;
 
     if (download.snapshot == NULL)
-        return err_set(err, ERR_NOTFOUND, "no snapshot has %s. To start it empty: data new %s",
-                       item->name, item->name);
+        return err_set(err, ERR_NOTFOUND,
+                       "no snapshot has %s. To start it empty: restore %s --empty", item->name,
+                       item->name);
     if (member_true(folder, "damaged"))
         return refuse_damaged(folder, err);
     offsite_say(recovery->offsite, "Fetching %s from snapshot %s", item->name, id);
