@@ -80,6 +80,7 @@ class Commands(data_lab.DataTest):
         eventually(lambda: any(c["node"] == "pi2" and "verification" in c
                                for c in self.item("notes")["copies"]), lambda: self.item("notes"),
                    120)  # a verification runs at idle priority
+        self.must("data", "backup", "notes")  # the copy that a restore has kept is no default
         copy = self.item("notes")["copies"][0]
         stored = self.pi(copy["node"]).state / copy["path"] / "files/note"
         stored.unlink()  # it may be a hard link to that of an older copy
