@@ -122,8 +122,9 @@ static int restore_point(const struct context *context, const char *app, const j
                                     only, "keepCode", only != NULL || !is_of_restore_job(label)));
 }
 
-/* The server exchanges the two databases, while the app runs. @label may be NULL. Returns -1 if the
- * point has to be restored instead, as when the server has since been restored from a dump. */
+/* The server exchanges the two databases, while the app runs. @label may be NULL. The server may
+ * refuse because it is busy, or because it has since been restored from a dump, and its status does
+ * not tell which. The point lacks the writes after its dump, so only the owner may choose it. */
 static int exchange(const struct context *context, const struct app_link *link, const json_t *label)
 {
     char yes[] = "--yes";
@@ -142,7 +143,12 @@ static int exchange(const struct context *context, const struct app_link *link, 
         db_try_script(context, link, &script, &status, &err) != ERR_NONE)
         return fail(&err);
     undo_point_settle(context, &point, status == 0);
-    return status == EXIT_FAILURE && has_dump ? -1 : status;
+    if (status == EXIT_FAILURE && has_dump)
+        fprintf(stderr,
+                "If the server no longer has the data from before, restore the dump of that time: "
+                "agentctl restore %s %s --only %s\n",
+                link->app, member_string(label, "id"), link->entry);
+    return status;
 }
 
 static int undo_database(const struct context *context, const struct survey *survey,
@@ -150,12 +156,9 @@ static int undo_database(const struct context *context, const struct survey *sur
 {
     size_t parts = json_object_size(json_object_get(label, "files")) +
                    json_object_size(json_object_get(label, "dumps"));
-    int status = -1;
 
     if (label == NULL || is_kept_by_server(survey, label, link->entry))
-        status = exchange(context, link, label);
-    if (status >= 0)
-        return status;
+        return exchange(context, link, label);
     if (parts > 1 && !context->quiet)
         fprintf(stderr,
                 "That restore has replaced other parts too, which stay as they are. For all of "
