@@ -68,7 +68,7 @@ struct value_data {
     bool synced;      /* it has had the cluster's claims once: it is no new card */
     uint8_t count;
     struct {
-        uint32_t instance; /* data_instance_hash */
+        uint32_t instance; /* data_instance_hash, also of an app that is held */
         uint8_t flag;      /* enum data_flag */
     } flags[VALUE_DATA_FLAGS_MAX];
 };

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "proto/wire/points.h"
 
 void data_create(struct data *data, const struct core *core, struct outbox *outbox,
                  struct flock *flock)
@@ -341,14 +340,6 @@ static bool is_of_held_app(const struct data *data, const char *instance)
         data->held_app_count > 0 ? data_workload(data, instance, &replica) : NULL;
 
     return w != NULL && find_held_app(data, w->app) < data->held_app_count;
-}
-
-bool data_peer_holds_app(const struct data *data, const struct peer *peer, const char *app)
-{
-    char key[RECORD_KEY_MAX];
-
-    snprintf(key, sizeof key, "trouble/" POINTS_TROUBLE "%.63s", app);
-    return flock_has_record(data->flock, peer->id, key);
 }
 
 void data_hold_all(struct data *data, bool on)

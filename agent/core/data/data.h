@@ -89,8 +89,6 @@ struct data_claim data_new_claim(const struct data *data, const char *instance,
 /* This node's folder of @instance; all zero if there is none. */
 struct data_folder data_folder_of(const struct data *data, const char *instance);
 bool data_is_held(const struct data *data, const char *instance);
-/* Whether @peer says that it keeps @app stopped for a restore. */
-bool data_peer_holds_app(const struct data *data, const struct peer *peer, const char *app);
 /* Has the folder made and its identity set to @id. Call it again until the folder shows that. */
 void data_identify(struct data *data, const char *instance, uint64_t id);
 /* Asks for @change, unless one is under way or has just failed. @id is for FOLDER_IDENTIFY. */
@@ -109,6 +107,8 @@ const struct peer *data_find_lagging(const struct data *data);
 /* What @peer, which may be this node, reports about its folder of @claim's instance. */
 enum data_flag data_flag_of(const struct data *data, const struct peer *peer,
                             const struct data_claim *claim);
+/* Whether @peer says that it keeps @app stopped for a restore. */
+bool data_peer_holds_app(const struct data *data, const struct peer *peer, const char *app);
 /* The time of the newest copy of @folder on @member; 0: it has none. */
 int64_t data_newest_copy(const struct data *data, node_id member, uint64_t folder);
 /* Whether @member has more folders with copies than its record can name. */

@@ -6,11 +6,14 @@
 
 #include "agent/core/data/data.h"
 #include "agent/desired/versions.h"
+#include "proto/wire/points.h"
 
 #define SUMMARY_KEY "data"
 #define PAGE_KEY "claims/"
 #define COPIES_KEY "copies"
 #define PAGE_CLAIMS 16 /* one instance name in so many begins a page */
+
+_Static_assert(NODE_HELD_APPS_MAX <= VALUE_DATA_FLAGS_MAX, "the summary has room for all holds");
 
 /* Witnesses store claims too, but have no folders, so nobody waits for them. */
 static bool is_other_worker(const struct peer *peer)
@@ -142,20 +145,34 @@ static enum data_flag find_own_flag(const struct data *data, const struct data_c
                                                                                     : flag;
 }
 
-enum data_flag data_flag_of(const struct data *data, const struct peer *peer,
-                            const struct data_claim *claim)
+static enum data_flag find_peer_flag(const struct data *data, const struct peer *peer,
+                                     uint32_t hash)
 {
-    uint32_t hash = data_instance_hash(claim->instance);
     struct value_data summary;
 
-    if (peer->self)
-        return find_own_flag(data, claim);
     if (!read_summary(data, peer, &summary))
         return DATA_FLAG_NONE;
     for (size_t i = 0; i < summary.count; i++)
         if (summary.flags[i].instance == hash)
             return (enum data_flag)summary.flags[i].flag;
     return DATA_FLAG_NONE;
+}
+
+enum data_flag data_flag_of(const struct data *data, const struct peer *peer,
+                            const struct data_claim *claim)
+{
+    return peer->self ? find_own_flag(data, claim)
+                      : find_peer_flag(data, peer, data_instance_hash(claim->instance));
+}
+
+/* A node with Covey 0.6 only reports its hold as a trouble. */
+bool data_peer_holds_app(const struct data *data, const struct peer *peer, const char *app)
+{
+    char key[RECORD_KEY_MAX];
+
+    snprintf(key, sizeof key, "trouble/" POINTS_TROUBLE "%.63s", app);
+    return flock_has_record(data->flock, peer->id, key) ||
+           find_peer_flag(data, peer, data_instance_hash(app)) == DATA_FLAG_HELD;
 }
 
 /* Whether a node may be waiting for all to agree on the members (check_progress,
@@ -190,6 +207,11 @@ static void publish_summary(struct data *data)
                                  .members = digest_members(data),
                                  .synced = data->synced};
 
+    /* A returning node starts apps once it has the summary, so the holds must arrive with it. */
+    for (size_t i = 0; i < data->held_app_count; i++) {
+        summary.flags[summary.count].instance = (uint32_t)data->held_apps[i];
+        summary.flags[summary.count++].flag = DATA_FLAG_HELD;
+    }
     for (size_t i = 0; i < data->claims.count && summary.count < VALUE_DATA_FLAGS_MAX; i++) {
         enum data_flag flag = find_own_flag(data, &data->claims.items[i]);
 
