@@ -47,6 +47,9 @@ class Stale(PairTest):
         self.power_off(primary)
         self.power_on(standby)
         self.expect("waiting")
+        for words in (["ledger"], ["ledger", "--empty"]):
+            self.refused("agentctl data promote ledger --accept-loss", "restore", *words)
+        self.assertIn("data promote ledger", standby.ctl("restore", "--all").stderr)
         self.refused("add --accept-loss", "data", "promote", "ledger")
         self.must("data", "promote", "ledger", "--accept-loss")
         lost = self.acknowledged.pop()

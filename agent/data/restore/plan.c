@@ -346,7 +346,7 @@ static struct restore_choice doubt_backup(const struct search *search, struct re
 
     if (earlier != NULL && !search->request->wants_present_folder)
         return decide(search, RESTORE_EARLIER_FOLDER, backup, earlier);
-    if (replaces_lost && standby != NULL)
+    if (search->part->is_lost && standby != NULL)
         return decide(search, RESTORE_NEWER_STANDBY, backup, standby);
     if (replaces_lost && folder != NULL && folder->time > backup->time)
         return decide(search, RESTORE_NEWER_FOLDER, backup, folder);

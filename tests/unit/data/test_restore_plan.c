@@ -73,6 +73,8 @@ static const struct row rows[] = {
     {"a newer folder beside one in use", {OLD, ASIDE}, .source = "old"},
     {"a standby", {OLD, FROM(STANDBY, "standby", 0, )}, {.is_lost = true},
      .refusal = RESTORE_NEWER_STANDBY, "old", .other = "standby"},
+    {"only a standby", {FROM(STANDBY, "standby", 0, )}, {.is_lost = true},
+     .refusal = RESTORE_NEWER_STANDBY, .other = "standby"},
     {"the folder itself", {OLD, FROM(FOLDER, "folder", 0, .folder = "F")}, .source = "folder"},
     {"a snapshot", {SNAPSHOT}, {.is_lost = true}, {OFFSITE}, .source = "snapshot"},
     {"a snapshot of data in use", {SNAPSHOT}, .request = {OFFSITE},

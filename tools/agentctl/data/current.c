@@ -140,13 +140,31 @@ static int install_all(const struct context *context, const struct listing *list
     return status;
 }
 
+/* Names the pairs that wait for their owner, and returns whether there is one. */
+static bool report_waiting_pairs(const struct listing *list)
+{
+    bool is_found = false;
+
+    for (const struct listing_item *item = list->items; item < list->items + list->count; item++) {
+        if (item->standby == NULL || item->state != LISTING_WAITING || item->off)
+            continue;
+        fprintf(stderr,
+                "%s is a pair, so it was left as it is, and apps that use it may not start. If "
+                "its other Pi is off for good: agentctl data promote %s --accept-loss\n",
+                item->name, item->workload);
+        is_found = true;
+    }
+    return is_found;
+}
+
 /* All get their folders before any is waited for, because one may depend on another. For the
- * same reason, none is waited for after a failure. */
+ * same reason, none is waited for after a failure, or while a pair waits. */
 static int restore_waiting(const struct context *context)
 {
     json_t *operations = json_array(), *operation;
     struct listing list = {0};
     struct err err;
+    bool waits;
     int status;
     size_t i;
 
@@ -156,12 +174,13 @@ static int restore_waiting(const struct context *context)
         return fail(&err);
     }
     status = install_all(context, &list, operations);
+    waits = !report_waiting_pairs(&list);
     json_array_foreach(operations, i, operation)
     {
         const struct listing_item item = listing_find(&list, member_string(operation, "name"));
         const char *source = item.current.is_newest_data ? "its current copy" : "its newest backup";
 
-        if (report_start(context, &item, source, status == 0, operation, &err) != ERR_NONE)
+        if (report_start(context, &item, source, waits && status == 0, operation, &err) != ERR_NONE)
             status = fail(&err);
     }
     if (context->json) {
@@ -170,7 +189,7 @@ static int restore_waiting(const struct context *context)
 
         print_json(context, document);
         json_decref(document);
-    } else if (status == 0 && json_array_size(operations) == 0 && !context->quiet) {
+    } else if (waits && status == 0 && json_array_size(operations) == 0 && !context->quiet) {
         puts("No workload waits for its data.");
     }
     json_decref(operations);

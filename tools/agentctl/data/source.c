@@ -242,6 +242,11 @@ static int refuse(const struct source_query *query, const char *prefix,
                        "earlier folder: %s. agentctl data list %s shows all",
                        name, first, second, name);
     case RESTORE_NEWER_STANDBY:
+        if (source->kind == RESTORE_FROM_NOTHING)
+            return err_set(err, ERR_CONFLICT,
+                           "%s has no backup here, but its standby's folder is on %s. If the other "
+                           "Pi is off for good: agentctl data promote %s --accept-loss",
+                           name, other->place, query->item->workload);
         return err_set(err, ERR_CONFLICT,
                        "the standby's folder on %s may be newer than every backup. To use it: "
                        "agentctl data promote %s --accept-loss. To use the backup instead: %s",
