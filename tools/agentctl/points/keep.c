@@ -216,6 +216,18 @@ static bool note_aside(const struct job *job, json_t *label, const json_t *folde
     return aside != NULL;
 }
 
+/* Whatever moves or replaces a folder later raises its claim's epoch, so an undo can tell. */
+static void note_epochs(const struct job *job, json_t *label)
+{
+    const struct timeline *timeline = &job->survey.timeline;
+    json_t *epochs = json_object();
+
+    for (const struct part *p = timeline->parts; p < timeline->parts + timeline->part_count; p++)
+        if (part_is_folder(p) && p->item.claim.exists)
+            json_object_set_new(epochs, p->name, json_integer(p->item.claim.epoch));
+    json_object_set_new(label, "epochs", epochs);
+}
+
 int keep_complete(struct job *job, const json_t *journal, struct err *err)
 {
     const json_t *folders = json_object_get(journal, "folders");
@@ -226,6 +238,7 @@ int keep_complete(struct job *job, const json_t *journal, struct err *err)
     for (size_t i = 0; i < json_array_size(folders); i++)
         (void)note_aside(job, label, json_array_get(folders, i));
     json_object_set(label, "of", json_object_get(journal, "of"));
+    note_epochs(job, label);
     return make_relabel(job, label, err);
 }
 
@@ -348,6 +361,7 @@ static int settle_point(const struct job *job, json_t *label, struct err *err)
         return err_set(err, ERR_NOTFOUND, "%s has no such point", job->app);
     if (has_aside || member_true(job->order, "succeeded")) {
         json_object_set_new(label, "hasReplaced", json_true());
+        note_epochs(job, label);
         return make_relabel(job, label, err);
     }
     if (part_is_folder(part) && part->item.operation != NULL)

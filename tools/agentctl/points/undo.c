@@ -101,6 +101,22 @@ static const struct listing_entry *find_later_aside(const struct survey *survey,
     return NULL;
 }
 
+/* Whether a folder was moved or replaced after the command of @label had ended. Without the epochs,
+ * which a label gets when it is settled, only a folder that was set aside shows that. */
+static bool is_superseded(const struct survey *survey, const json_t *label)
+{
+    const struct timeline *timeline = &survey->timeline;
+    const json_t *epochs = json_object_get(label, "epochs");
+
+    if (epochs == NULL)
+        return find_later_aside(survey, label) != NULL;
+    for (const struct part *p = timeline->parts; p < timeline->parts + timeline->part_count; p++)
+        if (json_object_get(epochs, p->name) != NULL &&
+            member_integer(epochs, p->name) != p->item.claim.epoch)
+            return true;
+    return false;
+}
+
 /* ---- taking it back ---- */
 
 static void say_what(const struct context *context, const char *app, const json_t *label)
@@ -199,7 +215,13 @@ static int undo_last(const struct context *context, const struct survey *survey,
                          "no restore or import of %s is known. For its restore points, see: "
                          "agentctl restore %s --list",
                          app, app);
-    if (later != NULL)
+    if (is_superseded(survey, label) && later == NULL)
+        return fail_with(ERR_CONFLICT,
+                         "the files of %s were moved or replaced since, as after a dead Pi, and no "
+                         "point takes that back. For the data from before the earlier restore: "
+                         "agentctl restore %s %s",
+                         app, app, member_string(label, "id"));
+    if (is_superseded(survey, label))
         return fail_with(ERR_CONFLICT,
                          "the files of %s were moved or replaced after its last restore, so choose "
                          "one. The files from before that: agentctl restore %s %s. The data "
