@@ -41,8 +41,9 @@ class Moments(PointsTest):
             self.assertNotIn("Taking shop back to", said)
         self.assertRegex(said, r"to different moments \(files as of .*, redis as of .*\) is done")
         self.assertEqual(self.inside("shop", NOTES).split(), ["b", "a"])
-        common = re.search(r"For all of them as of .*: agentctl points (.*)", said)[1]
-        self.assertNotIn("different moments", self.points(*common.split()))
+        common = re.search(r"For all of them as of .*: agentctl (restore .*)", said)[1]
+        done = self.shell(*common.split())
+        self.assertNotIn("different moments", done.stdout + done.stderr)
         self.assertEqual(self.inside("shop", NOTES).split(), ["a", "a"])
 
     def test_2_redis_is_dumped_before_an_update_without_a_step(self) -> None:

@@ -34,8 +34,12 @@ class Restore(PointsTest):
         self.shell("destroy", "shop", "--yes")
         self.shell("add", "postgres", "--for", "store")
         self.push("store", FIRST)
-        self.restore("store", "shop")
+        self.assertNotIn("leaves out", self.restore("store", "shop"))
         self.assertEqual(self.state("store"), ["b"] * 3)
+        self.inside("store", write("c"))
+        self.refused("name the one to take", "restore", "store", "shop", "--yes")
+        self.refused("still exists", "restore", "store", "postgres")
+        self.assertEqual(self.state("store"), ["c"] * 3)
 
     def test_3_the_shop_of_the_catalogue_goes_back_to_a_time(self):
         def sql(statement):
@@ -54,6 +58,10 @@ class Restore(PointsTest):
 
     def test_4_after_a_dead_pi_the_same_command_starts_the_app(self):
         self.push("notes", {"serve": FIRST["serve"], "Procfile": "web: python3 serve\n"})
+        self.inside("notes", 'echo old >"$HOME/note"')
+        eventually(lambda: self.shell("data", "backup", "notes", check=False).returncode == 0,
+                   self.pi1.headline)
+        self.shell("data", "restore", "notes")
         self.inside("notes", 'echo kept >"$HOME/note"')
         home = next(pi for pi in self.flock.pis if "notes.0" in dict(pi.processes()))
         other = self.flock.other(home)
@@ -65,6 +73,8 @@ class Restore(PointsTest):
         self.restore("notes", pi=other.name)
         self.assertEqual((other.state / "instances/notes.0/note").read_text(), "kept\n")
         self.assertIn("notes.0", dict(other.processes()))
+        self.assertIn("no point takes that back",
+                      self.restore("notes", "--undo", pi=other.name, check=False))
 
 
 if __name__ == "__main__":

@@ -60,7 +60,7 @@ static const struct access_row rows[] = {
     /* It can fill another app, and works on a server that other apps share. */
     {"restore", .right = RIGHT_DATA, .implied = "--app",
      .options = "--app --at --list --undo --only --file --into --keep-code --dry-run --cancel "
-                "--all --node --force --empty",
+                "--all --node --force --empty --yes",
      .usage = "APP [ID|--at TIME]", .summary = "bring its data back, also after a dead Pi"},
     {"points", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .options = "--all"},
     {"points", .verb = "create", .right = RIGHT_DATA, .scope = SCOPE_APP},

@@ -64,6 +64,13 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
                                         : ERR_NONE;
 }
 
+static bool has_name(const struct restore_source *source, const char *name)
+{
+    const struct listing_entry *entry = source->origin;
+
+    return entry != NULL && text_equals(entry->name, name);
+}
+
 static int restore_chosen(const struct call *call, struct err *err)
 {
     const struct source_query query = {call->list, call->item, call->argument,
@@ -74,7 +81,9 @@ static int restore_chosen(const struct call *call, struct err *err)
 
     if (rc == ERR_NONE && choice.source.kind == RESTORE_FROM_CURRENT)
         return data_restore_current(call->context, call->item, err);
-    data_note_database(call->context, call->item->workload, "list");
+    /* The points of this app have nothing from the time under a former name. */
+    if (rc != ERR_NONE || has_name(&choice.source, call->name))
+        data_note_database(call->context, call->item->workload, "list");
     if (rc != ERR_NONE)
         return rc;
     if (call->argument == NULL) {
@@ -83,8 +92,7 @@ static int restore_chosen(const struct call *call, struct err *err)
     }
     source_warn(&choice);
     /* The copies of another name are not known by their ids alone. */
-    is_own = choice.before.origin != NULL &&
-             text_equals(((const struct listing_entry *)choice.before.origin)->name, call->name);
+    is_own = has_name(&choice.before, call->name);
     return restore_from(call, choice.source.origin, is_own ? choice.before.id : NULL, err);
 }
 

@@ -178,18 +178,55 @@ static bool has_option_of_points(const struct context *context)
            option_given(context, "--file") || option_given(context, "--into");
 }
 
+static int check_former_files(const struct call *call, struct err *err)
+{
+    const struct source_query query = {&call->list, choose_item(&call->list, call->name, err),
+                                       call->rest[0], .use = SOURCE_TO_RESTORE};
+    struct restore_choice choice;
+
+    return query.item != NULL ? source_choose(&query, &choice, err) : err->code;
+}
+
+/* The databases come first, because the app may not start without them. They are not replaced if
+ * the files would then be refused. */
 static int restore_renamed(const struct call *call, const char *former)
 {
     unsigned databases = 0;
+    struct err err;
     int status = 0;
 
+    if (desired_workload(call->desired, former) != NULL)
+        return fail_with(ERR_CONFLICT,
+                         "%s still exists, so it is not a former name of %s. To copy its data "
+                         "there: agentctl restore %s ID --into %s",
+                         former, call->name, former, call->name);
     if (has_option_of_points(call->context))
-        return usage("restore", "takes all data of %s, and has no options for that", former);
+        return usage("restore",
+                     "knows no id %s. If that is the app's former name, remove the options",
+                     former);
+    if (has_folder(call, former) && check_former_files(call, &err) != ERR_NONE)
+        return fail(&err);
     if (!is_app(call->desired, former))
         status = restore_databases_of(call->context, call->desired, former, call->name, &databases);
     if (status != 0 || (databases > 0 && !has_folder(call, former)))
         return status;
     return delegate(call, "data", "restore", call->name);
+}
+
+/* A pair would take the empty folder for its newest data, and set both good ones aside. */
+static int start_empty(const struct call *call)
+{
+    for (size_t i = 0; i < call->list.count && !option_given(call->context, "--yes"); i++) {
+        const struct listing_item *item = &call->list.items[i];
+
+        if (is_named(call, item) && item->standby != NULL && item->standby_size.known)
+            return fail_with(ERR_CONFLICT,
+                             "%s still has its data on %s, so nothing has changed. To use that: "
+                             "agentctl data promote %s --accept-loss. To start empty all the "
+                             "same, add --yes",
+                             item->name, item->standby, item->workload);
+    }
+    return delegate(call, "data", "new", call->name);
 }
 
 static int list_choices(const struct call *call)
@@ -220,6 +257,8 @@ static int choose_restore(const struct call *call)
 
     if (option_given(context, "--list"))
         return list_choices(call);
+    if (option_given(context, "--empty"))
+        return start_empty(call);
     if (option_given(context, "--at"))
         return delegate(call, "points", "restore", call->name);
     if (is_app(call->desired, call->name) && find_former(call, id, former))
@@ -251,8 +290,6 @@ static int restore_app(struct call *call)
 
     if (option_given(context, "--undo"))
         return points_undo(context, call->name);
-    if (option_given(context, "--empty"))
-        return delegate(call, "data", "new", call->name);
     if (option_given(context, "--from"))
         return delegate(call, "data", "restore", call->name);
     if (data_await_first_commit(context, &err) == ERR_NONE &&
@@ -335,6 +372,7 @@ static const struct command_option restore_options[] = {
     {"--node", "NODE", .help = "after a dead Pi: start it on this one"},
     {"--force", .help = "go on although a silent node is still running"},
     {"--empty", .help = "give its data up, and start it on an empty folder"},
+    {"--yes", .help = "confirm what a refusal has asked you to confirm"},
     {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder"},
     {"--app", .help = "the name is an app's, even if a file has it too"},
     {"--passphrase-file", "FILE", .help = "for a node: read the passphrase from this file"},

@@ -4,8 +4,9 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/restore/restore.h"
 
-/* These only choose that command. */
-static const char *const own_options[] = {"--app", "--list", "--cancel", "--undo", "--empty", NULL};
+/* These are not passed on to that command. */
+static const char *const own_options[] = {"--app",   "--list", "--cancel", "--undo",
+                                          "--empty", "--yes",  NULL};
 
 static int add_words(const char **argv, int count, const char *const *words)
 {

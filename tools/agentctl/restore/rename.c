@@ -10,14 +10,19 @@
 
 #define SCRATCH "/var/tmp" /* on the card, because a dump may not fit the memory */
 
-/* The import keeps what it replaces, and refuses to run a second time. */
+/* The import keeps what it replaces, and runs a second time only with --yes. */
 static int copy_database(const struct context *context, const struct app_link *from,
                          const struct app_link *to)
 {
     int dump = open(SCRATCH, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     const struct db_script export = {.verb = "export", .input = -1, .output = dump};
-    const struct db_script import = {
-        .verb = "import", .operation = "import", .input = dump, .output = STDERR_FILENO};
+    char yes[] = "--yes";
+    char *const consent[] = {yes, NULL};
+    const struct db_script import = {.verb = "import",
+                                     .operation = "import",
+                                     .arguments = option_given(context, yes) ? consent : NULL,
+                                     .input = dump,
+                                     .output = STDERR_FILENO};
     struct err err;
     int status;
 
