@@ -18,7 +18,7 @@ def write(note: str) -> str:
 
 def advice(said: str) -> list[str]:
     """The words of the first command that @said names for a restore."""
-    found = re.search(r"(?:(?<=\.local )|(?<=agentctl ))restore \S+ \w+", said)
+    found = re.search(r"(?:(?<=\.local )|(?<=agentctl ))(?:points )?restore \S+ \w+", said)
     assert found, said
     return found[0].split()
 

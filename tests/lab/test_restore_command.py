@@ -25,10 +25,12 @@ class Restore(PointsTest):
         self.refused("cannot use --node", "restore", "shop", point, "--node", "pi1")
         self.refused("cannot use", "restore", "/etc/passwd", "--state-dir", "/tmp/x")
         self.assertEqual(self.state(), ["b"] * 3)
-        self.restore("shop", point)
+        self.assertIn(".local restore shop ", self.restore("shop", point))
         self.assertEqual(self.state(), ["a"] * 3)
         self.restore("shop", "--undo")
         self.assertEqual(self.state(), ["b"] * 3)
+        self.assertIn(".local points restore shop ", self.points("restore", "shop", point))
+        self.restore("shop", "--undo")
 
     def test_2_a_renamed_app_gets_its_files_and_databases(self):
         self.shell("destroy", "shop", "--yes")

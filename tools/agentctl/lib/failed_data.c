@@ -77,17 +77,18 @@ static void print_labels(FILE *out, const struct context *context, const char *a
 
     fprintf(out,
             "%sthe release step may have changed the data of %s. To go back to just before that "
-            "step: ssh covey@%s.local restore %s %s\n",
+            "step: ssh covey@%s.local points restore %s %s\n",
             prefix, app, node, app, member_string(labels[0], "id"));
     if (labels[1] != labels[0])
         fprintf(out,
                 "%searlier pushes have failed on that data too. To go back to before the first of "
-                "them: ssh covey@%s.local restore %s %s\n",
+                "them: ssh covey@%s.local points restore %s %s\n",
                 prefix, node, app, member_string(labels[1], "id"));
     json_decref(status);
 }
 
-/* Names the point from before the release step of @commit. False: there is none. */
+/* Names the point from before the release step of @commit. False: there is none. Scripts that were
+ * written for 0.6 look for the words "points restore" here. */
 static bool print_point(FILE *out, const struct context *context, const char *app,
                         const char *commit, const char *prefix)
 {

@@ -200,6 +200,8 @@ static int run_restore(const struct call *call)
                       "from", call->app, "point", has_time ? "" : call->words[0], "at",
                       (json_int_t)time, "keepCode", option_given(context, "--keep-code"), "dryRun",
                       is_dry);
+    if (!context->is_delegated)
+        json_object_set_new(order, "isOfPoints", json_true());
     rc = add_option(context, "--only", order, &err);
     if (rc == ERR_NONE)
         rc = add_option(context, "--file", order, &err);
