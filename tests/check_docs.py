@@ -5,7 +5,7 @@
 Links lead somewhere, and so does each path of a page that the source names, or that an earlier
 version has printed or stored. Nothing tells the diary of the project. Every command of agentctl,
 every script of provisioning/ and every option of theirs that a page names exists. The commands for
-the PC suit PowerShell 5.1."""
+the PC suit PowerShell 5.1, and no page teaches an older command about data."""
 
 import re
 import subprocess
@@ -13,6 +13,7 @@ import sys
 from pathlib import Path
 
 import powershell
+from lib.older_verbs import OLDER_COMMAND
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGES = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("workloads/**/*.md"),
@@ -43,6 +44,8 @@ SCRIPT = re.compile(r"(provisioning/|\./)((?:example/)?[a-z-]+\.(?:sh|py))\b")
 OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 END = re.compile(r"\s(?:#|--|\||&&|;)(?:\s|$)")  # of a command, or of the options that are its own
 FIGURES = ROOT / "docs/reference/figures.md"  # it names the commit of each run
+# Apart from these pages, only the design may name an older command about data.
+WITH_OLDER_COMMANDS = {f"docs/reference/{name}.md" for name in ("data", "logins", "offsite", "upgrading")}
 
 
 def code(text: str) -> list[str]:
@@ -143,8 +146,11 @@ def check(agentctl: str) -> list[str]:
             wrong.append(f"{name}: docs/README.md does not list it")
         if name.startswith(("docs/", "README.md")) and page.parent.name != "design":
             wrong += [f"{name}: {what}" for what in powershell.check_page(text)]
+        may_be_older = name in WITH_OLDER_COMMANDS or page.parent.name == "design"
         for line in code(text):
             wrong += [f"{name}: {what}" for what in manual.wrong(line)]
+            if not may_be_older and (older := OLDER_COMMAND.search(line)):
+                wrong.append(f"{name}: {older[0]} is an older command; see docs/reference/data.md")
     return wrong
 
 

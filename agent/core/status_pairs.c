@@ -72,7 +72,7 @@ static void describe_waiting(const struct side *own, const struct peer *other, b
     advice_set(&problem->next, "%s: {}", is_off ? "Only if it is off for good, run" : "Run");
     /* The list has the folders that were set aside, which may be newer than any backup. */
     if (own->value.filled)
-        advice_add_command(&problem->next, "agentctl data promote %s --accept-loss", out->name);
+        advice_add_command(&problem->next, "agentctl restore %s --accept-loss", out->name);
     else
         advice_add_command(&problem->next, "agentctl data list %s", out->name);
     problem_write(problem, out->text, sizeof out->text);
@@ -163,7 +163,7 @@ static void describe_pair(const struct status *status, const struct side *own,
         problem_describe(&out->details, "%s is stopped: two of its copies have run alone",
                          out->name);
         advice_set(&out->details.next, "Choose one; the other is set aside: {}");
-        advice_add_command(&out->details.next, "agentctl data promote %s --accept-loss --node NODE",
+        advice_add_command(&out->details.next, "agentctl restore %s --accept-loss --node NODE",
                            out->name);
         problem_write(&out->details, out->text, sizeof out->text);
         break;

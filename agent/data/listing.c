@@ -301,7 +301,7 @@ static json_t *note_waiting(const struct listing_item *item)
     if (item->others != NULL || listing_newest_copy(item, NULL) != NULL)
         return json_sprintf("%s. To restore its data: agentctl restore %s", reason, name);
     if (item->offsite)
-        return json_sprintf("%s. To restore its data: agentctl offsite restore", reason);
+        return json_sprintf("%s. To restore its data: agentctl restore --offsite", reason);
     return json_sprintf("%s. No copy was found. To start empty: agentctl restore %s --empty",
                         reason, name);
 }

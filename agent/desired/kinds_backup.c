@@ -59,7 +59,7 @@ static const struct schema_field verify_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_verify, suspend),
      .since = SCHEMA_0_3,
-     .help = "verify only when agentctl data verify asks for it"},
+     .help = "verify only when agentctl restore --verify asks for it"},
     {.name = NULL},
 };
 
@@ -205,7 +205,8 @@ static const struct schema_field data_format_fields[] = {
      .table = &conversion_table,
      .offset = offsetof(struct kind_data_format, export),
      .since = SCHEMA_0_6,
-     .help = "only the same Debian and word size opens the files. For agentctl data upgrade, this "
+     .help = "only the same Debian and word size opens the files. For agentctl data move "
+             "--convert, this "
              "writes all data of the stopped workload from HOME to BACKUP_DIR"},
     {.name = "import",
      .type = SCHEMA_OBJECT,

@@ -138,7 +138,7 @@ void page_app_points(struct html *html, const struct page *page)
         if (has_database)
             html_raw(html, "<p class=\"reason\">A database with a log archive goes back to the "
                            "point's own time, even if its dump is older.</p>");
-        page_command(html, page, "Make one now", "points create %s", page->app->name);
+        page_command(html, page, "Make one now", "data backup %s --with-db", page->app->name);
         page_command(html, page, "List all", "restore %s --list --all", page->app->name);
     } else if (has_backups) { /* a database server has dumps, but only its apps have points */
         page_command(html, page, "List the backups", "data list");

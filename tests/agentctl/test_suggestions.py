@@ -17,10 +17,14 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import c_strings
+from older_verbs import OLDER_COMMAND
 
 RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
 # They write shell scripts and the manual page.
 NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
+# Three are older commands themselves. Scripts for Covey 0.6 look for "points restore" in the last.
+WITH_OLDER_COMMANDS = tuple(f"tools/agentctl/{name}.c" for name in (
+    "points/cmd_points", "offsite/cmd_file", "db/restore", "lib/failed_data"))
 ANY = "ANY"  # what a format fills in
 FORMAT = re.compile(r"(%[-\d.*]*(?:s|[zl]*[du])|\{name\}|\{\{.*?\}\}|\$\(.*?\)|\.\.\.)+")
 COMMAND = re.compile(
@@ -152,6 +156,17 @@ class Suggestions(unittest.TestCase):
         faults = [f"{place}: {command}: {fault}" for place, command, fault in results if fault]
         if faults:
             self.fail("\n" + "\n".join(faults))
+
+    def test_no_message_teaches_an_older_command_about_data(self):
+        """A string that is only such a command is a stored label."""
+        found = [
+            f"{path}:{c_strings.line_of(match)}: {older[0]}"
+            for path, code in c_strings.sources() if path not in WITH_OLDER_COMMANDS
+            for match in re.finditer(c_strings.STRING, code)
+            if (older := OLDER_COMMAND.search(text := c_strings.value(match[0])))
+            and older[0] != text
+        ]
+        self.assertEqual(found, [])
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ from flock import eventually
 from house import require
 
 PATIENCE = ("--timeout", "240")
-RESCUES = ("data move", "restore ", "data promote")
+RESCUES = ("data move", "restore ")
 
 
 class Owner:
@@ -186,8 +186,8 @@ class Owner:
         self.undo()
         rescues = [("data", "restore", item["workload"]) for item in survivor.items("data")
                    if item["state"] == "waiting" and item["workload"] in apps.STORES]
-        if "data promote" in str(survivor.status()["pairs"]):
-            rescues.append(("data", "promote", "postgres", "--accept-loss"))
+        if "--accept-loss" in str(survivor.status()["pairs"]):
+            rescues.append(("restore", "postgres", "--accept-loss"))
         for words in rescues:
             done = self.recover(survivor, words, copied)
             require(done.returncode == 0, "commands work", f"{' '.join(words)}: {done.stderr}")

@@ -79,7 +79,7 @@ class Datastore(FlockTest):
 
     def replace_card(self) -> None:
         self.change_card()
-        eventually(lambda: "agentctl data restore k3s" in self.pi1.k3s_state(), self.pi1.k3s_state)
+        eventually(lambda: "agentctl restore k3s " in self.pi1.k3s_state(), self.pi1.k3s_state)
         self.assertFalse((self.pi2.root / SERVER).exists(), "it does not start empty")
 
     def change_card(self) -> None:
@@ -121,7 +121,7 @@ class Datastore(FlockTest):
         self.flock.must(self.pi1, "data", "restore", "k3s")
         self.restored([(SECRET,)])
         aside = self.item()["others"][0]["id"]
-        self.flock.must(self.pi1, "data", "restore", "k3s", aside)
+        self.flock.must(self.pi1, "restore", "k3s", aside)
         self.restored([("later",)])
         self.flock.must(self.pi1, "data", "remove", "k3s", aside, "--yes")
         self.assertNotIn(aside, [other["id"] for other in self.item()["others"]])
@@ -129,14 +129,14 @@ class Datastore(FlockTest):
     def test_3_a_new_card_waits_and_is_restored(self) -> None:
         token = (self.pi2.root / SERVER / "token").read_text()
         self.replace_card()
-        self.flock.must(self.pi1, "data", "restore", "k3s")
+        self.flock.must(self.pi1, "restore", "k3s")
         self.restored([(SECRET,)])
         self.assertEqual((self.pi2.root / SERVER / "token").read_text(), token)
 
     def test_4_an_empty_cluster_does_not_outrank_the_old_one(self) -> None:
         self.replace_card()
         old = self.item()["copies"][0]
-        self.flock.must(self.pi1, "data", "new", "k3s")
+        self.flock.must(self.pi1, "restore", "k3s", "--empty")
         eventually(lambda: self.item()["copies"][0]["folder"] != old["folder"], self.pi2.events, 60)
         refused = self.pi1.ctl("data", "restore", "k3s")
         self.assertNotEqual(refused.status, 0)

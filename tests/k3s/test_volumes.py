@@ -140,7 +140,7 @@ class Volumes(FlockTest):
                       "covey.dev/restore-command=cat >/data/table")
         self.flock.must(self.pi1, "data", "backup", NAME)
         self.assertTrue((self.newest_copy() / "dump").read_bytes() == dump)
-        self.flock.must(self.pi1, "data", "restore", NAME)
+        self.flock.must(self.pi1, "restore", NAME, self.item()["copies"][0]["id"])
         self.assertTrue((self.directory / "table").read_bytes() == dump)
 
     def is_ready(self, node: str) -> bool:

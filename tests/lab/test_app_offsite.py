@@ -37,7 +37,7 @@ class AppOffsite(SafeTest, OffsiteTest):
         *rebuild, restore, wait = block("Recover the first Pi itself").splitlines()
         self.follow("\n".join(rebuild))
         self.see_each_other()
-        self.waits("diary", "agentctl offsite restore")
+        self.waits("diary", "agentctl restore --offsite")
         self.follow(f"{restore}\n{wait}")
 
         self.expect("diary", "/", "1")

@@ -47,6 +47,7 @@ class Commands(data_lab.DataTest):
         self.refused("nodeSelector", "data", "move", "notes", "pi1")
         self.refused("cannot run on pi9", "data", "move", "notes", "pi9")
         self.refused("no data of nothing", "data", "move", "nothing", "pi1")
+        self.refused("did you mean notes?", "restore", "ntoes")
         self.flock.apply({PATH: ONLY_BY_HAND})
         self.file().write_text("second")
         self.assertIn("is ready on pi1", self.type(block("Move a workload to another Pi")))

@@ -82,7 +82,7 @@ class Interrupted(data_lab.DataTest):
 
     def test_ctrl_c_cancels(self):
         command = self.move_until("copy")
-        self.refused("agentctl data cancel rows.0", "data", "new", "rows")
+        self.refused("agentctl restore rows.0 --cancel", "data", "new", "rows")
         command.send_signal(signal.SIGINT)
         self.assertIn("it was cancelled. Nothing has changed", command.communicate()[0])
         self.ends_on(self.source)

@@ -76,7 +76,7 @@ class Verify(CopyTest, DataTest):
         self.must("data", "backup", "notes")
         self.is_all_good()
         (self.copies("notes")[-1] / "files/rows").write_text("a flipped bit")
-        self.refused("do not match their checksum", "data", "verify", "notes")
+        self.refused("do not match their checksum", "restore", "notes", "--verify")
         self.must("data", "backup", "notes")
         self.is_all_good()
         self.assertEqual((self.copies("notes")[-1] / "files/rows").read_text(), "")

@@ -111,7 +111,7 @@ class Links(LinkTest):
         self.assertEqual(self.sql("my-blog", NOTES), "a pi1 pi2")
         url = self.inside("my-blog", "echo $DATABASE_URL")
         done = self.shell("destroy", "my-blog", "--yes")
-        self.assertIn("db delete my-blog", done.stdout + done.stderr)
+        self.assertIn("db remove my-blog", done.stdout + done.stderr)
         self.assertIn("authentication failed", self.sql("shop", NOTES, url))
         self.assertEqual(self.db_with_bytes("export", "my-blog").stdout[:5], b"PGDMP")
         self.refused("--for my-blog", "rollback", "my-blog")

@@ -20,7 +20,7 @@ class Single(LinkTest):
         self.sql("shop", "INSERT INTO notes VALUES ('a')")
         self.expect_note()
         self.assertRegex(self.shell("status", check=False).stdout, r"\nshop +\w{10} +see postgres ")
-        self.refused("points create shop", "data", "backup", "shop")
+        self.refused("data backup shop --with-db", "data", "backup", "shop")
 
     def test_2_an_app_that_needs_its_link_keeps_it(self) -> None:
         self.assertIn("keeps its login", self.db("unlink", "shop", check=False).stderr)

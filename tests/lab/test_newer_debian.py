@@ -184,12 +184,12 @@ class Upgrade(NewCardTest):
     def test_1_the_join_and_the_status_say_what_differs(self):
         self.assertIn("pi2 has Debian 13, and pi1 has Debian 12", self.joined)
         self.assertRegex(self.pi1.text("status"),
-                         r"(?s)pi2 has Debian 13, and pi1 has Debian 12.*agentctl data upgrade")
+                         r"(?s)pi2 has Debian 13, and pi1 has Debian 12.*agentctl data move --all --convert")
 
     def test_2_files_do_not_move_to_a_system_that_cannot_open_them(self):
         pid = self.pid("books")
-        self.fails("is from Debian 12.*data upgrade books --node pi2", "move", "books", "pi2")
-        self.fails("nothing was moved.*data upgrade", "move", "--all", "pi2")
+        self.fails("is from Debian 12.*data move books pi2 --convert", "move", "books", "pi2")
+        self.fails("nothing was moved.*data move --all --convert", "move", "--all", "pi2")
         self.assertEqual(self.pid("books"), pid)
 
     def test_3_a_move_whose_program_does_not_start_is_undone(self):
@@ -232,7 +232,7 @@ class Upgrade(NewCardTest):
             eventually(lambda pi=pi: re.search(
                 "^.*the data of books.0 is being upgraded to Debian 13 on pi2(?s:.*)Next: +Wait",
                 pi.text("status")), lambda pi=pi: pi.text("status"))
-            self.assertNotIn("data upgrade", pi.text("status"))
+            self.assertNotIn("--convert", pi.text("status"))
         self.flock.power_off(self.pi2)
         waits.unlink()
         self.expect_on(self.pi1)
@@ -249,14 +249,14 @@ class Upgrade(NewCardTest):
         self.assertIn("Nothing was changed",
                       self.flock.must(self.pi1, "data", "upgrade", "books").stdout)
         self.fails("is from Debian 13.*Write Debian 13 to a new card", "move", "books", "pi1")
-        self.fails("is from Debian 13", "upgrade", "books", "--node", "pi1")
+        self.fails("is from Debian 13", "move", "books", "pi1", "--convert")
         folder = re.findall(r"aside-\d+", self.pi1.text("data", "list", "books"))[0]
         self.fails(f"is from Debian 12.*{folder} --node pi1", "restore", "books", folder)
 
         self.flock.must(self.pi1, "data", "restore", "books", folder, "--node", "pi1")
         self.expect_on(self.pi1)
         self.assertEqual(self.rows(self.pi1).read_text(), written)
-        self.flock.must(self.pi1, "data", "upgrade", "books")
+        self.flock.must(self.pi1, "data", "move", "books", "--convert")
 
     def test_8_a_pi_that_was_upgraded_in_place_has_the_other_one_export(self):
         self.flock.apply({"apps/plain/plain.yaml": None})
@@ -266,12 +266,12 @@ class Upgrade(NewCardTest):
                                      self.pi2.text("status")), self.pi2.headline)
         self.flock.power_on(self.pi1)
         self.pi2.upgrade_in_place(14)
-        eventually(lambda: re.search("(?s)books.0 does not start.*Next: .*data upgrade",
+        eventually(lambda: re.search("(?s)books.0 does not start.*Next: .*--convert",
                                      self.pi1.text("status")), self.pi1.headline)
         self.fails("is intact, but only Debian 13 can open it", "upgrade")
         self.pi1.upgrade_in_place(13)
         self.assertIn("upgraded to Debian 14 and is ready on pi2",
-                      self.flock.must(self.pi1, "data", "upgrade").stdout)
+                      self.flock.must(self.pi1, "data", "move", "--all", "--convert").stdout)
         self.expect_on(self.pi2)
 
 
@@ -307,7 +307,7 @@ class Pair(LinkTest):
         copies = old.items_of("data", "list", "postgres")[0]["copies"]
         self.assertEqual({copy["node"] for copy in copies[:2]}, {"pi1", "pi2"})
         self.assertEqual(old.items_of("data", "list", "postgres")[0]["dumpNode"], old.name)
-        self.refused("data upgrade postgres", "data", "restore", "postgres", "--node", new.name)
+        self.refused("data move postgres --convert", "data", "restore", "postgres", "--node", new.name)
 
         stop, acknowledged = threading.Event(), []
         writer = threading.Thread(target=self.insert_until, args=(stop, acknowledged))

@@ -151,7 +151,7 @@ class Offsite(offsite_lab.OffsiteTest):
         get = ("file", "get", "plain", "film", self.snapshots()[0]["id"], "--to",
                f"{self.flock.folder}/film")
         offsite_lab.flip_largest_pack(self.disk / "covey")
-        self.refused("agentctl offsite repair", *get)
+        self.refused("agentctl offsite backup --repair", *get)
         self.says("the off-site repository is damaged")
         self.must("offsite", "backup")
         self.must(*get)

@@ -128,7 +128,7 @@ class Faults(offsite_lab.OffsiteTest):
         flip_largest_pack(self.repository)
         self.restore_without_photo(snapshot)
         self.assertIn(f"{snapshot} lacks files", self.must("offsite", "repair").stderr)
-        self.says("ssh covey@pi1.local offsite forget damaged")
+        self.says("ssh covey@pi1.local offsite remove damaged")
         self.restore_without_photo(snapshot)
         others = {one["id"] for one in self.snapshots()} - {snapshot}
         self.must("offsite", "forget", "damaged")

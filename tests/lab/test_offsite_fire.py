@@ -40,9 +40,9 @@ class Fire(offsite_lab.OffsiteTest, data_lab.ShopTest):
         *rebuild, restore, wait = block("Recover the first Pi itself").splitlines()
         self.assertNotIn("--empty", self.follow("\n".join(rebuild)))
         self.see_each_other()
-        eventually(lambda: "agentctl offsite restore" in self.pi1.headline(), self.pi1.headline)
-        self.waits("postgres", "agentctl offsite restore")
-        self.assertIn("agentctl offsite restore", self.item("postgres")["note"])
+        eventually(lambda: "agentctl restore --offsite" in self.pi1.headline(), self.pi1.headline)
+        self.waits("postgres", "agentctl restore --offsite")
+        self.assertIn("agentctl restore --offsite", self.item("postgres")["note"])
         self.assertIn("postgres.0 was restored on pi2", self.follow(f"{restore}\n{wait}"))
 
         self.assertEqual(self.pi2.commit()["commit"], commit)

@@ -36,7 +36,7 @@ class Partly(LinkTest):
 
         said = done.stderr
         for _ in ("the damaged snapshot", "the one before it"):
-            command = re.findall(r"offsite restore damaged.0 --snapshot \w+", said)[-1]
+            command = re.findall(r"restore damaged.0 --snapshot \w+", said)[-1]
             said = self.shell(*command.split(), check=False).stderr
         eventually(lambda: read_note(self, "damaged") == "earlier", said)
         eventually(lambda: not (self.pi1.state / "data/offsite/request").exists(),

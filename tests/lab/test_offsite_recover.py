@@ -62,7 +62,7 @@ class Recover(LinkTest):
         return json.loads(self.shell("offsite", "list", "-o", "json").stdout)["items"]
 
     def check_refusals(self, sheet: str) -> None:
-        self.refuses("offsite recover", f"add offsite usb:{LABEL}")
+        self.refuses("restore --sheet", f"add offsite usb:{LABEL}")
         self.refuses("backups of another cluster", "add offsite --stdin", sheet)
         self.refuses("lacks the line DESTINATION", "offsite recover")
         self.refuses("password does not open", "offsite recover", sheet + "PASSWORD=wrong\n")
@@ -93,11 +93,11 @@ class Recover(LinkTest):
         self.check_refusals(sheet)
 
         from_windows = "\ufeff" + sheet.replace("\n", "\r\n")
-        done = type_from_manual(self, "offsite recover", input=from_windows, timeout=BACKUP_S)
+        done = type_from_manual(self, "restore --sheet", input=from_windows, timeout=BACKUP_S)
         self.assertIn("redis-notes.0 is on cellar", done.stderr)
         self.check_apps()
         self.assertIn("nothing is left to do",
-                      type_from_manual(self, "offsite recover", input=sheet).stdout)
+                      type_from_manual(self, "restore --sheet", input=sheet).stdout)
 
         eventually(lambda: "off-site backup is complete" in self.shell("events").stdout,
                    self.pi1.headline, BACKUP_S)

@@ -11,7 +11,9 @@ class Stale(PairTest):
         primary, standby = self.paired()
         self.write()
 
-        self.refused("use agentctl data switchover", "data", "move", "ledger", standby.name)
+        self.flock.must(primary, "data", "move", "ledger", standby.name)
+        self.assertEqual(self.paired(), (standby, primary))
+        primary, standby = standby, primary
 
         # A restore takes the same way. Neither of the old folders is deleted.
         self.must("data", "new", "ledger")
@@ -30,7 +32,7 @@ class Stale(PairTest):
         # The stale Pi boots alone. It waits, and goes on when the other arrives.
         self.power_off(primary)
         self.power_on(standby)
-        self.expect("waiting", "agentctl data promote ledger --accept-loss")
+        self.expect("waiting", "agentctl restore ledger --accept-loss")
         self.assertNotIn("ledger.0", dict(standby.processes()))
         eventually(lambda: f"has no primary, because {primary.name} is not responding"
                    in standby.ctl("one-off", "ledger", "true").stderr,
@@ -48,8 +50,8 @@ class Stale(PairTest):
         self.power_on(standby)
         self.expect("waiting")
         for words in (["ledger"], ["ledger", "--empty"]):
-            self.refused("agentctl data promote ledger --accept-loss", "restore", *words)
-        self.assertIn("data promote ledger", standby.ctl("restore", "--all").stderr)
+            self.refused("agentctl restore ledger --accept-loss", "restore", *words)
+        self.assertIn("restore ledger --accept-loss", standby.ctl("restore", "--all").stderr)
         self.refused("add --accept-loss", "data", "promote", "ledger")
         self.must("data", "promote", "ledger", "--accept-loss")
         lost = self.acknowledged.pop()

@@ -114,7 +114,7 @@ class Points(PointsTest):
         self.assertNotIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))
         self.assertIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))
         self.assertEqual(self.state(), ["b", "a", "b"])
-        self.assertIn("points create shop", self.shell("data", "backup", "shop").stderr)
+        self.assertIn("data backup shop --with-db", self.shell("data", "backup", "shop").stderr)
 
     def test_4_the_code_goes_back_and_its_step_runs_again(self) -> None:
         self.push("shop", {"migrate": DROPS, "version": "two"})

@@ -23,6 +23,7 @@ import whole_offsite
 import whole_operations
 import whole_points
 from flock import eventually, run
+from older_verbs import OLDER_COMMANDS
 from whole_lab import LONG_S, Lab, Point, Row
 
 MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations,
@@ -72,7 +73,7 @@ class Table(unittest.TestCase):
             return run(flock.programs / "agentctl", *words,
                        env={**os.environ, "COVEY_SOCKET": os.devnull}).stdout
 
-        found = set()
+        found = set(OLDER_COMMANDS)
         for name in set(ask("__complete", "").split()) - {"help"}:
             usage = ask("help", name).partition("\n\n")[0].removeprefix(f"usage: agentctl {name}")
             verbs = re.findall(r"(?:^|[\[|])\s*([a-z][a-z-]*)", re.sub(r"\[-.*?\]", "", usage))

@@ -141,4 +141,5 @@ ROWS = [
         observe_redis, **STATES, twice=(STATES["before"],), points=(UNSTORED,)),
 ]
 
-EXCLUDED = {"db open": "the statements are the user's own, and so are their transactions"}
+EXCLUDED = {"db open": "the statements are the user's own, and so are their transactions",
+            "db remove": "it runs db delete"}

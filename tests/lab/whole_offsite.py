@@ -132,4 +132,4 @@ ROWS = [
     Row("offsite forget", "offsite forget {newest}", "offsite forget 0", note_snapshots,
         lambda lab: lab.noted["newest"] not in list_snapshots(lab)),
 ]
-EXCLUDED: dict[str, str] = {}
+EXCLUDED = {"offsite remove": "it runs offsite forget"}

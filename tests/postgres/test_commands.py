@@ -128,7 +128,7 @@ class Commands(flock.FlockTest):
         self.add_row("alone")
         self.flock.power_off(self.pi1)
         self.flock.power_on(self.pi2)
-        command = "data promote postgres --accept-loss"
+        command = "restore postgres --accept-loss"
         self.expect(f"agentctl {command}", str(flock.programs / "agentctl"), "status")
         self.flock.must(self.pi2, *command.split())
         self.add_row("promoted")

@@ -13,7 +13,7 @@ class WholeHouse(ShopTest):
         self.flock.power_on(pi)
         self.flock.await_state("waiting")
         eventually(
-            lambda: "agentctl data promote postgres --accept-loss" in pi.ctl("status").stdout,
+            lambda: "agentctl restore postgres --accept-loss" in pi.ctl("status").stdout,
             self.flock.describe,
             SETTLE_S,
         )

@@ -24,7 +24,6 @@ class OnlyCopy(flock.FlockTest):
 
     def test_it_moves_with_what_the_standby_lacks(self) -> None:
         sick, well = self.flock.paired()
-        self.assertIn("is a pair", well.ctl(*MOVE, well.name).stderr)
         self.flock.lose(well.name)
         self.flock.sql("CREATE TABLE IF NOT EXISTS alone AS SELECT 42 AS answer")
         self.strand(sick, well)

@@ -86,9 +86,9 @@ class NewerDebian(NewCards):
 
         self.choose_system("13")
         self.assertIn("pi1 has Debian 13, and pi2 has Debian 12", self.replace_card("pi1", "pi2"))
-        self.await_step("pi2", "data upgrade")
+        self.await_step("pi2", "data move --all --convert")
         self.check_a_restore("pi2")
-        covey("data upgrade")
+        covey("data move --all pi1 --convert")
         self.await_writes()
         self.check_a_restore("pi2")
 

@@ -7,6 +7,7 @@
 
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/restore/older_verbs.h"
 
 static int execute(const struct context *context, const struct command *command, int argc,
                    char **argv)
@@ -74,6 +75,21 @@ static int run(struct context *context, const struct command_line *line)
                                  : execute(context, command, line->argc, line->argv);
 }
 
+static int run_older(struct context *context, const struct command_line *line)
+{
+    struct command_line older;
+    int status;
+
+    if (!older_verbs_translate(line, &older))
+        status = no_memory();
+    else if (older.unknown != NULL)
+        status = usage(line->name, "cannot use %s with the other options", older.unknown);
+    else
+        status = run(context, &older);
+    command_line_free(&older);
+    return status;
+}
+
 int main(int argc, char **argv)
 {
     struct context context = {.socket = AGENTCTL_SOCKET, .timeout_s = AGENTCTL_TIMEOUT_S};
@@ -98,7 +114,12 @@ int main(int argc, char **argv)
         return os_terminal_filter_stdout(0) ? complete(&context, argc - 2, argv + 2) : no_memory();
     if (argc == 2 && strcmp(argv[1], "__manual") == 0)
         return help_manual();
-    status = command_line_parse(&line, argc - 1, argv + 1) ? run(&context, &line) : no_memory();
+    if (!command_line_parse(&line, argc - 1, argv + 1))
+        status = no_memory();
+    else if (older_verbs_apply_to(&line))
+        status = run_older(&context, &line);
+    else
+        status = run(&context, &line);
     command_line_free(&line);
     return status;
 }

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #define SCHEMA_LOST_TEXT                                                                           \
-    "the database has lost its tables. Restore it (agentctl data restore postgres), or restart "   \
+    "the database has lost its tables. Restore it (agentctl restore postgres), or restart "        \
     "smartbiz-api to begin with an empty shop"
 
 struct api;

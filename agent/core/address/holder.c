@@ -227,7 +227,7 @@ int addresses_may_move(const struct addresses *addresses, mono_t now, const stru
     if (vip == NULL)
         return err_set(err, ERR_NOTFOUND, "there is no virtual IP %s: see agentctl vip", text);
     if (vip->pair.is_pair)
-        return err_set(err, ERR_CONFLICT, "%s follows the primary: agentctl data switchover %s",
+        return err_set(err, ERR_CONFLICT, "%s follows the primary: agentctl data move %s NODE",
                        text, vip->name);
     if (peer == NULL)
         return err_set(err, ERR_NOTFOUND, "there is no such node: see agentctl members");

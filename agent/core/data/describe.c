@@ -127,7 +127,7 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
     } else if (data->core->desired != NULL && data->core->desired->offsite != NULL) {
         advice_set(&why->next, "%s%s: {}", condition,
                    has_condition ? " replace it and run" : "Run");
-        advice_add_command(&why->next, "agentctl offsite restore");
+        advice_add_command(&why->next, "agentctl restore --offsite");
     } else {
         text_join(why->what, sizeof why->what, "; ", "no copy is known");
         advice_set(&why->next, "%s%s empty: {}", condition, has_condition ? " begin" : "To begin");
@@ -178,8 +178,7 @@ static void describe_doubt(const struct data *data, const struct data_claim *cla
     problem_describe(why, "waits for %s, which may have taken it over and have newer data",
                      absent->head.name);
     advice_set(&why->next, "Switch it on. If it is off for good: {}");
-    advice_add_command(&why->next, "agentctl data promote %s --accept-loss",
-                       find_name(data, claim));
+    advice_add_command(&why->next, "agentctl restore %s --accept-loss", find_name(data, claim));
 }
 
 bool data_find_wait(const struct data *data, const struct data_claim *claim, struct problem *why)

@@ -79,7 +79,7 @@ bool check_no_point(const struct status *status, size_t i, struct finding *out)
             continue;
         out->health = STATUS_OK;
         advice_set(&out->next, "Covey makes one by itself. If this stays, run: {}");
-        advice_add_command(&out->next, "agentctl points create %s", a->app);
+        advice_add_command(&out->next, "agentctl data backup %s --with-db", a->app);
         return describe_finding(out, "", "%s has no restore point yet", a->app);
     }
     return false;

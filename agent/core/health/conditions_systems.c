@@ -33,7 +33,8 @@ static const struct status_node *find_node(const struct status *status, const ch
     return NULL;
 }
 
-/* The first folder that agentctl data upgrade would take to @system; NULL: there is none. */
+/* The first folder that agentctl data move --all --convert would take to @system; NULL: there is
+ * none. */
 static const struct status_data *find_older_data(const struct status *status, struct debian system)
 {
     for (const struct status_data *d = status->data; d < status->data + status->data_count; d++) {
@@ -70,7 +71,7 @@ static void advise(const struct status *status, const struct status_node *newest
     }
     if (find_older_data(status, newest->system) != NULL) {
         advice_set(next, "To take all data to %s, run: {}", system);
-        advice_add_command(next, "agentctl data upgrade");
+        advice_add_command(next, "agentctl data move --all --convert");
         return;
     }
     advice_set(

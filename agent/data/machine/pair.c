@@ -33,8 +33,8 @@ static json_t *submit_request(struct data_machine *machine, const json_t *reques
         return NULL;
     snprintf(event.pair.instance, sizeof event.pair.instance, "%.*s.0", NODE_NAME_MAX, name);
     data_report(machine, EFFECT_WARNING, event.pair.instance, "%s",
-                type == NODE_PAIR_SWITCH ? "agentctl data switchover was run"
-                                         : "agentctl data promote has chosen this node's copy");
+                type == NODE_PAIR_SWITCH ? "the owner has asked for a switchover"
+                                         : "the owner has chosen this node's copy");
     machine->io->submit(machine->context, &event);
     return json_pack("{s:b}", "done", true);
 }
@@ -56,8 +56,9 @@ static int check_promote(const struct status_pair *pair, const struct value_pair
     if (pair->serves && pair->state != PAIR_WAITING)
         return err_set(err, ERR_CONFLICT,
                        "%s has a working primary on %s. To change roles without a loss: agentctl "
-                       "data switchover %s",
-                       pair->name, pair->primary, pair->name);
+                       "data move %s %s",
+                       pair->name, pair->primary, pair->name,
+                       pair->standby[0] != '\0' ? pair->standby : "NODE");
     if (!own->filled)
         return err_set(err, ERR_CONFLICT,
                        "the standby's folder on %s is not a complete copy of %s. To see the "
@@ -79,8 +80,7 @@ static json_t *confirm_folder(struct data_machine *machine, const char *instance
                             node_claim(machine->node, instance)->folder, data_report_failure,
                             machine, err) != ERR_NONE)
         return NULL;
-    data_report(machine, EFFECT_WARNING, instance,
-                "agentctl data promote has chosen this node's folder");
+    data_report(machine, EFFECT_WARNING, instance, "the owner has chosen this node's folder");
     return json_pack("{s:b, s:s}", "done", true, "node", machine->name);
 }
 

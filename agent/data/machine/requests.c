@@ -238,8 +238,10 @@ static int check_pair_move(const struct data_job *job, const char *workload, str
     status_free(status);
     if (is_stranded)
         return ERR_NONE;
-    return err_set(err, ERR_CONFLICT, "%s is a pair: use agentctl data switchover %s", workload,
-                   workload);
+    return err_set(
+        err, ERR_CONFLICT,
+        "%s is a pair, and can move only to a standby that has all its data. See: agentctl status",
+        workload);
 }
 
 /* The new folder's identity records whose folder it was, so that a rollback can hand it back. */

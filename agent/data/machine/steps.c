@@ -102,7 +102,7 @@ static void report_outcome(const struct data_job *job)
         data_report(machine, EFFECT_INFO, job->name, "its data was restored from %s on %s",
                     job->source, job->source_name);
     else if (type == OPERATION_NEW)
-        data_report(machine, EFFECT_INFO, job->name, "agentctl data new gave it an empty folder");
+        data_report(machine, EFFECT_INFO, job->name, "the owner gave it an empty folder");
     else if (type == OPERATION_REMOVE)
         data_report(machine, EFFECT_INFO, job->name, "agentctl data remove has deleted %s",
                     job->source);

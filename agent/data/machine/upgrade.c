@@ -34,7 +34,7 @@ int upgrade_check_files(const struct data_job *job, struct err *err)
                        machine->name);
     return err_set(err, ERR_CONFLICT,
                    "the data of %s is from %s, and the %s of %s cannot open it. Nothing has "
-                   "changed. To convert it, run: agentctl data upgrade %s --node %s",
+                   "changed. To convert it, run: agentctl data move %s %s --convert",
                    name_workload(job), needed_text, own_text, machine->name, name_workload(job),
                    machine->name);
 }

@@ -8,7 +8,8 @@
 #define ARGUMENTS_MAX 512 /* bytes of a suggested command that count */
 #define GLOBAL_OPTIONS "-o --json -q --no-color --timeout --help"
 
-/* Whatever is not listed is refused. List no option that names a file or another machine. */
+/* Whatever is not listed is refused. List no option that names a file or another machine.
+ * A line that stands for an older command is checked by that one's row (older_verbs.h). */
 /* clang-format off */
 static const struct access_row rows[] = {
     {"status", .right = RIGHT_VIEW,
@@ -60,7 +61,8 @@ static const struct access_row rows[] = {
     /* It can fill another app, and works on a server that other apps share. */
     {"restore", .right = RIGHT_DATA, .implied = "--app",
      .options = "--app --at --list --undo --only --file --into --keep-code --dry-run --cancel "
-                "--all --node --force --empty --yes",
+                "--all --node --force --empty --yes --accept-loss --verify --offsite --snapshot "
+                "--sheet",
      .usage = "APP [ID|--at TIME]", .summary = "bring its data back, also after a dead Pi"},
     {"points", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .options = "--all"},
     {"points", .verb = "create", .right = RIGHT_DATA, .scope = SCOPE_APP},
@@ -72,18 +74,19 @@ static const struct access_row rows[] = {
     {"data", .verb = "", .right = RIGHT_VIEW},
     {"data", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
      .usage = "[APP]", .summary = "list the data and its backups"},
-    {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD,
-     .usage = "APP", .summary = "copy its files now"},
+    {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD, .options = "--with-db",
+     .usage = "APP [--with-db]", .summary = "copy its files now, or also its databases"},
     /* Its COPY may be that of another app. */
     {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force --all"},
     {"data", .verb = "verify", .right = RIGHT_DATA},
-    {"data", .verb = "move", .right = RIGHT_DATA, .options = "--all"},
+    {"data", .verb = "move", .right = RIGHT_DATA, .options = "--all --convert",
+     .usage = "APP PI", .summary = "move it to that Pi with its data"},
     {"data", .verb = "upgrade", .right = RIGHT_DATA, .options = "--node"},
     {"data", .verb = "new", .right = RIGHT_DATA, .options = "--node --force"},
     {"data", .verb = "cancel", .right = RIGHT_DATA},
     {"data", .verb = "switchover", .right = RIGHT_DATA},
     {"data", .verb = "promote", .right = RIGHT_ADMIN, .options = "--node --force --accept-loss"},
-    {"data", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes",
+    {"data", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes --points",
      .usage = "APP", .summary = "delete the data of a removed app"},
 
     {"db", .verb = "", .right = RIGHT_VIEW},
@@ -99,6 +102,7 @@ static const struct access_row rows[] = {
     {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in --yes --force"},
     {"db", .verb = "undo", .right = RIGHT_DATA, .options = "--in --yes --force"},
     {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
+    {"db", .verb = "remove", .right = RIGHT_ADMIN, .options = "--in --yes"},
     {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
 
     {"system", .verb = "", .right = RIGHT_VIEW},
@@ -110,12 +114,12 @@ static const struct access_row rows[] = {
     {"offsite", .verb = "", .is_like_root = true},
     {"offsite", .verb = "list", .is_like_root = true,
      .usage = "", .summary = "list the off-site snapshots"},
-    {"offsite", .verb = "backup", .is_like_root = true, .options = "--new --unlock"},
+    {"offsite", .verb = "backup", .is_like_root = true, .options = "--new --unlock --repair"},
     {"offsite", .verb = "restore", .is_like_root = true, .options = "--snapshot --node"},
     {"offsite", .verb = "repair", .is_like_root = true},
+    {"offsite", .verb = "remove", .is_like_root = true},
     {"offsite", .verb = "forget", .is_like_root = true},
-    {"offsite", .verb = "recover", .is_like_root = true, .options = "--snapshot --dry-run",
-     .usage = "", .summary = "bring every app back on a new cluster"},
+    {"offsite", .verb = "recover", .is_like_root = true, .options = "--snapshot --dry-run"},
 
     {"remote", .verb = "", .right = RIGHT_VIEW},
     {"remote", .verb = "sync", .right = RIGHT_ADMIN},

@@ -238,7 +238,7 @@ static void the_next_step_of_an_alert_has_real_names(void **state)
           .instance = {.name = "web.0", .node_alive = true, .value.state = VALUE_BACKOFF}},
          "Run agentctl logs -p web.0 to see why."},
         {{"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "fails"}},
-         "Fix the cause, then run agentctl data verify db.0."},
+         "Fix the cause, then run agentctl restore db.0 --verify."},
         {{"PiHasTrouble", STATUS_DEGRADED, .trouble = {"clock", "pi2", .value.what = "is wrong"}},
          "Run sudo agentctl doctor on pi2."},
         {{"K3sNodeNotReady", STATUS_DEGRADED,
@@ -289,7 +289,7 @@ static void a_copy_to_another_system_is_not_awaited(void **state)
 
     (void)state;
     summary_make(&status, NULL, &summary);
-    assert_string_equal(summary.next[0].commands[0], "agentctl data upgrade");
+    assert_string_equal(summary.next[0].commands[0], "agentctl data move --all --convert");
     pair.copied_percent = 1; /* both systems have the same server after all */
     summary_make(&status, NULL, &summary);
     assert_string_equal(summary.next[0].commands[0], "agentctl logs db");

@@ -253,7 +253,7 @@ static void test_a_copy_is_no_default_beside_a_newer_folder(void **state)
     item = list(state, "[{'name':'db.0','workload':'db','folder':'F','claim':{},'standby':'pi1'}]",
                 "[" NODE("pi1", "1", DUMP("3") "," FOLDER("db.0", "F")) "]");
     assert_null(take(*state, item, NULL, &err));
-    assert_contains(err.text, "agentctl data promote db --accept-loss");
+    assert_contains(err.text, "agentctl restore db --accept-loss");
 }
 
 /* Scripts read this text, and a newer node's members and kinds must reach them. */

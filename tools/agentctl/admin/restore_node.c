@@ -304,7 +304,7 @@ static int check_is_new(const struct restore_job *r, struct err *err)
         return err_set(
             err, ERR_CONFLICT,
             "this Pi is in a cluster, so nothing was changed. To restore only data: "
-            "agentctl offsite restore. To bring back the apps of a lost cluster, leave the "
+            "agentctl restore --offsite. To bring back the apps of a lost cluster, leave the "
             "repository out and pipe the recovery sheet in");
     for (size_t i = 0; rc == ERR_NONE && i < sizeof patterns / sizeof patterns[0]; i++) {
         glob_t found;

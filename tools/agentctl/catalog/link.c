@@ -196,7 +196,7 @@ void app_link_remove_login(const struct app_link *link, const struct link_reposi
     text_put(trailers, CHANGES_LATER_TRAILER ": %s\n", link->server);
     text_put(notes,
              "%s loses its login to %s, which keeps its data. To use that again: add %s --for %s. "
-             "To delete it: db delete %s --in %s\n",
+             "To delete it: db remove %s --in %s\n",
              link->app, link->server, link->entry, link->app, link->app, link->entry);
 }
 

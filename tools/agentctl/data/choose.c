@@ -1,7 +1,9 @@
 #include "tools/agentctl/data/choose.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/yaml/report.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 bool item_has_name(const struct listing_item *item, const char *name)
@@ -10,6 +12,27 @@ bool item_has_name(const struct listing_item *item, const char *name)
     size_t len = strlen(name);
 
     return strncmp(own, name, len) == 0 && (own[len] == '\0' || own[len] == '.');
+}
+
+static void refuse_name(const struct listing *list, const char *name, struct err *err)
+{
+    const char **workloads = (const char **)calloc(list->count + 1, sizeof *workloads);
+    const char *closest = NULL;
+
+    for (size_t i = 0; i < list->count && workloads != NULL; i++)
+        workloads[i] = list->items[i].workload;
+    if (workloads != NULL)
+        closest = report_suggest(name, workloads);
+    if (closest != NULL)
+        err_set(err, ERR_NOTFOUND,
+                "no data of %s was found; did you mean %s? agentctl data lists all folders", name,
+                closest);
+    else
+        err_set(err, ERR_NOTFOUND,
+                "no data of %s was found. agentctl data lists all folders. A linked database is in "
+                "the folder of its server, such as postgres",
+                name);
+    free((void *)workloads);
 }
 
 const struct listing_item *choose_sole_item(const struct listing *list, const char *name,
@@ -30,11 +53,7 @@ const struct listing_item *choose_sole_item(const struct listing *list, const ch
         found = item;
     }
     if (found == NULL)
-        err_set(
-            err, ERR_NOTFOUND,
-            "no data of %s was found. agentctl data lists all folders. A linked database is in the "
-            "folder of its server, such as postgres",
-            name);
+        refuse_name(list, name, err);
     return found;
 }
 

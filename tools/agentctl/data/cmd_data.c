@@ -23,7 +23,12 @@ struct call {
 
 static int run_move(const struct call *call, struct err *err)
 {
-    return data_move(call->context, call->item, call->argument, err);
+    const struct listing_item *item = call->item;
+
+    if (text_equals(item->standby, call->argument) &&
+        data_pair_is_whole(call->context, item->workload))
+        return data_switch_over(call->context, item->workload, err);
+    return data_move(call->context, item, call->argument, err);
 }
 
 /* @before is the copy to take instead, or NULL. */
@@ -83,7 +88,7 @@ static int restore_chosen(const struct call *call, struct err *err)
         return data_restore_current(call->context, call->item, err);
     /* The points of this app have nothing from the time under a former name. */
     if (rc != ERR_NONE || has_name(&choice.source, call->name))
-        data_note_database(call->context, call->item->workload, "list");
+        data_note_database(call->context, call->item->workload, false);
     if (rc != ERR_NONE)
         return rc;
     if (call->argument == NULL) {
@@ -106,7 +111,7 @@ static int run_restore(const struct call *call, struct err *err)
         return err->code;
     if (from == NULL)
         return restore_chosen(call, err);
-    data_note_database(call->context, call->item->workload, "list");
+    data_note_database(call->context, call->item->workload, false);
     os_hangup_ignore(); /* an archive that is cut off does not unpack */
     rc = data_import(call->context, call->item, data_unpack_archive, (void *)call->context, from,
                      &imported, err);
@@ -140,10 +145,10 @@ static void point_to_database(const struct call *call, struct err *err)
     const char *server = member_string(app, "database");
 
     if (server[0] != '\0')
-        err_set(
-            err, err->code,
-            "%s has no files to back up yet. To back up its database: agentctl points create %s",
-            call->name, member_string(app, "app"));
+        err_set(err, err->code,
+                "%s has no files to back up yet. To back up its database: agentctl data backup %s "
+                "--with-db",
+                call->name, member_string(app, "app"));
     json_decref(status);
 }
 
@@ -167,7 +172,7 @@ static int run_backup(const struct call *call, struct err *err)
     if (rc != ERR_NONE && !call->item->claim.exists && call->item->empty)
         point_to_database(call, err);
     else
-        data_note_database(call->context, call->item->workload, "create");
+        data_note_database(call->context, call->item->workload, true);
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)
@@ -230,7 +235,7 @@ static int run_export(const struct call *call, struct err *err)
     struct restore_choice choice;
 
     snprintf(command, sizeof command, "sudo agentctl data export %s", call->name);
-    data_note_database(call->context, call->item->workload, "list");
+    data_note_database(call->context, call->item->workload, false);
     if ((is_k3s ? source_choose_own : source_choose)(&query, &choice, err) != ERR_NONE)
         return err->code;
     source_warn(&choice);
@@ -367,8 +372,8 @@ static int refuse_busy(const struct call *call, struct err *err)
 
     if (strcmp(type, "backup") == 0 || strcmp(type, "verify") == 0)
         return err_set(err, ERR_BUSY, "%s: %s. Wait for it", call->name, note);
-    return err_set(err, ERR_BUSY, "%s: %s. Wait for it, or: agentctl data cancel %s", call->name,
-                   note, call->name);
+    return err_set(err, ERR_BUSY, "%s: %s. Wait for it, or: agentctl restore %s --cancel",
+                   call->name, note, call->name);
 }
 
 static bool replaces_folder(const struct verb *verb)
@@ -446,6 +451,16 @@ static int change_roles(const struct context *context, const char *verb, const c
     return data_switch_over(context, name, &err) == ERR_NONE ? 0 : fail(&err);
 }
 
+/* Without a node, the data goes to the one with the newest system. */
+static int move_and_convert(const struct context *context, int argc, char **argv)
+{
+    int names = option_given(context, "--all") ? 0 : 1;
+
+    if (argc < names || argc > names + 1)
+        return usage("data", "move --convert needs a workload or --all, and at most one node");
+    return data_upgrade(context, names > 0 ? argv[0] : NULL, argv[names]);
+}
+
 static int cmd_data(const struct context *context, int argc, char **argv)
 {
     if (argc == 0 || (strcmp(argv[0], "list") == 0 && argc <= 2))
@@ -457,11 +472,13 @@ static int cmd_data(const struct context *context, int argc, char **argv)
                          : usage("data", "%s needs the name of one pair", argv[0]);
     if (strcmp(argv[0], "restore") == 0 && option_given(context, "--all"))
         return data_restore_all(context, argc);
+    if (strcmp(argv[0], "move") == 0 && option_given(context, "--convert"))
+        return move_and_convert(context, argc - 1, argv + 1);
     if (strcmp(argv[0], "move") == 0 && option_given(context, "--all"))
         return argc == 2 ? data_move_all(context, argv[1])
                          : usage("data", "move --all needs one node");
     if (strcmp(argv[0], "upgrade") == 0)
-        return argc <= 2 ? data_upgrade(context, argc == 2 ? argv[1] : NULL)
+        return argc <= 2 ? data_upgrade(context, argv[1], option_value(context, "--node"))
                          : usage("data", "upgrade takes at most one workload");
     for (const struct verb *verb = verbs; verb < verbs + sizeof verbs / sizeof verbs[0]; verb++) {
         int status;
@@ -474,12 +491,18 @@ static int cmd_data(const struct context *context, int argc, char **argv)
         status = check_archive(context, verb, argc);
         return status >= 0 ? status : run_verb(context, verb, argv + 1);
     }
-    return usage("data", "needs a verb: list, move, restore, new, backup, verify, export, remove, "
-                         "cancel, upgrade, switchover or promote");
+    return usage("data", "needs a verb: list, backup, move, export or remove. To get data back: "
+                         "agentctl restore APP");
 }
 
 static const struct command_option data_options[] = {
     {"--all", .help = "move the data of all workloads to NODE", .verb = "move"},
+    {"--convert",
+     .help = "to a newer Debian, by default the newest. A server\nthat cannot open its old files "
+             "there gets an export of them",
+     .verb = "move"},
+    {"--with-db", .help = "make a restore point of an app, with its databases", .verb = "backup"},
+    {"--points", .help = "the dumps in an app's restore points, or in one", .verb = "remove"},
     {"--node", "NODE", .help = "take it to this node", .verb = "upgrade"},
     {"--node", "NODE", .help = "restore it on this node", .verb = "restore"},
     {"--all", .help = "start all workloads that wait from their current copies", .verb = "restore"},
@@ -503,41 +526,25 @@ static const struct command_option data_options[] = {
 
 const struct command data_command = {
     .name = "data",
-    .arguments =
-        "[list [NAME] | move NAME NODE | move --all NODE | upgrade [NAME] | "
-        "restore NAME [COPY] | restore --all | new NAME | "
-        "backup NAME | verify NAME | export NAME [COPY] | remove NAME [COPY] | cancel NAME | "
-        "switchover NAME | promote NAME]",
-    .summary = "list, move, back up and restore the data folders of workloads",
+    .arguments = "[list [NAME] | backup NAME | move NAME [NODE] | move --all [NODE] | "
+                 "export NAME [COPY] | remove NAME [COPY]]",
+    .summary = "list, back up and move the data folders of workloads",
     .help = "NAME is a workload, or an instance such as notes.1. All verbs work on any Pi.\n"
             "The datastore of k3s is called k3s, and a local-path volume NAMESPACE_CLAIM.\n"
             "\n"
-            "  list     every folder, its node, size and copies; with NAME, each copy\n"
-            "  move     move the folder and the workload to another node, and back if\n"
-            "           its program does not start there\n"
-            "  upgrade  take all data, or NAME's, to the node with the newest Debian. A\n"
-            "           server that cannot open its old files there gets an export of them\n"
-            "  restore  replace the folder by its newest copy, or by COPY. That may also be\n"
-            "           the old name of a renamed workload. A workload whose node is off\n"
-            "           gets its current copy, unless a backup is newer\n"
-            "  new      start with an empty folder\n"
-            "  backup   make a copy or a dump now\n"
-            "  verify   restore the newest copy into a scratch folder and check it there\n"
-            "  export   write a .tar.gz to keep outside the cluster; needs root\n"
-            "  remove   delete one copy, or all data of a name that no workload owns\n"
-            "  cancel   end a running operation, as Ctrl-C does\n"
+            "  list    every folder, its node, size and copies; with NAME, each copy\n"
+            "  backup  make a copy or a dump now\n"
+            "  move    move the folder and the workload to NODE, and back if its program\n"
+            "          does not start there. For a pair, the standby becomes the primary\n"
+            "  export  write a .tar.gz to keep outside the cluster; needs root\n"
+            "  remove  delete one copy, or all data of a name that no workload owns\n"
             "\n"
-            "For a pair (spec.pair):\n"
-            "  switchover  make the standby the primary; nothing is lost\n"
-            "  promote     use a copy that may be stale, because the other one is gone\n"
-            "\n"
-            "Only remove deletes anything: the other verbs set the previous folder\n"
-            "aside. They wait until the workload is ready; --timeout N bounds that (300 s).\n",
+            "Only remove deletes anything. A move waits until the workload is ready;\n"
+            "--timeout N bounds that (300 s). agentctl restore brings data back.\n",
     .examples = "  agentctl data\n"
+                "  agentctl data backup shop --with-db\n"
                 "  agentctl data move postgres pi2\n"
-                "  agentctl data upgrade\n"
-                "  agentctl data restore postgres\n"
-                "  agentctl data restore --all\n"
+                "  agentctl data move --all --convert\n"
                 "  sudo agentctl data export postgres --to /media/usb\n"
                 "  agentctl --host pi1 data export postgres > postgres.tar.gz\n",
     .options = data_options,

@@ -150,7 +150,7 @@ static bool report_waiting_pairs(const struct listing *list)
             continue;
         fprintf(stderr,
                 "%s is a pair, so it was left as it is, and apps that use it may not start. If "
-                "its other Pi is off for good: agentctl data promote %s --accept-loss\n",
+                "its other Pi is off for good: agentctl restore %s --accept-loss\n",
                 item->name, item->workload);
         is_found = true;
     }

@@ -67,7 +67,8 @@ void data_report_newer_writes(const struct context *context, const struct listin
 
 /* ---- upgrade.c: the first two return the exit status ---- */
 
-int data_upgrade(const struct context *context, const char *name); /* NULL: all workloads */
+int data_upgrade(const struct context *context, const char *name,
+                 const char *node); /* NULL: all workloads */
 int data_move_all(const struct context *context, const char *node);
 
 /* Whether a restore of @item on @node would lose writes that an upgrade keeps. @err then says so.
@@ -156,13 +157,15 @@ int data_remove_points(const struct context *context, const char *app, const cha
 void data_note_points(const struct context *context, const char *name);
 
 /* If @workload has a database, says that it is left out, and that this @verb of points has it. */
-void data_note_database(const struct context *context, const char *workload, const char *verb);
+void data_note_database(const struct context *context, const char *workload, bool backs_up);
 
 /* ---- pair.c ---- */
 
 /* Prints the "pairs" of a status or a list after an empty line, if there are any. */
 void data_print_pairs(const struct context *context, const json_t *pairs);
 
+bool data_pair_is_whole(const struct context *context,
+                        const char *name); /* with a current standby */
 int data_switch_over(const struct context *context, const char *name, struct err *err);
 int data_promote(const struct context *context, const char *name); /* returns the exit status */
 

@@ -216,7 +216,7 @@ int data_list(const struct context *context, const char *name)
         print_list(context, &list, name != NULL || context->form == FORM_WIDE);
     }
     if (name != NULL && !context->json)
-        data_note_database(context, name, "list");
+        data_note_database(context, name, false);
     listing_free(&list);
     return status;
 }
@@ -289,7 +289,7 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         if (item->state == LISTING_IN_USE && item->data == LISTING_KEEP)
             fprintf(stderr, " To keep all of it, first: agentctl data move %s NODE", name);
         else if (item->state == LISTING_WAITING && !has_source && item->offsite)
-            fputs(" It waits for: agentctl offsite restore", stderr);
+            fputs(" It waits for: agentctl restore --offsite", stderr);
         else if (item->state == LISTING_WAITING)
             fprintf(stderr, " It waits for: agentctl restore %s%s", name,
                     has_source ? "" : " --empty");

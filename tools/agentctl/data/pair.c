@@ -111,6 +111,15 @@ static int await_primary(const struct context *context, const json_t *before, co
     return rc;
 }
 
+bool data_pair_is_whole(const struct context *context, const char *name)
+{
+    json_t *pair = fetch_pair(context, name, NULL);
+    bool is_whole = member_is(pair, "state", "paired");
+
+    json_decref(pair);
+    return is_whole;
+}
+
 int data_switch_over(const struct context *context, const char *name, struct err *err)
 {
     json_t *pair = fetch_pair(context, name, err);
@@ -166,14 +175,14 @@ int data_promote(const struct context *context, const char *name)
         return err.code == ERR_NOTFOUND ? promote_folder(context, name) : fail(&err);
     if (chosen == NULL && member_is(pair, "state", "split")) {
         json_decref(pair);
-        return usage("data", "promote needs --node here, to say which copy is to be used");
+        return usage("restore", "needs --node here, to say which copy is to be used");
     }
     /* Choosing a primary that cannot start would only set the standby's good folder aside. */
     if (chosen == NULL && !member_is(pair, "primary", "") && !member_is(pair, "standby", "") &&
         member_is(pair, "state", "starting") && !member_true(pair, "serving")) {
         err_set(&err, ERR_CONFLICT,
                 "%s is the primary already: %.200s. To use the standby's folder instead: agentctl "
-                "data promote %s --accept-loss --node %s",
+                "restore %s --accept-loss --node %s",
                 member_string(pair, "primary"), member_string(pair, "message"), name,
                 member_string(pair, "standby"));
         json_decref(pair);

@@ -58,13 +58,13 @@ void data_note_points(const struct context *context, const char *name)
     (void)stored_points_fetch(context, app, &list, &stored, NULL);
     if (has_contents(stored.copies) && !context->quiet)
         fprintf(stderr,
-                "The dumps in the restore points of %s stay. To delete them: agentctl points "
-                "remove %s --yes\n",
+                "The dumps in the restore points of %s stay. To delete them: agentctl data "
+                "remove %s --points --yes\n",
                 app, app);
     listing_free(&list);
 }
 
-void data_note_database(const struct context *context, const char *workload, const char *verb)
+void data_note_database(const struct context *context, const char *workload, bool backs_up)
 {
     json_t *status = context->quiet ? NULL : client_get(context, "/v1/status", NULL);
     const json_t *found = member_find(json_object_get(status, "apps"), "name", workload);
@@ -72,7 +72,8 @@ void data_note_database(const struct context *context, const char *workload, con
     if (!member_is(found, "database", ""))
         fprintf(stderr,
                 "This leaves out what %s has in %s. For its files and databases together: "
-                "agentctl points %s %s\n",
-                workload, member_string(found, "database"), verb, member_string(found, "app"));
+                "agentctl %s %s %s\n",
+                workload, member_string(found, "database"), backs_up ? "data backup" : "restore",
+                member_string(found, "app"), backs_up ? "--with-db" : "--list");
     json_decref(status);
 }

@@ -245,11 +245,11 @@ static int refuse(const struct source_query *query, const char *prefix,
         if (source->kind == RESTORE_FROM_NOTHING)
             return err_set(err, ERR_CONFLICT,
                            "%s has no backup here, but its standby's folder is on %s. If the other "
-                           "Pi is off for good: agentctl data promote %s --accept-loss",
+                           "Pi is off for good: agentctl restore %s --accept-loss",
                            name, other->place, query->item->workload);
         return err_set(err, ERR_CONFLICT,
                        "the standby's folder on %s may be newer than every backup. To use it: "
-                       "agentctl data promote %s --accept-loss. To use the backup instead: %s",
+                       "agentctl restore %s --accept-loss. To use the backup instead: %s",
                        other->place, query->item->workload, first);
     case RESTORE_NEWER_FOLDER:
         return err_set(err, ERR_CONFLICT,

@@ -21,7 +21,7 @@ struct source_query {
     const struct listing_item *item;
     const char *id; /* ID or ID@NODE. NULL: the newest */
     enum source_use use;
-    const char *command; /* what to type before an id. NULL: agentctl data restore NAME */
+    const char *command;              /* what to type before an id. NULL: agentctl restore NAME */
     const struct listing_entry *live; /* the folder in use, if that can be read as it is */
 };
 

@@ -278,7 +278,7 @@ static int check_all_can_move(const struct tour *tour, const struct listing *lis
             return err_set(err, ERR_CONFLICT,
                            "nothing was moved, because %s has another system, which cannot open "
                            "the data of %s. To take all data to the newer system, run: agentctl "
-                           "data upgrade",
+                           "data move --all --convert",
                            tour->wanted, item->workload);
     return ERR_NONE;
 }
@@ -317,9 +317,9 @@ static int run_tour(const struct context *context, const char *only, const char 
     return status;
 }
 
-int data_upgrade(const struct context *context, const char *name)
+int data_upgrade(const struct context *context, const char *name, const char *node)
 {
-    return run_tour(context, name, option_value(context, "--node"), true);
+    return run_tour(context, name, node, true);
 }
 
 int data_move_all(const struct context *context, const char *node)
@@ -343,7 +343,8 @@ bool data_refuse_as_upgrade(const struct context *context, const struct listing_
     if (refuses)
         err_set(err, ERR_CONFLICT,
                 "nothing was changed. %s still takes writes on %s, which its copy lacks. To take "
-                "all of them to %s, run: agentctl data upgrade %s. To go back to a copy, name it",
+                "all of them to %s, run: agentctl data move %s --convert. To go back to a copy, "
+                "name it",
                 item->workload, item->node, node, item->workload);
     return refuses;
 }

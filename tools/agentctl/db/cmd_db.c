@@ -168,8 +168,8 @@ static int cmd_db(const struct context *context, int argc, char **argv)
     if (argc == 3 && (strcmp(argv[0], "import") == 0 || strcmp(argv[0], "export") == 0))
         return usage("db", "takes no file's name: write import APP < FILE, or export APP > FILE");
     if (!lists && (verb == NULL || argc - 2 > verb->arguments_max))
-        return usage("db", "needs list, or else open, export, import, restore, undo, unlink or "
-                           "delete, and then an app");
+        return usage("db",
+                     "needs list, or else open, export, import, unlink or remove, and then an app");
     repository->files = json_object();
     repository->desired = fetch_desired(context, "/v1/files?rev=branch", &repository->before, &err);
     rc = repository->desired != NULL ? catalog_load(&call.catalog, &err) : err.code;
@@ -190,7 +190,7 @@ static int cmd_db(const struct context *context, int argc, char **argv)
 
 static const struct command_option db_options[] = {
     {"--in", "ENTRY", .help = "the server, such as redis or rabbitmq (default: postgres)"},
-    {"--yes", .help = "really delete the data, or what undo would bring back"},
+    {"--yes", .help = "really delete the data, or what --undo would bring back"},
     {"--force", .help = "go on although the other Pi cannot store what is replaced"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
     {0},
@@ -198,17 +198,16 @@ static const struct command_option db_options[] = {
 
 const struct command db_command = {
     .name = "db",
-    .arguments = "[list | open|export|import|restore|undo|unlink|delete APP]",
-    .summary = "open, export, import or restore one app's database",
+    .arguments = "[list | open|export|import|unlink|remove APP]",
+    .summary = "open, export or import one app's database",
     .help = "agentctl add postgres --for APP gives an app its database.\n\n"
             "  list                  the databases of all apps\n"
             "  open APP [-- WORD...] the server's client, with standard input or these words\n"
             "  export APP            write a dump to standard output\n"
             "  import APP            replace the database by the dump on standard input\n"
-            "  restore APP [COPY]    replace it by its part of the server's backup\n"
-            "  undo APP              go back to what the last import or restore replaced\n"
             "  unlink APP            remove the app's variable and login; the data stays\n"
-            "  delete APP --yes      delete the data of an app that is not linked\n",
+            "  remove APP --yes      delete the data of an app that is not linked\n\n"
+            "agentctl restore APP takes a database back in time, and --undo an import.\n",
     .examples = "  echo 'SELECT count(*) FROM orders' | agentctl db open shop\n"
                 "  agentctl db export shop > shop.dump\n",
     .options = db_options,

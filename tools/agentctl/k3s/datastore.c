@@ -300,15 +300,15 @@ int datastore_check_fresh(const struct job *job, struct err *err)
 
     if (copy != NULL)
         return err_set(err, ERR_CONFLICT,
-                       "k3s has no datastore here; %s has a copy, %s old: agentctl data restore "
-                       "k3s. To start empty: agentctl data new k3s",
-                       copy->node, age_of(copy->time, text, sizeof text));
+                       "k3s has no datastore here; %s has a copy, %s old: agentctl restore "
+                       "k3s %s. To start empty: agentctl restore k3s --empty",
+                       copy->node, age_of(copy->time, text, sizeof text), copy->id);
     json_array_foreach(json_object_get(job->status, "nodes"), i, node)
     {
         if ((job_can_hold(job, node) || member_is(node, "version", "")) && !has_answered(job, node))
             return err_set(err, ERR_UNREACHABLE,
                            "k3s has no datastore here, and waits for %s, which may have a copy. To "
-                           "start empty: agentctl data new k3s",
+                           "start empty: agentctl restore k3s --empty",
                            member_string(node, "name"));
     }
     return ERR_NONE;

@@ -44,7 +44,7 @@ static void name_volumes(struct job *job, const json_t *volumes, const char *nod
     if (others > 0)
         text_put(&job->done, " and %zu more", others);
     if (named > 0)
-        text_put(&job->done, ". Their pods find no data until: agentctl data restore NAME");
+        text_put(&job->done, ". Their pods find no data until: agentctl restore NAME");
 }
 
 int node_delete(struct job *job, const char *node, struct err *err)

@@ -338,7 +338,7 @@ static int back_up(struct run *run, bool repairs, struct err *err)
         offsite_say(run->offsite, "%s", err->text);
         return err_set(err, rc,
                        "no space left on its disk. Make room there, back up less, or delete an old "
-                       "snapshot: agentctl offsite forget ID");
+                       "snapshot: agentctl offsite remove ID");
     }
     if (rc != ERR_NONE || gathering->missing.code == ERR_NONE)
         return rc;
@@ -406,7 +406,7 @@ int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
                           : rc;
 }
 
-/* ---- agentctl offsite forget ---- */
+/* ---- agentctl offsite remove ---- */
 
 /* What is intact in the newest snapshot of a folder may exist nowhere else. */
 static int check_is_replaced(const json_t *snapshots, const json_t *snapshot, struct err *err)
@@ -421,7 +421,7 @@ static int check_is_replaced(const json_t *snapshots, const json_t *snapshot, st
             return err_set(
                 err, ERR_CONFLICT,
                 "nothing was deleted, because the damaged snapshot %s is the newest of %s. "
-                "Back that up first, or: agentctl offsite forget %s",
+                "Back that up first, or: agentctl offsite remove %s",
                 member_string(snapshot, "id"), json_string_value(name),
                 member_string(snapshot, "id"));
     }

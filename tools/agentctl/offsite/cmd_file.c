@@ -480,5 +480,6 @@ const struct command file_command = {
                 "  agentctl --host pi1 file get notes todo.txt --to - > todo.txt\n",
     .options = file_options,
     .place = PLACE_PI,
+    .hidden = true,
     .run = cmd_file,
 };

@@ -151,8 +151,9 @@ static int run_as_root(const struct context *context, int argc, char **argv)
         rc = offsite_open_to_read(&offsite, context, &err);
         rc = rc == ERR_NONE ? offsite_restore(&offsite, argument, &err) : rc;
     } else {
-        return usage("offsite",
-                     "needs list, backup, repair, forget SNAPSHOT, recover or restore [NAME]");
+        return usage(
+            "offsite",
+            "needs list, backup or remove SNAPSHOT. To get data back: agentctl help restore");
     }
     offsite_close(&offsite);
     return rc == ERR_NONE ? 0 : fail(&err);
@@ -168,7 +169,7 @@ static int cmd_offsite(const struct context *context, int argc, char **argv)
     if (text_equals(argv[0], "recover") && argc <= 2 && uses_sheet)
         return offsite_request_recover(context, argv[1]);
     if (is_login && names_repository)
-        return usage("offsite", "lists another destination with: offsite recover --dry-run");
+        return usage("offsite", "lists another destination with: restore --sheet --dry-run");
     if (is_login || (geteuid() != 0 && !names_repository))
         return offsite_request_command(context);
     return run_as_root(context, argc, argv);
@@ -181,6 +182,8 @@ static const struct command_option offsite_options[] = {
      .help = "log in to SFTP with this private key, instead of the sealed one"},
     {"--new", .help = "create the repository again, as on a new disk", .verb = "backup"},
     {"--unlock", .help = "first remove the repository's locks; no other restic may be using it",
+     .verb = "backup"},
+    {"--repair", .help = "also read the whole repository, and replace what is damaged",
      .verb = "backup"},
     {"--scheduled", .help = "as on schedule: at idle priority, from the existing dumps and copies",
      .verb = "backup"},
@@ -197,27 +200,19 @@ static const struct command_option offsite_options[] = {
 
 const struct command offsite_command = {
     .name = "offsite",
-    .arguments = "[list [REPOSITORY] | backup | repair | forget SNAPSHOT | recover [REPOSITORY] | "
-                 "restore [NAME]]",
-    .summary = "back the cluster up with restic, and recover it on new SD cards",
+    .arguments = "[list [REPOSITORY] | backup | remove SNAPSHOT]",
+    .summary = "back the cluster up with restic, outside the house",
     .help = "add offsite sets the backups up. A REPOSITORY or a FILE here needs sudo.\n"
             "\n"
-            "  list     the snapshots; with REPOSITORY, it needs no cluster\n"
-            "  backup   make a snapshot now, with new dumps\n"
-            "  repair   back up, read the whole repository, and replace what is damaged\n"
-            "  forget   delete one snapshot, or with \"damaged\" all that lack files\n"
-            "  recover  bring every app of a lost cluster back on this new one. It reads\n"
-            "           the recovery sheet from standard input\n"
-            "  restore  give each workload that has lost its data the newest in a snapshot.\n"
-            "           With NAME and --snapshot, the present folder is set aside\n"
+            "  list    the snapshots; with REPOSITORY, it needs no cluster\n"
+            "  backup  make a snapshot now, with new dumps\n"
+            "  remove  delete one snapshot, or with \"damaged\" all that lack files\n"
             "\n"
-            "With sudo, recover REPOSITORY instead makes a card that is in no cluster the\n"
-            "node that made the snapshots. agentd must be stopped for that.\n"
+            "agentctl restore brings an app back from a snapshot, or all after a fire.\n"
             "list and restore prefer AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the\n"
-            "environment to the sealed ones. agentctl file fetches single files.\n",
+            "environment to the sealed ones.\n",
     .examples = "  agentctl offsite backup\n"
-                "  cat recovery.txt | agentctl offsite recover\n"
-                "  agentctl offsite restore\n",
+                "  agentctl offsite list\n",
     .options = offsite_options,
     .place = PLACE_PI,
     .run = cmd_offsite,

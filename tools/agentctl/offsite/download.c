@@ -303,7 +303,7 @@ static void ask_for_repair(const struct offsite *offsite)
                     os_offsite_read_damage(offsite->state_dir) != OFFSITE_LACKING &&
                     os_offsite_write_damage(offsite->state_dir, OFFSITE_MENDING, NULL) == ERR_NONE;
 
-    fprintf(stderr, "The repository is damaged. %s: agentctl offsite repair\n",
+    fprintf(stderr, "The repository is damaged. %s: agentctl offsite backup --repair\n",
             is_noted ? "The next backup repairs it. To do that now"
                      : "To repair it, on the Pi that makes the backups");
 }

@@ -249,9 +249,9 @@ static int mend_files(struct mending *mending, struct err *err)
     int rc;
 
     if (count > UNATTENDED_MAX && option_given(offsite->context, "--scheduled"))
-        return err_set(err, ERR_CORRUPT,
-                       "%zu files are damaged. Replace the disk, or: agentctl offsite repair",
-                       count);
+        return err_set(
+            err, ERR_CORRUPT,
+            "%zu files are damaged. Replace the disk, or: agentctl offsite backup --repair", count);
     offsite_note(offsite, "repairing the off-site repository, in which %zu files are damaged",
                  count);
     rc = os_offsite_write_damage(offsite->state_dir, OFFSITE_MENDING, err);

@@ -76,7 +76,7 @@ static int recover_from(const struct offsite *offsite, const json_t *snapshots,
                "  1. sudo systemctl start agentd\n"
                "  2. for each other Pi that has a new card:\n"
                "     sudo agentctl -q node replace NAME | ssh NAME sudo agentctl join -\n"
-               "  3. sudo agentctl offsite restore\n",
+               "  3. sudo agentctl restore --offsite\n",
                member_string(snapshot, "id"),
                age(json_object_get(snapshot, "time"), text, sizeof text));
     return rc;
@@ -105,8 +105,9 @@ static void offer_older(const json_t *snapshots, const struct download *download
 
     if (older != NULL)
         fprintf(stderr,
-                "To look for one file in earlier snapshots: sudo agentctl file list %s PATH\n"
-                "To restore the snapshot before it (%s old): agentctl offsite restore %s "
+                "For one file of an earlier snapshot, add --file PATH to an id from: agentctl "
+                "restore %s --list\n"
+                "To restore the snapshot before it (%s old): agentctl restore %s "
                 "--snapshot %s\n",
                 download->name, age(json_object_get(older, "time"), text, sizeof text),
                 download->name, member_string(older, "id"));
@@ -212,7 +213,7 @@ static int refuse_snapshot(const struct offsite *offsite, const struct listing_i
     case RESTORE_NOT_LOST:
         return err_set(err, ERR_CONFLICT,
                        "%s has its data. To set that aside and go back to the newest snapshot: "
-                       "agentctl offsite restore %s --snapshot %s",
+                       "agentctl restore %s --snapshot %s",
                        name, name, id);
     case RESTORE_PI_IS_SILENT:
         return err_set(err, ERR_CONFLICT,
@@ -222,7 +223,7 @@ static int refuse_snapshot(const struct offsite *offsite, const struct listing_i
     case RESTORE_PIS_HAVE_DATA:
         return err_set(err, ERR_CONFLICT,
                        "the cluster has data of %s, which may be newer: agentctl restore %s. "
-                       "For the snapshot: agentctl offsite restore %s --snapshot %s",
+                       "For the snapshot: agentctl restore %s --snapshot %s",
                        name, name, name, id);
     default:
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

@@ -310,7 +310,7 @@ int offsite_open_to_read(struct offsite *offsite, const struct context *context,
     if (offsite->repository[0] == '\0')
         return err_set(err, ERR_NOTFOUND,
                        "the applied cluster.yaml has no spec.offsite. After a fire, pipe the "
-                       "recovery sheet into agentctl offsite recover. To set backups up, see: "
+                       "recovery sheet into agentctl restore --sheet. To set backups up, see: "
                        "agentctl help offsite");
     rc = begin_member_session(offsite, err);
     if (rc == ERR_NONE)

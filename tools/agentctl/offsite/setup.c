@@ -217,8 +217,8 @@ static int check_existing(const struct setup *setup, struct err *err)
 
     if (rc == ERR_NONE && !is_own && json_array_size(snapshots) > 0)
         rc = err_set(err, ERR_EXISTS,
-                     "it has the backups of another cluster. To bring those apps back: offsite "
-                     "recover. Otherwise choose another folder or disk");
+                     "it has the backups of another cluster. To bring those apps back: restore "
+                     "--sheet. Otherwise choose another folder or disk");
     json_decref(snapshots);
     if (rc != ERR_NONE)
         return rc;
@@ -245,7 +245,7 @@ static int try_destination(const struct setup *setup, struct err *err)
     }
     if (rc == ERR_AUTH)
         err_set(err, rc,
-                "it has backups with another password. To bring their apps back: offsite recover. "
+                "it has backups with another password. To bring their apps back: restore --sheet. "
                 "If they are this cluster's, pipe their recovery sheet into: add offsite --stdin");
     return rc == ERR_NONE ? rc : err_wrap(err, "the destination cannot be used");
 }

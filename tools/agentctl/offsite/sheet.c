@@ -175,7 +175,7 @@ void sheet_write(const json_t *sheet, struct text *out)
     text_put(out,
              "# Covey recovery sheet. Save it as recovery.txt, and keep it outside the house.\n"
              "# It opens all your data and secrets, and nothing can be restored without it.\n"
-             "# On new Pis: cat recovery.txt | ssh covey@pi1.local offsite recover\n");
+             "# On new Pis: cat recovery.txt | ssh covey@pi1.local restore --sheet\n");
     put_line(out, "DESTINATION",
              sheet_find_label(repository, usb + strlen(USB)) ? usb : repository);
     put_line(out, "PASSWORD", member_string(secret, OFFSITE_PASSWORD));

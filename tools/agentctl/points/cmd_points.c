@@ -351,5 +351,6 @@ const struct command points_command = {
                 "  agentctl points restore shop 20260131T093000Z\n"
                 "  agentctl points restore shop --at 16:55 --only db\n",
     .options = points_options,
+    .hidden = true,
     .run = cmd_points,
 };

@@ -127,7 +127,8 @@ int job_load(const struct job *job, const struct part *part, const char *folder,
     int status, rc = job_run_on_dump(job, part, script, folder, false, &status, err);
 
     if (status == SCRIPT_LACKS_VERB) {
-        job_say("%s has the scripts of Covey 0.5, so this also replaces what db undo brings back.",
+        job_say("%s has the scripts of Covey 0.5, so this also replaces the database that the last "
+                "import has kept.",
                 part->link.server);
         script.verb = "import";
         script.arguments = consent;

@@ -208,8 +208,8 @@ static void print_list(const struct context *context, const struct survey *surve
     if (timeline->count > 0)
         print_table(context, timeline, points);
     else
-        printf("%s has no restore point yet. To make one: agentctl points create %s\n", survey->app,
-               survey->app);
+        printf("%s has no restore point yet. To make one: agentctl data backup %s --with-db\n",
+               survey->app, survey->app);
     for (size_t i = 0; i < timeline->part_count; i++)
         print_spans(&timeline->parts[i]);
     print_restore(context, survey->app);

@@ -281,7 +281,8 @@ static void note_moments(const struct plan *plan)
     common = restore_find_common_moment(&plan->request, chosen->moment);
     if (common == 0) {
         job_say("These parts may not fit together, and no earlier backup has all of them from one "
-                "moment. To make one that has, before a risky change: agentctl points create %s",
+                "moment. To make one that has, before a risky change: agentctl data backup %s "
+                "--with-db",
                 plan->from->app);
         return;
     }

@@ -222,7 +222,7 @@ static int start_empty(const struct call *call)
         if (is_named(call, item) && item->standby != NULL && item->standby_size.known)
             return fail_with(ERR_CONFLICT,
                              "%s still has its data on %s, so nothing has changed. To use that: "
-                             "agentctl data promote %s --accept-loss. To start empty all the "
+                             "agentctl restore %s --accept-loss. To start empty all the "
                              "same, add --yes",
                              item->name, item->standby, item->workload);
     }
@@ -373,6 +373,12 @@ static const struct command_option restore_options[] = {
     {"--force", .help = "go on although a silent node is still running"},
     {"--empty", .help = "give its data up, and start it on an empty folder"},
     {"--yes", .help = "confirm what a refusal has asked you to confirm"},
+    {"--accept-loss",
+     .help = "start a pair or an app that waits for newer data on a Pi\nthat is off for good"},
+    {"--verify", .help = "only check the newest copy, in a scratch folder"},
+    {"--offsite", .help = "give all that have lost their data the newest snapshot"},
+    {"--sheet", .help = "after a fire: all apps, by the recovery sheet on standard input"},
+    {"--snapshot", "ID", .help = "take this off-site snapshot instead of the newest"},
     {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder"},
     {"--app", .help = "the name is an app's, even if a file has it too"},
     {"--passphrase-file", "FILE", .help = "for a node: read the passphrase from this file"},
@@ -395,6 +401,7 @@ const struct command restore_command = {
     .examples = "  agentctl restore shop\n"
                 "  agentctl restore shop --at 16:55 --only db\n"
                 "  agentctl restore shop --undo\n"
+                "  cat recovery.txt | agentctl restore --sheet\n"
                 "  sudo agentctl restore /media/stick/pi1.backup\n",
     .options = restore_options,
     .place = PLACE_PI,

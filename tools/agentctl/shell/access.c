@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tools/agentctl/restore/older_verbs.h"
+
 /* A forced command is "[allow RIGHTS] [push-only APP]". Release 0.4 knows only the second part, and
  * refuses a key with the first. */
 #define ALLOW "allow "
@@ -191,7 +193,8 @@ static int refuse_verb(const char *name, struct err *err)
     const struct access_row *row;
 
     for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
-        if (strcmp(row->name, name) == 0 && row->verb != NULL && row->verb[0] != '\0')
+        if (strcmp(row->name, name) == 0 && row->verb != NULL && row->verb[0] != '\0' &&
+            !older_verbs_have(name, row->verb))
             text_join(verbs, sizeof verbs, ", ", "%s", row->verb);
     if (verbs[0] == '\0')
         return err_set(err, ERR_DENIED,
@@ -201,12 +204,11 @@ static int refuse_verb(const char *name, struct err *err)
                    name);
 }
 
-int access_check(const struct access_request *request, const char **workload, struct err *err)
+static int check_line(const struct access_request *request, const char **workload, struct err *err)
 {
     const char *first = request->line->argv[0];
     const struct access_row *row = access_find_row(request->name, first);
 
-    *workload = NULL;
     if (row == NULL)
         return refuse_verb(request->name, err);
     if (!access_allows(request->key, request->needs_signatures, row))
@@ -214,4 +216,24 @@ int access_check(const struct access_request *request, const char **workload, st
     if (check_options(request->line, row, err) != ERR_NONE)
         return ERR_DENIED;
     return request->key->app[0] != '\0' ? check_scope(request, row, workload, err) : ERR_NONE;
+}
+
+int access_check(const struct access_request *request, const char **workload, struct err *err)
+{
+    struct access_request translated = *request;
+    struct command_line older;
+    int rc;
+
+    *workload = NULL;
+    if (!older_verbs_apply_to(request->line))
+        return check_line(request, workload, err);
+    if (older_verbs_translate(request->line, &older)) {
+        translated.name = older.name;
+        translated.line = &older;
+        rc = check_line(&translated, workload, err);
+    } else {
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    command_line_free(&older);
+    return rc;
 }

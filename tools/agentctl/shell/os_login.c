@@ -12,6 +12,7 @@
 
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/restore/older_verbs.h"
 
 #define ADDED_WORDS 4 /* "agentctl", an implied option, "--" and NULL */
 #define ROWS_MAX 128
@@ -55,7 +56,7 @@ static int list_commands(const struct context *context, const struct access_key 
 
     printf("usage: ssh covey@%s.local COMMAND\n\n", pi);
     for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
-        if (access_allows(key, needs_signatures, row))
+        if (access_allows(key, needs_signatures, row) && !older_verbs_have(row->name, row->verb))
             print_row(row, &others);
     if (others.size > 0)
         printf("\nAlso: %s\n", others.data);

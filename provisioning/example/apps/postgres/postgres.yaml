@@ -9,7 +9,7 @@ metadata:
   labels: {tier: data}
 spec:
   replicas: 0 # on: 1
-  # It runs on the Pi that has its database, or nowhere. After a dead card: agentctl data restore postgres
+  # It runs on the Pi that has its database, or nowhere. After a dead card: agentctl restore postgres
   data: keep
   nodeSelector: {data: "true"}
   packages: [postgresql]
@@ -48,7 +48,7 @@ spec:
     preReload:
       exec: {command: [/bin/sh, "${file:links.sh}", reload]}
       timeoutSeconds: 100
-  # A dump of the whole server each night on another Pi. "agentctl data restore postgres" goes back to it.
+  # A dump of the whole server each night on another Pi. "agentctl restore postgres" lists those.
   backup:
     exec: {command: [/bin/sh, "${file:backup.sh}", run, "${service:postgres/postgres}"]}
     restore:

@@ -157,12 +157,12 @@ import() { # APP
     require_keys
     if is_typed_again; then
         replace interim.rdb
-        echo "The keys of $1 are replaced by the same dump again. To get the ones before the first time: db undo $1 --in redis"
+        echo "The keys of $1 are replaced by the same dump again. To get the ones before the first time: restore $1 --undo"
         echo "What was written in between is kept until the next import, as interim.rdb in the folder of ${INSTANCE%%.*}."
     else
         sha256sum <import.rdb >replacing/imported
         replace previous.rdb
-        echo "The keys of $1 are replaced. To get the ones before them back: db undo $1 --in redis"
+        echo "The keys of $1 are replaced. To get the ones before them back: restore $1 --undo"
     fi
 }
 
@@ -187,7 +187,7 @@ export)
 import)
     lock
     if [ "${3:-}" != --yes ] && [ -e previous.rdb ]; then
-        fail "Nothing was changed. This would delete the keys that \"db undo $2 --in redis\" brings back. To do that, add --yes"
+        fail "Nothing was changed. This would delete the keys that \"restore $2 --undo\" brings back. To do that, add --yes"
     fi
     import "$2"
     ;;

@@ -105,7 +105,7 @@ static int refuse_damaged(const json_t *folder, struct err *err)
 {
     return err_set(err, ERR_CORRUPT,
                    "%s is damaged in the backup. To take its intact files, and to be shown an "
-                   "earlier snapshot: offsite restore %s --snapshot %s",
+                   "earlier snapshot: restore %s --snapshot %s",
                    member_string(folder, "name"), member_string(folder, "name"),
                    member_string(folder, "snapshot"));
 }

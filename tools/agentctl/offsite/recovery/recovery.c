@@ -40,7 +40,7 @@ static const json_t *choose_snapshot(const struct recovery *recovery, struct err
     } else if (snapshot == NULL) {
         err_set(err, ERR_NOTFOUND,
                 "the destination has no snapshot of another cluster. For this cluster's own data: "
-                "offsite restore");
+                "restore --offsite");
     } else if (id == NULL && !history_is_one_line(recovery->snapshots)) {
         offsite_print_snapshots(recovery->offsite, recovery->snapshots);
         err_set(err, ERR_CONFLICT,
@@ -149,7 +149,7 @@ static int take_stored_plan(struct recovery *recovery, json_t *plan, struct err 
     if (wants_other || snapshot_find(recovery->snapshots, id, NULL, NULL) == NULL)
         return err_set(err, ERR_CONFLICT,
                        "the recovery of snapshot %s is unfinished. For one app's data from another "
-                       "snapshot: offsite restore APP --snapshot ID",
+                       "snapshot: restore APP --snapshot ID",
                        id);
     if (json_object_set(recovery->request, "plan", plan) != 0)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

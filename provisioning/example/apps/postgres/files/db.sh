@@ -195,7 +195,7 @@ is_typed_again() { # CHECKSUM
 
 import() {
     if [ "$consent" != --yes ] && has_database previous; then
-        fail "Nothing was changed. This would delete the database that \"db undo $app\" brings back. To do that, add --yes"
+        fail "Nothing was changed. This would delete the database that \"restore $app --undo\" brings back. To do that, add --yes"
     fi
     load
     has_contents "$name.import" || { is_archive && has_nothing_to_lose; } || refuse_empty
@@ -203,12 +203,12 @@ import() {
     is_loaded=true
     if is_typed_again "$checksum"; then
         replace_by import interim "$last"
-        echo "The database of $app is replaced by the same dump again. To get the one before the first time: db undo $app"
+        echo "The database of $app is replaced by the same dump again. To get the one before the first time: restore $app --undo"
         echo "What was written in between is kept until the next import: db open $app -- -d $name.interim"
     else
         replace_by import previous "imported $checksum $(date +%s)"
         echo 'DROP DATABASE IF EXISTS :"interim" WITH (FORCE)' | sql || :
-        echo "The database of $app is replaced. To get the one before it back: db undo $app"
+        echo "The database of $app is replaced. To get the one before it back: restore $app --undo"
     fi
 }
 
@@ -222,7 +222,7 @@ replace() {
 undo() {
     has_database previous || fail "no import or restore has replaced the database of $app"
     if [ "$consent" != --yes ] && [ "$(last_change)" = restored ]; then
-        fail "Nothing was changed. A restore point has replaced the database since the last import. See: points list $app
+        fail "Nothing was changed. A restore point has replaced the database since the last import. See: restore $app --list
 To get the database from before that import all the same, add --yes"
     fi
     replace_by previous previous ""

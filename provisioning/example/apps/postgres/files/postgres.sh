@@ -5,7 +5,7 @@
 #   ready     the probe, which logs in; the first one after a start gives the users their sealed passwords
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
-#   export    dumps the stopped server's folder to $BACKUP_DIR, for "agentctl data upgrade"
+#   export    dumps the stopped server's folder to $BACKUP_DIR, for "agentctl data move --all --convert"
 #   initdb    makes the empty cluster for "import", while the old server still runs
 #   import    as restore, but fails unless every database loads
 #   try       loads the dump of one database in a new server, for db.sh
@@ -29,7 +29,7 @@ if [ -s "$data/PG_VERSION" ]; then
     read -r major <"$data/PG_VERSION"
     bin=/usr/lib/postgresql/$major/bin
     [ -x "$bin/postgres" ] ||
-        fail "the database is intact, but needs PostgreSQL $major: apt-get install postgresql-$major, or agentctl data upgrade"
+        fail "the database is intact, but needs PostgreSQL $major: apt-get install postgresql-$major, or agentctl data move --all --convert"
 else
     bin=$(newest_bin)
     [ -x "$bin/postgres" ] || fail "this Pi has no PostgreSQL: apt-get install postgresql"
