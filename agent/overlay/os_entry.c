@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #define SQLITE_HEADER "SQLite format 3" /* with its terminating zero */
@@ -104,6 +105,16 @@ static bool starts_with(const struct tree_entry *entry, const char *magic, size_
 bool os_entry_is_program(const struct tree_entry *entry)
 {
     return starts_with(entry, "#!", 2) || starts_with(entry, ELF_MAGIC, strlen(ELF_MAGIC));
+}
+
+bool os_entry_is_opaque(const struct tree_entry *entry)
+{
+    int fd = S_ISDIR(entry->stat.st_mode) ? os_layer_open(entry->dir, entry->name) : -1;
+    bool is_opaque = fd >= 0 && fgetxattr(fd, LAYER_OPAQUE, NULL, 0) > 0;
+
+    if (fd >= 0)
+        close(fd);
+    return is_opaque;
 }
 
 /* ---- databases ---- */

@@ -17,6 +17,7 @@ int os_entry_open(const struct tree_entry *entry);
 bool os_entry_equals(const struct tree_entry *a, const struct tree_entry *b);
 
 bool os_entry_is_program(const struct tree_entry *entry); /* compiled, or a script with #! */
+bool os_entry_is_opaque(const struct tree_entry *entry);  /* a directory with LAYER_OPAQUE */
 bool os_entry_is_database(const struct tree_entry *entry);
 bool os_entry_is_companion(const struct tree_entry *entry);
 bool os_entry_has_log(const struct tree_entry *entry); /* a -wal or -journal that is not empty */

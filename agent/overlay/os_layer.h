@@ -8,10 +8,11 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
-#define LAYER_BASE "user.covey.base"        /* the id of its base */
-#define LAYER_STAMP "trusted.covey.base"    /* "ID UID": it is ready for that build and user */
-#define LAYER_CACHES "trusted.covey.caches" /* the patterns of its caches */
-#define LAYER_MARK "user.covey.written"     /* of a file: OVERLAY_MARK */
+#define LAYER_BASE "user.covey.base"          /* the id of its base */
+#define LAYER_STAMP "trusted.covey.base"      /* "ID UID": it is ready for that build and user */
+#define LAYER_CACHES "trusted.covey.caches"   /* the patterns of its caches */
+#define LAYER_MARK "user.covey.written"       /* of a file: OVERLAY_MARK */
+#define LAYER_OPAQUE "trusted.overlay.opaque" /* of a directory: it hides the build's */
 #define LAYER_STAMP_MAX 128
 
 /* Opens the directory @name in @dir. Returns -1 with errno, also for a link. */

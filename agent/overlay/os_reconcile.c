@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "agent/overlay/os_entry.h"
+#include "agent/overlay/os_package.h"
 
-#define OPAQUE "trusted.overlay.opaque" /* the directory hides the build's directory */
 #define ID_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-_"
 #define INPUTS_DIGITS 16        /* the part of a build's id that is the same on every node */
 #define UNKNOWN_BASE "unknown"  /* for the id of a base that was not recorded */
@@ -58,7 +58,7 @@ static int search_missing(void *own, const struct tree_entry *pushed, struct err
 /* Whether the program has replaced a pushed directory by @own, and left out some of its files. */
 static bool hides_pushed_files(const struct versions *v, int own)
 {
-    bool is_replaced = S_ISDIR(v->base.stat.st_mode) && fgetxattr(own, OPAQUE, NULL, 0) > 0;
+    bool is_replaced = S_ISDIR(v->base.stat.st_mode) && os_entry_is_opaque(v->own);
     int pushed = is_replaced ? os_layer_open(v->base.dir, v->base.name) : -1;
     bool hides;
 
@@ -97,7 +97,10 @@ static int rebase_directory(struct rebase *r, const struct versions *v, struct e
     fd = os_layer_open(own->dir, own->name);
     if (fd >= 0 && hides_pushed_files(v, fd))
         report_returned(r, v);
-    if (fd < 0 || (fremovexattr(fd, OPAQUE) != 0 && errno != ENODATA))
+    /* An installer has made all of these packages anew, so none may show pushed files. */
+    if (fd >= 0 && overlay_holds_packages(own->path) && os_entry_is_opaque(own))
+        rc = os_package_mark_replaced(fd, &v->base, err);
+    if (fd < 0 || (rc == ERR_NONE && fremovexattr(fd, LAYER_OPAQUE) != 0 && errno != ENODATA))
         rc = err_errno(err, ERR_IO, errno, "show the pushed files in %.100s", own->path);
     if (fd >= 0)
         close(fd);
@@ -182,10 +185,41 @@ static int rebase_file(const struct rebase *r, const struct versions *v, struct 
     return rc == ERR_NONE ? os_entry_hide_companions(v->own, v->build.dir, err) : rc;
 }
 
+static enum overlay_package_action judge_package(const struct rebase *r, const struct versions *v)
+{
+    bool is_whiteout = os_layer_is_whiteout(&v->own->stat);
+    struct overlay_package package = {.is_in_build = v->build.stat.st_mode != 0};
+    bool has_two_versions = package.is_in_build || v->base.stat.st_mode != 0;
+
+    if (!has_two_versions || !(is_whiteout || S_ISDIR(v->own->stat.st_mode)) ||
+        !overlay_is_package(v->own->path))
+        return OVERLAY_PACKAGE_BY_FILE;
+    os_package_inspect(v->own, &package);
+    package.is_added = !r->is_same_version && r->base >= 0 && v->base.stat.st_mode == 0;
+    /* Most packages in a layer have only caches, and need not be compared. */
+    package.is_pushed =
+        package.is_added || (package.hides_pushed && !r->is_same_version &&
+                             !os_package_equals(&v->base, &v->build, r->job->spec->caches));
+    return overlay_judge_package(&package);
+}
+
+/* Returns WALK_SKIP or an error. */
+static int rebase_package(const struct rebase *r, const struct versions *v, bool sets_aside,
+                          struct err *err)
+{
+    int rc;
+
+    if (v->build.stat.st_mode != 0)
+        os_entry_list(v->own, sets_aside ? r->job->conflicts->replaced : r->job->conflicts->edited);
+    rc = sets_aside ? os_entry_set_aside(v->own, r->job->home, r->base_inputs, err) : ERR_NONE;
+    return rc == ERR_NONE ? WALK_SKIP : rc;
+}
+
 static int rebase_entry(void *context, const struct tree_entry *entry, struct err *err)
 {
     struct rebase *r = context;
     struct versions v = {.own = entry};
+    enum overlay_package_action package;
     int rc;
 
     r->has_entries = true;
@@ -193,7 +227,10 @@ static int rebase_entry(void *context, const struct tree_entry *entry, struct er
         return ERR_NONE;
     os_entry_find(r->base, entry, &v.base);
     os_entry_find(r->build, entry, &v.build);
-    if (os_layer_is_whiteout(&entry->stat))
+    package = judge_package(r, &v);
+    if (package != OVERLAY_PACKAGE_BY_FILE)
+        rc = rebase_package(r, &v, package == OVERLAY_PACKAGE_SET_ASIDE, err);
+    else if (os_layer_is_whiteout(&entry->stat))
         rc = rebase_whiteout(r, &v, err);
     else if (S_ISDIR(entry->stat.st_mode))
         rc = rebase_directory(r, &v, err);
@@ -339,6 +376,16 @@ static int merge_file(const struct merge *m, const struct tree_entry *entry,
     return rc == ERR_NONE ? os_entry_move(entry, present->dir, err) : rc;
 }
 
+/* A package that its program has replaced does not take the files of another version. */
+static int merge_package(const struct merge *m, const struct tree_entry *entry,
+                         const struct tree_entry *present, struct err *err)
+{
+    int rc = os_entry_set_aside(present, m->job->home, OVERLAP_LABEL, err);
+
+    os_entry_list(entry, m->job->conflicts->replaced);
+    return rc == ERR_NONE ? os_entry_move(entry, present->dir, err) : rc;
+}
+
 static int merge_entry(void *context, const struct tree_entry *entry, struct err *err)
 {
     struct merge *m = context;
@@ -348,7 +395,10 @@ static int merge_entry(void *context, const struct tree_entry *entry, struct err
     if (os_entry_is_companion(entry))
         return WALK_SKIP;
     os_entry_find(m->layer, entry, &present);
-    if (S_ISDIR(entry->stat.st_mode) && S_ISDIR(present.stat.st_mode))
+    if (S_ISDIR(present.stat.st_mode) && overlay_is_package(entry->path) &&
+        os_entry_is_opaque(entry))
+        rc = merge_package(m, entry, &present, err);
+    else if (S_ISDIR(entry->stat.st_mode) && S_ISDIR(present.stat.st_mode))
         (void)text_append(&m->emptied, entry->path, strlen(entry->path) + 1);
     else
         rc = merge_file(m, entry, &present, err);

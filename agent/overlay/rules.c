@@ -115,6 +115,62 @@ enum overlay_action overlay_judge_file(const struct overlay_file *file)
     return yields ? OVERLAY_SET_ASIDE : OVERLAY_OVERRIDE;
 }
 
+/* ---- packages ---- */
+
+/* The last name in the first @length bytes of @path. */
+static const char *find_last_name(const char *path, size_t length)
+{
+    const char *slash = memrchr(path, '/', length);
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+static bool ends_with_name(const char *path, size_t length, const char *name)
+{
+    const char *last = find_last_name(path, length);
+
+    return (size_t)(path + length - last) == strlen(name) && memcmp(last, name, strlen(name)) == 0;
+}
+
+static bool holds_packages(const char *path, size_t length)
+{
+    const char *last = find_last_name(path, length);
+    bool is_npm_scope = last > path && last[0] == '@' &&
+                        ends_with_name(path, (size_t)(last - 1 - path), "node_modules");
+
+    return is_npm_scope || ends_with_name(path, length, "node_modules") ||
+           ends_with_name(path, length, "site-packages");
+}
+
+bool overlay_holds_packages(const char *path)
+{
+    return holds_packages(path, strlen(path));
+}
+
+bool overlay_is_package(const char *path)
+{
+    const char *name = find_last_name(path, strlen(path));
+    /* node_modules/.bin and .cache belong to all packages. */
+    bool is_shared = name[0] == '.' || overlay_holds_packages(path);
+
+    return name > path && !is_shared && holds_packages(path, (size_t)(name - 1 - path));
+}
+
+enum overlay_package_action overlay_judge_package(const struct overlay_package *package)
+{
+    bool is_own_version = package->hides_pushed || package->is_added;
+    /* It has replaced the package of a build before the base, to which this may be a rollback. */
+    bool has_returned = package->hides_pushed && package->is_added;
+
+    assert(!package->is_added || (package->is_in_build && package->is_pushed));
+    if (!is_own_version)
+        return OVERLAY_PACKAGE_BY_FILE;
+    if (!package->is_in_build || !package->is_pushed || has_returned)
+        return OVERLAY_PACKAGE_KEEP;
+    /* The program must not start without its database, even if that mixes two versions. */
+    return package->has_database ? OVERLAY_PACKAGE_BY_FILE : OVERLAY_PACKAGE_SET_ASIDE;
+}
+
 /* ---- layers ---- */
 
 static bool find_use(const enum overlay_use uses[OVERLAY_LAYERS], enum overlay_use use,

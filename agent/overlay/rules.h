@@ -58,6 +58,29 @@ enum overlay_action {
 
 enum overlay_action overlay_judge_file(const struct overlay_file *file);
 
+/* ---- a package of a layer, when the layer gets another build ---- */
+
+/* Whether installers put each package into one entry of the directory @path, and whether @path is
+ * such an entry. The files of two versions of a package do not work together. */
+bool overlay_holds_packages(const char *path);
+bool overlay_is_package(const char *path);
+
+struct overlay_package {
+    bool hides_pushed; /* the program has replaced it, or deleted some of its files */
+    bool has_database;
+    bool is_in_build;
+    bool is_added;  /* the build has it, and the base is known to lack it */
+    bool is_pushed; /* the base is not known to have the same as the build */
+};
+
+enum overlay_package_action {
+    OVERLAY_PACKAGE_BY_FILE,   /* overlay_judge_file decides */
+    OVERLAY_PACKAGE_KEEP,      /* the program goes on seeing only its own version */
+    OVERLAY_PACKAGE_SET_ASIDE, /* move all of it to OVERLAY_REPLACED */
+};
+
+enum overlay_package_action overlay_judge_package(const struct overlay_package *package);
+
 /* ---- the layer of a starting process ---- */
 
 enum overlay_use {

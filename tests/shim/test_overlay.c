@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
@@ -207,6 +208,62 @@ static void deleted_files_that_return_are_reported(void **state)
     assert_string_equal(last->conflicts.returned, "static");
 }
 
+#define INSTALL                                                                                    \
+    "install() { rm -rf $1; mkdir -p $1; echo same >$1/shared; echo $2 >$1/$2; }\n"                \
+    "is() { [ \"$(ls $1 | xargs)\" = \"shared $2\" ] || { ls $1; exit 1; }; }\n"
+
+/* V1 and V2 have the same packages, and V3 has others. */
+static void push_packages(void)
+{
+    assert_true(as_root(V1, INSTALL "install node_modules/a v1; install node_modules/@s/b v1\n"
+                                    "install site-packages/c-1.dist-info v1"));
+    assert_true(as_root(V1, "cp -r node_modules site-packages " V2));
+    assert_true(as_root(V2, "mkdir node_modules/a/__pycache__"));
+    assert_true(as_root(V3, INSTALL "install node_modules/a v3; install node_modules/plugin v3"));
+}
+
+static void a_package_is_the_programs_or_the_pushed_one_as_a_whole(void **state)
+{
+    static const char *const installers[] = {
+        INSTALL "install node_modules/a x; install node_modules/@s/b x",
+        INSTALL "rm -r node_modules; install node_modules/a x; install node_modules/@s/b x",
+    };
+    const char *own = INSTALL "is node_modules/a x; is node_modules/@s/b x\n"
+                              "is node_modules/plugin x; gone site-packages/c-1.dist-info";
+
+    for (size_t i = 0; i < sizeof installers / sizeof installers[0]; i++) {
+        assert_int_equal(make_builds(state), 0);
+        push_packages();
+        assert_true(run(V1, installers[i]));
+        assert_true(run(V1, INSTALL "install node_modules/plugin x; rm -r site-packages/c-*"));
+        assert_true(run(V2, own));
+        assert_non_null(strstr(last->conflicts.edited, "node_modules/a"));
+        assert_true(run(V3, INSTALL "is node_modules/a v3; is node_modules/plugin v3\n"
+                                    "is node_modules/@s/b x; echo note >node_modules/a/note"));
+        assert_non_null(strstr(last->conflicts.replaced, "node_modules/a"));
+        assert_true(run(V2, own));
+        assert_true(as_root(HOME, "has app-replaced/overlap/node_modules/a/note note"));
+    }
+}
+
+static void a_file_that_an_installer_has_deleted_stays_away(void **state)
+{
+    (void)state;
+    push_packages();
+    assert_true(run(V1, "cd node_modules/a; rm v1; echo x >x"));
+    assert_true(run(V2, "cd node_modules/a; gone v1; has x x; has shared same"));
+    assert_true(run(V3, INSTALL "is node_modules/a v3"));
+    assert_true(run(V2, "cd node_modules/a; gone v1; has x x"));
+}
+
+static void a_package_with_a_database_is_not_set_aside(void **state)
+{
+    (void)state;
+    push_packages();
+    assert_true(run(V1, INSTALL "install node_modules/a x; db node_modules/a/db mine"));
+    assert_true(run(V3, "has node_modules/a/db mine; has node_modules/a/v3 v3"));
+}
+
 static void a_database_keeps_its_own_log_and_gets_no_other(void **state)
 {
     (void)state;
@@ -367,6 +424,9 @@ int main(void)
         cmocka_unit_test_setup(data_in_use_stays_when_git_stops_tracking_it, make_builds),
         cmocka_unit_test_setup(a_data_folder_holds_no_code, make_builds),
         cmocka_unit_test_setup(deleted_files_that_return_are_reported, make_builds),
+        cmocka_unit_test(a_package_is_the_programs_or_the_pushed_one_as_a_whole),
+        cmocka_unit_test_setup(a_file_that_an_installer_has_deleted_stays_away, make_builds),
+        cmocka_unit_test_setup(a_package_with_a_database_is_not_set_aside, make_builds),
         cmocka_unit_test_setup(a_database_keeps_its_own_log_and_gets_no_other, make_builds),
         cmocka_unit_test_setup(without_its_base_a_layer_loses_nothing, make_builds),
         cmocka_unit_test_setup(links_are_not_followed, make_builds),

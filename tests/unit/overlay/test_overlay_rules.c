@@ -135,11 +135,26 @@ static void no_layer_is_mounted_twice_or_beside_data(void **state)
     }
 }
 
+static void a_package_is_an_entry_of_an_installers_folder(void **state)
+{
+    static const char *const packages[] = {"node_modules/a", "web/node_modules/@s/a",
+                                           ".venv/lib/python3.11/site-packages/a"};
+    static const char *const others[] = {"node_modules",     "node_modules/.bin", "node_modules/@s",
+                                         "node_modules/a/b", "my_node_modules/a", "@s/a"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof packages / sizeof packages[0]; i++)
+        assert_true(overlay_is_package(packages[i]));
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        assert_false(overlay_is_package(others[i]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(patterns_match_names_and_paths),
         cmocka_unit_test(wildcards_agree_with_fnmatch),
+        cmocka_unit_test(a_package_is_an_entry_of_an_installers_folder),
         cmocka_unit_test(no_history_loses_data_or_hides_a_push_silently),
         cmocka_unit_test(no_layer_is_mounted_twice_or_beside_data),
     };
