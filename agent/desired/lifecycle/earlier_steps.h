@@ -7,7 +7,8 @@
  *
  * 1. it has succeeded for the same code and settings, under another manifest;
  * 2. it has succeeded for the same code, and that of newer code has on the same database; or
- * 3. it has succeeded on the same database for a descendant in the app's own history.
+ * 3. it has succeeded on the same database for a descendant in the app's own history, or for newer
+ *    code if the same code was deployed without a step.
  *
  * A line is "KIND INPUTS VERSION", with both numbers in hexadecimal. It counts while the workload
  * has these inputs, so a later commit need not remove it. Other lines are ignored. The hashes are

@@ -99,6 +99,15 @@ static void add_commit(struct git_steps *steps, const struct change *change, enu
     steps->commits[steps->count++].kind = kind;
 }
 
+/* Whether the change @at has brought its code to the app for the first time. */
+static bool is_first_of_code(const struct history *history, size_t at)
+{
+    for (size_t i = at + 1; i < history->count; i++)
+        if (history->items[i].code == history->items[at].code)
+            return false;
+    return true;
+}
+
 static void choose_commits(const struct history *history, const struct change *next,
                            struct git_steps *steps)
 {
@@ -111,7 +120,9 @@ static void choose_commits(const struct history *history, const struct change *n
 
         if (i > 0 && is_setting(change - 1, change))
             has_same_settings = false;
-        if (change->code == next->code && same++ < EARLIER_STEPS_MAX)
+        /* However many settings have followed, the first commit tells how the code has run. */
+        if (change->code == next->code &&
+            (same++ < EARLIER_STEPS_MAX - 1 || is_first_of_code(history, i)))
             add_commit(steps, change,
                        has_same_settings ? EARLIER_SAME_SETTINGS : EARLIER_SAME_CODE);
         if (change->age < age && newer++ < EARLIER_STEPS_MAX)
@@ -135,26 +146,58 @@ int git_find_steps(const struct git_repo *repo, const char *head, const char *ap
     return ERR_NONE;
 }
 
+static bool has_same_code(enum earlier_kind kind)
+{
+    return kind == EARLIER_SAME_SETTINGS || kind == EARLIER_SAME_CODE;
+}
+
+struct description {
+    const char *app;
+    const struct desired *next;
+    struct text *file;
+    bool ran_without_step; /* the code of .next, in one of the commits so far */
+};
+
+static int describe_earlier(const struct git_repo *repo, const char *commit, enum earlier_kind kind,
+                            struct description *d, struct err *err)
+{
+    struct desired *earlier = NULL;
+    int rc = git_parse_commit(repo, commit, &earlier, err);
+
+    if (rc == ERR_INVALID || rc == ERR_LIMIT)
+        return ERR_NONE; /* a later commit of the same push has corrected it */
+    if (rc != ERR_NONE)
+        return rc;
+    if (has_same_code(kind) && !earlier_steps_concern(earlier, d->app))
+        d->ran_without_step = true;
+    /* The step of code that had none cannot have succeeded, and so the newer one must suffice. */
+    if (kind == EARLIER_NEWER_CODE && d->ran_without_step)
+        kind = EARLIER_DESCENDANT;
+    earlier_steps_put(d->file, d->app, d->next, earlier, kind);
+    if (kind == EARLIER_SAME_SETTINGS)
+        earlier_steps_put(d->file, d->app, d->next, earlier, EARLIER_SAME_CODE);
+    desired_free(earlier);
+    return ERR_NONE;
+}
+
 int git_describe_steps(const struct git_repo *repo, const struct git_steps *steps, const char *app,
                        const struct desired *next, struct text *file, struct err *err)
 {
+    struct description d = {.app = app, .next = next, .file = file};
+    int rc = ERR_NONE;
+
     if (steps->count == 0 || !earlier_steps_concern(next, app))
         return ERR_NONE;
     earlier_steps_put_header(file);
-    for (size_t i = 0; i < steps->count; i++) {
-        struct desired *earlier = NULL;
-        int rc = git_parse_commit(repo, steps->commits[i].id, &earlier, err);
-
-        if (rc == ERR_INVALID || rc == ERR_LIMIT)
-            continue; /* a later commit of the same push has corrected it */
-        if (rc != ERR_NONE)
-            return rc;
-        earlier_steps_put(file, app, next, earlier, steps->commits[i].kind);
-        if (steps->commits[i].kind == EARLIER_SAME_SETTINGS)
-            earlier_steps_put(file, app, next, earlier, EARLIER_SAME_CODE);
-        desired_free(earlier);
-    }
-    return file->failed ? err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM)) : ERR_NONE;
+    for (size_t i = 0; i < steps->count && rc == ERR_NONE; i++)
+        if (has_same_code(steps->commits[i].kind))
+            rc = describe_earlier(repo, steps->commits[i].id, steps->commits[i].kind, &d, err);
+    for (size_t i = 0; i < steps->count && rc == ERR_NONE; i++)
+        if (!has_same_code(steps->commits[i].kind))
+            rc = describe_earlier(repo, steps->commits[i].id, steps->commits[i].kind, &d, err);
+    if (rc == ERR_NONE && file->failed)
+        rc = err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM));
+    return rc;
 }
 
 /* ---- commits that the agent makes ---- */

@@ -74,6 +74,18 @@ static void the_history_decides_what_counts(void **state)
     }
 }
 
+static void code_that_had_no_step_needs_only_the_newer_one(void **state)
+{
+    on(*state, "-B main base",
+       SHOP "write A; sed -i 's/, lifecycle.*]}}}//' apps/shop/w.yaml; push 1\n"
+            "for n in $(seq 9); do set_ V$n; done; push 2");
+    roll_back(*state, 1);
+    on(*state, "main", "grep -q ^descendant apps/shop/files/*");
+    on(*state, "-B main base", FIRST "push 2");
+    roll_back(*state, 1);
+    on(*state, "main", "test $(grep -c ^descendant apps/shop/files/*) = 0");
+}
+
 static void the_stored_lines_stay_the_same(void **state)
 {
     on(*state, "-B main base", FIRST "set_ DB_NAME; push 2");
@@ -85,6 +97,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_history_decides_what_counts, set_up_base, tear_down),
+        cmocka_unit_test_setup_teardown(code_that_had_no_step_needs_only_the_newer_one, set_up_base,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(the_stored_lines_stay_the_same, set_up_base, tear_down),
     };
 
