@@ -71,19 +71,21 @@ static enum harm find_harm(const struct status *status, const struct status_revi
                            enum summary_state state)
 {
     bool has_failed = revision->count > 0 && revision->candidates[0].has_failed;
+    bool has_workload = false; /* a revision without one has only settings */
     enum harm harm = HARM_NONE;
 
-    if (has_failed && revision->is_app)
-        harm = revision->revision[0] != '\0' ? HARM_OUTDATED : HARM_ABSENT;
     for (size_t i = 0; i < status->app_count; i++) {
         enum harm own;
 
         if (strcmp(status->apps[i].app, revision->app) != 0)
             continue;
+        has_workload = true;
         own = find_workload_harm(status, &status->apps[i], state);
         if (own < harm)
             harm = own;
     }
+    if (harm == HARM_NONE && has_failed && revision->is_app)
+        return has_workload && revision->revision[0] != '\0' ? HARM_OUTDATED : HARM_ABSENT;
     return harm;
 }
 

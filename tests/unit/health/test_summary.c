@@ -394,6 +394,9 @@ static void a_failed_build_lasts_until_its_fix_is_pushed(void **state)
     expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "agentctl builds notes");
     w.status.culprit = (struct value_culprit){0}; /* as after a boot of both Pis */
     expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "Push a fix");
+    w.status.app_count = 0; /* its revision has only settings */
+    expect(SUMMARY_DEGRADED, "make has failed", "notes is not deployed.", "Push a fix");
+    w.status.app_count = 1;
     push();
     expect(SUMMARY_DEPLOYING, "Deploying notes", "No app is down.", "Wait");
 }
