@@ -200,6 +200,8 @@ int data_list(const struct context *context, const char *name)
 
     if (client_get_data(context, "/v1/data", &list, &err) != ERR_NONE)
         return fail(&err);
+    if (name != NULL)
+        (void)choose_item(&list, name, &err); /* while it can still suggest another name */
     for (size_t i = list.count; name != NULL && i-- > 0;)
         if (!item_has_name(&list.items[i], name))
             listing_remove(&list, i);
@@ -207,7 +209,7 @@ int data_list(const struct context *context, const char *name)
     for (size_t i = json_array_size(pairs); name != NULL && !context->json && i-- > 0;)
         if (list.count == 0 || !member_is(json_array_get(pairs, i), "name", list.items[0].workload))
             json_array_remove(pairs, i);
-    if (name != NULL && list.count == 0 && choose_item(&list, name, &err) == NULL) {
+    if (name != NULL && list.count == 0) {
         data_warn_incomplete(&list);
         status = fail(&err);
     } else if (context->json) {

@@ -246,8 +246,10 @@ static void copy_restored_folders(const struct job *job, const json_t *folders)
         const char *name = member_string(json_array_get(folders, i), "name");
         const struct part *part = survey_find_part(&job->survey, name);
 
-        if (part != NULL && part->item.backup == LISTING_BACKUP_FILES && !part_is_empty(part))
-            (void)make_copy(job, part, &ignored);
+        if (part == NULL || part->item.backup != LISTING_BACKUP_FILES || part_is_empty(part))
+            continue;
+        job_say("Backing up the restored files of %s, while the app starts", name);
+        (void)make_copy(job, part, &ignored);
     }
 }
 
