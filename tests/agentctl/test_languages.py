@@ -44,7 +44,7 @@ def inside(folder: str, files: Files) -> Files:
     return {f"{folder}/{name}": text for name, text in files.items()}
 
 
-class Languages(unittest.TestCase):
+class Imports(unittest.TestCase):
     def call(self, folder: Path, *words: object, succeeds: bool = True) -> str:
         done = subprocess.run(list(map(str, words)), cwd=folder, text=True, check=False,
                               env={**ENVIRONMENT, "COVEY_SOCKET": str(folder / "none")},
@@ -88,6 +88,8 @@ class Languages(unittest.TestCase):
         self.assertRegex(self.call(self.clone, PROGRAM, "import", self.app, *options,
                                    succeeds=False), pattern)
 
+
+class Languages(Imports):
     def test_a_guess_publishes_no_source(self) -> None:
         for name, text in (("Dockerfile", ""), ("a/b/Settings.PY", ""), ("notes.db", ""),
                            ("api/mail.js", "require('express')"), ("a/.htaccess", "Deny from all")):

@@ -4,6 +4,7 @@
 
 #include "agent/git/os_git_sources.h"
 #include "tools/agentctl/apps/os_origin.h"
+#include "tools/agentctl/manifest/kept_way.h"
 #include "tools/agentctl/manifest/link_advice.h"
 #include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/manifest/yaml_text.h"
@@ -23,10 +24,11 @@ struct planner {
     const struct import *import;
     struct import_changes *changes;
     struct recipe_platform platform;
-    json_t *files;                    /* the manifest and the settings in .head, by path */
-    const char *manifest;             /* "": there is none */
-    const struct tree_node *settings; /* NULL: there are none */
-    bool has_data;                    /* the manifest gives the app a data folder */
+    json_t *files;                             /* the manifest and the settings in .head, by path */
+    const char *manifest;                      /* "": there is none */
+    const struct tree_node *settings;          /* NULL: there are none */
+    const struct tree_node *deployed_settings; /* likewise, before a command changes them */
+    bool has_data;                             /* the manifest gives the app a data folder */
     struct version old, next;
     struct origin origin; /* of a manifest without a checksum */
     struct arena arena;
@@ -45,9 +47,9 @@ static int parse_file(struct planner *p, const char *path, const struct tree_doc
 }
 
 /* NULL also if it is not valid, as it can be in a clone. Such a commit is refused later. */
-static const struct tree_node *find_section(const struct planner *p, const char *name)
+static const struct tree_node *find_section(const struct tree_node *settings, const char *name)
 {
-    const struct tree_node *section = tree_get(tree_get(p->settings, "spec"), name);
+    const struct tree_node *section = tree_get(tree_get(settings, "spec"), name);
 
     for (const struct tree_node *entry = patch_first(section); entry != NULL; entry = entry->next)
         if (entry->key == NULL ||
@@ -64,6 +66,8 @@ static int read_cluster(struct planner *p, struct err *err)
 
     p->files = json_pack("{s:n, s:n}", p->changes->manifest_path, p->changes->settings_path);
     rc = import_read_files(p->repo, p->head, IMPORT_TOP, p->files, err);
+    if (rc == ERR_NONE && parse_file(p, p->changes->settings_path, &settings, NULL) == ERR_NONE)
+        p->deployed_settings = settings_find(settings);
     if (rc == ERR_NONE && p->import->settings != NULL &&
         json_object_set_new(p->files, p->changes->settings_path,
                             json_string(p->import->settings)) != 0)
@@ -76,8 +80,8 @@ static int read_cluster(struct planner *p, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     p->settings = settings_find(settings);
-    p->platform.processes = find_section(p, "processes");
-    p->platform.source = find_section(p, "source");
+    p->platform.processes = find_section(p->settings, "processes");
+    p->platform.source = find_section(p->settings, "source");
     first = settings_find_target(manifest, "workloads", p->import->name);
     p->has_data =
         first != NULL && strcmp(tree_text(tree_get(first, "spec"), "data"), "scratch") != 0;
@@ -403,11 +407,57 @@ static int plan_without_checksum(struct planner *p, struct err *err)
     return rc;
 }
 
+static unsigned find_unasked(const struct planner *p)
+{
+    unsigned additions = kept_way_find_new(p->manifest, &p->next.plan, &p->platform);
+    struct recipe_platform platform = p->platform;
+    struct recipe_plan deployed;
+    bool is_planned;
+
+    if (additions == 0 || p->manifest[0] == '\0' || p->next.manifest.size == 0)
+        return 0;
+    platform.processes = find_section(p->deployed_settings, "processes");
+    platform.source = find_section(p->deployed_settings, "source");
+    is_planned = recipe_plan(p->old.files, &platform, &deployed, NULL) == ERR_NONE;
+    additions = is_planned ? kept_way_find_unasked(additions, &deployed, &p->next.plan) : 0;
+    recipe_plan_free(&deployed);
+    return additions;
+}
+
+/* Plans both versions again without what only a newer Covey would add, if the app still has a
+ * program then. Both get the offer, so that it is printed only when the manifest changes. */
+static int keep_way(struct planner *p, struct err *err)
+{
+    struct version old = {0}, next = {0};
+    int rc;
+
+    p->platform.omitted = find_unasked(p);
+    if (p->platform.omitted == 0)
+        return ERR_NONE;
+    rc = read_version(p, p->head, p->changes->source, &old, err);
+    if (rc == ERR_NONE)
+        rc = read_version(p, p->changes->tree, IMPORT_TOP, &next, err);
+    if (rc != ERR_NONE || next.manifest.size == 0) {
+        free_version(&old);
+        free_version(&next);
+        return rc;
+    }
+    kept_way_offer(p->platform.omitted, &p->next.plan, &old.plan.notes);
+    kept_way_offer(p->platform.omitted, &p->next.plan, &next.plan.notes);
+    free_version(&p->old);
+    free_version(&p->next);
+    p->old = old;
+    p->next = next;
+    return ERR_NONE;
+}
+
 static int plan_update(struct planner *p, struct err *err)
 {
     enum generated_state state = generated_state(p->manifest, strlen(p->manifest));
     int rc = read_version(p, p->head, p->changes->source, &p->old, err);
 
+    if (rc == ERR_NONE)
+        rc = keep_way(p, err);
     if (rc != ERR_NONE)
         return rc;
     p->changes->is_unchanged = member_is(p->old.files, IMPORT_TOP, p->changes->tree);

@@ -16,6 +16,13 @@
  * unit.app_manifest checks: it identifies that release's manifests, and serves its members. */
 enum recipe_edition { EDITION_CURRENT, EDITION_0_4 };
 
+/* What the recipes add to a plan by themselves, beyond one program at the top (kept_way.h). */
+enum recipe_addition {
+    RECIPE_ADDS_FOLDER = 1 << 0,
+    RECIPE_ADDS_FRONT_END = 1 << 1,
+    RECIPE_ADDS_PROXY = 1 << 2,
+};
+
 struct recipe_platform {
     int debian;                  /* the release whose toolchains are assumed: 12 or 13 */
     const json_t *architectures; /* Debian's name for that of each Pi, or NULL */
@@ -23,6 +30,7 @@ struct recipe_platform {
     bool has_0_5;               /* a Pi runs that release, which knows no current copies */
     char host[RECIPE_HOST_MAX]; /* of a Pi, for suggested commands; "": none is known */
     const struct tree_node *processes, *source; /* those sections of the app's settings, or NULL */
+    unsigned omitted; /* enum recipe_addition: the app gets these only by a setting */
 };
 
 struct recipe_plan {
