@@ -23,6 +23,7 @@ import tempfile
 import termios
 import threading
 import unittest
+from unittest import mock
 
 import yaml
 
@@ -369,7 +370,7 @@ class Golden(unittest.TestCase):
     def test_other_words_lead_on(self):
         """Nobody who comes from kubectl sees an empty table."""
         said = []
-        for words in ("get pods", "get deploy", "get no", "get nonsense", "pods", "delete", "member", "nonsense"):
+        for words in ("get pods", "get deploy", "get no", "get nonsense", "member", "nonsense"):
             result = self.run_program(*words.split())
             self.assertEqual(result.stdout, "")
             said.append(f"$ agentctl {words}\n{result.stderr}")
@@ -378,6 +379,32 @@ class Golden(unittest.TestCase):
             self.assertEqual(self.run_program(*words.split()).stdout, self.run_program("get", "Workload").stdout)
         self.assertIn("Workload ", self.run_program("get", "workload").stdout)
         self.assertEqual(json.loads(self.run_program("-o", "json", "get", "pods").stdout)["items"], [])
+
+    def answer_guess(self, guess, over_ssh):
+        documents["/v1/repository"] = {"node": "pi2", "mustBeSigned": False}
+        self.addCleanup(documents.clear)
+        return self.run_program(*(["shell", "--", guess] if over_ssh else guess.split()))
+
+    def test_commands_of_other_tools_are_answered(self):
+        """test_suggestions.py checks the commands in these two files."""
+        guesses = (HERE / "guesses.txt").read_text().splitlines()
+        for name, over_ssh in ("guesses.txt", False), ("guesses-ssh.txt", True):
+            said = []
+            for guess in guesses:
+                result = self.answer_guess(guess, over_ssh)
+                self.assertIn(result.returncode, (2, 5), guess)
+                self.assertEqual(result.stdout, "", guess)
+                self.assertIn("\n  To ", result.stderr, guess)
+                said.append(f"$ {guess}\n{result.stderr.partition(chr(10))[2]}")
+            self.compare(name, "".join(said))
+
+    def test_the_login_answers_commands_that_only_agentctl_has(self):
+        for guess, command in (("exec -it web bash", "run APP COMMAND"), ("get pods", "apps"),
+                               ("backup", "data backup APP"), ("help ps", "apps")):
+            self.assertIn(f": ssh covey@pi2.local {command}\n", self.answer_guess(guess, True).stderr)
+        self.assertNotIn("This key", self.answer_guess("ps", True).stderr)
+        with mock.patch.dict(os.environ, SSH_ORIGINAL_COMMAND="psql"):
+            self.assertIn("This key may run only", self.answer_guess("allow logs push-only shop", True).stderr)
 
     def test_watching(self):
         """It is shown again when it has changed, and not before."""

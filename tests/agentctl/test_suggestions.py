@@ -19,6 +19,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import c_strings
 from older_verbs import OLDER_COMMAND
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+import powershell
+
 RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
 # They write shell scripts and the manual page.
 NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
@@ -167,6 +170,23 @@ class Suggestions(unittest.TestCase):
             and older[0] != text
         ]
         self.assertEqual(found, [])
+
+    def test_answers_to_the_commands_of_other_tools(self):
+        """test_golden.py has written down what both logins answer."""
+        table = (c_strings.ROOT / "tools/agentctl/shell/other_tools.c").read_text()
+        for name, prefix in ("guesses.txt", "agentctl"), ("guesses-ssh.txt", "ssh covey@pi2.local"):
+            text = (Path(__file__).parent / "golden" / name).read_text()
+            answers = set(re.findall(r"(?m)^  (To .*?): (.*)", text))
+            self.assertEqual({purpose for purpose, _ in answers}, set(re.findall('"(To .*?)"', table)),
+                             "guesses.txt must lead to each row")
+            for _, answer in answers:
+                command, _, other_login = answer.partition(". For that, log in to the Pi")
+                program = "agentctl" if other_login else prefix
+                self.assertEqual(powershell.find_problems(command), [], command)
+                if not re.fullmatch(r"git push covey@pi\d.local:APP.git main", command):
+                    self.assertTrue(command.startswith(program), command)
+                    words = command.removeprefix(program).split()
+                    self.assertIsNone(self.judge(program, words, True), command)
 
 
 if __name__ == "__main__":

@@ -52,6 +52,7 @@ class SshCommands(AppTest):
         self.assertIn("has been restarted", self.shell("restart", "shop", pi="pi2").stdout)
         self.assertIn("run APP COMMAND", self.shell().stdout)
         self.assertIn('did you mean "logs"', self.refused("lgos"))
+        self.assertIn(": ssh covey@pi1.local db open APP\n", self.refused("pg:psql"))
         self.assertIn("sh -c", self.refused("run", "shop", "ls | head"))
         self.assertIn("cannot run token", self.refused("token", "create"))
         with subprocess.Popen([self.ssh, "covey@pi1", "logs shop -f"],

@@ -6,6 +6,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/other_tools.h"
 
 #define COMMANDS_MAX 80
 #define OPTION_TEXT 64
@@ -121,28 +122,7 @@ int help_usage(void)
     return 2;
 }
 
-/* Hints for the commands of kubectl, flux and docker. */
-static const struct {
-    const char *command, *hint;
-} hints[] = {
-    {"pods", "what runs: agentctl apps"},
-    {"ps", "what runs: agentctl apps"},
-    {"nodes", "the Pis: agentctl members; who is admitted: agentctl node list"},
-    {"services", "routes of ports and host names: agentctl routes"},
-    {"cluster-info", "cluster overview: agentctl status"},
-    {"cordon", "to move work off a Pi: agentctl drain"},
-    {"uncordon", "to put a Pi back in service: agentctl undrain"},
-    {"apply", "Git defines what runs: git push, or agentctl push"},
-    {"create", "Git defines what runs: git push, or agentctl push"},
-    {"edit", "Git defines what runs: change its file, and git push"},
-    {"delete", "Git defines what runs: remove its file, and git push"},
-    {"scale", "set replicas in the workload's file, and git push"},
-    {"reconcile", "to apply what was pushed, now: agentctl sync"},
-    {"rollout", "agentctl history, agentctl rollback"},
-    {"port-forward", "ports are reachable at the virtual IPs: agentctl routes"},
-};
-
-int help_unknown(const char *name)
+static int suggest_similar(const char *name)
 {
     const char *names[COMMANDS_MAX + 1] = {NULL};
     const struct command *c;
@@ -156,16 +136,18 @@ int help_unknown(const char *name)
         if (strncmp(names[i], name, strlen(name)) == 0)
             closest = names[i];
     fprintf(stderr, "agentctl: there is no command \"%s\"", name);
-    for (size_t i = 0; i < sizeof hints / sizeof hints[0]; i++)
-        if (strcmp(hints[i].command, name) == 0 ||
-            (strlen(name) > 2 && closest == NULL &&
-             strncmp(hints[i].command, name, strlen(name)) == 0)) {
-            fprintf(stderr, "; %s\n", hints[i].hint);
-            return 2;
-        }
     if (closest != NULL)
         fprintf(stderr, "; did you mean \"%s\"?", closest);
     fprintf(stderr, "\nSee agentctl help --all\n");
+    return 2;
+}
+
+int help_unknown(const char *name, char *const *arguments)
+{
+    if (!other_tools_know(name, arguments))
+        return suggest_similar(name);
+    fprintf(stderr, "agentctl: there is no command \"%s\".\n", name);
+    other_tools_print(name, arguments, NULL);
     return 2;
 }
 
@@ -184,7 +166,7 @@ int help(const char *name)
     }
     command = command_named(name);
     if (command == NULL)
-        return help_unknown(name);
+        return help_unknown(name, (char *[]){NULL});
     put_details(&details, command);
     printf("usage: agentctl %s%s%s\n\n%s.\n%s", command->name,
            command->arguments[0] != '\0' ? " " : "", command->arguments, command->summary,

@@ -62,7 +62,7 @@ static int run(struct context *context, const struct command_line *line)
     if (strcmp(line->name, "help") == 0)
         return help(line->argv[0]);
     if (command == NULL)
-        return help_unknown(line->name);
+        return help_unknown(line->name, line->argv);
     status = command_line_apply(line, context);
     if (status != 0)
         return status;

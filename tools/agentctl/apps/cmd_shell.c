@@ -147,6 +147,12 @@ static int serve_git(const struct context *context, const char *line, int count,
     return rc;
 }
 
+/* Dokku has commands such as git:sync. */
+static bool is_for_git(const char *name)
+{
+    return text_starts_with(name, "git") && !text_starts_with(name, "git:");
+}
+
 static int serve_line(const struct context *context, const struct access_key *key, const char *line)
 {
     const char *only = key->app[0] != '\0' ? key->app : NULL;
@@ -160,7 +166,7 @@ static int serve_line(const struct context *context, const struct access_key *ke
     } else if (count < 0) {
         status = fail_with(ERR_INVALID, "a quote is not closed, or there are more than %d words",
                            LOGIN_WORDS_MAX);
-    } else if (may_only_push || (count > 0 && text_starts_with(words[0], "git"))) {
+    } else if (may_only_push || (count > 0 && is_for_git(words[0]))) {
         serve_git(context, line, count, words, only, &err);
         status = fail(&err);
     } else {

@@ -124,10 +124,11 @@ int remote_open(const char *host, const char *socket, struct remote *remote, str
 void remote_close(struct remote *remote);
 
 /* help.c: each returns the exit status. */
-int help(const char *name);         /* about one command; NULL: the overview */
-int help_usage(void);               /* no command was given */
-int help_unknown(const char *name); /* suggests a similar command */
-int help_manual(void);              /* agentctl(1), for man */
+int help(const char *name); /* about one command; NULL: the overview */
+int help_usage(void);       /* no command was given */
+int help_manual(void);      /* agentctl(1), for man */
+/* Suggests a similar command, or Covey's for one of another tool. @arguments end with NULL. */
+int help_unknown(const char *name, char *const *arguments);
 
 /* complete.c: prints the completions of the last argument, one per line. A line "/" stands for file
  * names. */

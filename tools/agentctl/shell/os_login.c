@@ -13,6 +13,7 @@
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/other_tools.h"
 
 #define ADDED_WORDS 4 /* "agentctl", an implied option, "--" and NULL */
 #define ROWS_MAX 128
@@ -71,18 +72,17 @@ static int list_commands(const struct context *context, const struct access_key 
     return 0;
 }
 
-static int refuse_unknown(const char *name)
+static int refuse_name(const char *name, char *const *arguments)
 {
     const char *names[ROWS_MAX + 1] = {NULL}, *closest;
 
-    if (strcmp(name, "backup") == 0)
-        return fail_with(ERR_USAGE, "to back an app up now, write: data backup APP. To list its "
-                                    "backups: restore APP --list");
     if (command_named(name) != NULL)
         return fail_with(ERR_DENIED,
                          "the user covey cannot run %s. Log in to a Pi as yourself, and run "
                          "%sagentctl %s there",
                          name, access_find_login(name) == LOGIN_ROOT ? "sudo " : "", name);
+    if (other_tools_know(name, arguments))
+        return fail_with(ERR_USAGE, "there is no command \"%.60s\".", name);
     for (size_t i = 0; i < ROWS_MAX && access_row_at(i) != NULL; i++)
         names[i] = access_row_at(i)->name;
     closest = report_suggest(name, names);
@@ -90,6 +90,22 @@ static int refuse_unknown(const char *name)
         return fail_with(ERR_USAGE, "there is no command \"%.60s\"; did you mean \"%s\"?", name,
                          closest);
     return fail_with(ERR_USAGE, "there is no command \"%.60s\". \"help\" lists the commands", name);
+}
+
+/* @words are the @count words of a command that this login lacks. */
+static int refuse_unknown(const struct access_request *request, int count, char **words)
+{
+    char *arguments[LOGIN_WORDS_MAX] = {NULL};
+    int status;
+
+    for (int i = 1; i < count; i++)
+        arguments[i - 1] = words[i];
+    status = refuse_name(words[0], arguments);
+    other_tools_print(words[0], arguments, getenv(LOGIN_VARIABLE));
+    if (other_tools_know(words[0], arguments) &&
+        (request->key->app[0] != '\0' || request->needs_signatures))
+        fputs("This key may run only the commands that \"help\" lists.\n", stderr);
+    return status;
 }
 
 /* ---- a command ---- */
@@ -197,7 +213,7 @@ int login_serve(const struct context *context, const struct access_key *key, int
     request.name = words[wants_help ? 1 : 0];
     row = access_first_row(request.name);
     if (row == NULL)
-        return refuse_unknown(request.name);
+        return refuse_unknown(&request, count - wants_help, words + wants_help);
     if (wants_help || (count == 2 && strcmp(words[1], "--help") == 0))
         return help(name_command(row));
     request.name = row->name;
