@@ -406,6 +406,23 @@ class Golden(unittest.TestCase):
         with mock.patch.dict(os.environ, SSH_ORIGINAL_COMMAND="psql"):
             self.assertIn("This key may run only", self.answer_guess("allow logs push-only shop", True).stderr)
 
+    def test_variables_and_settings_as_json(self):
+        def workload(name, role):
+            return json.dumps({"apiVersion": "covey.dev/v1", "kind": "Workload", "metadata": {"name": name},
+                               "spec": {"command": ["/bin/true"],
+                                        "env": [{"name": "ROLE", "value": role}, {"name": "TZ", "value": "UTC"}]}})
+
+        settings = {"apiVersion": "covey.dev/v1", "kind": "Settings", "metadata": {"name": "new"},
+                    "spec": {"env": [{"name": "A", "value": "1"}], "processes": {"web": "serve --port=1"},
+                             "workloads": {"new": {"packages": ["a", "b"]}}}}
+        files = {"cluster.yaml": (HERE / "state/cluster.yaml").read_text(), "apps/shop/a.yaml": workload("api", "a"),
+                 "apps/shop/b.yaml": workload("ui", "b"), "apps/new/settings.yaml": json.dumps(settings)}
+        documents["/v1/files?rev=branch"] = {"commit": "2" * 40, "files": files}
+        self.addCleanup(documents.clear)
+        self.check("config", "config", "shop")
+        self.check("config-waiting", "config", "new")
+        self.check("settings", "settings", "new")
+
     def test_watching(self):
         """It is shown again when it has changed, and not before."""
         documents["/v1/apps"] = {"kind": "WorkloadList", "items": [{"name": "one"}]}

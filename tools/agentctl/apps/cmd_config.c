@@ -100,6 +100,47 @@ static void print_settings(const struct settings *s)
     }
 }
 
+static json_t *describe_workload(const struct desired_workload *w)
+{
+    json_t *variables = json_object();
+
+    for (size_t i = 0; i < w->env.count; i++)
+        json_object_set_new(variables, w->env.pairs[i].name, json_string(w->env.pairs[i].value));
+    return json_pack("{s:s, s:s, s:o}", "name", w->name, "file", w->file, "variables", variables);
+}
+
+static void remove_differing(json_t *variables, const json_t *others)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+
+    json_object_foreach_safe(variables, next, name, value)
+    {
+        if (!json_equal(value, json_object_get(others, name)))
+            json_object_del(variables, name);
+    }
+}
+
+/* Its "variables" are those that all workloads share, or that wait for the first push. */
+static void print_variable_list(const struct context *context, const struct settings *s)
+{
+    json_t *shared = apps_list_variables(s->before, s->desired, s->app), *workloads = json_array();
+
+    for (size_t i = 0; i < s->desired->workload_count; i++) {
+        json_t *workload;
+
+        if (!is_own(s, &s->desired->workloads[i]))
+            continue;
+        workload = describe_workload(&s->desired->workloads[i]);
+        remove_differing(shared, json_object_get(workload, "variables"));
+        json_array_append_new(workloads, workload);
+    }
+    print_document(
+        context, "VariableList",
+        json_pack("{s:s, s:o, s:o}", "app", s->app, "variables", shared, "workloads", workloads));
+}
+
 /* Edits the manifest of @w, or its app's settings if that is generated or @w is NULL. */
 static int edit_file(struct settings *s, const struct desired_workload *w, const char *name,
                      const char *value, struct err *err)
@@ -320,6 +361,8 @@ static int cmd_config(const struct context *context, int argc, char **argv)
         status = fail(&err);
     else if (converts)
         status = apps_convert(context, s.before, s.app, is_dry_run);
+    else if (argc == 1 && context->json)
+        print_variable_list(context, &s);
     else if (argc == 1)
         print_settings(&s);
     else
@@ -353,7 +396,8 @@ const struct command config_command = {
             "From your PC: ssh covey@pi1.local config APP ...\n",
     .examples = "  agentctl config shop set LOG_LEVEL=debug\n"
                 "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n"
-                "  cat .env | agentctl config shop import\n",
+                "  cat .env | agentctl config shop import\n"
+                "  agentctl config shop -o json\n",
     .options = config_options,
     .run = cmd_config,
 };

@@ -317,9 +317,39 @@ static int change_settings(const struct context *context, const char *app, bool 
     return status;
 }
 
-static int print_settings(const struct context *context, const char *app)
+static int print_lines(const char *file, const char *app, struct err *err)
 {
     struct text lines = {0};
+    int rc = setting_list(file, app, &lines, err);
+
+    if (rc == ERR_NONE && lines.size > 0)
+        fputs(lines.data, stdout);
+    else if (rc == ERR_NONE)
+        fprintf(stderr, "%s has only the defaults. For examples: help settings\n", app);
+    text_free(&lines);
+    return rc;
+}
+
+static void add_member(void *object, const char *key, const char *value)
+{
+    json_object_set_new(object, key, json_string(value));
+}
+
+static int print_object(const struct context *context, const char *file, const char *app,
+                        struct err *err)
+{
+    json_t *settings = json_object();
+    int rc = setting_each(file, app, add_member, settings, err);
+
+    if (rc == ERR_NONE)
+        print_document(context, "SettingList",
+                       json_pack("{s:s, s:O}", "app", app, "settings", settings));
+    json_decref(settings);
+    return rc;
+}
+
+static int print_settings(const struct context *context, const char *app)
+{
     const char *generated;
     struct request r;
     struct err err;
@@ -327,13 +357,10 @@ static int print_settings(const struct context *context, const char *app)
 
     if (rc == ERR_NONE)
         rc = find_manifest(&r, r.before, &generated, &err);
-    if (rc == ERR_NONE)
-        rc = setting_list(read_file(r.before, r.path), app, &lines, &err);
-    if (rc == ERR_NONE && lines.size > 0)
-        fputs(lines.data, stdout);
+    if (rc == ERR_NONE && context->json)
+        rc = print_object(context, read_file(r.before, r.path), app, &err);
     else if (rc == ERR_NONE)
-        fprintf(stderr, "%s has only the defaults. For examples: help settings\n", app);
-    text_free(&lines);
+        rc = print_lines(read_file(r.before, r.path), app, &err);
     close_request(&r);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
@@ -405,7 +432,8 @@ const struct command settings_command = {
                 "  agentctl settings shop set packages=imagemagick,ffmpeg\n"
                 "  agentctl settings shop set jobs.mail.schedule=@daily jobs.mail.command=./mail\n"
                 "  agentctl settings shop set processes.worker=./worker.sh\n"
-                "  agentctl settings shop unset jobs.mail\n",
+                "  agentctl settings shop unset jobs.mail\n"
+                "  agentctl settings shop -o json\n",
     .options = options,
     .run = cmd_settings,
 };

@@ -373,45 +373,51 @@ bool setting_is_confined(const struct setting *s, const char *yaml)
 
 /* ---- the list ---- */
 
+struct setting_walk {
+    setting_visitor *visit;
+    void *context;
+    struct text key, value;
+};
+
 /* NOLINTNEXTLINE(misc-no-recursion): TREE_DEPTH_MAX bounds it */
-static void list_node(const struct tree_node *node, struct text *key, struct text *lines)
+static void list_node(const struct tree_node *node, struct setting_walk *walk)
 {
+    struct text *key = &walk->key;
     size_t size = key->size;
 
     if (patch_is_empty(node))
         return;
     if (node->kind != TREE_MAP || node->first == NULL) {
-        text_put(lines, "%s=", size > 0 ? key->data : "");
+        text_truncate(&walk->value, 0);
         if (node->kind == TREE_SCALAR)
-            text_put(lines, "%s", node->text);
+            text_put(&walk->value, "%s", node->text);
         else
-            yaml_put_flow(lines, node);
-        text_put(lines, "\n");
+            yaml_put_flow(&walk->value, node);
+        walk->visit(walk->context, size > 0 ? key->data : "",
+                    walk->value.size > 0 ? walk->value.data : "");
         return;
     }
     for (const struct tree_node *child = node->first; child != NULL; child = child->next) {
         text_put(key, "%s%s", size > 0 ? "." : "", child->key);
-        list_node(child, key, lines);
+        list_node(child, walk);
         text_truncate(key, size);
     }
 }
 
-static void list_recipe_sections(const struct tree_node *spec, struct text *key, struct text *lines)
+static void list_recipe_sections(const struct tree_node *spec, struct setting_walk *walk)
 {
     for (size_t i = 0; recipe_sections[i] != NULL; i++) {
-        text_truncate(key, 0);
-        text_put(key, "%s", recipe_sections[i]);
-        list_node(tree_get(spec, recipe_sections[i]), key, lines);
+        text_truncate(&walk->key, 0);
+        text_put(&walk->key, "%s", recipe_sections[i]);
+        list_node(tree_get(spec, recipe_sections[i]), walk);
     }
 }
 
-static void list_spec(const struct tree_node *spec, const char *app, struct text *lines)
+static void list_spec(const struct tree_node *spec, const char *app, struct setting_walk *walk)
 {
-    struct text key = {0};
-
-    text_put(&key, "stopped");
-    list_node(tree_get(spec, "stopped"), &key, lines);
-    list_recipe_sections(spec, &key, lines);
+    text_put(&walk->key, "stopped");
+    list_node(tree_get(spec, "stopped"), walk);
+    list_recipe_sections(spec, walk);
     for (size_t i = 0; sections[i] != NULL; i++)
         for (const struct tree_node *entry = patch_first(tree_get(spec, sections[i]));
              entry != NULL; entry = entry->next) {
@@ -419,45 +425,63 @@ static void list_spec(const struct tree_node *spec, const char *app, struct text
                             entry->first != NULL && tree_get(entry, "metadata") == NULL &&
                             tree_get(entry, "env") == NULL;
 
-            text_truncate(&key, 0);
+            text_truncate(&walk->key, 0);
             if (!is_short)
-                text_put(&key, "%s.%s", sections[i], entry->key != NULL ? entry->key : "");
-            list_node(entry, &key, lines);
+                text_put(&walk->key, "%s.%s", sections[i], entry->key != NULL ? entry->key : "");
+            list_node(entry, walk);
         }
-    lines->failed = lines->failed || key.failed;
-    text_free(&key);
 }
 
-int setting_list(const char *file, const char *app, struct text *lines, struct err *err)
+int setting_each(const char *file, const char *app, setting_visitor *visit, void *context,
+                 struct err *err)
 {
+    struct setting_walk walk = {.visit = visit, .context = context};
     const struct tree_document *documents = NULL;
     struct arena arena = {0};
     int rc = tree_parse(&arena, "settings.yaml", file, strlen(file), &documents, err);
 
     if (rc == ERR_NONE)
-        list_spec(tree_get(settings_find(documents), "spec"), app, lines);
+        list_spec(tree_get(settings_find(documents), "spec"), app, &walk);
+    if (walk.key.failed || walk.value.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    text_free(&walk.key);
+    text_free(&walk.value);
     arena_free(&arena);
+    return rc;
+}
+
+static void put_line(void *lines, const char *key, const char *value)
+{
+    text_put(lines, "%s=%s\n", key, value);
+}
+
+int setting_list(const char *file, const char *app, struct text *lines, struct err *err)
+{
+    int rc = setting_each(file, app, put_line, lines, err);
+
     return lines->failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : rc;
 }
 
 bool setting_agree_for_recipe(const char *file, const char *other)
 {
     const char *const files[] = {file, other};
-    struct text lines[2] = {{0}}, key = {0};
+    struct text lines[2] = {{0}};
     struct arena arena = {0};
     bool agree;
 
     for (size_t i = 0; i < 2; i++) {
+        struct setting_walk walk = {.visit = put_line, .context = &lines[i]};
         const struct tree_document *documents = NULL;
 
         if (tree_parse(&arena, PLACE, files[i], strlen(files[i]), &documents, NULL) == ERR_NONE)
-            list_recipe_sections(tree_get(settings_find(documents), "spec"), &key, &lines[i]);
+            list_recipe_sections(tree_get(settings_find(documents), "spec"), &walk);
+        text_free(&walk.key);
+        text_free(&walk.value);
     }
     agree = lines[0].size == lines[1].size &&
             (lines[0].size == 0 || strcmp(lines[0].data, lines[1].data) == 0);
     text_free(&lines[0]);
     text_free(&lines[1]);
-    text_free(&key);
     arena_free(&arena);
     return agree;
 }

@@ -38,6 +38,11 @@ bool setting_is_confined(const struct setting *setting, const char *yaml);
  * variables. Errors: those of tree_parse. */
 int setting_list(const char *file, const char *app, struct text *lines, struct err *err);
 
+/* Passes the same keys and values to @visit, which only borrows them. */
+typedef void setting_visitor(void *context, const char *key, const char *value);
+int setting_each(const char *file, const char *app, setting_visitor *visit, void *context,
+                 struct err *err);
+
 /* Whether the same manifest is generated from two texts of settings.yaml. */
 bool setting_agree_for_recipe(const char *file, const char *other);
 
