@@ -3,16 +3,14 @@
 
 #include <string.h>
 
-#include "agent/core/health/deploying.h"
 #include "agent/core/health/outage.h"
+#include "agent/web/workload_state.h"
 
 #define NODES_SHOWN 8
 #define APPS_SHOWN 18
 #define EVENTS_SHOWN 3
 
 /* ---- apps: one tile for all workloads of an app ---- */
-
-enum tile_state { DOWN, DEGRADED, DEPLOYING, HEALTHY }; /* in the order in which they are shown */
 
 struct tile {
     const char *app;
@@ -23,7 +21,7 @@ struct tile {
     bool suspended;
     const char *outage;   /* of its first workload that has one, even for a deployment; or NULL */
     const char *database; /* a linked server, or NULL */
-    enum tile_state state;
+    enum workload_state state;
 };
 
 /* Returns the app that follows @previous by name; NULL stands before the first and after the last.
@@ -41,46 +39,13 @@ static const char *find_next_app(const struct status *status, const char *previo
     return next;
 }
 
-/* NULL if @a serves its clients. Otherwise the words that follow the number of ready replicas. */
-static const char *describe_outage(const struct status_app *a, enum outage outage)
-{
-    switch (outage) {
-    case OUTAGE_DOWN:
-        return a->ready > 0 ? ", but admits no client" : "";
-    case OUTAGE_NO_ADDRESS:
-        return ", but unreachable";
-    case OUTAGE_NO_DATABASE:
-        return ", but its database is down";
-    case OUTAGE_NO_DISK:
-        return ", but its SD card has failed";
-    case OUTAGE_NO_ROOM:
-        return ", but its disk is full";
-    case OUTAGE_NONE:
-        break;
-    }
-    return NULL;
-}
-
-static enum tile_state judge_workload(const struct status *status, const struct status_app *a,
-                                      enum outage outage)
-{
-    if (deploying_is_starting(status, a))
-        return DEPLOYING;
-    if (outage_is_total(outage))
-        return DOWN;
-    if (a->ready < a->desired || a->suspended != NULL || outage != OUTAGE_NONE)
-        return DEGRADED;
-    return HEALTHY;
-}
-
 static struct tile make_tile(const struct status *status, const char *app)
 {
-    struct tile tile = {.app = app, .state = HEALTHY};
+    struct tile tile = {.app = app, .state = WORKLOAD_HEALTHY};
 
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *a = &status->apps[i];
-        enum tile_state state;
-        enum outage outage;
+        enum workload_state state;
 
         if (a->off || strcmp(a->app, tile.app) != 0)
             continue;
@@ -88,9 +53,8 @@ static struct tile make_tile(const struct status *status, const char *app)
         tile.ready += a->ready < a->desired ? a->ready : a->desired;
         tile.desired += a->desired;
         tile.suspended = tile.suspended || a->suspended != NULL;
-        outage = outage_find(status, a);
         if (tile.outage == NULL)
-            tile.outage = describe_outage(a, outage);
+            tile.outage = workload_state_describe_outage(status, a);
         if (a->schedule != NULL)
             tile.cron = a;
         if (tile.database == NULL)
@@ -98,7 +62,7 @@ static struct tile make_tile(const struct status *status, const char *app)
         if (a->has_backups &&
             (tile.backed_up == NULL || a->last_backup < tile.backed_up->last_backup))
             tile.backed_up = a;
-        state = judge_workload(status, a, outage);
+        state = workload_state_find(status, a);
         if (state < tile.state)
             tile.state = state;
     }
@@ -193,8 +157,10 @@ static void put_backups(struct html *html, const struct status *status, const st
         html_put(html, "<p class=\"quiet\">Database backup: see %s</p>", tile->database);
 }
 
-static const char *const tones[] = {
-    [HEALTHY] = "ok", [DEGRADED] = "warn", [DOWN] = "bad", [DEPLOYING] = "busy"};
+static const char *const tones[] = {[WORKLOAD_HEALTHY] = "ok",
+                                    [WORKLOAD_DEGRADED] = "warn",
+                                    [WORKLOAD_DOWN] = "bad",
+                                    [WORKLOAD_DEPLOYING] = "busy"};
 
 static void put_facts(struct html *html, const struct page *page, const struct tile *tile)
 {
@@ -250,7 +216,7 @@ static void put_apps(struct html *html, const struct page *page)
                        "<code>apps/</code> in the repository.</p>");
     else
         html_raw(html, "<ul class=\"plain tiles\">\n");
-    for (enum tile_state state = DOWN; state <= HEALTHY; state++)
+    for (enum workload_state state = WORKLOAD_DOWN; state <= WORKLOAD_HEALTHY; state++)
         for (const char *app = NULL; (app = find_next_app(status, app)) != NULL;) {
             struct tile tile = make_tile(status, app);
             if (tile.workloads == 0 || tile.state != state)

@@ -1,7 +1,8 @@
-/* The URLs, the release and the backups of a workload in the status. */
+/* The problem, the URLs, the release and the backups of a workload in the status. */
 #include <string.h>
 
 #include "agent/web/status_json.h"
+#include "agent/web/workload_state.h"
 
 /* Nothing answers without a virtual IP, and a wildcard cannot be opened. */
 static json_t *list_urls(const struct desired *desired, const char *workload)
@@ -23,8 +24,24 @@ static json_t *list_urls(const struct desired *desired, const char *workload)
     return urls;
 }
 
+static void add_problem(const struct status *status, const struct status_app *app, json_t *item)
+{
+    enum workload_state state = workload_state_find(status, app);
+    const char *outage = workload_state_describe_outage(status, app);
+
+    if (app->off || state == WORKLOAD_HEALTHY)
+        return;
+    json_object_set_new(item, "problem",
+                        json_pack("{s:s, s:o}", "state", workload_state_name(state), "message",
+                                  json_sprintf("%u of %u ready%s%s", app->ready, app->desired,
+                                               outage != NULL ? outage : "",
+                                               app->suspended != NULL ? ", suspended" : "")));
+}
+
 void status_json_add_app(const struct status *status, const struct status_app *app, json_t *item)
 {
+    if (!status->is_brief)
+        add_problem(status, app, item);
     if (status->desired == NULL || status->is_brief || app->object != NULL)
         return;
     json_object_set_new(item, "urls", list_urls(status->desired, app->name));

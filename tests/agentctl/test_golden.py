@@ -423,6 +423,43 @@ class Golden(unittest.TestCase):
         self.check("config-waiting", "config", "new")
         self.check("settings", "settings", "new")
 
+    def describe_three_apps(self):
+        def workload(name, app, **more):
+            return {"name": name, "app": app, "desired": 1, "ready": 1, "release": "1" * 40, **more}
+
+        problem = {"state": "degraded", "message": "1 of 1 ready, but its database is down"}
+        documents["/v1/status"] = {
+            "health": "failed", "summary": {"state": "failed", "cause": "Failed: postgres is down"},
+            "apps": [workload("api", "shop", problem=problem), workload("ui", "shop"),
+                     workload("shop-2", "shop-2"), workload("old", "old", off=True)],
+            "revisions": [{"app": "new", "candidate": {"state": "failed", "revision": "2" * 40, "cause": "exit 1"}}],
+            "data": [{"instance": "ui.0", "message": "ui.0 has no backup"}]}
+        self.addCleanup(documents.clear)
+
+    def test_the_status_of_one_app(self):
+        self.describe_three_apps()
+        self.check("status-app", "status", "shop", status=3)
+        for name, status, headline in (("shop-2", 0, "shop-2 is healthy"), ("old", 0, "old is stopped"),
+                                       ("ui", 3, "shop is degraded"), ("new", 3, "new does not run"),
+                                       ("sho", 1, "agentctl: there is no app sho")):
+            said = self.run_program("status", name)
+            self.assertEqual(said.returncode, status, name)
+            self.assertRegex(said.stdout + said.stderr, f"^{headline}")
+
+    def test_the_events_of_one_app(self):
+        self.describe_three_apps()
+        own = [("app/api.0", "is ready"), ("shop", "has a point"), ("builds", "built ui in 1 s"),
+               ("commit", "commit 3333333333 is ready"), ("commit", "commit 5555555555 failed: api.0 exits")]
+        others = [("app/shop-2.0", "is ready"), ("builds", "built shop-2 in 1 s"), ("node/shop", "shop is alive"),
+                  ("commit", "commit 4444444444 is ready"), ("app/gone.0", "has ended")]
+        documents["/v1/events?flock=1&limit=10000"] = {
+            "items": [{"subject": subject, "text": text} for subject, text in own + others]}
+        documents["/v1/releases?app=shop"] = {"items": [{"commit": "3" * 40}]}
+        for words, wanted in (("shop", own), ("shop -n 2", own[-2:]), ("gone", others[-1:]), ("old", [])):
+            items = json.loads(self.run_program("-o", "json", "events", *words.split()).stdout)["items"]
+            self.assertEqual([(item["subject"], item["text"]) for item in items], wanted)
+        self.assertIn("there is no app sho.", self.run_program("events", "sho").stderr)
+
     def test_watching(self):
         """It is shown again when it has changed, and not before."""
         documents["/v1/apps"] = {"kind": "WorkloadList", "items": [{"name": "one"}]}

@@ -82,8 +82,13 @@ class Options(unittest.TestCase):
         for line in ("logs web -n 5 -p", "logs -n=5 --previous web", "logs web --tail=5 -p --json"):
             self.agentctl(line)
             self.assertEqual(
-                requests, [("/v1/logs?name=web&lines=5&since=0&follow=0&previous=1", None)]
+                requests, [("/v1/logs?name=web&lines=5&since=0&follow=0&previous=1&apps=1", None)]
             )
+
+    def test_a_limited_key_never_asks_for_the_logs_of_an_app(self):
+        self.environment["COVEY_ONLY_APP"] = "shop"
+        self.agentctl("logs shop-admin")
+        self.assertNotIn("apps=1", requests[0][0])
 
     def test_a_mistake_sends_no_request(self):
         for line, message in (

@@ -40,7 +40,10 @@ class Catalog(AppTest):
         self.assertRegex(self.add(""), "web +failed")
         self.assertIn("committed as", self.add("web", status=3))
         self.assertIn("https://api.local/", self.add("web INTERVAL=10"))
-        for command in ("logs web", "restart web", "run web true"):
+        self.assertIn(" rest-api.", self.shell("logs", "web", "-n", "all").stdout)
+        self.assertRegex(self.shell("status", "web").stdout, "^web is healthy")
+        self.assertIn("rest-api.0 is ready", self.shell("events", "web").stdout)
+        for command in ("restart web", "run web true"):
             self.assertIn("one of its workloads: metrics-app, rest-api",
                           self.shell(*command.split(), check=False, input="").stderr)
 

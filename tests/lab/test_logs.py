@@ -154,6 +154,23 @@ class Logs(flock.FlockTest):
         self.assertEqual(self.pi1.ctl("logs", "ticker", "--since", "soon").status, 2)
         self.assertEqual(self.pi1.ctl("logs", "nothing").status, 1)
 
+    def test_an_app_has_the_lines_of_all_its_workloads(self):
+        self.flock.apply({"apps/two/left.yaml": fixture("left", TICKER, replicas=2),
+                          "apps/two/right.yaml": fixture("right", TICKER)})
+        self.addCleanup(self.flock.apply, {"apps/two/left.yaml": None, "apps/two/right.yaml": None})
+        instances = {"left.0", "left.1", "right.0"}
+        _, path = self.follow("two", "-n", "all", output="followed-app")
+        known = max(line["fields"]["number"] for line in eventually(lambda: self.whole_lines(path), "no line"))
+        eventually(lambda: all(len(numbers(self.whole_lines(path), i)) > known + 50 for i in instances),
+                   "all three instances are followed")
+        lines = self.whole_lines(path)
+        self.assertEqual({line["instance"] for line in lines}, instances)
+        for instance in instances:
+            found = numbers(lines, instance)
+            self.assertEqual(found, list(range(1, len(found) + 1)), instance)
+        times = [line["time"] for line in self.logs("two", "-n", "30", pi=self.pi2)]
+        self.assertEqual((len(times), times), (30, sorted(times)))
+
     def test_people_see_text(self):
         text = eventually(lambda: (t := self.pi1.text("logs", "plain")).count("\n") == 3 and t,
                           "three lines were logged")

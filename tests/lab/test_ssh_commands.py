@@ -63,6 +63,8 @@ class SshCommands(AppTest):
 
     def test_run_is_in_the_sandbox_of_the_app(self) -> None:
         self.config("shop", "seal", "TOKEN", input="sesame\n")
+        variables = json.loads(self.config("shop", "-o", "json").stdout)["variables"]
+        self.assertRegex(variables["TOKEN"], r"^\$\{secret:[\w/-]+\}$")
         instance = self.pi1.instances("shop")["shop.0"]
         fields = "grep -E '^(Uid|Gid|Cap...|NoNewPrivs|Seccomp):' /proc/{}/status"
         data = os.urandom(3 << 20)
@@ -193,6 +195,7 @@ class SshCommands(AppTest):
             self.assertEqual(self.sh("shop", "echo yes"), "yes\n")
             self.assertNotIn("restart", self.shell("help").stdout)
             for command in ("logs welcome", "run welcome true", "restart shop", "status",
+                            "status shop", "events shop", "config welcome -o json",
                             "destroy shop --yes", "git-upload-pack flock.git"):
                 self.assertIn("this key", self.refused(*command.split()))
         with mock.patch.dict(os.environ, FORCED="allow all push-only shop"):

@@ -1,4 +1,4 @@
-/* Log lines of a workload from every node that has some, merged by time. */
+/* Log lines of a workload or an app from every node that has some, merged by time. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,9 +15,12 @@
 #define ANSWER_MAX ((size_t)LOG_TAIL_BYTES * 2) /* bytes of one */
 #define PAGES_BYTES ((size_t)2 << 20)           /* of the pages of all nodes together */
 
-struct asked { /* a node, and its answer */
+struct asked { /* a node, and its answer about one name */
     struct gathering *gathering;
     char node[NODE_NAME_MAX + 1];
+    char name[INSTANCE_MAX];
+    char
+        key[NODE_NAME_MAX + 1 + INSTANCE_MAX]; /* in the cursor: NODE, or NODE/WORKLOAD of an app */
     node_id id;
     bool alive; /* else it is not asked */
     bool came;
@@ -34,7 +37,7 @@ struct gathering {
     struct http_request *request; /* NULL: it was answered */
     struct log_query query;
     char cursor[LOG_CURSOR_MAX]; /* as it came */
-    bool known;                  /* there is such a workload or instance */
+    bool known;                  /* there is such a workload, instance or app */
     size_t count;
     size_t next;    /* the first node that was not asked yet */
     size_t waiting; /* answers that have not come, and one while nodes are being asked */
@@ -44,7 +47,7 @@ struct gathering {
     size_t sources; /* instances of all pages */
     size_t missing; /* living nodes without a page */
     struct text merged;
-    struct asked asked[]; /* room for every node */
+    struct asked asked[]; /* room for every node and name */
 };
 
 /* ---- on the worker's thread ---- */
@@ -54,9 +57,21 @@ static void emit(void *context, const struct log_answer *answer, const struct lo
     log_json_write(context, answer->node, answer->page.sources[line->source].instance, &line->line);
 }
 
+/* Takes @item. A node that is asked about several workloads is still named once. */
+static void add_once(json_t *list, json_t *item)
+{
+    bool is_new = true;
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        is_new = is_new && !json_equal(json_array_get(list, i), item);
+    if (is_new)
+        json_array_append(list, item);
+    json_decref(item);
+}
+
 static void add_problem(json_t *problems, const char *node, const char *text)
 {
-    json_array_append_new(problems, json_sprintf("%s: %s", node, text));
+    add_once(problems, json_sprintf("%s: %s", node, text));
 }
 
 struct summary { /* the last line of the answer */
@@ -66,6 +81,11 @@ struct summary { /* the last line of the answer */
     int cursor_rc;
     char cursor[LOG_CURSOR_MAX];
 };
+
+static bool has_page(const struct asked *a)
+{
+    return a->text != NULL && !a->malformed;
+}
 
 /* Fills @answers with the pages that came, and returns their number. */
 static size_t read_pages(struct gathering *g, struct log_answer *answers, struct summary *summary)
@@ -80,21 +100,22 @@ static size_t read_pages(struct gathering *g, struct log_answer *answers, struct
             snprintf(a->problem, sizeof a->problem, "%s", err.text);
             a->malformed = true;
         }
-        if (a->text != NULL && !a->malformed) {
+        if (has_page(a)) {
             answers[count++].node = a->node;
             continue;
         }
         add_problem(summary->problems, a->node, a->problem);
         if (a->alive)
-            json_array_append_new(summary->missing, json_string(a->node));
+            add_once(summary->missing, json_string(a->node));
         g->missing += a->alive;
         if (a->part != NULL && summary->cursor_rc == ERR_NONE)
-            summary->cursor_rc = log_cursor_keep(summary->cursor, a->node, a->part, a->part_len);
+            summary->cursor_rc = log_cursor_keep(summary->cursor, a->key, a->part, a->part_len);
     }
     return count;
 }
 
-static void summarize_page(const struct log_answer *answer, bool tail, struct summary *summary)
+static void summarize_page(const struct log_answer *answer, const char *key, bool tail,
+                           struct summary *summary)
 {
     if (answer->page.skipped)
         add_problem(summary->problems, answer->node,
@@ -105,7 +126,7 @@ static void summarize_page(const struct log_answer *answer, bool tail, struct su
                     "only the newest part of the log was searched; ask for all lines to find more");
     }
     if (summary->cursor_rc == ERR_NONE)
-        summary->cursor_rc = log_cursor_add(summary->cursor, answer->node, &answer->page);
+        summary->cursor_rc = log_cursor_add(summary->cursor, key, &answer->page);
 }
 
 static void write_summary(struct gathering *g, struct summary *summary, bool more)
@@ -148,9 +169,11 @@ static void run_merge(void *value, struct store *store)
     summary.missing = json_array();
     count = read_pages(g, answers, &summary);
     log_merge(answers, count, &merge, emit, &g->merged);
-    for (size_t i = 0; i < count; i++) {
-        g->sources += answers[i].page.source_count;
-        summarize_page(&answers[i], merge.tail > 0, &summary);
+    for (size_t i = 0, k = 0; i < g->count; i++) {
+        if (!has_page(&g->asked[i]))
+            continue;
+        g->sources += answers[k].page.source_count;
+        summarize_page(&answers[k++], g->asked[i].key, merge.tail > 0, &summary);
     }
     write_summary(g, &summary, merge.more);
     free(answers);
@@ -274,6 +297,7 @@ static void ask(struct gathering *g, struct asked *a)
     struct log_query query = g->query;
     size_t share = PAGES_BYTES / g->count;
 
+    memcpy(query.name, a->name, sizeof query.name);
     query.page_bytes = share < LOG_PAGE_MIN ? LOG_PAGE_MIN : share;
     if (query.page_bytes > LOG_PAGE_MAX)
         query.page_bytes = LOG_PAGE_MAX;
@@ -326,16 +350,23 @@ static bool is_known(const struct status *status, const char *name)
 }
 
 /* At first all who live: an instance may have run anywhere. Later those who had something. */
-static void select_nodes(struct gathering *g, const struct status *status, const char *only)
+static void select_nodes(struct gathering *g, const struct status *status, const char *name,
+                         const char *only)
 {
+    bool is_of_app = strcmp(name, g->query.name) != 0;
+
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *node = &status->nodes[i];
         bool alive = node->self || node->state == STATUS_ALIVE || node->state == STATUS_SUSPECT;
         const char *part = NULL;
         size_t len = 0;
-        bool had = log_cursor_find(g->cursor, node->name, &part, &len);
-        bool runs = has_instance(status, node->id, g->query.name);
+        bool runs = has_instance(status, node->id, name), had;
         struct asked *a = &g->asked[g->count];
+        char key[sizeof a->key];
+
+        snprintf(key, sizeof key, "%s%s%s", node->name, is_of_app ? "/" : "",
+                 is_of_app ? name : "");
+        had = log_cursor_find(g->cursor, key, &part, &len);
         if (node->role == VALUE_ROLE_WITNESS || (only != NULL && strcmp(only, node->name) != 0))
             continue;
         if ((g->cursor[0] != '\0' && len == 0 && !runs) || !(alive || had || runs || only != NULL))
@@ -347,9 +378,38 @@ static void select_nodes(struct gathering *g, const struct status *status, const
                             .part = part,
                             .part_len = len};
         snprintf(a->node, sizeof a->node, "%s", node->name);
+        snprintf(a->name, sizeof a->name, "%s", name);
+        memcpy(a->key, key, sizeof key);
         snprintf(a->problem, sizeof a->problem, "is %s", status_member_state_name(node->state));
         g->count++;
     }
+}
+
+/* Whether the workload at @index belongs to @app. Objects of k3s can share a name, which counts
+ * once. */
+static bool is_workload_of(const struct status *status, size_t index, const char *app)
+{
+    const struct status_app *workload = &status->apps[index];
+
+    if (strcmp(workload->app, app) != 0 || strpbrk(workload->name, " ,:~") != NULL)
+        return false;
+    for (const struct status_app *other = status->apps; other < workload; other++)
+        if (strcmp(other->app, app) == 0 && strcmp(other->name, workload->name) == 0)
+            return false;
+    return true;
+}
+
+/* The number of workloads that the name in @request stands for as an app's. */
+static size_t count_workloads(const struct status *status, const struct http_request *request)
+{
+    const char *name = http_query(request, "name");
+    size_t count = 0;
+
+    if (name == NULL || api_query_number(request, "apps", 0) == 0 || is_known(status, name))
+        return 0;
+    for (size_t i = 0; i < status->app_count; i++)
+        count += is_workload_of(status, i, name);
+    return count;
 }
 
 /* ---- the request ---- */
@@ -408,8 +468,9 @@ void api_get_logs(struct api *api, struct http_request *request)
 {
     const char *only = http_query(request, "node");
     struct status *status = self_status(api->self);
-    struct gathering *g =
-        status != NULL ? calloc(1, sizeof *g + status->node_count * sizeof g->asked[0]) : NULL;
+    size_t workloads = status != NULL ? count_workloads(status, request) : 0;
+    size_t room = status != NULL ? status->node_count * (1 + workloads) : 0;
+    struct gathering *g = status != NULL ? calloc(1, sizeof *g + room * sizeof g->asked[0]) : NULL;
     struct err err;
     int rc;
 
@@ -427,11 +488,15 @@ void api_get_logs(struct api *api, struct http_request *request)
     }
     g->api = api;
     g->request = request;
-    g->known = is_known(status, g->query.name);
+    g->known = workloads > 0 || is_known(status, g->query.name);
     g->waiting = 1;
     uv_timer_init(api->self->loop, &g->timer);
     g->timer.data = g;
-    select_nodes(g, status, only);
+    select_nodes(g, status, g->query.name,
+                 only); /* a removed workload may have had an app's name */
+    for (size_t i = 0; workloads > 0 && i < status->app_count; i++)
+        if (is_workload_of(status, i, g->query.name))
+            select_nodes(g, status, status->apps[i].name, only);
     status_free(status);
     if (g->count == 0 && only != NULL) {
         uv_http_text(request, 404, "there is no node %.64s. See agentctl members\n", only);

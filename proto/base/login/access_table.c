@@ -13,7 +13,7 @@
 /* clang-format off */
 static const struct access_row rows[] = {
     {"status", .right = RIGHT_VIEW,
-     .usage = "", .summary = "show whether all is well"},
+     .usage = "[APP]", .summary = "show whether all is well"},
     {"apps", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
      .usage = "[APP]", .summary = "list the apps with their URLs"},
     {"logs", .right = RIGHT_LOGS, .scope = SCOPE_WORKLOAD, .follows = true,
@@ -134,7 +134,7 @@ static const struct access_row rows[] = {
     {"doctor", .right = RIGHT_VIEW,
      .usage = "", .summary = "check this Pi and its network"},
     {"events", .right = RIGHT_VIEW, .options = "-f -n --node", .follows = true,
-     .usage = "[-f]", .summary = "list what has happened"},
+     .usage = "[APP] [-f]", .summary = "list what has happened"},
     {"builds", .right = RIGHT_LOGS, .options = "--node",
      .usage = "[APP]", .summary = "list the builds, or print the log of one"},
     {"cron", .verb = "run", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD, .options = "--wait"},

@@ -1,4 +1,4 @@
-/* agentctl events: lists the events of the whole cluster, newest last; -f follows. */
+/* agentctl events: lists the events of the whole cluster or of one app, newest last; -f follows. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +7,7 @@
 
 #include "agent/sys/os_terminal.h"
 #include "proto/base/text.h"
+#include "tools/agentctl/inspect/app_status.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/wait/wait.h"
 
@@ -15,6 +16,7 @@
     10                    /* every tenth poll includes the other nodes, which costs WiFi traffic */
 #define WIDE_TERMINAL 140 /* in a narrower one, the text goes below the time and the subject */
 #define FOLLOW_MAX 200    /* events per poll */
+#define SEARCHED 10000    /* events among which those of an app are looked for */
 
 void show_event(const struct context *context, const json_t *event)
 {
@@ -77,7 +79,36 @@ struct event_query {
     long limit;
     bool local_only;  /* only the events of the local agent */
     const char *node; /* NULL: all */
+    const char *app;  /* NULL: all */
 };
+
+/* Leaves the newest events of the app in @events. Its workloads and releases are looked up each
+ * time, because a push can change them. Of an app that has been removed, only the name is known. */
+static int select_events(const struct context *context, const struct event_query *query,
+                         bool must_exist, json_t *events, struct err *err)
+{
+    json_t *status = client_get(context, "/v1/status", err), *app, *releases;
+    char path[sizeof "/v1/releases?app=" + NODE_NAME_MAX];
+    bool exists;
+
+    if (status == NULL)
+        return err->code;
+    app = app_status_select(status, query->app, err);
+    exists = app != NULL;
+    if (!exists)
+        app = json_pack("{s:s}", "app", query->app);
+    snprintf(path, sizeof path, "/v1/releases?app=%s", member_string(app, "app"));
+    releases = client_get(context, path, NULL);
+    for (size_t i = json_array_size(events), kept = 0; i-- > 0;)
+        if (!app_status_has_event(app, json_object_get(releases, "items"),
+                                  json_array_get(events, i)) ||
+            kept++ >= (size_t)query->limit)
+            json_array_remove(events, i);
+    json_decref(releases);
+    json_decref(app);
+    json_decref(status);
+    return exists || !must_exist || json_array_size(events) > 0 ? ERR_NONE : err->code;
+}
 
 /* Fetches the events after the cursors @cursors, or the newest ones if @cursors is NULL. */
 static int fetch_events(const struct context *context, const struct event_query *query,
@@ -85,8 +116,9 @@ static int fetch_events(const struct context *context, const struct event_query 
 {
     struct text path = {0};
     struct err err = {.code = ERR_NOMEM, .text = "out of memory"};
+    json_t *events;
 
-    text_put(&path, "/v1/events?flock=1&limit=%ld%s", query->limit,
+    text_put(&path, "/v1/events?flock=1&limit=%ld%s", query->app != NULL ? SEARCHED : query->limit,
              query->local_only ? "&near=1" : "");
     if (query->node != NULL)
         text_put(&path, "&node=%s", query->node);
@@ -94,7 +126,15 @@ static int fetch_events(const struct context *context, const struct event_query 
         put_cursors(&path, cursors);
     *document = path.failed ? NULL : client_get(context, path.data, &err);
     text_free(&path);
-    return *document != NULL ? 0 : fail(&err);
+    if (*document == NULL)
+        return fail(&err);
+    events = json_object_get(*document, "items");
+    if (query->app == NULL || (cursors != NULL && json_array_size(events) == 0) ||
+        select_events(context, query, cursors == NULL, events, &err) == ERR_NONE)
+        return 0;
+    json_decref(*document);
+    *document = NULL;
+    return fail(&err);
 }
 
 static void print_events(const struct context *context, const json_t *document)
@@ -170,8 +210,11 @@ static int cmd_events(const struct context *context, int argc, char **argv)
     char *end = NULL;
     int status;
 
-    if (argc > 0)
-        return usage("events", "does not understand \"%s\"", argv[0]);
+    if (argc > 1)
+        return usage("events", "does not understand \"%s\"", argv[1]);
+    query.app = argv[0];
+    if (query.app != NULL && !name_valid(query.app))
+        return usage("events", "\"%s\" is not a valid app name", query.app);
     if (query.node != NULL && !name_valid(query.node))
         return usage("events", "\"%s\" is not a valid node name", query.node);
     if (limit != NULL) {
@@ -203,12 +246,13 @@ static const struct command_option events_options[] = {
 
 const struct command events_command = {
     .name = "events",
-    .arguments = "[-f] [-n N] [--node NODE]",
-    .summary = "list the events of the whole cluster, newest last",
+    .arguments = "[APP] [-f] [-n N] [--node NODE]",
+    .summary = "list the events of the whole cluster or of one app, newest last",
     .help = "Events are collected from every node; \"pi1 +2\" means that two other nodes saw\n"
             "the event too. In JSON, \"number\" is unique and increasing; \"nodeNumber\"\n"
             "counts per node.\n",
     .examples = "  agentctl events\n"
+                "  agentctl events shop\n"
                 "  agentctl events -f           # follow\n"
                 "  agentctl events -n 10 --node pi2\n",
     .options = events_options,

@@ -1,4 +1,4 @@
-/* agentctl logs: lines of a workload's instances on all nodes, in the order of time. */
+/* agentctl logs: lines of a workload or an app from all nodes, in the order of time. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +11,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_workloads.h"
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/lib/wait/wait.h"
 
@@ -18,7 +19,6 @@
 #define LINES_MAX 10000
 #define FOLLOW_MS 200
 #define RETRY_MS 1000
-#define PATH_SIZE 20480
 
 struct logs {
     const struct context *context;
@@ -279,20 +279,25 @@ static int print_page(struct logs *logs, char *text, bool *more, struct err *err
 
 static int ask(struct logs *logs, bool *more, struct err *err)
 {
-    char path[PATH_SIZE];
+    struct text path = {0};
     char *text = NULL;
-    int n =
-        snprintf(path, sizeof path, "/v1/logs?name=%s&lines=%ld&since=%lld&follow=%d%s%s%s%s%s%s%s",
-                 logs->app, logs->last != NULL ? 0 : logs->lines, logs->since_ms, logs->follow,
-                 logs->previous ? "&previous=1" : "", logs->node != NULL ? "&node=" : "",
-                 logs->node != NULL ? logs->node : "", logs->level != NULL ? "&level=" : "",
-                 logs->level != NULL ? logs->level : "", logs->cursor != NULL ? "&after=" : "",
-                 logs->cursor != NULL ? logs->cursor : "");
     int rc;
 
-    if (n < 0 || (size_t)n >= sizeof path)
-        return err_set(err, ERR_LIMIT, "too many instances: name one of them");
-    rc = client_request(logs->context, "GET", path, NULL, NULL, &text, err);
+    text_put(&path, "/v1/logs?name=%s&lines=%ld&since=%lld&follow=%d%s", logs->app,
+             logs->last != NULL ? 0 : logs->lines, logs->since_ms, logs->follow,
+             logs->previous ? "&previous=1" : "");
+    /* A limited key can give a workload that does not run yet the name of another app. */
+    if (getenv(LIMITED_KEY_VARIABLE) == NULL)
+        text_put(&path, "&apps=1");
+    if (logs->node != NULL)
+        text_put(&path, "&node=%s", logs->node);
+    if (logs->level != NULL)
+        text_put(&path, "&level=%s", logs->level);
+    if (logs->cursor != NULL)
+        text_put(&path, "&after=%s", logs->cursor);
+    rc = path.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                     : client_request(logs->context, "GET", path.data, NULL, NULL, &text, err);
+    text_free(&path);
     if (rc == ERR_NONE)
         rc = print_page(logs, text, more, err);
     free(text);
@@ -324,10 +329,8 @@ static int run(struct logs *logs)
     struct wait wait = {logs->context, logs, .end = MONO_NEVER};
     struct err err;
 
-    if (wait_until(&wait, show_more, &err) != ERR_NONE) {
-        app_workloads_suggest(logs->context, logs->app, &err);
+    if (wait_until(&wait, show_more, &err) != ERR_NONE)
         return fail(&err);
-    }
     if (logs->previous && !logs->any)
         fprintf(stderr, "agentctl: %s: no previous run has written a log line\n", logs->app);
     return logs->incomplete ? err_exit_status(ERR_DEGRADED) : 0;
@@ -448,7 +451,7 @@ static int read_arguments(struct logs *logs, int argc, char **argv)
         return usage("logs",
                      "-p cannot be combined with -f: a run that has ended cannot be followed");
     if (logs->app == NULL)
-        return usage("logs", "needs the name of a workload or of one of its instances");
+        return usage("logs", "needs the name of an app, a workload or an instance");
     if (!is_name(logs->app))
         return usage("logs", "\"%s\" is not a valid workload name", logs->app);
     if (logs->lines < 0) /* as journalctl: who says since when wants all of it */
@@ -490,10 +493,11 @@ static const struct command_option logs_options[] = {
 const struct command logs_command = {
     .name = "logs",
     .arguments = "NAME [-f|-p] [-n N|all] [--since TIME] [--node NODE] [--level LEVEL] [--raw]",
-    .summary = "print the logs of a workload or instance from all nodes, by time",
-    .help = "Without -n or --since, prints the last 100 lines. NAME may be a removed\n"
-            "workload, as long as its logs are kept. Earlier runs of an instance come before\n"
-            "its current run. The exit status is 3 if the lines of a live node are missing.\n",
+    .summary = "print the logs of an app, workload or instance from all nodes",
+    .help = "Without -n or --since, prints the last 100 lines. NAME is an instance, a\n"
+            "workload, or else an app with all its workloads. It may be a removed workload,\n"
+            "as long as its logs are kept. Earlier runs of an instance come before its\n"
+            "current run. The exit status is 3 if the lines of a live node are missing.\n",
     .examples = "  agentctl logs rest-api\n"
                 "  agentctl logs rest-api.0 -n 20\n"
                 "  agentctl logs rest-api -f --since 10m --level warning\n"

@@ -1,4 +1,4 @@
-/* agentctl status: one screen about the whole flock. */
+/* agentctl status: one screen about the whole flock, or about one app. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 #include "proto/base/advice.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/inspect/app_status.h"
 #include "tools/agentctl/inspect/app_table.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -335,20 +336,56 @@ static void print_status(const struct context *context, const json_t *document)
     print_protections(document);
 }
 
+/* The summary of the cluster has the cause and the next step, also for a problem of this app. */
+static void print_app(const struct context *context, const json_t *app, const json_t *document)
+{
+    const json_t *workloads = json_object_get(app, "apps");
+
+    printf("%s\n", member_string(app, "headline"));
+    app_table_print(context, workloads);
+    print_apps(context, workloads);
+    app_revisions_print(context, app);
+    data_print_pairs(context, json_object_get(app, "pairs"));
+    print_current_copies(json_object_get(app, "data"));
+    print_tunnels(workloads);
+    print_troubles(json_object_get(app, "troubles"));
+    print_data(json_object_get(app, "data"));
+    print_drift(json_object_get(app, "drift"));
+    printf("\nThe whole cluster:\n");
+    print_summary(context, document);
+}
+
+static int show_app(const struct context *context, const json_t *document, const char *name)
+{
+    struct err err;
+    json_t *app = app_status_select(document, name, &err);
+    bool is_well = member_is(app, "state", "healthy") || member_is(app, "state", "off");
+
+    if (app == NULL)
+        return fail(&err);
+    if (context->json)
+        print_document(context, "AppStatus", json_incref(app));
+    else if (!context->quiet)
+        print_app(context, app, document);
+    json_decref(app);
+    return is_well ? 0 : err_exit_status(ERR_DEGRADED);
+}
+
 static int cmd_status(const struct context *context, int argc, char **argv)
 {
     json_t *document;
     struct err err;
     int status;
 
-    (void)argv;
-    if (argc > 0)
-        return usage("status", "takes no argument");
+    if (argc > 1)
+        return usage("status", "takes one app at most");
     document = client_get(context, "/v1/status", &err);
     if (document == NULL)
         return fail(&err);
     status = member_is(document, "health", "ok") ? 0 : err_exit_status(ERR_DEGRADED);
-    if (context->json)
+    if (argc == 1)
+        status = show_app(context, document, argv[0]);
+    else if (context->json)
         print_json(context, document);
     else if (!context->quiet)
         print_status(context, document);
@@ -358,10 +395,12 @@ static int cmd_status(const struct context *context, int argc, char **argv)
 
 const struct command status_command = {
     .name = "status",
-    .arguments = "[-w]",
-    .summary = "show the whole cluster on one screen",
-    .help = "Exit status: 0 all is good, 3 something is degraded, 4 no agent answers.\n",
+    .arguments = "[APP] [-w]",
+    .summary = "show the whole cluster, or one app, on one screen",
+    .help = "Exit status: 0 all is good, 3 something is degraded, 4 no agent answers.\n"
+            "With APP, it is 0 if that app is healthy or stopped, whatever the others do.\n",
     .examples = "  agentctl status\n"
+                "  agentctl status shop\n"
                 "  agentctl -o json status | jq .headline\n",
     .watch = WATCH_REPEAT,
     .run = cmd_status,

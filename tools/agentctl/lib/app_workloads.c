@@ -33,10 +33,11 @@ void app_workloads_suggest(const struct context *context, const char *name, stru
 void app_workloads_name_other_logs(const struct context *context, const char *name)
 {
     json_t *document = client_get(context, "/v1/apps", NULL);
+    const json_t *workloads = json_object_get(document, "items");
     char names[ERR_TEXT_MAX];
 
-    list_others(json_object_get(document, "items"), name, names);
-    if (names[0] != '\0')
+    list_others(workloads, name, names);
+    if (names[0] != '\0' && member_find(workloads, "name", name) != NULL)
         fprintf(stderr, "covey: %s has more logs, under these names: %s\n", name, names);
     json_decref(document);
 }

@@ -8,7 +8,7 @@
  * app, replaces its text by one that lists the app's workloads. */
 void app_workloads_suggest(const struct context *context, const char *name, struct err *err);
 
-/* If @name is an app with workers or jobs, names them on standard error. */
+/* If @name is a workload whose app of the same name has others, names them on standard error. */
 void app_workloads_name_other_logs(const struct context *context, const char *name);
 
 #endif

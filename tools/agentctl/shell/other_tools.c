@@ -23,8 +23,9 @@ struct translation {
 static const struct translation rows[] = {
     {"ps pods pod po ls list apps dyno dynos container containers deployments get",
      "To see what runs", .command = "agentctl apps"},
-    {"status info cluster-info report ps:report apps:info apps:report rollout:status",
-     "To see whether all is well", .command = "agentctl status"},
+    {"status info cluster-info report", "To see whether all is well", .command = "agentctl status"},
+    {"ps:report apps:info apps:report rollout:status",
+     "To see how an app is doing", .command = "agentctl status APP"},
     {"inspect describe container:inspect",
      "To see the details of an app or a Pi", .command = "agentctl describe NAME"},
     {"logs log tail attach container:logs nginx:access-logs nginx:error-logs",
