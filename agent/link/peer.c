@@ -49,10 +49,31 @@ static void read_done(void *value)
     r->done(r->context, r->rc, (uint8_t *)r->data, r->size, r->err.text);
 }
 
+/* Sets the HTTP probes of the workload that @query names, or one of whose instances it names. */
+static void find_probes(const struct node *node, struct log_query *query)
+{
+    const struct desired *desired = node != NULL ? node_desired(node) : NULL;
+    const struct desired_workload *w;
+    char name[INSTANCE_MAX];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(query->name, "."), query->name);
+    w = desired != NULL ? desired_workload(desired, name) : NULL;
+    if (w == NULL)
+        return;
+    for (size_t i = 0; i < LOG_PROBES_MAX; i++) {
+        const struct desired_probe *probes[] = {&w->startup, &w->readiness, &w->liveness};
+
+        if (probes[i]->kind == DESIRED_PROBE_HTTP && probes[i]->path != NULL)
+            log_probes_add(&query->probes, probes[i]->path, probes[i]->client_errors);
+    }
+}
+
 static void start_read(struct read_job *r)
 {
     struct err err;
 
+    if (r->logs.hides_probes)
+        find_probes(r->wire->self->node, &r->logs);
     if (task_start(r->wire->git, run_read, read_done, r, sizeof *r, &err) != ERR_NONE)
         r->done(r->context, err.code, NULL, 0, err.text);
 }

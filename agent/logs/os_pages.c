@@ -10,21 +10,23 @@
 #include "agent/logs/os_pods.h"
 #include "agent/shim/shim.h"
 #include "proto/base/array.h"
+#include "proto/base/text.h"
 
 #define VIEW_PREVIOUS 2 /* in a request, where 1 is to follow */
 /* Bytes of log that are read for one page, of all instances together, and that are searched for the
  * last lines of each. An SD card delivers them in half a second. */
 #define SCAN_MAX (8 << 20)
-#define PAGE_BYTES "=%zu," /* before the cursor; release 0.1 takes it for an unknown instance */
+#define PAGE_BYTES "=%zu,"   /* before the cursor; release 0.1 takes it for an unknown instance */
+#define NO_PROBES "!probes," /* after that; releases up to 0.6 ignore it in the same way */
 
 /* ---- queries ---- */
 
 int log_query_write(const struct log_query *q, char *text, size_t size, struct err *err)
 {
-    int n =
-        snprintf(text, size, "logs %s %zu %" PRId64 " %d %d %s" PAGE_BYTES "%s", q->name, q->tail,
-                 q->since_ms, (int)q->level, q->previous ? VIEW_PREVIOUS : (int)q->follow,
-                 q->resume ? "@" : "-", q->page_bytes, q->resume ? q->cursor : "");
+    int n = snprintf(text, size, "logs %s %zu %" PRId64 " %d %d %s" PAGE_BYTES "%s%s", q->name,
+                     q->tail, q->since_ms, (int)q->level,
+                     q->previous ? VIEW_PREVIOUS : (int)q->follow, q->resume ? "@" : "-",
+                     q->page_bytes, q->hides_probes ? NO_PROBES : "", q->resume ? q->cursor : "");
 
     return n > 0 && (size_t)n < size
                ? ERR_NONE
@@ -54,6 +56,8 @@ int log_query_read(const char *text, size_t len, struct log_query *q, struct err
         q->page_bytes = strtoul(cursor + 1, &cursor, 10);
         cursor += *cursor == ',';
     }
+    q->hides_probes = text_starts_with(cursor, NO_PROBES);
+    cursor += q->hides_probes ? strlen(NO_PROBES) : 0;
     if (strlen(cursor) >= sizeof q->cursor || q->page_bytes > LOG_PAGE_MAX)
         return err_set(err, ERR_INVALID, "a request for logs is malformed");
     q->level = (enum log_level)level;
@@ -184,8 +188,10 @@ static void place(struct making *m, size_t i)
 
 static int open_readers(struct making *m, const char *dir, const char *pods, struct err *err)
 {
-    const struct log_filter filter = {
-        .level = m->query->level, .since_ms = m->query->since_ms, .whole = m->query->follow};
+    const struct log_filter filter = {.level = m->query->level,
+                                      .since_ms = m->query->since_ms,
+                                      .whole = m->query->follow,
+                                      .probes = m->query->probes};
     bool tail = m->query->tail > 0 && !m->query->resume;
     int rc = ERR_NONE;
 

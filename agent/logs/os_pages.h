@@ -13,6 +13,8 @@ struct log_query {
     enum log_level level;    /* this and graver ones; 0: all */
     bool follow;             /* lines that are not complete yet wait */
     bool previous;           /* of the run that ended last, alone */
+    bool hides_probes;
+    struct log_probes probes; /* to hide; they are not sent, so the node that reads sets them */
     bool resume;             /* go on at @cursor instead of @tail and the beginning */
     char cursor[LOG_NODE_CURSOR_MAX]; /* this node's part */
 };

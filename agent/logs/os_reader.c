@@ -260,7 +260,7 @@ static bool matches(const struct log_reader *r, struct log_line *line)
         return false;
     line->level = line->stream == LOG_SHIM ? LOG_WARNING : log_level_of(line->text, line->len);
     level = line->level != 0 ? line->level : LOG_INFO;
-    return level >= r->filter.level;
+    return level >= r->filter.level && !log_probes_match(&r->filter.probes, line);
 }
 
 void log_reader_next(struct log_reader *r)

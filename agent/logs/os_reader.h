@@ -5,6 +5,7 @@
 #define COVEY_LOGS_OS_READER_H
 
 #include "agent/logs/line.h"
+#include "agent/logs/probe_lines.h"
 #include "proto/base/err.h"
 
 #define LOG_JOIN_MAX 65536 /* a line that was split is joined up to this */
@@ -19,6 +20,7 @@ struct log_filter {
     enum log_level level; /* this and graver ones; 0: all */
     int64_t since_ms;     /* 0: from the beginning */
     bool whole;           /* a line whose end has not been written yet is left for later */
+    struct log_probes probes; /* their lines are left out */
 };
 
 enum log_state {

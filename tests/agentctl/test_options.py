@@ -80,10 +80,15 @@ class Options(unittest.TestCase):
 
     def test_aliases(self):
         for line in ("logs web -n 5 -p", "logs -n=5 --previous web", "logs web --tail=5 -p --json"):
-            self.agentctl(line)
+            self.agentctl(line + " --probes")
             self.assertEqual(
                 requests, [("/v1/logs?name=web&lines=5&since=0&follow=0&previous=1&apps=1", None)]
             )
+
+    def test_only_the_text_for_people_lacks_the_probes(self):
+        for options, lacks in ("", True), ("--raw", False), ("--json", False):
+            self.agentctl(f"logs web {options}")
+            self.assertEqual("&probes=0" in requests[0][0], lacks, options)
 
     def test_a_limited_key_never_asks_for_the_logs_of_an_app(self):
         self.environment["COVEY_ONLY_APP"] = "shop"

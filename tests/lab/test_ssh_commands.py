@@ -49,6 +49,8 @@ class SshCommands(AppTest):
             self.assertRegex(self.shell("apps", pi=pi).stdout,
                              f"\nshop +{release} .* https://shop.local/\n")
             self.assertIn("started", self.shell("agentctl", "logs", "shop", pi=pi).stdout)
+            self.assertNotIn("HTTP/1.0", self.shell("logs", "shop", pi=pi).stdout)
+            self.assertIn('"GET / HTTP/1.0"', self.shell("logs", "shop", "--probes", pi=pi).stdout)
         self.assertIn("has been restarted", self.shell("restart", "shop", pi="pi2").stdout)
         self.assertIn("run APP COMMAND", self.shell().stdout)
         self.assertIn('did you mean "logs"', self.refused("lgos"))

@@ -247,7 +247,7 @@ static const struct route {
     {"GET", "/v1/targets", .handle = api_get_targets},
     /* The agent's alerts, in Alertmanager's format. */
     {"GET", "/v1/alerts", .handle = api_get_alerts},
-    /* Log lines, as JSON Lines. Query: name, lines, since, level, node, follow, after, apps=1. */
+    /* Logs, as JSON Lines. Query: name, lines, since, level, node, follow, after, apps, probes. */
     {"GET", "/v1/logs", .handle = api_get_logs},
     /* A link that unlocks logs on this node's status page. Body: app, base (both optional). */
     {"POST", "/v1/page/links", .handle = api_post_page_link},

@@ -455,6 +455,7 @@ static int read_query(const struct http_request *request, struct gathering *g, s
     g->query.since_ms = since;
     g->query.follow = follow != 0;
     g->query.previous = previous != 0;
+    g->query.hides_probes = api_query_number(request, "probes", !is_page(request)) == 0;
     if (level != NULL && (g->query.level = log_level_find(level, strlen(level))) == 0)
         return err_set(err, ERR_INVALID,
                        "level: trace, debug, info, warning, error or fatal is expected");

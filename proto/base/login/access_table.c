@@ -17,7 +17,7 @@ static const struct access_row rows[] = {
     {"apps", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
      .usage = "[APP]", .summary = "list the apps with their URLs"},
     {"logs", .right = RIGHT_LOGS, .scope = SCOPE_WORKLOAD, .follows = true,
-     .options = "--follow -f --previous -p --tail -n --since --node --level --raw",
+     .options = "--follow -f --previous -p --tail -n --since --node --level --raw --probes",
      .usage = "APP [-f]", .summary = "print an app's output"},
     /* Its link unlocks the logs of all apps. */
     {"page", .right = RIGHT_LOGS, .options = "--lock",

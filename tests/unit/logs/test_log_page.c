@@ -120,6 +120,20 @@ static void a_node_merges_its_instances(void **state)
     expect_page(&(struct log_query){.name = "none"}, "");
 }
 
+static void probes_do_not_count_among_the_last_lines(void **state)
+{
+    struct log_query query = {.name = "api", .tail = 2};
+
+    (void)state;
+    log_probes_add(&query.probes, "/", false);
+    log_line("api.0", 1, "a");
+    log_line("api.0", 2, "b");
+    log_line("api.0", 3, "\"GET / HTTP/1.0\" 200");
+    log_line("api.0", 4, "c");
+    log_line("api.0", 5, "\"GET / HTTP/1.0\" 200");
+    expect_page(&query, "api.0 b|api.0 c|");
+}
+
 /* By the name of what made the pod, as people know it, or by its own. */
 static void pods_of_k3s_have_pages_too(void **state)
 {
@@ -204,6 +218,7 @@ static void a_query_comes_back_as_it_was(void **state)
                                     .since_ms = NOW,
                                     .level = LOG_WARNING,
                                     .follow = true,
+                                    .hides_probes = true,
                                     .resume = true,
                                     .cursor = "a/b.0:1.2.3"};
     struct log_query back;
@@ -407,6 +422,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_merges_its_instances, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(probes_do_not_count_among_the_last_lines, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(pods_of_k3s_have_pages_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_cursor_goes_on, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_pods_file_of_the_same_inode_is_another, set_up,

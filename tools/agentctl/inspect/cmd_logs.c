@@ -30,6 +30,7 @@ struct logs {
     bool follow;
     bool previous;
     bool raw;
+    bool hides_probes;
     bool any;        /* line was printed */
     bool incomplete; /* a living node did not answer */
     bool is_away;    /* the agent did not answer the last request */
@@ -289,6 +290,8 @@ static int ask(struct logs *logs, bool *more, struct err *err)
     /* A limited key can give a workload that does not run yet the name of another app. */
     if (getenv(LIMITED_KEY_VARIABLE) == NULL)
         text_put(&path, "&apps=1");
+    if (logs->hides_probes)
+        text_put(&path, "&probes=0");
     if (logs->node != NULL)
         text_put(&path, "&node=%s", logs->node);
     if (logs->level != NULL)
@@ -434,6 +437,7 @@ static int read_arguments(struct logs *logs, int argc, char **argv)
     logs->follow = context->watch || option_given(context, "--follow");
     logs->previous = option_given(context, "--previous");
     logs->raw = option_given(context, "--raw");
+    logs->hides_probes = !logs->raw && !context->json && !option_given(context, "--probes");
     logs->node = option_value(context, "--node");
     logs->level = option_value(context, "--level");
     if (argc > 1)
@@ -487,12 +491,15 @@ static const struct command_option logs_options[] = {
              "A JSON line has it in level or severity, other lines in a word\n"
              "such as ERROR or [warn]; a line without a level counts as info"},
     {"--raw", .help = "the lines as they were written, without a prefix"},
+    {"--probes", .help = "also the lines about health checks that have passed, which\n"
+                         "--raw and -o json always have"},
     {0},
 };
 
 const struct command logs_command = {
     .name = "logs",
-    .arguments = "NAME [-f|-p] [-n N|all] [--since TIME] [--node NODE] [--level LEVEL] [--raw]",
+    .arguments =
+        "NAME [-f|-p] [-n N|all] [--since TIME] [--node NODE] [--level LEVEL] [--raw] [--probes]",
     .summary = "print the logs of an app, workload or instance from all nodes",
     .help = "Without -n or --since, prints the last 100 lines. NAME is an instance, a\n"
             "workload, or else an app with all its workloads. It may be a removed workload,\n"
