@@ -182,14 +182,15 @@ struct availability history_availability(uint16_t value)
                                  value >> 2 * COUNT_BITS & COUNT_MAX};
 }
 
-enum sample { UP = 1, DEGRADED, DOWN };
+/* STARTING: it is down while its new version starts, and its clients wait. */
+enum sample { UP = 1, DEGRADED, STARTING, DOWN };
 
 static enum sample judge_workload(const struct status *status, const struct status_app *workload)
 {
     enum outage outage = outage_find(status, workload);
 
     if (outage_is_total(outage))
-        return DOWN;
+        return deploying_is_starting(status, workload) ? STARTING : DOWN;
     return outage != OUTAGE_NONE || workload->ready < workload->desired ? DEGRADED : UP;
 }
 
@@ -208,13 +209,14 @@ void history_watch(struct history *history, const struct status *status)
 {
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *workload = &status->apps[i];
-        struct history_series *series;
+        struct history_series *series = find_availability(history, workload);
 
-        if (judge_workload(status, workload) != DOWN ||
-            deploying_find(status, workload->app) != NULL)
+        if (series == NULL || deploying_find(status, workload->app) != NULL)
             continue;
-        series = find_availability(history, workload);
-        if (series != NULL)
+        series->was_starting = false;
+        /* A new app can be ready before a node has taken its address. */
+        if (judge_workload(status, workload) == DOWN &&
+            (outage_is_down(status, workload) || !is_empty(series)))
             series->was_down = true;
     }
 }
@@ -229,7 +231,7 @@ static void count_sample(uint16_t *value, uint64_t sample)
 }
 
 /* Counts one sample for each app, in the state of its worst workload. The time until an app is up
- * for the first time is no outage. */
+ * for the first time is no outage, nor is a start of a new version that only one sample sees. */
 static void record_availability(struct history *history, const struct status *status)
 {
     for (size_t i = 0; i < status->app_count; i++) {
@@ -241,14 +243,16 @@ static void record_availability(struct history *history, const struct status *st
     }
     for (size_t i = 0; i < history->count; i++) {
         struct history_series *series = &history->series[i];
-        bool is_yet_to_start;
+        bool is_starting = series->previous == STARTING, is_excused;
 
         if (series->metric != HISTORY_AVAILABILITY)
             continue;
-        is_yet_to_start = series->previous == DOWN && !series->was_down && is_empty(series);
-        if (series->previous != 0 && !is_yet_to_start)
+        is_excused = (series->previous >= STARTING && is_empty(series)) ||
+                     (is_starting && !series->was_starting);
+        if (series->previous != 0 && (series->was_down || !is_excused))
             count_sample(&series->values[get_slot_index(history->slot)],
-                         series->was_down ? DOWN : series->previous);
+                         series->was_down || is_starting ? DOWN : series->previous);
+        series->was_starting = is_starting;
         series->previous = 0;
         series->was_down = false;
     }

@@ -32,7 +32,8 @@ struct history_series {
     uint16_t values[HISTORY_SLOTS];
     uint16_t recent[HISTORY_RECENT]; /* oldest first; only of maxima, and not saved */
     uint8_t recent_count;
-    bool was_down; /* history_watch has seen that since the last sample; not saved */
+    bool was_down;     /* history_watch has seen that since the last sample; not saved */
+    bool was_starting; /* at the last sample, and it has not been seen up since; not saved */
 };
 
 struct history {                   /* starts as {0} */

@@ -108,8 +108,11 @@ static void only_a_deployment_excuses_a_new_app(void **state)
     static struct status_revision revision;
 
     (void)state;
-    revision = (struct status_revision){
-        .app = f.apps[1].app, .count = 1, .candidates = {{.is_open = true}}};
+    revision = (struct status_revision){.app = f.apps[1].app,
+                                        .revision = "1",
+                                        .good = "",
+                                        .count = 1,
+                                        .candidates = {{.is_open = true}}};
     f.status.revisions = &revision;
     f.status.revision_count = 1;
     f.status.now -= f.status.now % HISTORY_SLOT_S;
@@ -119,6 +122,31 @@ static void only_a_deployment_excuses_a_new_app(void **state)
     record_sample(1);
     assert_int_equal(count_down(), 0);
     revision.count = 0; /* it has passed, and crashed before any sample saw it up */
+    history_watch(&f.history, &f.status);
+    record_sample(1);
+    assert_int_equal(count_down(), 1);
+}
+
+static void a_new_version_has_until_the_next_sample_to_start(void **state)
+{
+    static struct status_revision revision;
+
+    (void)state;
+    revision = (struct status_revision){
+        .app = f.apps[1].app, .revision = "2", .good = "1", .candidates = {{.is_open = true}}};
+    f.status.revisions = &revision;
+    f.status.revision_count = 1;
+    f.status.now -= f.status.now % HISTORY_SLOT_S;
+    record_sample(0);
+    for (int deployment = 0; deployment < 2; deployment++) {
+        revision.count = 0;
+        f.apps[1].ready = f.apps[1].desired;
+        history_watch(&f.history, &f.status);
+        revision.count = 1;
+        f.apps[1].ready = 0;
+        record_sample(1);
+        assert_int_equal(count_down(), 0);
+    }
     history_watch(&f.history, &f.status);
     record_sample(1);
     assert_int_equal(count_down(), 1);
@@ -209,6 +237,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(highest_of_a_slot_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(an_outage_between_two_samples_counts_once, setup, teardown),
         cmocka_unit_test_setup_teardown(only_a_deployment_excuses_a_new_app, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_new_version_has_until_the_next_sample_to_start, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(restarts_and_moves_are_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(availability_counts_the_worst_workload_of_an_app, setup,
                                         teardown),
