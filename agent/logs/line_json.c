@@ -1,6 +1,5 @@
 #include "agent/logs/line_json.h"
 
-#include <jansson.h>
 #include <string.h>
 
 #include "proto/base/encoding.h"
@@ -106,4 +105,73 @@ bool log_json_split(char *json, struct log_json_line *line)
                                    .text = values[5],
                                    .len = (size_t)(at - values[5])};
     return true;
+}
+
+/* ---- a line of JSON for people ---- */
+
+static void put_value(struct text *out, const json_t *value)
+{
+    const char *string = json_string_value(value);
+
+    if (string != NULL) {
+        const char *quote = string[0] != '\0' && strpbrk(string, " \"=\t") == NULL ? "" : "\"";
+
+        text_put(out, "%s", quote);
+        text_append(out, string, json_string_length(value));
+        text_put(out, "%s", quote);
+        return;
+    }
+    /* 15 digits give every number back as it was written: 179.98, not 179.97999999999999. */
+    if (json_dump_callback(value, append_json, out,
+                           JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(15)) != 0)
+        out->failed = true;
+}
+
+/* The first of the @keys whose value is a string, or "". */
+static const char *find_string_key(const json_t *fields, const char *const *keys)
+{
+    while (*keys != NULL && !json_is_string(json_object_get(fields, *keys)))
+        keys++;
+    return *keys != NULL ? *keys : "";
+}
+
+void log_json_describe(struct text *out, const json_t *fields)
+{
+    static const char *const messages[] = {"msg", "message", "text", "event", NULL};
+    static const char *const left_out[] = {"level", "severity",   "lvl",       "loglevel", "time",
+                                           "ts",    "@timestamp", "timestamp", NULL};
+    const char *message_key = find_string_key(fields, messages), *key;
+    json_t *value = json_object_get(fields, message_key);
+
+    if (message_key[0] != '\0')
+        text_append(out, json_string_value(value), json_string_length(value));
+    json_object_foreach((json_t *)fields, key, value)
+    {
+        if (strcmp(key, message_key) == 0 || text_list_has(left_out, key))
+            continue;
+        text_put(out, " %s=", key);
+        put_value(out, value);
+    }
+}
+
+void log_json_write_readable(struct text *out, const char *node, const char *instance,
+                             const struct log_line *line)
+{
+    bool may_be_json = line->len > 0 && line->text[0] == '{';
+    json_t *fields = may_be_json ? json_loadb(line->text, line->len, 0, NULL) : NULL;
+    struct log_line readable = *line;
+    struct text text = {0};
+
+    if (fields != NULL) {
+        if (line->level != 0)
+            text_put(&text, "%-7s ", log_level_name(line->level));
+        log_json_describe(&text, fields);
+    }
+    if (text.size > 0 && !text.failed) {
+        readable.text = text.data;
+        readable.len = text.size;
+    }
+    log_json_write(out, node, instance, &readable);
+    text_free(&text);
+    json_decref(fields);
 }

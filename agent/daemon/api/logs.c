@@ -38,6 +38,7 @@ struct gathering {
     struct log_query query;
     char cursor[LOG_CURSOR_MAX]; /* as it came */
     bool known;                  /* there is such a workload, instance or app */
+    bool is_for_page;
     size_t count;
     size_t next;    /* the first node that was not asked yet */
     size_t waiting; /* answers that have not come, and one while nodes are being asked */
@@ -54,7 +55,13 @@ struct gathering {
 
 static void emit(void *context, const struct log_answer *answer, const struct log_page_line *line)
 {
-    log_json_write(context, answer->node, answer->page.sources[line->source].instance, &line->line);
+    struct gathering *g = context;
+    const char *instance = answer->page.sources[line->source].instance;
+
+    if (g->is_for_page)
+        log_json_write_readable(&g->merged, answer->node, instance, &line->line);
+    else
+        log_json_write(&g->merged, answer->node, instance, &line->line);
 }
 
 /* Takes @item. A node that is asked about several workloads is still named once. */
@@ -168,7 +175,7 @@ static void run_merge(void *value, struct store *store)
     summary.problems = json_array();
     summary.missing = json_array();
     count = read_pages(g, answers, &summary);
-    log_merge(answers, count, &merge, emit, &g->merged);
+    log_merge(answers, count, &merge, emit, g);
     for (size_t i = 0, k = 0; i < g->count; i++) {
         if (!has_page(&g->asked[i]))
             continue;
@@ -489,6 +496,7 @@ void api_get_logs(struct api *api, struct http_request *request)
     }
     g->api = api;
     g->request = request;
+    g->is_for_page = is_page(request);
     g->known = workloads > 0 || is_known(status, g->query.name);
     g->waiting = 1;
     uv_timer_init(api->self->loop, &g->timer);

@@ -45,6 +45,30 @@ static void every_byte_is_written_as_jansson_does(void **state)
     }
 }
 
+static void a_line_of_json_is_made_readable(void **state)
+{
+    static const char *const cases[][2] = {
+        {"{\"time\":1,\"level\":50,\"sum\":179.98,\"msg\":\"<b>\",\"who\":\"A B\",\"ids\":[1]}",
+         "error   <b> sum=179.98 who=\"A B\" ids=[1]"},
+        {"{\"msg\":\"a\\u0000b\"}", "{\"msg\":\"a\\u0000b\"}"},
+        {"{not JSON}", "{not JSON}"},
+        {"plain", "plain"}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct log_line line = {
+            .level = LOG_ERROR, .text = cases[i][0], .len = strlen(cases[i][0])};
+        struct text out = {0};
+        json_t *object;
+
+        log_json_write_readable(&out, "pi1", "api.0", &line);
+        object = json_loads(out.data, JSON_ALLOW_NUL, NULL);
+        assert_string_equal(json_string_value(json_object_get(object, "text")), cases[i][1]);
+        json_decref(object);
+        text_free(&out);
+    }
+}
+
 static void a_plain_line_is_split(void **state)
 {
     char *json = write_line("hello, {world}", 14);
@@ -83,6 +107,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_byte_is_written_as_jansson_does),
+        cmocka_unit_test(a_line_of_json_is_made_readable),
         cmocka_unit_test(a_plain_line_is_split),
         cmocka_unit_test(other_lines_are_left_to_a_parser),
     };

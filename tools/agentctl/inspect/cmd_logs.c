@@ -54,62 +54,14 @@ static void put_text(const char *text, size_t len)
         fwrite(text, 1, len, stdout);
 }
 
-static void put_string(const json_t *string)
-{
-    put_text(json_string_value(string), json_string_length(string));
-}
-
-static void put_value(const json_t *value)
-{
-    char *text;
-
-    if (json_is_string(value)) {
-        const char *s = json_string_value(value);
-        bool plain = s[0] != '\0' && strpbrk(s, " \"=\t") == NULL;
-        if (!plain)
-            putchar('"');
-        put_string(value);
-        if (!plain)
-            putchar('"');
-        return;
-    }
-    /* 15 digits give every number back as it was written: 179.98, not 179.97999999999999. */
-    text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(15));
-    if (text != NULL)
-        put_text(text, strlen(text));
-    free(text);
-}
-
-/* The first of the @keys whose value is a string, or "". */
-static const char *find_string_key(const json_t *fields, const char *const *keys)
-{
-    while (*keys != NULL && !json_is_string(json_object_get(fields, *keys)))
-        keys++;
-    return *keys != NULL ? *keys : "";
-}
-
-/* A line of JSON: level, message, then the other fields. */
 static void put_fields(const char *level, const json_t *fields)
 {
-    static const char *const messages[] = {"msg", "message", "text", "event", NULL};
-    static const char *const left_out[] = {"level", "severity",   "lvl",       "loglevel", "time",
-                                           "ts",    "@timestamp", "timestamp", NULL};
-    const char *message_key = find_string_key(fields, messages);
-    const char *key;
-    json_t *value;
+    struct text text = {0};
 
+    log_json_describe(&text, fields);
     printf("%-7s ", level);
-    if (message_key[0] != '\0')
-        put_string(json_object_get(fields, message_key));
-    json_object_foreach((json_t *)fields, key, value)
-    {
-        if (strcmp(key, message_key) == 0 || text_list_has(left_out, key))
-            continue;
-        putchar(' ');
-        put_text(key, strlen(key));
-        putchar('=');
-        put_value(value);
-    }
+    put_text(text.data, text.size);
+    text_free(&text);
 }
 
 static const char *color_of(const char *level, const char *stream)
