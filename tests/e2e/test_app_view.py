@@ -115,7 +115,8 @@ class AppView(PointsTest):
         self.await_text(page, "log", "GET /echo")
         self.inside("shop", "true-and-new")
         self.await_text(page, "log", "true-and-new")
-        self.inside("shop", """echo '{"level":"error","msg":"<b>paid</b>","sum":5}' > /proc/$PPID/fd/1""")
+        line = '{"level":"error","msg":"<b>paid</b>","sum":5}'
+        self.inside("shop", f"echo '{line}' > /proc/$PPID/fd/1")
         self.await_text(page, "log", "error   <b>paid</b> sum=5")
         self.assertNotIn("HTTP/1.0", page.evaluate(card("log") + ".innerText"))
         self.assertFalse(page.holds("document.querySelector('a[href^=http][href*=\"key=\"]')"))

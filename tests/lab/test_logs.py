@@ -160,9 +160,9 @@ class Logs(flock.FlockTest):
         self.addCleanup(self.flock.apply, {"apps/two/left.yaml": None, "apps/two/right.yaml": None})
         instances = {"left.0", "left.1", "right.0"}
         _, path = self.follow("two", "-n", "all", output="followed-app")
-        known = max(line["fields"]["number"] for line in eventually(lambda: self.whole_lines(path), "no line"))
-        eventually(lambda: all(len(numbers(self.whole_lines(path), i)) > known + 50 for i in instances),
-                   "all three instances are followed")
+        known = len(eventually(lambda: self.whole_lines(path), "lines are followed"))
+        eventually(lambda: all(len(numbers(self.whole_lines(path), i)) > known + 50
+                               for i in instances), "all three instances are followed")
         lines = self.whole_lines(path)
         self.assertEqual({line["instance"] for line in lines}, instances)
         for instance in instances:

@@ -250,8 +250,11 @@ static int ask(struct logs *logs, bool *more, struct err *err)
         text_put(&path, "&level=%s", logs->level);
     if (logs->cursor != NULL)
         text_put(&path, "&after=%s", logs->cursor);
-    rc = path.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-                     : client_request(logs->context, "GET", path.data, NULL, NULL, &text, err);
+    if (path.failed) {
+        text_free(&path);
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    rc = client_request(logs->context, "GET", path.data, NULL, NULL, &text, err);
     text_free(&path);
     if (rc == ERR_NONE)
         rc = print_page(logs, text, more, err);
