@@ -168,6 +168,25 @@ static void put_minutes(struct html *html, unsigned minutes)
         html_put(html, "%u h", (minutes + 30) / 60);
 }
 
+/* A short history has wide segments. A red one stays red only for its share of outages, but at
+ * least as wide as a segment of a whole day. @count is the number of segments in the bar. */
+static void narrow_outage(struct html *html, const struct page *page,
+                          const struct history_series *series, unsigned segment, unsigned count)
+{
+    struct availability own = {0};
+    unsigned red_pct, least_pct = count * 100 / POINTS;
+
+    (void)read_segment(page->history, series, segment, &own);
+    if (own.down == 0 || own.down >= own.samples)
+        return;
+    red_pct = own.down * 100 / own.samples;
+    red_pct = red_pct > least_pct ? red_pct : least_pct;
+    if (red_pct < 100)
+        html_put(html, "<path class=\"%s\" d=\"M%u.%u%u .5H%u\"/>",
+                 own.degraded > 0 ? "warn" : "ok", segment, red_pct / 10, red_pct % 10,
+                 segment + 1);
+}
+
 void page_availability(struct html *html, const struct page *page, const char *app)
 {
     const struct history_series *series = history_find(page->history, HISTORY_AVAILABILITY, app);
@@ -193,6 +212,8 @@ void page_availability(struct html *html, const struct page *page, const char *a
         if (tones[i][0] != '\0')
             html_put(html, "<path class=\"%s\" d=\"M%u .5H%u\"/>", tones[i], i, end);
     }
+    for (unsigned i = first; i < POINTS; i++)
+        narrow_outage(html, page, series, i, POINTS - first);
     /* There is one sample a minute, so their number is the time that was measured. */
     html_put(html, "</svg>%u.%u %% up in ", permille / 10, permille % 10);
     put_minutes(html, total.samples);

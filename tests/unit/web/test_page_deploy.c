@@ -146,6 +146,11 @@ static void availability_names_the_time_that_was_measured(void **state)
     history_record(&f.history, &f.status);
     render("/");
     expect("100.0 % up in 4 min, degraded for 1 min");
+    f.apps[1].ready = 0;
+    history_record(&f.history, &f.status);
+    f.apps[1].ready = ready;
+    render("/");
+    expect("<path class=\"bad\" d=\"M47 .5H48\"/><path class=\"warn\" d=\"M47.20 .5H48\"/>");
 }
 
 /* Leaves one app, whose newest push is @candidate. */
