@@ -178,7 +178,8 @@ class Suggestions(unittest.TestCase):
             text = (Path(__file__).parent / "golden" / name).read_text()
             answers = set(re.findall(r"(?m)^  (To .*?): (.*)", text))
             self.assertEqual({purpose for purpose, _ in answers},
-                             set(re.findall('"(To .*?)"', table)), "guesses.txt must lead to each row")
+                             set(re.findall('"(To .*?)"', table)),
+                             "guesses.txt must lead to each row")
             for _, answer in answers:
                 command, _, other_login = answer.partition(". For that, log in to the Pi")
                 program = "agentctl" if other_login else prefix

@@ -191,6 +191,18 @@ class SshCommands(AppTest):
         self.assertIn("stop sending", self.shell("destroy", "sink", "--yes").stdout)
         self.assertEqual(self.in_cluster("show", "main:cluster.yaml").strip(), written.strip())
 
+    def test_a_slow_start_names_the_command_that_allows_it(self) -> None:
+        self.assertIn("120 s", self.shell("timeout").stdout)
+        self.addCleanup(self.shell, "timeout", "120")
+        self.addCleanup(self.shell, "destroy", "slow", "--yes")
+        self.shell("timeout", "3")
+        said = self.push("slow", {"Procfile": "web: sleep 15; exec python3 serve\n",
+                                  **server("v1")}, succeeds=False)
+        self.assertIn("healthTimeoutSeconds: ssh covey@pi1.local timeout 600", said)
+        self.shell("timeout", "600")
+        self.expect("slow", "/A", "v1 None")
+        self.assertIn("up to an hour", self.refused("timeout", "2h"))
+
     def test_a_limited_key(self) -> None:
         with mock.patch.dict(os.environ, FORCED="allow logs,run push-only shop"):
             self.assertIn("started", self.shell("logs", "shop").stdout)

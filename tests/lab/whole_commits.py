@@ -203,6 +203,8 @@ ROWS = [
     commit_row("pool", f"pool {POOLS[1]}", "pool 10.1.0.1-10.1.0.9",
                lambda lab: lab.must(f"pool {POOLS[0]}"),
                lambda lab: POOLS[1] in read(lab, "cluster.yaml"), as_covey=False),
+    commit_row("timeout", "timeout 601", "timeout 2h", lambda lab: lab.must("timeout 600"),
+               lambda lab: "healthTimeoutSeconds: 601" in read(lab, "cluster.yaml")),
     commit_row("protect", "protect --yes", "protect none --yes", drop_protection,
                lambda lab: "updateOrder:" in read(lab, "cluster.yaml"), as_covey=False),
 ]

@@ -55,6 +55,8 @@ static const struct access_row rows[] = {
      .usage = "APP [set USER|remove]", .summary = "put an app behind a password"},
     {"destroy", .right = RIGHT_ADMIN, .options = "--yes --no-wait",
      .usage = "APP", .summary = "remove an app, and keep its data"},
+    {"timeout", .right = RIGHT_ADMIN, .options = "--no-wait",
+     .usage = "[TIME]", .summary = "show or change how long a start may take"},
     {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
      .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
 

@@ -411,8 +411,10 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
         if (member_true(record, "current"))
             print_outcome(context, status, record, prefix);
         warn_of_silent_nodes(status, commit, prefix);
-        if (member_true(record, "current"))
+        if (member_true(record, "current")) {
+            remedies_print_timeout(context, record, prefix);
             remedies_print(context, status, record, output.size > 0 ? output.data : "", prefix);
+        }
     }
     text_free(&output);
     json_decref(status);

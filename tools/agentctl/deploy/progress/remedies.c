@@ -1,12 +1,18 @@
 #include "tools/agentctl/deploy/progress/remedies.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/desired.h"
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/manifest/link_advice.h"
 #include "tools/agentctl/manifest/recipe.h"
+
+#define SUGGESTED_TIMEOUT_MIN_S 600
 
 /* @log_name is that by which the rules know @log, or NULL if nothing has failed. */
 static void print_advice(const struct context *context, const json_t *status, const char *app,
@@ -42,6 +48,24 @@ void remedies_print(const struct context *context, const json_t *status, const j
 
     if (name_valid(app) && !verdict_has_earlier_version(status, record))
         print_advice(context, status, app, is_build ? "build.log" : "process.log", log, prefix);
+}
+
+void remedies_print_timeout(const struct context *context, const json_t *record, const char *prefix)
+{
+    struct desired *desired;
+    unsigned present, longer;
+
+    if (!member_is(json_object_get(record, "cause"), "code", "NotReady"))
+        return;
+    desired = fetch_desired(context, "/v1/files?rev=branch", NULL, &(struct err){0});
+    present = desired != NULL ? desired->sync.health_timeout_s : 0;
+    desired_free(desired);
+    if (present == 0 || present >= HEALTH_TIMEOUT_MAX_S)
+        return;
+    longer = 2 * present > SUGGESTED_TIMEOUT_MIN_S ? 2 * present : SUGGESTED_TIMEOUT_MIN_S;
+    fprintf(stderr, "%sif it only starts slowly, %sraise healthTimeoutSeconds: %s timeout %u\n",
+            prefix, getenv(LIMITED_KEY_VARIABLE) != NULL ? "ask the cluster's owner to " : "",
+            suggest_program(), longer < HEALTH_TIMEOUT_MAX_S ? longer : HEALTH_TIMEOUT_MAX_S);
 }
 
 void remedies_print_next_steps(const struct context *context, const char *app)

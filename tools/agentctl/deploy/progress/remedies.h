@@ -4,6 +4,8 @@
 
 #include "tools/agentctl/lib/agentctl.h"
 
+#define HEALTH_TIMEOUT_MAX_S 3600 /* the most that cluster.yaml accepts */
+
 /* Prints them to standard error for the failed commit of @record. @log is the output of what has
  * failed. It prints nothing for an app that is not pushed, or that has a version which runs. */
 void remedies_print(const struct context *context, const json_t *status, const json_t *record,
@@ -11,5 +13,9 @@ void remedies_print(const struct context *context, const json_t *status, const j
 
 /* The same after a first push of @app that has not failed. */
 void remedies_print_next_steps(const struct context *context, const char *app);
+
+/* If the health timeout has ended the release of @record, names the command that raises it. */
+void remedies_print_timeout(const struct context *context, const json_t *record,
+                            const char *prefix);
 
 #endif
