@@ -121,7 +121,7 @@ static const struct translation rows[] = {
      "To list the apps' data and its backups", .command = "agentctl data list"},
     {"backup", "To copy an app's files now", .command = "agentctl data backup APP"},
     {"backup pg:backups:capture postgres:backup",
-     "To back an app up now with its databases", .command = "agentctl points create APP"},
+     "To back an app up now with its databases", .command = "agentctl data backup APP --with-db"},
     {"backup backups snapshots pg:backups",
      "To list an app's backups", .command = "agentctl restore APP --list"},
 
