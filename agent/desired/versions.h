@@ -20,8 +20,9 @@ enum {
     SCHEMA_0_3 = 3,   /* release b39fcf96 */
     SCHEMA_0_4 = 4,   /* release 27ad2f3c */
     SCHEMA_0_5 = 5,   /* release 0377163a */
-    SCHEMA_0_6 = 6,
-    SCHEMA_CURRENT = SCHEMA_0_6,
+    SCHEMA_0_6 = 6,   /* release d4d9c1c1 */
+    SCHEMA_0_7 = 7,
+    SCHEMA_CURRENT = SCHEMA_0_7,
 };
 
 #define VERSIONS_MEMBERS_MAX 8 /* outdated members that an error names */
