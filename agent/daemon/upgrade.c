@@ -1,25 +1,23 @@
 #include "agent/daemon/upgrade.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/data/owner.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_clock.h"
 #include "agent/daemon/os_notify.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_program.h"
 #include "proto/base/shorten.h"
 
 #define PASS_MS 3000 /* a new program that runs this long after its start is healthy */
 #define REPLY_MS 50  /* lets the reply reach the client before the exec */
 #define CHECK_MS 10000
 #define REAP_MS 1000
-#define UNKNOWN_VERSION "of unknown version"
 
 /* ---- the new program ---- */
 
@@ -112,7 +110,6 @@ struct upgrade_job {
     void *context;
     char applied[COMMIT_TEXT];
     char unchecked[COMMIT_TEXT]; /* a commit that a downgrade could not parse; "": none */
-    struct data_claim unpinned;  /* its .instance is "" if there is none */
     unsigned schema;             /* of the new program */
     int rc;
     struct err err;
@@ -143,46 +140,14 @@ static void run_backup(void *value, struct store *store)
         job->rc = store_backup(store, job->upgrade->self->config->state_dir, &job->err);
 }
 
-/* Root will run the program, so no other user may be able to change it. */
-static int check_owner(const char *program, struct err *err)
-{
-    struct stat info;
-
-    if (os_stat(program, &info) != 0)
-        return err_errno(err, ERR_NOTFOUND, errno, "upgrade to %s", program);
-    if (!S_ISREG(info.st_mode) || (info.st_uid != 0 && info.st_uid != geteuid()) ||
-        (info.st_mode & (S_IWGRP | S_IWOTH)) != 0)
-        return err_set(err, ERR_DENIED, "%s must be owned by root and writable only by root",
-                       program);
-    return ERR_NONE;
-}
-
-static int read_version(const char *program, char version[VERSIONS_TEXT_MAX], struct err *err)
-{
-    static const char prefix[] = "agentd ";
-    const char *argv[] = {program, "--version", NULL};
-    const struct child_spec spec = {.argv = argv, .output_max = 65536, .timeout_ms = CHECK_MS};
-    struct child_result result;
-    int rc = child_run(&spec, &result, err);
-
-    if (rc != ERR_NONE)
-        return rc;
-    result.output[strcspn(result.output, "\n")] = '\0';
-    snprintf(version, VERSIONS_TEXT_MAX, "%s",
-             text_starts_with(result.output, prefix) ? result.output + strlen(prefix)
-                                                     : UNKNOWN_VERSION);
-    child_result_free(&result);
-    return ERR_NONE;
-}
-
-/* Checks that the program knows every field of the applied commit and of the branch, and keeps each
- * workload with its data. */
+/* Checks that the program is not too old, and knows every field of the applied commit and of the
+ * branch. */
 static int check_version(struct upgrade_job *job, struct err *err)
 {
     const struct git_repo *repo = &job->upgrade->repository->repo;
     char head[COMMIT_TEXT] = "", version[VERSIONS_TEXT_MAX];
     const char *const commits[] = {job->applied, head};
-    int rc = read_version(job->upgrade->program, version, err);
+    int rc = os_program_read_version(job->upgrade->program, version, sizeof version, err);
 
     if (rc != ERR_NONE)
         return rc;
@@ -198,8 +163,6 @@ static int check_version(struct upgrade_job *job, struct err *err)
             desired_free(desired);
         }
     }
-    if (rc == ERR_NONE && job->unpinned.instance[0] != '\0')
-        rc = versions_check_claim(job->unpinned.instance, job->unpinned.node_name, version, err);
     return rc;
 }
 
@@ -214,7 +177,7 @@ static void run_check(void *value, struct store *store)
     struct child_result result;
 
     (void)store;
-    job->rc = check_owner(program, &job->err);
+    job->rc = os_program_check_owner(program, &job->err);
     if (job->rc == ERR_NONE)
         job->rc = os_trial_check(program, &job->err);
     if (job->rc == ERR_NONE)
@@ -265,9 +228,10 @@ void upgrade_prepare_exit(void)
     bool is_replaced = os_stat("/proc/self/exe", &own) == 0 && own.st_nlink == 0;
 
     upgrade_own_program(program);
-    if (!is_replaced || check_owner(program, &err) != ERR_NONE)
+    if (!is_replaced || os_program_check_owner(program, &err) != ERR_NONE)
         return;
-    if (read_version(program, version, &err) != ERR_NONE || strcmp(version, UNKNOWN_VERSION) == 0)
+    if (os_program_read_version(program, version, sizeof version, &err) != ERR_NONE ||
+        strcmp(version, OS_PROGRAM_UNKNOWN_VERSION) == 0)
         return;
     if (enforcer_hand_over(versions_schema(version), &err) != ERR_NONE)
         fprintf(stderr, "agentd: %s\n", err.text);
@@ -277,11 +241,8 @@ void upgrade_begin(struct upgrade *upgrade, const char *program,
                    void (*done)(void *context, int code, const char *text), void *context)
 {
     struct upgrade_job job = {.upgrade = upgrade, .done = done, .context = context};
-    const struct data_claim *unpinned = data_find_unpinned(upgrade->self);
 
     assert(!upgrade->under_way);
-    if (unpinned != NULL)
-        job.unpinned = *unpinned;
     if (program != NULL)
         snprintf(upgrade->program, sizeof upgrade->program, "%s", program);
     else

@@ -25,9 +25,6 @@ int data_runner_open(struct data_runner *runner, struct err *err);
 void data_runner_enter(
     struct data_runner *runner); /* once the node exists, before its first step */
 
-/* A claim whose instance a node without claims (release 0.1) could start elsewhere, or NULL. */
-const struct data_claim *data_find_unpinned(const struct self *self);
-
 /* The "expected" argument of listing_make (listing.h). NULL: out of memory, or no @status. */
 json_t *data_expected(const struct self *self, const struct status *status);
 

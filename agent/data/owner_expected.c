@@ -25,20 +25,6 @@ static bool is_unpinned(const struct self *self, const struct status *status,
     return claim->state == DATA_RENAMED;
 }
 
-const struct data_claim *data_find_unpinned(const struct self *self)
-{
-    struct status *status = self->node != NULL ? self_status(self) : NULL;
-    const struct data_claim *found = NULL;
-    size_t count = 0;
-    const struct data_claim *claims = status != NULL ? node_claims(self->node, &count) : NULL;
-
-    for (size_t i = 0; i < count && found == NULL; i++)
-        if (is_unpinned(self, status, &claims[i]))
-            found = &claims[i];
-    status_free(status);
-    return found;
-}
-
 /* ---- the items of the list ---- */
 
 static enum listing_backup backup_of(const struct desired_backup *backup)

@@ -19,6 +19,51 @@ unsigned versions_schema(const char *version)
     return (unsigned)(strtoul(version, NULL, 10) * MINORS + strtoul(version + major + 1, NULL, 10));
 }
 
+bool versions_is_too_old(const char *version)
+{
+    return version[strspn(version, DIGITS)] == '.' &&
+           versions_schema(version) < SCHEMA_OLDEST_MEMBER;
+}
+
+/* The newest release that works beside @schema. Only 0.6 has allowed to skip one. */
+static unsigned find_next_schema(unsigned schema)
+{
+    return schema == SCHEMA_0_4 ? SCHEMA_0_6 : schema + 1;
+}
+
+void versions_describe_too_old(const char *name, const char *version, struct problem *problem)
+{
+    unsigned schema = versions_schema(version), next = find_next_schema(schema);
+
+    problem_describe(problem, "%s runs Covey %u.%u, which cannot work beside Covey %d.%d", name,
+                     schema / MINORS, schema % MINORS, SCHEMA_CURRENT / MINORS,
+                     SCHEMA_CURRENT % MINORS);
+    advice_set(&problem->next, "Install Covey %u.%u there first. If it is gone for good, run: {}",
+               next / MINORS, next % MINORS);
+    advice_add_command(&problem->next, "agentctl node revoke %s", name);
+}
+
+int versions_check_age(const char *name, const char *version, struct err *err)
+{
+    struct problem problem = {0};
+    char text[sizeof err->text];
+
+    if (!versions_is_too_old(version))
+        return ERR_NONE;
+    versions_describe_too_old(name, version, &problem);
+    problem_write(&problem, text, sizeof text);
+    return err_set(err, ERR_VERSION, "%s", text);
+}
+
+int versions_check_ages(const struct outdated_members *members, struct err *err)
+{
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; rc == ERR_NONE && i < members->count; i++)
+        rc = versions_check_age(members->items[i].name, members->items[i].version, err);
+    return rc;
+}
+
 void versions_add_member(struct outdated_members *members, const char *name, const char *version,
                          unsigned schema)
 {
@@ -81,6 +126,11 @@ int versions_check_downgrade(const struct desired *desired, const char *version,
 {
     unsigned schema = versions_schema(version);
 
+    if (versions_is_too_old(version))
+        return err_set(err, ERR_VERSION,
+                       "Covey %.40s cannot work beside this version. Go back to Covey %d.%d on all "
+                       "Pis first",
+                       version, SCHEMA_OLDEST_MEMBER / MINORS, SCHEMA_OLDEST_MEMBER % MINORS);
     for (const struct desired_use *use = desired != NULL ? desired->uses : NULL; use != NULL;
          use = use->next)
         if (use->since > schema)
@@ -89,16 +139,4 @@ int versions_check_downgrade(const struct desired *desired, const char *version,
                            "push before you downgrade",
                            version, use->what, use->file, use->line);
     return ERR_NONE;
-}
-
-int versions_check_claim(const char *instance, const char *node, const char *version,
-                         struct err *err)
-{
-    if (versions_schema(version) >= SCHEMA_0_2)
-        return ERR_NONE;
-    return err_set(err, ERR_VERSION,
-                   "Covey %.40s does not know that the data of %s is on %s, and could start it on "
-                   "an empty folder. Give it a nodeSelector that only %s matches, and push before "
-                   "you downgrade",
-                   version, instance, node, node);
 }

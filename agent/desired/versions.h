@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 #include "agent/desired/desired.h"
+#include "proto/base/advice.h"
 #include "proto/base/text.h"
 
 /* The schema version of Covey MAJOR.MINOR is MAJOR * 100 + MINOR. A release that adds to the
@@ -23,6 +24,7 @@ enum {
     SCHEMA_0_6 = 6,   /* release d4d9c1c1 */
     SCHEMA_0_7 = 7,
     SCHEMA_CURRENT = SCHEMA_0_7,
+    SCHEMA_OLDEST_MEMBER = SCHEMA_0_6, /* that this release works beside */
 };
 
 #define VERSIONS_MEMBERS_MAX 8 /* outdated members that an error names */
@@ -44,6 +46,18 @@ struct outdated_members {
  * other text counts as SCHEMA_0_1. */
 unsigned versions_schema(const char *version);
 
+/* Whether @version is before SCHEMA_OLDEST_MEMBER. False for a text that is no version. */
+bool versions_is_too_old(const char *version);
+
+/* Says that the member @name runs @version, which is too old, and which version to install. */
+void versions_describe_too_old(const char *name, const char *version, struct problem *problem);
+
+/* Checks that the member @name, with @version, is not too old. Errors: ERR_VERSION. */
+int versions_check_age(const char *name, const char *version, struct err *err);
+
+/* The same for all @members. One that is too old would never learn of a commit. */
+int versions_check_ages(const struct outdated_members *members, struct err *err);
+
 /* Adds a member if it is outdated. A full list keeps the oldest members. */
 void versions_add_member(struct outdated_members *members, const char *name, const char *version,
                          unsigned schema);
@@ -54,14 +68,9 @@ void versions_add_member(struct outdated_members *members, const char *name, con
 int versions_check_members(const struct desired *before, const struct desired *next,
                            const struct outdated_members *members, char **report, struct err *err);
 
-/* Checks that Covey @version knows everything that @desired (may be NULL) uses. Errors:
- * ERR_VERSION. */
+/* Checks that Covey @version is not too old, and knows everything that @desired (may be NULL) uses.
+ * Errors: ERR_VERSION. */
 int versions_check_downgrade(const struct desired *desired, const char *version, struct err *err);
-
-/* Checks that Covey @version keeps @instance on @node, where only its claim does so now. Errors:
- * ERR_VERSION. */
-int versions_check_claim(const char *instance, const char *node, const char *version,
-                         struct err *err);
 
 /* Appends a line to @warnings if @w stops first for want of a line in its manifest, which release
  * 0.3 did not ask for (parse/workload_order.c). */

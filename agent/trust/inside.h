@@ -41,7 +41,8 @@ enum wire_reason trust_handle_knock_reply(struct trust *trust,
                                           const struct os_udp_datagram *datagram);
 
 /* welcome.c, approval.c: join requests of other nodes */
-/* Errors: ERR_DENIED (revoked), ERR_CONFLICT (@name is taken), ERR_FULL, ERR_NOMEM. */
+/* Errors: ERR_DENIED (revoked), ERR_CONFLICT (@name is taken), ERR_FULL, ERR_VERSION (a member is
+ * too old), ERR_NOMEM. */
 int trust_check_newcomer(struct trust *trust, const uint8_t public_key[KEYS_PUBLIC],
                          const char *name, struct err *err);
 void trust_welcome(struct trust *trust, const struct os_udp_datagram *datagram);

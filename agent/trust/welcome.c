@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/versions.h"
 #include "agent/runtime/task.h"
 #include "agent/trust/inside.h"
 #include "agent/sys/os_clock.h"
@@ -92,6 +93,7 @@ int trust_check_newcomer(struct trust *trust, const uint8_t public_key[KEYS_PUBL
     struct status *status = self_status(trust->self);
     bool known = false, taken = false;
     size_t count;
+    int age_rc = ERR_NONE;
 
     if (status == NULL)
         return err_set(err, ERR_NOMEM, "the admitting node is out of memory: try again later");
@@ -101,6 +103,8 @@ int trust_check_newcomer(struct trust *trust, const uint8_t public_key[KEYS_PUBL
             known = true;
         else if (strcmp(status->nodes[i].name, name) == 0)
             taken = true;
+        if (age_rc == ERR_NONE)
+            age_rc = versions_check_age(status->nodes[i].name, status->nodes[i].version, err);
     }
     status_free(status);
     if (keyring_revoked(trust->ring, id) != NULL) /* the store may not know it */
@@ -116,7 +120,7 @@ int trust_check_newcomer(struct trust *trust, const uint8_t public_key[KEYS_PUBL
             err, ERR_FULL,
             "the cluster has %zu nodes, its limit. Remove an unused one: agentctl node revoke NAME",
             count);
-    return ERR_NONE;
+    return known ? ERR_NONE : age_rc;
 }
 
 static void welcome(struct welcoming *w, const uint8_t nonce[JOIN_NONCE],

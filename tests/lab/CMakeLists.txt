@@ -30,7 +30,7 @@ set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RU
 # conda-forge or built with Go, or an earlier release, which they build first.
 set_tests_properties(
   lab.recipes lab.languages lab.offsite_faults lab.offsite_servers lab.oauth2_proxy lab.victorialogs
-  lab.lego5 lab.previous_release lab.app_upgrade lab.commit_older lab.connected_older lab.findings
+  lab.lego5 lab.previous_release lab.app_upgrade lab.skipped_version
   lab.going_back lab.links_older lab.log_archive_update lab.offsite_older lab.older_cluster
   lab.restore_points_older lab.revisions_upgrade
   PROPERTIES LABELS "lab;long" TIMEOUT 1800)
@@ -102,11 +102,15 @@ foreach(release IN ITEMS "next;1;2" "later;2;3")
                                                     ENVELOPE_VERSION_MAX=${highest})
   target_link_libraries(agentd_${name} PRIVATE ${links})
 endforeach()
-# An agentd that says it is version 0.1.0, for tests of mixed versions.
-add_executable(agentd_previous "$<FILTER:$<TARGET_OBJECTS:agentd>,EXCLUDE,/(main|activate)\\.c\\.o$>"
-  ${CMAKE_SOURCE_DIR}/agent/main.c ${CMAKE_SOURCE_DIR}/agent/daemon/activate.c)
-target_compile_options(agentd_previous PRIVATE -UCOVEY_VERSION -DCOVEY_VERSION="0.1.0")
-target_link_libraries(agentd_previous PRIVATE ${links})
+# Agents that say they are of an earlier release, for tests of mixed versions.
+foreach(release IN ITEMS "previous;0.6.0" "too_old;0.5.0")
+  list(GET release 0 name)
+  list(GET release 1 version)
+  add_executable(agentd_${name} "$<FILTER:$<TARGET_OBJECTS:agentd>,EXCLUDE,/(main|activate)\\.c\\.o$>"
+    ${CMAKE_SOURCE_DIR}/agent/main.c ${CMAKE_SOURCE_DIR}/agent/daemon/activate.c)
+  target_compile_options(agentd_${name} PRIVATE -UCOVEY_VERSION -DCOVEY_VERSION="${version}")
+  target_link_libraries(agentd_${name} PRIVATE ${links})
+endforeach()
 add_executable(failing_agentd failing_agentd.c ${CMAKE_SOURCE_DIR}/agent/daemon/os_trial.c)
 target_link_libraries(failing_agentd PRIVATE covey_sys PkgConfig::SQLITE3)
 # Loaded into agentd by test_points.py.

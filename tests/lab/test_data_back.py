@@ -1,12 +1,10 @@
-"""Going back loses nothing: across a rename, with the dumps of release 0.1, and to release 0.1."""
+"""Going back loses nothing: across a rename, with the dumps of release 0.1, and a downgrade."""
 
-import shutil
 from pathlib import Path
 
 import data_lab
 import flock
 from flock import eventually, workload
-from test_data_versions import previous_agentd
 
 
 def notes(name: str, **spec) -> dict[str, str]:
@@ -59,19 +57,11 @@ class Back(data_lab.DataTest):
         self.refused("only dumps", "data", "remove", "db-backup", "folder-on-pi2", "--yes")
         self.assertTrue((folder / "db.dump").exists())
 
-    def test_3_no_downgrade_while_only_a_claim_places_a_workload(self):
-        home = self.kept("old")
-        package = self.flock.folder / "covey_0.1.0.700~deb12u1_arm64.deb"
-        shutil.copy("/dev/null", package)
-        downgrade = ("--timeout", "60", "upgrade", str(previous_agentd()))
-        self.refused(f"the data of old.0 is on {home.name}", *downgrade)
-        self.refused(f"the data of old.0 is on {home.name}", "upgrade", "--all", str(package))
-        disk = {"pi1": "ssd", "pi2": "sd"}
-        self.flock.apply(notes("old", nodeSelector={"disk": disk[home.name]}))
-        other = self.flock.other(home)
+    def test_3_a_downgrade_says_what_it_could_not_check(self):
+        other = self.flock.other(self.kept("old"))
         broken = self.flock.write({"apps/old/broken.yaml": "a: b\n"})
         self.flock.git("fetch", self.flock.desired, "HEAD:main", folder=other.repository)
-        self.flock.must(other, *downgrade)
+        self.flock.must(other, "--timeout", "60", "upgrade", f"{flock.programs}/agentd_previous")
         self.assertTrue(other.has_event(f"without its check of commit {broken[:10]}"))
 
 

@@ -1,43 +1,39 @@
-"""Mixed versions: nothing brings a field into the cluster that a member does not know. The older
-member is agentd_previous, or a release's agentd in the folder $COVEY_PREVIOUS."""
+"""A member that is too old stops pushes, upgrades and joins, and the status names the step. Its
+agent is agentd_too_old, which only says so; lab.skipped_version has a real one."""
 
-import os
-import re
 import shutil
-from pathlib import Path
 from typing import Any
 
 import flock
 from flock import OLD_DEFAULTS, eventually, run, workload
 
-PLAIN = {"cluster.yaml": OLD_DEFAULTS, "apps/db/db.yaml": workload("db", ["sleep", "1d"])}
-NEWER = {"apps/db/db.yaml": workload("db", ["sleep", "1d"], data="scratch")}
-REFUSAL = re.compile(r"pi2 runs an older Covey \(0\.1\.0\S*\) that does not know spec\.data")
-
-
-def previous_agentd() -> Path:
-    release = os.environ.get("COVEY_PREVIOUS")
-    return Path(release, "agentd") if release else flock.programs / "agentd_previous"
+FIRST = {"cluster.yaml": OLD_DEFAULTS, "apps/db/db.yaml": workload("db", ["sleep", "1d"])}
+SECOND = {"apps/db/db.yaml": workload("db", ["sleep", "2d"])}
+STEP = "pi2 runs Covey 0.5, which cannot work beside Covey 0.7. Install Covey 0.6 there first"
 
 
 class MixedPi(flock.Pi):
-    old = False
+    program = "agentd"
 
     def inside(self, *command: Any) -> list[Any]:
-        if self.old and command[0] == flock.programs / "agentd":
-            command = (previous_agentd(), *command[1:])
+        if command[0] == flock.programs / "agentd":
+            command = (flock.programs / self.program, *command[1:])
         return super().inside(*command)
 
 
-class MixedFlock(flock.Flock):
+class MixedFlock(flock.Three):
     make_pi = MixedPi
-    configs = {"pi2": flock.LONG_LEASES}
 
     def form(self) -> None:
-        self.pi2.old = True
+        self.newcomer = self.pis.pop()
+        self.newcomer.start()
         self.origin = self.folder / "origin.git"
         run("git", "init", "-q", "--bare", "-b", "main", self.origin)
         super().form()
+
+    def down(self) -> None:
+        self.pis.append(self.newcomer)
+        super().down()
 
 
 class Versions(flock.FlockTest):
@@ -45,60 +41,57 @@ class Versions(flock.FlockTest):
 
     @classmethod
     def prepare(cls) -> None:
-        cls.plain = cls.flock.apply(PLAIN)
-        cls.newer = cls.flock.write(NEWER)
+        cls.first = cls.flock.apply(FIRST)
+        cls.second = cls.flock.write(SECOND)
 
-    def assert_refused(self) -> None:
+    def refused(self, words: str, pi: flock.Pi, *arguments: str, **options: Any) -> None:
+        result = pi.ctl("--timeout", "60", *arguments, **options)
+        self.assertNotEqual(result.status, 0)
+        self.assertIn(words, result.stderr)
+
+    def make_package(self, version: str) -> str:
+        return shutil.copy("/dev/null", f"{self.flock.folder}/covey_{version}.1~deb12u1_arm64.deb")
+
+    def assert_all_is_refused(self) -> None:
         result = self.flock.push_head(self.pi1)
         self.assertNotEqual(result.returncode, 0)
-        self.assertRegex(result.stderr, r"apps/db/db\.yaml:\d+: pi2")
-        self.assertRegex(result.stderr, REFUSAL)
+        self.assertIn(STEP, result.stderr)
+        self.refused(STEP, self.pi1, "upgrade")
+        self.refused(STEP, self.pi1, "upgrade", "--check")
+        self.refused(STEP, self.pi1, "upgrade", "--all", self.make_package("0.7.0"))
+        token = self.flock.must(self.pi1, "token", "create").stdout
+        self.refused(STEP, self.flock.newcomer, "join", "-", input=token)
 
-    def upgrade(self, pi: flock.Pi, program: Path) -> Any:
-        return pi.ctl("--timeout", "60", "upgrade", str(program))
+    def test_1_a_downgrade_skips_no_version(self) -> None:
+        for words in ([f"{flock.programs}/agentd_too_old"], ["--all", self.make_package("0.5.0")]):
+            self.refused("Go back to Covey 0.6", self.pi2, "upgrade", *words)
 
-    def test_1_a_push_is_refused_and_run_leaves_new_fields_out(self) -> None:
-        self.assert_refused()
-        self.assertNotIn(" data:", self.flock.must(self.pi1, "run", "x", "--", "true").stdout)
+    def test_2_the_status_names_the_step(self) -> None:
+        self.pi2.kill()
+        self.pi2.program = "agentd_too_old"
+        self.pi2.start()
+        eventually(lambda: STEP in self.pi1.headline(), self.pi1.headline)
+        self.assertEqual(self.pi1.status()["summary"]["code"], "PiTooOld")
+        self.assert_all_is_refused()
 
-    def test_2_a_dead_member_counts_after_a_restart(self) -> None:
+    def test_3_a_dead_member_counts_after_a_restart(self) -> None:
         self.pi2.kill()
         self.pi1.kill()
-        result = self.flock.push_head(self.pi1)
-        self.assertIn("agent is not responding", result.stderr)
         self.pi1.start()
-        self.assert_refused()
+        self.assert_all_is_refused()
         self.pi2.start()
-        self.flock.settle(self.plain)
 
-    def test_3_a_commit_of_a_remote_waits_for_the_upgrade(self) -> None:
+    def test_4_a_commit_of_a_remote_waits_for_the_step(self) -> None:
         self.flock.git("push", "-q", self.flock.origin, "HEAD:main")
         self.pi1.kill()
         self.pi1.write_config(f"repository: {{remotes: [{{url: 'file://{self.flock.origin}'}}]}}\n")
         self.pi1.start()
-        eventually(lambda: REFUSAL.search(self.pi1.headline()), self.pi1.headline)
-        self.assertEqual(self.pi1.commit()["commit"], self.plain)
-        self.assertEqual(self.upgrade(self.pi2, flock.programs / "agentd").status, 0)
-        eventually(lambda: self.pi1.member("pi2")["version"][:5] != "0.1.0", self.pi1.headline)
+        eventually(lambda: self.pi1.has_event("is not applied", STEP), self.pi1.headline)
+        self.assertEqual(self.pi1.commit()["commit"], self.first)
+        self.flock.must(self.pi2, "--timeout", "60", "upgrade", f"{flock.programs}/agentd_previous")
+        eventually(lambda: self.pi1.member("pi2")["version"].startswith("0.6"), self.pi1.headline)
         self.flock.must(self.pi1, "sync")
-        self.flock.settle(self.newer)
-
-    def test_4_no_way_back_while_the_field_is_in_use(self) -> None:
-        package = self.flock.folder / "covey_0.1.0.700~deb12u1_arm64.deb"
-        shutil.copy("/dev/null", package)
-        for result in (self.upgrade(self.pi2, previous_agentd()),
-                       self.pi1.ctl("upgrade", "--all", str(package))):
-            self.assertNotEqual(result.status, 0)
-            self.assertIn("does not know spec.data, which apps/db/db.yaml", result.stderr)
-        self.flock.apply(PLAIN)
-        result = self.upgrade(self.pi2, previous_agentd())
-        self.assertEqual(result.status, 0, result.stderr)
-
-    def test_5_a_rollback_does_not_bring_the_field_back(self) -> None:
-        eventually(lambda: self.pi1.member("pi2")["version"][:5] == "0.1.0", self.pi1.headline)
-        result = self.pi1.ctl("rollback", self.newer)
-        self.assertNotEqual(result.status, 0)
-        self.assertRegex(result.stderr, REFUSAL)
+        self.flock.settle(self.second)
 
 
 if __name__ == "__main__":

@@ -24,8 +24,7 @@ class FromRelease4(GoingBack):
             self.push(app, version(1))
             self.push(app, version(2))
         self.config("blog", "set", "A=a")
-        for pi in self.flock.pis:
-            self.upgrade(pi)
+        self.upgrade_all()
         self.take_back_a_failed_conversion()
         self.roll_back_before_and_after_a_conversion()
         self.go_back_to_a_commit_that_was_never_deployed()
@@ -80,12 +79,11 @@ class FromRelease5(GoingBack):
         self.push("blog", version(1))
         self.push("blog", version(2))
         self.shell("rollback", "blog")
-        self.upgrade(self.pi1)
+        self.upgrade_all()
         self.flock.git("commit", "-qm", "Again", "--allow-empty",
                        folder=self.flock.folder / "own/shop")
         self.assertIn("updated apps/shop/shop.yaml", self.push("shop", None))
         self.runs("shop", 2, "", "12")
-        self.upgrade(self.pi2)
         self.config("blog", "set", "A=a", "DB_POOL_SIZE=5", "SHOP=${service:shop/http}")
         self.runs("blog", 1, "a", "12")
         self.config("shop", "set", "A=a")

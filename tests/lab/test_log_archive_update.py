@@ -29,8 +29,7 @@ class Update(upgrade_lab.UpgradeTest, LinkTest):
         self.shell("add", "postgres", "--for", "shop")
         self.await_pair()
         self.db("open", "shop", input="CREATE TABLE notes AS SELECT 'kept' AS note")
-        for pi in self.flock.pis:
-            self.upgrade(pi)
+        self.upgrade_all()
         self.await_pair()
         former = self.primary()
         self.shell("add", "postgres", "--update")

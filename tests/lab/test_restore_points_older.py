@@ -1,4 +1,4 @@
-"""Restore points of an app and servers that release 0.5 has added, while the Pis are upgraded."""
+"""Restore points of an app and servers that release 0.5 has added."""
 
 import upgrade_lab
 from flock import eventually
@@ -8,18 +8,13 @@ from points_lab import FIRST, PointsTest, advice, write
 class Older(upgrade_lab.UpgradeTest, PointsTest):
     release = "0.5"
 
-    def test_with_an_old_agent_and_with_old_scripts(self) -> None:
+    def test_with_old_scripts(self) -> None:
         self.shell("add", "postgres", "redis", "--for", "shop", "--node", "pi2")
         self.push("shop", FIRST)
         self.inside("shop", write("a"))
         eventually(lambda: self.pi1.items_of("data", "list", "shop")[0]["copies"], "no copy")
-        self.shell("data", "move", "shop", "pi2")
-        self.upgrade(self.pi1)
-        first = eventually(lambda: [p["id"] for p in self.listed() if p["reason"] == "first"],
-                           self.pi1.headline)[0]
-        self.assertNotIn("points", self.shell("data", pi="pi2").stdout)
-        self.refused("it has Covey 0.5", "points", "restore", "shop", first)
-        self.shell("data", "move", "shop", "pi1")
+        self.upgrade_all()
+        eventually(lambda: any(p["reason"] == "first" for p in self.listed()), self.pi1.headline)
         said = self.push("shop", {"migrate": f"{write('bad')}; exit 1"}, succeeds=False)
         self.assertIn("scripts of Covey 0.5", self.shell(*advice(said)).stdout)
         self.assertEqual(self.state(), ["a"] * 3)

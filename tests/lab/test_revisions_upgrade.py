@@ -1,5 +1,5 @@
-"""A rolling upgrade from release 0.4, which holds one app back and has another suspended, restarts
-nothing and revives no failed version."""
+"""An upgrade from release 0.4, which holds one app back and has another suspended, restarts nothing
+and revives no failed version."""
 
 import shutil
 import subprocess
@@ -26,10 +26,10 @@ class Upgrade(RevisionTest):
         flock.leases = flock.LONG_LEASES
         super().setUpClass()
 
-    def switch(self, pi, release):
+    def upgrade(self, pi):
         before, commit = sorted(self.pi1.processes()), pi.commit()["commit"]
         agentctl = [self.top / "new/agentctl", "--socket", pi.run / "agent.sock", "--timeout", "60"]
-        flock.run(*agentctl, "upgrade", self.top / release / "agentd")
+        flock.run(*agentctl, "upgrade", "--force", self.top / "new/agentd")
         eventually(
             lambda: len({one.member(pi.name)["version"] for one in self.flock.pis}) == 1,
             "its peer has not learnt of the upgrade",
@@ -51,10 +51,11 @@ class Upgrade(RevisionTest):
         self.expect("blog", 1)
         others = self.others()
 
-        for version, pi in enumerate(self.flock.pis, 3):
-            self.switch(pi, "new")
-            self.deploy(app("shop", version))
-            self.assertEqual(self.others(), others)
+        for pi in self.flock.pis:
+            self.upgrade(pi)
+        self.deploy(app("shop", 3))
+        self.assertEqual(self.others(), others)
+        for pi in self.flock.pis:
             self.assertEqual(self.state("blog", pi), "failed")
             self.assertEqual(self.state("wiki", pi), "suspended")
             self.assertEqual(self.record("blog", pi)["revision"], good)
@@ -63,11 +64,6 @@ class Upgrade(RevisionTest):
         eventually(lambda: self.state("wiki") is None, self.pi2.headline)
         self.deploy(app("blog", 3))
         self.assertEqual((self.versions("blog"), self.versions("wiki")), ({3}, {2}))
-
-        # What this release has stored is outdated after a push to 0.4.
-        self.switch(self.pi1, "old")
-        self.deploy(app("shop", 5))
-        self.switch(self.pi1, "new")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import flock
 from app_lab import AppTest
 from flock import ROOT, eventually
 
-RELEASES = {"0.4": "27ad2f3c", "0.5": "0377163a"}
+RELEASES = {"0.4": "27ad2f3c", "0.5": "0377163a", "0.6": "d4d9c1c1"}
 
 
 def build(release):
@@ -47,14 +47,21 @@ class UpgradeTest(AppTest):
         cls.trust_ca()
 
     def upgrade(self, pi):
-        flock.run(self.top / "new/agentctl", "--socket", pi.run / "agent.sock", "--timeout", "60",
-                  "upgrade", self.top / "new/agentd")
+        """As apt does it. Returns the warnings."""
+        said = flock.run(self.top / "new/agentctl", "--socket", pi.run / "agent.sock", "--timeout",
+                         "60", "upgrade", "--force", self.top / "new/agentd")
         (self.top / pi.name).unlink()
         (self.top / pi.name).symlink_to("new")
         peer = self.flock.other(pi)
         eventually(lambda: not peer.member(pi.name)["version"].startswith(self.release),
                    "its peer has not learnt of the upgrade")
-        self.flock.must(pi, "--timeout", "120", "wait", "healthy")
+        return said.stderr
+
+    def upgrade_all(self):
+        for pi in self.flock.pis:
+            self.upgrade(pi)
+        for pi in self.flock.pis:
+            self.flock.must(pi, "--timeout", "120", "wait", "healthy")
 
 
 def main(*releases):

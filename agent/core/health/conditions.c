@@ -8,6 +8,7 @@
 
 #include "agent/core/health/conditions_inside.h"
 #include "agent/core/health/deploying.h"
+#include "agent/desired/versions.h"
 #include "proto/base/encoding.h"
 #include "proto/base/shorten.h"
 
@@ -96,6 +97,23 @@ static bool check_node_dead(const struct status *status, size_t i, struct findin
         advice_set(&out->next, "Check the power and the WiFi of %s.", n->name);
     }
     return describe_finding(out, n->name, "%s is not responding", n->name);
+}
+
+static bool check_node_too_old(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_node *n = &status->nodes[i];
+    struct problem problem = {0};
+
+    if (n->version == NULL || !versions_is_too_old(n->version))
+        return false;
+    versions_describe_too_old(n->name, n->version, &problem);
+    out->next = problem.next;
+    shorten_format(out->cause, sizeof out->cause, "%s", problem.what);
+    shorten_format(out->summary, sizeof out->summary, "%s", problem.what);
+    snprintf(out->effect, sizeof out->effect, "Pushes, upgrades and new Pis are refused.");
+    describe_finding(out, n->name, "%s", problem.what);
+    advice_append(&out->next, NULL, ". ", out->headline, sizeof out->headline);
+    return true;
 }
 
 static bool check_node_deaf(const struct status *status, size_t i, struct finding *out)
@@ -234,6 +252,8 @@ static const struct condition conditions[] = {
     {ALERT_NODE_DEAD, "node",
      {"Check its power and WiFi. Run {} on another Pi to see since when.", {"agentctl members"}},
      CONDITION_NODE, check_node_dead, .delay_s = 60, .critical = true, .explains = true},
+    {"PiTooOld", "node", {"Run {} to see which version to install.", {"agentctl status"}},
+     CONDITION_NODE, check_node_too_old, .delay_s = 60, .explains = true, .has_remedy = true},
     {"PiNotHeard", "node",
      {"Packets arrive in one direction only. Check both Pis' firewalls.", {0}},
      CONDITION_NODE, check_node_deaf, .delay_s = 300},

@@ -11,6 +11,8 @@ static int validate(const struct git_repo *repo, const char *head, const char *c
     int rc = git_is_strict(repo) ? git_verify(repo, commit, signer, err) : ERR_NONE;
 
     if (rc == ERR_NONE)
+        rc = versions_check_ages(outdated, err);
+    if (rc == ERR_NONE)
         rc = git_parse_commit(repo, commit, &next, err);
     if (rc == ERR_NONE && outdated->count > 0) {
         before = git_load_desired(repo, head);

@@ -146,17 +146,43 @@ static void a_full_list_keeps_the_oldest_member(void **state)
     assert_string_equal(members.items[0].name, "oldest");
 }
 
-static void a_downgrade_needs_the_fields_in_use(void **state)
+static void a_downgrade_skips_no_version_and_needs_the_fields_in_use(void **state)
 {
-    struct desired *newer = accepted(ALL(BACKED_UP));
+    struct desired_use use = {.what = "spec.next", .file = "a.yaml", .since = SCHEMA_CURRENT};
+    const struct desired newer = {.uses = &use};
     struct err err;
 
     (void)state;
-    assert_int_equal(versions_check_downgrade(newer, "0.1.0", &err), ERR_NONE);
-    assert_int_equal(versions_check_downgrade(NULL, "0.0.9", &err), ERR_NONE);
-    assert_int_equal(versions_check_downgrade(newer, "0.0.9", &err), ERR_VERSION);
-    assert_non_null(strstr(err.text, "spec.backup, which apps/x/all.yaml:"));
-    desired_free(newer);
+    assert_int_equal(versions_check_downgrade(&newer, COVEY_VERSION, &err), ERR_NONE);
+    assert_int_equal(versions_check_downgrade(NULL, "0.6.0", &err), ERR_NONE);
+    assert_int_equal(versions_check_downgrade(&newer, "0.6.0", &err), ERR_VERSION);
+    assert_non_null(strstr(err.text, "spec.next, which a.yaml:"));
+    assert_int_equal(versions_check_downgrade(NULL, "0.5.0", &err), ERR_VERSION);
+    assert_non_null(strstr(err.text, "Go back to Covey 0.6"));
+}
+
+static void a_member_that_is_too_old_gets_its_next_version(void **state)
+{
+    static const char *const cases[][2] = {{"0.1.0", "Install Covey 0.2 "},
+                                           {"0.3.0+1234567", "Install Covey 0.4 "},
+                                           {"0.4.0", "Install Covey 0.6 "},
+                                           {"0.5.1", "Install Covey 0.6 "}};
+    struct outdated_members members = {0};
+    struct err err;
+
+    (void)state;
+    assert_false(versions_is_too_old("9"));
+    versions_add_member(&members, "pi1", "0.6.0", SCHEMA_0_6);
+    versions_add_member(&members, "pi2", "", SCHEMA_0_1);
+    assert_int_equal(versions_check_ages(&members, &err), ERR_NONE);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct outdated_members more = members;
+
+        versions_add_member(&more, "pi3", cases[i][0], versions_schema(cases[i][0]));
+        assert_int_equal(versions_check_ages(&more, &err), ERR_VERSION);
+        assert_non_null(strstr(err.text, cases[i][1]));
+        assert_non_null(strstr(err.text, "agentctl node revoke pi3"));
+    }
 }
 
 int main(void)
@@ -167,7 +193,8 @@ int main(void)
         cmocka_unit_test(an_outdated_member_is_named),
         cmocka_unit_test(an_unknown_version_blocks_only_what_is_new),
         cmocka_unit_test(a_full_list_keeps_the_oldest_member),
-        cmocka_unit_test(a_downgrade_needs_the_fields_in_use),
+        cmocka_unit_test(a_downgrade_skips_no_version_and_needs_the_fields_in_use),
+        cmocka_unit_test(a_member_that_is_too_old_gets_its_next_version),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/desired/versions.h"
 #include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/data/data.h"
@@ -43,27 +42,7 @@ json_int_t duration(const char *text)
     return *end != '\0' && end[1] != '\0' ? 0 : value * unit;
 }
 
-/* Rule 21 of docs/design/last-pi.md: the third node withholds its vote from an older release. */
-static void warn_of_older_node(const json_t *nodes, const char *absent)
-{
-    const json_t *node;
-    size_t i;
-
-    json_array_foreach(nodes, i, node)
-    {
-        const char *name = member_string(node, "name");
-
-        if (member_is(node, "state", "alive") &&
-            versions_schema(member_string(node, "version")) < SCHEMA_0_3)
-            fprintf(stderr,
-                    "agentctl: warning: %s runs Covey %s, which can hold no virtual IP until %s is "
-                    "back. Upgrade %s, or, only if %s is switched off for good, run there: "
-                    "agentctl node revoke %s\n",
-                    name, member_string(node, "version"), absent, name, absent, absent);
-    }
-}
-
-static void warn_of_absent_nodes(const struct context *context, bool has_joined)
+static void warn_of_absent_nodes(const struct context *context)
 {
     json_t *members = client_get(context, "/v1/members", NULL);
     const json_t *node;
@@ -80,8 +59,6 @@ static void warn_of_absent_nodes(const struct context *context, bool has_joined)
                 "virtual IP until %s is back. Only if the SD card of %s has failed, use: "
                 "agentctl node replace %s\n",
                 name, name, name, name);
-        if (has_joined && json_array_size(json_object_get(members, "items")) == 3)
-            warn_of_older_node(json_object_get(members, "items"), name);
     }
     json_decref(members);
 }
@@ -102,7 +79,7 @@ static int token_create(const struct context *context, int argc, char **argv)
     body = json_pack("{s:I, s:I}", "ttlSeconds", ttl, "uses", (json_int_t)uses);
     status = post(context, "/v1/tokens", body, "token");
     if (status == 0)
-        warn_of_absent_nodes(context, false);
+        warn_of_absent_nodes(context);
     return status;
 }
 
@@ -219,7 +196,10 @@ static int cmd_join(const struct context *context, int argc, char **argv)
     if (status == 0 && new_key)
         return new_key_activate(context, &err) == ERR_NONE ? 0 : fail(&err);
     if (status == 0 && !await_voters(context))
-        warn_of_absent_nodes(context, true);
+        warn_of_absent_nodes(context);
+    /* An earlier release admits any node, and does not say its version until then. */
+    if (status == 0 && cluster_check_ages(context, &err) != ERR_NONE)
+        fprintf(stderr, "agentctl: warning: %s\n", err.text);
     if (status == 0)
         data_warn_of_system(context);
     return status;

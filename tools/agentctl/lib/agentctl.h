@@ -190,6 +190,10 @@ void read_outdated(const json_t *network, struct outdated_members *members);
  * writes documents leaves those fields out otherwise. */
 bool cluster_knows(const struct context *context, unsigned schema);
 
+/* Checks that no member is too old for this release, be it dead or a witness. Passes if the agent
+ * does not answer. Errors: ERR_VERSION. */
+int cluster_check_ages(const struct context *context, struct err *err);
+
 /* Asks @question on the terminal. False: the answer is not yes, or there is no terminal. */
 bool confirm(const char *question);
 bool can_confirm(void); /* there is a terminal to ask at */

@@ -33,3 +33,18 @@ bool cluster_knows(const struct context *context, unsigned schema)
         knows = knows && members.items[i].schema >= schema;
     return knows;
 }
+
+int cluster_check_ages(const struct context *context, struct err *err)
+{
+    json_t *members = client_get(context, "/v1/members", NULL);
+    const json_t *nodes = json_object_get(members, "items");
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+
+        rc = versions_check_age(member_string(node, "name"), member_string(node, "version"), err);
+    }
+    json_decref(members);
+    return rc;
+}

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/desired/versions.h"
+#include "agent/sys/os_program.h"
 #include "tools/agentctl/lib/wait/wait.h"
 #include "tools/agentctl/upgrade/upgrade_report.h"
 
@@ -104,33 +105,16 @@ static void warn_unchecked(const char *what, const struct err *why)
             what, why->text);
 }
 
-static int check_claims(const struct context *context, const char *version, struct err *err)
-{
-    struct listing list = {0};
-    int rc = client_get_data(context, "/v1/data", &list, err);
-
-    if (rc != ERR_NONE && rc != ERR_NOTFOUND) /* 0.1 lacks it */
-        warn_unchecked("the data folders", err);
-    rc = ERR_NONE;
-    for (size_t i = 0; i < list.count; i++) {
-        const struct listing_item *item = &list.items[i];
-
-        if (rc == ERR_NONE && item->claim.unpinned)
-            rc = versions_check_claim(item->name, item->node, version, err);
-    }
-    listing_free(&list);
-    return rc;
-}
-
-/* Checks that the newest of the packages "covey_VERSION_ARCH.deb" knows every field in use. An
- * agent would refuse it too, but only after the package has replaced its program on the disk. */
+/* Checks that the newest of the packages "covey_VERSION_ARCH.deb" skips no version, and knows every
+ * field in use. An agent would refuse it too, but only after the package has replaced its program
+ * on the disk. */
 static int check_packages(const struct context *context, int argc, char **argv, struct err *err)
 {
     static const char prefix[] = "covey_";
     static const char *const paths[] = {"/v1/files?rev=branch", "/v1/files"};
     static const char *const names[] = {"the branch's last commit", "the applied commit"};
     char version[VERSIONS_TEXT_MAX] = "";
-    int rc = ERR_NONE;
+    int rc;
 
     for (int i = 0; i < argc; i++) {
         const char *slash = strrchr(argv[i], '/');
@@ -142,8 +126,11 @@ static int check_packages(const struct context *context, int argc, char **argv, 
         if (version[0] == '\0' || versions_schema(name) > versions_schema(version))
             snprintf(version, sizeof version, "%.*s", (int)strcspn(name, "~_"), name);
     }
-    if (version[0] == '\0' || versions_schema(version) >= SCHEMA_CURRENT)
+    if (version[0] == '\0')
         return ERR_NONE;
+    if (versions_schema(version) >= SCHEMA_CURRENT)
+        return cluster_check_ages(context, err);
+    rc = versions_check_downgrade(NULL, version, err);
     for (size_t i = 0; i < 2 && rc == ERR_NONE; i++) {
         struct desired *desired = NULL;
         json_t *files = NULL;
@@ -158,7 +145,7 @@ static int check_packages(const struct context *context, int argc, char **argv, 
         desired_free(desired);
         json_decref(files);
     }
-    return rc == ERR_NONE ? check_claims(context, version, err) : rc;
+    return rc;
 }
 
 static void warn_of_steps(const json_t *steps)
@@ -173,8 +160,10 @@ static int check_release(const struct context *context)
 {
     json_t *steps = json_array();
     struct err err;
-    int rc = upgrade_check_config(context, &err);
+    int rc = cluster_check_ages(context, &err);
 
+    if (rc == ERR_NONE)
+        rc = upgrade_check_config(context, &err);
     if (rc == ERR_NONE)
         rc = upgrade_check_commits(context, steps, &err);
     if (rc == ERR_NONE && context->json) {
@@ -187,6 +176,30 @@ static int check_release(const struct context *context)
     }
     json_decref(steps);
     return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+/* Whether @program, which may be NULL, is the agentd of an earlier release. */
+static bool is_earlier_release(const char *program)
+{
+    char version[VERSIONS_TEXT_MAX];
+
+    return program != NULL && os_program_check_owner(program, NULL) == ERR_NONE &&
+           os_program_read_version(program, version, sizeof version, NULL) == ERR_NONE &&
+           versions_schema(version) < SCHEMA_CURRENT;
+}
+
+/* An earlier release is the remedy for a member that is too old, so that is not refused. */
+static int check_skipped_version(const struct context *context, const char *program,
+                                 struct err *err)
+{
+    int rc = cluster_check_ages(context, err);
+
+    if (rc == ERR_NONE || is_earlier_release(program))
+        return ERR_NONE;
+    if (!option_given(context, "--force"))
+        return rc;
+    fprintf(stderr, "warning: this upgrade skips a version: %s\n", err->text);
+    return ERR_NONE;
 }
 
 /* Without @program, the new agentd is of this agentctl's release, so it must accept the commit.
@@ -214,9 +227,12 @@ static int upgrade_node(const struct context *context, const char *program)
 static int cmd_upgrade(const struct context *context, int argc, char **argv)
 {
     bool checks = option_given(context, "--check"), is_for_all = option_given(context, "--all");
+    const char *program;
     char path[PATH_MAX];
     struct err err;
 
+    if (option_given(context, "--force") && (checks || is_for_all))
+        return usage("upgrade", "--force is for one node, without --check and --all");
     if (checks && (option_given(context, "--system") || is_for_all != (argc > 0)))
         return usage("upgrade", "--check stands alone, or with --all and the new version");
     if (checks && !is_for_all)
@@ -228,25 +244,30 @@ static int cmd_upgrade(const struct context *context, int argc, char **argv)
         return usage("upgrade", argc > 1 ? "takes at most one program" : "--system needs --all");
     if (argc == 1 && realpath(argv[0], path) == NULL)
         return fail_with(ERR_NOTFOUND, "there is no program %s", argv[0]);
-    return upgrade_node(context, argc == 1 ? path : NULL);
+    program = argc == 1 ? path : NULL;
+    if (check_skipped_version(context, program, &err) != ERR_NONE)
+        return fail(&err);
+    return upgrade_node(context, program);
 }
 
 static const struct command_option upgrade_options[] = {
     {"--all", .help = "upgrade every Pi, one after the other"},
     {"--system", .help = "with --all: upgrade Debian's packages too"},
     {"--check", .help = "only say what the new version refuses or does differently here"},
+    {"--force", .help = "go on although a member is too old for this version, as apt does"},
     {0},
 };
 
 const struct command upgrade_command = {
     .name = "upgrade",
-    .arguments = "[PROGRAM] | --check | --all [--system] [PACKAGE.deb... | SOURCE]",
+    .arguments = "[--force] [PROGRAM] | --check | --all [--system] [PACKAGE.deb... | SOURCE]",
     .summary = "upgrade agentd without restarting workloads",
     .help = "PROGRAM is the new agentd. The default is the path that the running agentd was\n"
             "started from, where a package installs the new one. The new agentd must accept\n"
             "the configuration, start within 30 s and keep running. Otherwise the old one is\n"
             "restored, with its store, in the same process. The command compares the cluster's\n"
-            "processes and virtual IPs before and after, and lists what has changed.\n\n"
+            "processes and virtual IPs before and after, and lists what has changed. It\n"
+            "refuses to skip a version, and names the one to install first.\n\n"
             "--all upgrades one Pi at a time, with the given packages if any, and stops at\n"
             "the first Pi that is not healthy afterwards. SOURCE is a .tar.gz or .zip of\n"
             "Covey's source, which is compiled first, once for each kind of system. One that\n"
