@@ -91,7 +91,6 @@ enum effect_type {
     EFFECT_COPY_BEFORE,   /* copy_before: make it durable; delete it if it has no good version */
     EFFECT_STORE,         /* store: record a commit as applied; then NODE_COMMIT */
     EFFECT_SUSPENDED,     /* suspensions: make them durable */
-    EFFECT_STANDINGS,     /* standings: make them durable */
     EFFECT_REVISIONS,     /* revisions: make them durable, the summary last */
     EFFECT_APP_RELEASE,   /* app_release: make it durable; delete it if it is open */
     EFFECT_FOLLOW,        /* follow */
@@ -234,7 +233,6 @@ enum load_merge { /* what to do with a commit whose history has diverged from th
 struct effect_load {
     node_id from; /* who has it */
     char commit[COMMIT_TEXT];
-    bool even_older; /* a peer's commit is loaded even if the branch is past it */
     enum load_merge merge;
     uint64_t failed[LOAD_FAILED_MAX]; /* for a merge: hashes of failed revisions; 0 ends them */
 };
@@ -334,7 +332,6 @@ struct effect {
         struct effect_store store;
         const struct effect_marks *marks;
         const struct suspensions *suspensions;
-        const struct standings *standings;
         const struct revisions *revisions;
         const struct stored_app_release *app_release;
         const struct recipe *recipe;

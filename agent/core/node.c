@@ -92,8 +92,6 @@ static void take_record(struct node *node, const struct flock_news *news)
         failure_seen(&node->commits, &record);
     else if (text_starts_with(news->key, "suspend/"))
         commits_suspend_seen(&node->commits, &record);
-    else if (text_starts_with(news->key, "standing/"))
-        migration_seen(&node->commits, &record);
     else if (text_starts_with(news->key, "vip/"))
         holder_seen(&node->addresses, peer, &record);
     else if (text_starts_with(news->key, "pool/"))

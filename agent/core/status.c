@@ -165,10 +165,9 @@ static void fill_instances(const struct work *work, const struct desired_workloa
         out->node = peer->id;
         out->node_name = peer->head.name;
         out->node_alive = flock_present(peer);
-        out->outdated = outdated_read(work, peer, out->name, &out->value);
+        out->outdated = outdated_read(work, peer, out->name);
         if (out->value.reason[0] != '\0')
-            out->wait =
-                waits_read(work->flock, peer, out->name, out->value.reason, out->package_step);
+            out->wait = waits_read(work->flock, peer, out->name, out->package_step);
         status->instance_count++;
     }
 }

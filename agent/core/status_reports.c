@@ -7,8 +7,6 @@
 #include "agent/core/commit/groups.h"
 #include "agent/core/flock/waits.h"
 #include "agent/core/status_parts.h"
-#include "agent/desired/versions.h"
-#include "proto/base/earlier.h"
 #include "proto/record/value_finding.h"
 
 #define DRIFT_KEY "drift/"
@@ -32,10 +30,7 @@ static void read_finding(const struct flock *flock, const struct peer *peer,
     char key[RECORD_KEY_MAX];
 
     snprintf(key, sizeof key, VALUE_FINDING_KEY "%.100s", trouble->subject);
-    if (flock_read(flock, peer->id, key, &value_finding_codec, &trouble->details))
-        return;
-    if (!peer->self && flock_schema(flock, peer) < SCHEMA_0_6)
-        earlier_read_trouble(trouble->subject, trouble->value.what, &trouble->details);
+    (void)flock_read(flock, peer->id, key, &value_finding_codec, &trouble->details);
 }
 
 static void add_trouble(const struct flock *flock, struct status *status, const struct peer *peer,
@@ -66,12 +61,9 @@ static int add_installs(const struct work *work, const struct peer *peer, struct
 {
     for (const struct group *group = work->commits->groups; group != NULL; group = group->next) {
         struct status_install install = {.commit = group->commit, .node_name = peer->head.name};
-        const char *reason =
-            strcmp(peer->commit.next, group->commit) == 0 ? peer->commit.reason : "";
         struct status_install *grown;
 
-        if (waits_read(work->flock, peer, group->commit, reason, install.step) !=
-            VALUE_WAIT_PACKAGES)
+        if (waits_read(work->flock, peer, group->commit, install.step) != VALUE_WAIT_PACKAGES)
             continue;
         grown = reallocarray(status->installs, status->install_count + 1, sizeof *grown);
         if (grown == NULL)

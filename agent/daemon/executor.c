@@ -175,10 +175,6 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         persist_fact(executor->persist, FACT_SUSPEND, effect->suspensions->items,
                      effect->suspensions->count);
         break;
-    case EFFECT_STANDINGS:
-        persist_fact(executor->persist, FACT_STANDING, effect->standings->items,
-                     effect->standings->count);
-        break;
     case EFFECT_POOL:
         persist_fact(executor->persist, FACT_POOL, effect->pool->entries, effect->pool->count);
         follow_desired(executor);

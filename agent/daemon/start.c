@@ -408,7 +408,6 @@ int agent_run(struct config *config, const char *path, char **argv, const struct
         return fail_without_memory();
     }
     agent->upgrade.fd_page = fd_page;
-    upgrade_prepare_start(&agent->upgrade);
     journal_open(&agent->journal, agent->self.loop, api_changed, &agent->api);
     uv_jobs_open(&agent->jobs, agent->self.loop, &agent->self.stopping);
     uv_timer_init(agent->self.loop, &agent->periodic);
@@ -434,7 +433,6 @@ int agent_run(struct config *config, const char *path, char **argv, const struct
         upgrade_report_start(&agent->upgrade);
     }
     uv_run(agent->self.loop, UV_RUN_DEFAULT);
-    upgrade_prepare_exit();
     status = agent->exit_status;
     agent_free(agent);
     return status;

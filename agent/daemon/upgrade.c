@@ -3,14 +3,12 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/runtime/task.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_clock.h"
 #include "agent/daemon/os_notify.h"
-#include "agent/sys/os_file.h"
 #include "agent/sys/os_program.h"
 #include "proto/base/shorten.h"
 
@@ -36,7 +34,6 @@ static void on_passed(uv_timer_t *timer)
     char text[EFFECT_TEXT_MAX];
 
     os_trial_pass();
-    enforcer_end_trial(&u->executor->enforcer);
     u->under_way = false;
     u->trial.state = OS_TRIAL_NONE;
     store_drop_backup(u->self->config->state_dir);
@@ -55,12 +52,6 @@ static void on_reap(uv_timer_t *timer)
     os_trial_reap(&u->trial);
     if (u->trial.child_count == 0)
         uv_timer_stop(timer);
-}
-
-void upgrade_prepare_start(struct upgrade *u)
-{
-    if (u->trial.state == OS_TRIAL_RUNNING)
-        enforcer_begin_trial(&u->executor->enforcer, versions_schema(u->trial.from));
 }
 
 void upgrade_report_start(struct upgrade *u)
@@ -94,8 +85,7 @@ static void on_exec(uv_timer_t *timer)
     uv_empty_clear(&u->executor->folders->empty); /* the exec would wait for these watches too */
     if (u->fd_page >= 0)
         os_notify_hand_on(u->fd_page, true);
-    if (enforcer_hand_over(u->schema, &err) == ERR_NONE)
-        (void)os_trial_start(u->program, u->argv, COVEY_VERSION, raw, count, &err);
+    (void)os_trial_start(u->program, u->argv, COVEY_VERSION, raw, count, &err);
     if (u->fd_page >= 0)
         os_notify_hand_on(u->fd_page, false);
     uv_instances_extras(u->executor->instances, true);
@@ -110,7 +100,6 @@ struct upgrade_job {
     void *context;
     char applied[COMMIT_TEXT];
     char unchecked[COMMIT_TEXT]; /* a commit that a downgrade could not parse; "": none */
-    unsigned schema;             /* of the new program */
     int rc;
     struct err err;
 };
@@ -123,7 +112,6 @@ static void finish_request(void *value)
 
     u->under_way = job->rc == ERR_NONE;
     if (u->under_way) {
-        u->schema = job->schema;
         snprintf(text, sizeof text, "becomes %s", u->program);
         uv_timer_start(&u->timer, on_exec, REPLY_MS, 0);
     }
@@ -151,8 +139,7 @@ static int check_version(struct upgrade_job *job, struct err *err)
 
     if (rc != ERR_NONE)
         return rc;
-    job->schema = versions_schema(version);
-    if (job->schema < SCHEMA_CURRENT) {
+    if (versions_schema(version) < SCHEMA_CURRENT) {
         (void)git_head(repo, head, NULL); /* the branch may have no commit */
         for (size_t i = 0; i < 2 && rc == ERR_NONE; i++) {
             struct desired *desired = git_load_desired(repo, commits[i]);
@@ -218,23 +205,6 @@ void upgrade_own_program(char path[4096])
     path[len] = '\0';
     if (len > sizeof deleted && strcmp(path + len - (sizeof deleted - 1), deleted) == 0)
         path[len - (sizeof deleted - 1)] = '\0';
-}
-
-void upgrade_prepare_exit(void)
-{
-    char program[4096], version[VERSIONS_TEXT_MAX];
-    struct stat own;
-    struct err err;
-    bool is_replaced = os_stat("/proc/self/exe", &own) == 0 && own.st_nlink == 0;
-
-    upgrade_own_program(program);
-    if (!is_replaced || os_program_check_owner(program, &err) != ERR_NONE)
-        return;
-    if (os_program_read_version(program, version, sizeof version, &err) != ERR_NONE ||
-        strcmp(version, OS_PROGRAM_UNKNOWN_VERSION) == 0)
-        return;
-    if (enforcer_hand_over(versions_schema(version), &err) != ERR_NONE)
-        fprintf(stderr, "agentd: %s\n", err.text);
 }
 
 void upgrade_begin(struct upgrade *upgrade, const char *program,

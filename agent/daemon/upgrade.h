@@ -17,16 +17,12 @@ struct upgrade {
     int fd_page; /* the status page's inherited socket, which is passed on; −1: none */
 
     char program[4096];         /* the program to upgrade to; "": none */
-    unsigned schema;            /* of that program, once it is checked */
     bool under_way;             /* an upgrade was requested, or can still be rolled back */
     int64_t gap_ms;             /* time without supervision in the last upgrade; −1: none */
     char failure[ERR_TEXT_MAX]; /* of the last attempt; "": none */
     uv_timer_t timer;
     uv_timer_t reap; /* runs while children of the previous program exist */
 };
-
-/* Call before anything is opened. */
-void upgrade_prepare_start(struct upgrade *upgrade);
 
 /* Call once everything is open. Reports the result of the upgrade that started this program, if
  * any. */
@@ -36,10 +32,6 @@ void upgrade_report_start(struct upgrade *upgrade);
  * program's path. No other upgrade may be in progress. */
 void upgrade_begin(struct upgrade *upgrade, const char *program,
                    void (*done)(void *context, int code, const char *text), void *context);
-
-/* Call when the agent has stopped. If an older program has replaced this one on the disk, removes
- * what that one would not maintain. */
-void upgrade_prepare_exit(void);
 
 /* Finds the path that this program was started from, even if a package has replaced the file. "":
  * unknown. */

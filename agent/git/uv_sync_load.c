@@ -103,9 +103,9 @@ static enum outcome load_foreign(struct uv_sync *sync)
         if (rc != ERR_NONE)
             return OUTCOME_BLOCKED;
     }
-    if (older && !sync->load.even_older)
+    if (older)
         return OUTCOME_OLDER;
-    if (!newer && !older)
+    if (!newer)
         return uv_sync_merge(sync, head);
     if (git_is_strict(repo)) {
         char signer[GIT_AUTHOR_MAX];
@@ -113,11 +113,10 @@ static enum outcome load_foreign(struct uv_sync *sync)
         if (rc != ERR_NONE)
             return rc == ERR_INVALID ? OUTCOME_FAILED : OUTCOME_BLOCKED;
     }
-    sync->loaded.is_older = !newer;
     outcome = load(sync);
     if (outcome == OUTCOME_LOADED && sync->phase == PHASE_REMOTE)
         outcome = uv_sync_judge_push(sync, head, sync->commit, sync->loaded.desired);
-    if (outcome != OUTCOME_LOADED || older)
+    if (outcome != OUTCOME_LOADED)
         return outcome;
     rc = git_advance(repo, head, sync->commit, &sync->err);
     if (rc == ERR_CONFLICT && sync->load.merge != LOAD_MERGE_NEVER)

@@ -18,8 +18,7 @@ struct uv_loop_s;
 struct uv_link;
 struct link_request; /* one that came in and waits for its answer */
 
-/* The reason of ERR_VERSION, the answer to a request that an agent does not know. Releases before
- * 0.3 send it with ERR_INVALID and recognize it by these words, so they must stay. */
+/* The reason of ERR_VERSION, the answer to a request that an agent does not know. */
 #define LINK_UNKNOWN_REQUEST "this agent does not know that request"
 
 #define LINK_REQUEST_MAX 49152             /* bytes of a request */

@@ -5,7 +5,6 @@
 
 #include "agent/link/uv_link_inside.h"
 #include "proto/base/bytes.h"
-#include "proto/base/earlier.h"
 
 #define CHUNK 65000 /* bytes of an answer in one frame */
 
@@ -126,8 +125,6 @@ static void take_head(struct connection *c, const uint8_t *frame, size_t len)
     c->in_size = (uint32_t)get_uint(frame + 4, 4);
     memcpy(c->reason, frame + LINK_ANSWER_HEAD, reason_len);
     c->reason[reason_len] = '\0';
-    if (c->code == ERR_INVALID && earlier_lacks_request(c->reason))
-        c->code = ERR_VERSION;
     if (c->code != ERR_NONE) {
         link_end(c, c->code > 0 && c->code < ERR_CODES ? c->code : ERR_INTERNAL, c->reason);
         return;

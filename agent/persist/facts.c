@@ -46,13 +46,6 @@ static int load_standing(struct known *known, const char *name, const struct sto
     return standings_merge(&known->standings, name, &value);
 }
 
-static int encode_standing(const void *value, uint8_t *bytes, size_t *len)
-{
-    const struct standing *standing = value;
-
-    return value_standing_encode(&standing->value, bytes, RECORD_VALUE_MAX, len);
-}
-
 static int load_revision(struct known *known, const char *name, const struct store_meta *meta)
 {
     struct value_revision value;
@@ -272,8 +265,7 @@ static const struct {
                       .name = offsetof(struct peer_version, id), .load = load_version,
                       .encode = encode_version},
     [FACT_STANDING] = {"standing/", sizeof(struct standing),
-                       .name = offsetof(struct standing, name), .load = load_standing,
-                       .encode = encode_standing},
+                       .name = offsetof(struct standing, name), .load = load_standing},
     [FACT_REVISION] = {"revision/", sizeof(struct app), .name = offsetof(struct app, name),
                        .whole = true, .load = load_revision, .encode = encode_revision},
     [FACT_APP_RELEASE] = {"app-release/", sizeof(struct stored_app_release),

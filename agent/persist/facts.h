@@ -20,7 +20,7 @@ enum fact {                /* each with the type of its value */
             FACT_POOL,
             FACT_CRON,        /* struct effect_cron, one for each workload; answered by NODE_CRON */
             FACT_VERSION,     /* struct peer_version, one for each peer */
-            FACT_STANDING,    /* struct standing, one for each app */
+            FACT_STANDING,    /* struct standing; only release 0.4 writes them */
             FACT_RELEASE,     /* struct node_release, one for each workload */
             FACT_REVISION,    /* struct app, one for each app; others are deleted */
             FACT_HEAD,        /* struct value_revisions */

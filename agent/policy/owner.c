@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "agent/core/node.h"
-#include "agent/desired/versions.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_clock.h"
 
@@ -13,18 +12,14 @@
 #define COALESCE_MS 5     /* less than the reverse proxy waits, so that the rules come first */
 #define RETRY_MS 5000     /* after a failure, and where the kernel reports no changes */
 #define LEARNING_MS 30000 /* for a restarted agent to get the records of its peers */
-#define RULES_SINCE SCHEMA_0_5
 
 static bool is_needed(const struct enforcer *enforcer)
 {
     const struct desired *state;
 
-    for (size_t i = 0; (state = node_state_at(enforcer->self->node, i)) != NULL; i++) {
-        bool must_wait = enforcer->is_deferred && state->schema < RULES_SINCE;
-
-        if (!must_wait && policy_rules_are_needed(state))
+    for (size_t i = 0; (state = node_state_at(enforcer->self->node, i)) != NULL; i++)
+        if (policy_rules_are_needed(state))
             return true;
-    }
     return false;
 }
 
@@ -186,33 +181,6 @@ int enforcer_admit_build(void *context, const char *app, struct err *err)
             policy_limits_egress(&desired->workloads[i]))
             return rc;
     return ERR_NONE;
-}
-
-/* ---- upgrades ---- */
-
-void enforcer_begin_trial(struct enforcer *enforcer, unsigned schema)
-{
-    enforcer->is_deferred = schema < RULES_SINCE;
-}
-
-void enforcer_end_trial(struct enforcer *enforcer)
-{
-    enforcer->is_deferred = false;
-    schedule_update(enforcer);
-}
-
-int enforcer_hand_over(unsigned schema, struct err *err)
-{
-    struct policy_table table = {0};
-    int rc = ERR_NONE;
-
-    if (schema >= RULES_SINCE)
-        return ERR_NONE;
-    /* An agent that cannot read nftables has made no rules. */
-    if (os_table_load(&table, NULL) == ERR_NONE && table.rule_count > 0)
-        rc = os_table_remove(&table, err);
-    os_table_close(&table);
-    return rc == ERR_NONE ? rc : err_wrap(err, "cannot remove the table inet " POLICY_TABLE);
 }
 
 void enforcer_close(struct enforcer *enforcer)

@@ -22,7 +22,6 @@ struct enforcer {
     struct deferred updating; /* follows the timer */
     bool is_open;             /* the timer is initialized */
     bool is_outdated;         /* the node has changed since the last update */
-    bool is_deferred;         /* see enforcer_begin_trial */
     uint64_t number;          /* node_policy_number at the last enforcer_sync */
     mono_t learning_until;    /* see policy_view.is_learning */
     mono_t memory_deadline;   /* when .memory next forgets something */
@@ -41,15 +40,6 @@ int enforcer_admit_build(void *enforcer, const char *app, struct err *err); /* l
  * an error too. @starting may be NULL; its uid is ignored. */
 int enforcer_make_view(struct enforcer *enforcer, const struct policy_caller *starting,
                        struct policy_view *view, struct err *err);
-
-/* An upgrade that fails returns to release @schema from a signal handler, which can remove nothing.
- * So if that release has no rules, a commit that it can run gets none until the trial has ended. */
-void enforcer_begin_trial(struct enforcer *enforcer, unsigned schema);
-void enforcer_end_trial(struct enforcer *enforcer);
-
-/* Removes the rules if release @schema, which runs next, would never update them. An enforcer that
- * goes on after all notices that, and puts them back. */
-int enforcer_hand_over(unsigned schema, struct err *err);
 
 void enforcer_close(struct enforcer *enforcer); /* the rules stay */
 

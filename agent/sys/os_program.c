@@ -40,7 +40,7 @@ int os_program_read_version(const char *program, char *version, size_t size, str
     result.output[strcspn(result.output, "\n")] = '\0';
     snprintf(version, size, "%s",
              text_starts_with(result.output, prefix) ? result.output + strlen(prefix)
-                                                     : OS_PROGRAM_UNKNOWN_VERSION);
+                                                     : "of unknown version");
     child_result_free(&result);
     return ERR_NONE;
 }

@@ -6,13 +6,11 @@
 
 #include "proto/base/err.h"
 
-#define OS_PROGRAM_UNKNOWN_VERSION "of unknown version"
-
 /* Checks that only root or this user can change @program. Errors: ERR_NOTFOUND, ERR_DENIED. */
 int os_program_check_owner(const char *program, struct err *err);
 
 /* Runs @program, whose owner must have been checked, and writes its @version, or else
- * OS_PROGRAM_UNKNOWN_VERSION. Errors: those of child_run. */
+ * "of unknown version". Errors: those of child_run. */
 int os_program_read_version(const char *program, char *version, size_t size, struct err *err);
 
 #endif

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "agent/core/revision/changes.h"
-#include "proto/base/earlier.h"
 #include "proto/base/rfc3339.h"
 
 static bool is_checking(const struct value_commit *commit)
@@ -42,11 +41,8 @@ static void put_held(struct html *html, const struct page *page, const struct va
              "<span>The previous commit keeps running.</span></p><ul class=\"plain rollout\">\n");
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *n = &status->nodes[i];
-        bool has_code = n->holdup.why != VALUE_HOLDUP_NONE;
-        const char *detail =
-            has_code ? n->holdup.progress : earlier_find_progress(n->commit.reason);
-        bool builds = has_code ? n->holdup.why == VALUE_HOLDUP_BUILDING
-                               : earlier_is_building(n->commit.reason);
+        const char *detail = n->holdup.progress;
+        bool builds = n->holdup.why == VALUE_HOLDUP_BUILDING;
 
         if (status_is_present(n) && strcmp(n->commit.next, own->next) == 0)
             put_step(html, n->name, "",

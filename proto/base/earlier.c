@@ -1,40 +1,10 @@
 #include "proto/base/earlier.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/quote.h"
 #include "proto/base/text.h"
-
-#define COMMIT_DIGITS 10 /* of a commit in a sentence */
-
-bool earlier_is_outdated(const char *reason)
-{
-    return text_starts_with(reason, EARLIER_NEXT_VERSION);
-}
-
-bool earlier_has_refused(const char *reason, const char *commit)
-{
-    return strncmp(reason, commit, strnlen(commit, COMMIT_DIGITS)) == 0;
-}
-
-bool earlier_misses_canary(const char *reason)
-{
-    return text_ends_with(reason, "is unavailable");
-}
-
-bool earlier_is_building(const char *reason)
-{
-    return text_starts_with(earlier_find_progress(reason), "building");
-}
-
-const char *earlier_find_progress(const char *reason)
-{
-    const char *colon = strstr(reason, ": ");
-
-    return colon != NULL ? colon + 2 : "";
-}
 
 bool earlier_has_failed_to_build(const char *cause)
 {
@@ -53,24 +23,6 @@ int64_t earlier_read_ready_time(const char *reason)
                : 0;
 }
 
-bool earlier_is_waiting(const char *reason)
-{
-    return text_starts_with(reason, "waits for ");
-}
-
-bool earlier_awaits_stop(const char *reason)
-{
-    return earlier_is_waiting(reason) && strstr(reason, " to stop on ") != NULL;
-}
-
-const char *earlier_find_package_step(const char *reason)
-{
-    static const char words[] = "installing packages: ";
-    const char *at = strstr(reason, words);
-
-    return at != NULL ? at + strlen(words) : NULL;
-}
-
 const char *earlier_find_hook_failure(const char *text)
 {
     return text_starts_with(text, "preStart ") ? text + strlen("preStart ") : "";
@@ -79,16 +31,6 @@ const char *earlier_find_hook_failure(const char *text)
 bool earlier_has_hook_exited(const char *text)
 {
     return strstr(text, "exit code") != NULL;
-}
-
-bool earlier_lacks_request(const char *reason)
-{
-    return strcmp(reason, "this agent does not know that request") == 0;
-}
-
-bool earlier_lacks_k3s_token(const char *reason)
-{
-    return strstr(reason, "k3s has written no") != NULL;
 }
 
 const char *earlier_find_drain_result(const char *message)
@@ -153,44 +95,4 @@ bool earlier_read_advice(const char *text, struct advice *advice)
     }
     text_join(advice->words, sizeof advice->words, "", "%s", text);
     return true;
-}
-
-/* The last @phrase in @text before @end, or NULL. */
-static const char *find_last(const char *text, const char *end, const char *phrase)
-{
-    const char *last = NULL, *at;
-
-    while ((at = find_unquoted(text, phrase)) != NULL && at < end) {
-        last = at;
-        text = at + 1;
-    }
-    return last;
-}
-
-/* The advice is the sentence that has the command, or else the clause. */
-static void split_advice(const char *text, const char *command, struct problem *problem)
-{
-    const char *stop = find_last(text, command, ". "), *end = stop;
-
-    if (end == NULL)
-        end = find_last(text, command, "; ");
-    if (end == NULL)
-        end = find_last(text, command, ": ");
-    if (end != NULL &&
-        earlier_read_advice(stop != NULL ? stop + strlen(". ") : end, &problem->next))
-        snprintf(problem->what, sizeof problem->what, "%.*s", (int)(end - text), text);
-}
-
-void earlier_read_trouble(const char *subject, const char *what, struct problem *problem)
-{
-    size_t length;
-    const char *command = find_command(what, &length);
-
-    problem_describe(problem, "%s", what);
-    if (strcmp(subject, "disk") == 0 && strstr(what, " is full:") != NULL)
-        problem->code = PROBLEM_DISK_FULL;
-    if (strcmp(subject, "certificate") == 0 && strstr(what, " expires on ") != NULL)
-        problem->code = PROBLEM_CERTIFICATE_EXPIRES;
-    if (command != NULL)
-        split_advice(what, command, problem);
 }

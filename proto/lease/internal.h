@@ -126,7 +126,6 @@ struct leases {
 
     struct voter_set set;
     bool joint; /* rule 20: the first two voters were a set of two, whose rule applies as well */
-    node_id stands_in_for; /* rule 21: the former voter whose place we take at the gateway */
     mono_t set_since;
     int self_index;      /* in the set; -1: no voter */
     mono_t silent_until; /* no vote before (rule 8) */
@@ -261,7 +260,6 @@ void solo_abstained(struct leases *l, mono_t now, struct claim *c, int voter,
 bool solo_regains(const struct leases *l, const struct claim *c);
 void solo_new_set(struct leases *l, mono_t now, const struct voter_set *old);
 int solo_begin_joint(struct leases *l, mono_t now);
-int solo_stand_in(struct leases *l, mono_t now, node_id former);
 /* Until when @c may be held, if the grants of a majority last until @granted. Sets *@solo if that
  * rests on the gateway. */
 mono_t solo_lease_end(const struct leases *l, const struct claim *c, mono_t granted, bool *solo);

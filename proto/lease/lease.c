@@ -310,12 +310,9 @@ static int dispatch(struct leases *l, mono_t now, const struct leases_event *ev)
         return on_voters(l, now, ev->voters, ev->on);
     case LEASES_JOINT_END:
         l->joint = false;
-        l->stands_in_for = NODE_NONE;
         return ERR_NONE;
     case LEASES_JOINT_BEGIN:
         return solo_begin_joint(l, now);
-    case LEASES_STAND_IN:
-        return solo_stand_in(l, now, ev->from);
     case LEASES_FLOOR:
         timing_set_floor(l, now, ev->number);
         return ERR_NONE;

@@ -7,21 +7,13 @@
 
 bool solo_set(const struct leases *l)
 {
-    if (!node_id_none(l->stands_in_for))
-        return l->register_kept; /* rule 21: the peer sends us no frames, so only reads count */
     return (l->set.count == 2 || l->joint) && l->self_index >= 0 && l->self_index < 2;
-}
-
-/* Of the two voters that share the gateway, the one that this node is or stands in for. */
-static int own_place(const struct leases *l)
-{
-    return node_id_none(l->stands_in_for) ? l->self_index : lease_voter_index(l, l->stands_in_for);
 }
 
 node_id solo_peer(const struct leases *l)
 {
     assert(solo_set(l));
-    return l->set.voters[1 - own_place(l)];
+    return l->set.voters[1 - l->self_index];
 }
 
 /* P for a claim. The peer may hold a lease of its own length; before this life of the agent has
@@ -59,7 +51,7 @@ void solo_told(struct leases *l, mono_t now, node_id from, const struct msg *msg
 /* A peer that is back after a silence is asked now, not a heartbeat later. */
 void solo_heard(struct leases *l, mono_t now, node_id from)
 {
-    if (l->joint && node_id_equal(from, l->self_index == 2 ? l->stands_in_for : l->set.voters[2]))
+    if (l->joint && l->self_index != 2 && node_id_equal(from, l->set.voters[2]))
         l->third_heard = now;
     if (!solo_set(l) || !node_id_equal(from, solo_peer(l)))
         return;
@@ -222,7 +214,6 @@ static void extend(struct leases *l, mono_t now, struct claim *c, const struct r
     assert(c->state == LEASE_HELD || mono_diff(now, l->heard) >= (int64_t)l->term + l->fence);
     assert(!register_rules(l, c) || 2 * term <= r->term); /* rule 18: a read gives T/2 */
     assert(l->newest_set <= l->set.number);               /* rule 20 */
-    assert(l->self_index < 2 || register_rules(l, c));    /* rule 21 */
     c->solo_end = mono_max(c->solo_end, mono_add(r->sent, term));
     claim_evaluate(l, now, c);
     if (c->state == LEASE_HELD && c->solo)
@@ -233,7 +224,7 @@ static void extend(struct leases *l, mono_t now, struct claim *c, const struct r
  * Half of T is certain even if T becomes shorter meanwhile. */
 void solo_abstained(struct leases *l, mono_t now, struct claim *c, int voter, const struct round *r)
 {
-    if (!may_be_solo(l, c) || voter != 1 - own_place(l) || c->state != LEASE_HELD ||
+    if (!may_be_solo(l, c) || voter != 1 - l->self_index || c->state != LEASE_HELD ||
         mono_reached(now, c->end) || register_rules(l, c) || mono_before(now, l->solo_from) ||
         (int32_t)(r->sequence - c->first_sequence) < 0)
         return;
@@ -342,7 +333,6 @@ static void begin_with_new_peer(struct leases *l, mono_t now)
 
 void solo_new_set(struct leases *l, mono_t now, const struct voter_set *old)
 {
-    l->stands_in_for = NODE_NONE;
     /* A newer set is heard again within B, unless all who knew it are gone. */
     l->newest_set = 0;
     /* A set grows by appending a voter, so the former two are the first two. One of them that has
@@ -361,20 +351,6 @@ int solo_begin_joint(struct leases *l, mono_t now)
         return ERR_INVALID;
     l->joint = true;
     solo_new_set(l, now, &l->set);
-    return ERR_NONE;
-}
-
-/* Rule 21. After B the peer has had no report of T under its set for so long that it counts with
- * the longest, as this node does for the peer. */
-int solo_stand_in(struct leases *l, mono_t now, node_id former)
-{
-    int place = lease_voter_index(l, former);
-
-    if (!node_id_none(former) && (!l->joint || l->self_index != 2 || place < 0 || place == 2))
-        return ERR_INVALID;
-    if (!node_id_none(former) && !node_id_equal(former, l->stands_in_for))
-        begin_with_new_peer(l, now);
-    l->stands_in_for = former;
     return ERR_NONE;
 }
 

@@ -1,6 +1,6 @@
 /* The record "progress": what "commit" and "revisions" say, and "revision/APP" of the apps that
  * have one open candidate. These change together, and one record needs one signature and names each
- * commit once. A node publishes it in their place while no member is older than 0.6. */
+ * commit once. A node publishes it in their place. */
 #ifndef COVEY_RECORD_VALUE_PROGRESS_H
 #define COVEY_RECORD_VALUE_PROGRESS_H
 

@@ -58,9 +58,6 @@ class Advice(unittest.TestCase):
             "kind": "Verdict", "commit": FAILED, "state": "failed", "ranOnData": ["db.0", "web.0"]}
         self.assertEqual(self.named(), ["db.0"])
 
-    def test_an_agent_without_records_names_the_process_that_has_failed(self):
-        self.assertEqual(self.named(), ["new.0"])
-
     def test_the_pool_must_not_move_a_virtual_ip_to_a_node(self):
         documents["/v1/network"] = {"address": "10.77.0.11", "prefix": 24, "router": "10.77.0.1"}
         documents["/v1/files?rev=branch"] = {"files": {

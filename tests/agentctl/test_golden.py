@@ -201,8 +201,8 @@ class Golden(unittest.TestCase):
 
     def test_cron_says_what_a_run_waits_for(self):
         reason = "waits for a majority of the nodes, because pi2 is not responding"
-        instances = [{"name": "slow.0", "nodeAlive": True, "reason": reason},
-                     {"name": "slow.0", "nodeAlive": False, "reason": "waits for a package"},
+        instances = [{"name": "slow.0", "nodeAlive": True, "reason": reason, "waits": True},
+                     {"name": "slow.0", "nodeAlive": False, "reason": "waits", "waits": True},
                      {"name": "slow.1", "nodeAlive": True, "reason": "exited with code 4"}]
         documents["/v1/apps?name=slow"] = {
             "items": [{"name": "slow", "kind": "CronWorkload", "instances": instances}]}
@@ -478,6 +478,9 @@ class Golden(unittest.TestCase):
                      for health in healths]
             nodes.append({"state": "alive", "role": "witness", "commit": {"commit": ""}})
             documents["/v1/status"] = {"health": "ok", "headline": "All good", "nodes": nodes}
+            documents[f"/v1/verdict?commit={'1' * 40}"] = {
+                "kind": "Verdict", "commit": "1" * 40, "agreed": True,
+                "state": "ready" if set(healths) == {"good"} else "trying"}
             # The agent answers at once; only a command that must time out gets a short limit.
             done = self.run_program("--timeout", "30" if set(healths) == {"good"} else "1", "sync", "--wait")
             return done.returncode, done.stdout

@@ -118,14 +118,14 @@ static void try_extensible(const uint8_t *data, size_t size)
     try_codec(&codec, data, size);
 }
 
-/* A peer chooses the slots and the commands, and an older one the sentence. */
+/* A peer chooses the slots and the commands, and the owner the sentence of a rule. */
 static void write_finding(struct problem *finding)
 {
     char text[ADVICE_MAX] = "";
 
     advice_append(&finding->next, "pi1", "", text, sizeof text);
     problem_write(finding, text, VALUE_REASON_MAX);
-    earlier_read_trouble("disk", text, finding);
+    (void)earlier_read_advice(text, &finding->next);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

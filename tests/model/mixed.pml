@@ -30,22 +30,12 @@ byte settling;        /* ticks until B has passed since both former voters have 
 #else
 #define GUARDS(v) (stage[v] == JOINT)
 #endif
-#ifdef DROP_RULE_21_REGISTER
-#define ROUTER(c) true
-#else
-#define ROUTER(c) FREE(R, c)
-#endif
 #ifdef WITNESS
 #define ASKS(c) (c != 2)
 #else
 #define ASKS(c) true
 #endif
-#ifdef REACH /* "fails" on purpose: the lease is held although node 0 is old and node 1 never answers */
-#define REACHED assert(!old[0] || stage[1] != TWO)
-#else
-#define REACHED skip
-#endif
-#ifdef REACH_UPGRADED /* likewise: node 0 holds it again after an upgrade */
+#ifdef REACH_UPGRADED /* "fails" on purpose: node 0 holds the lease again after an upgrade, although node 1 never answers */
 #define REACHED_UPGRADED(c) assert(c != 0 || !upgraded || stage[1] != TWO)
 bit upgraded;
 #define UPGRADED(c) if :: c == 0 -> upgraded = 1 :: else fi
@@ -84,10 +74,6 @@ inline vote_down(v) { down(until[v]); if :: until[v] == 0 -> to[v] = 0 :: else f
               printf("n%d holds by the router\n", c); extend(c) } \
   :: d_step { stage[c] == JOINT && FREE(c, c) && FREE(R, c) && VOTES(2, c) -> vote(c, c); vote(R, c); vote(2, c); \
               printf("n%d holds by the router and v2\n", c); extend(c); REACHED_UPGRADED(c) }
-/* Node 2 may go on for a while after the reason has ended, so the model lets it stand in at any time. */
-#define STAND_IN(v) \
-  :: d_step { ASKS(2) && stage[2] == JOINT && FREE(2, 2) && ROUTER(2) && VOTES(v, 2) -> vote(2, 2); vote(R, 2); vote(v, 2); \
-              printf("n2 holds by the router and v%d\n", v); extend(2); REACHED }
 
 active proctype world() {
   if
@@ -102,6 +88,6 @@ active proctype world() {
   do
   :: d_step { vote_down(0); vote_down(1); vote_down(2); vote_down(R); down(fence[0]); down(fence[1]); down(fence[2]);
               down(careful[0]); down(careful[1]); down(careful[2]); down(settling); printf("-- tick\n") }
-  NODE(0) NODE(1) NODE(2) FORMER(0) FORMER(1) STAND_IN(0) STAND_IN(1)
+  NODE(0) NODE(1) NODE(2) FORMER(0) FORMER(1)
   od
 }

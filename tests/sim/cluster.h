@@ -201,8 +201,8 @@ unsigned cluster_app_applied(const struct cluster *c, size_t app); /* the lowest
 unsigned cluster_app_runs_on(const struct cluster *cluster, size_t node, size_t app); /* revision */
 /* Whether @revision is the last good one of @app for every running agent. */
 bool cluster_app_is_good(const struct cluster *c, size_t app, unsigned revision);
-enum cluster_release { RELEASE_THIS, RELEASE_0_3 = '3', RELEASE_0_5 = '5' };
-/* Restarts the agent of @node by the rules of @release. */
+enum cluster_release { RELEASE_THIS, RELEASE_PREVIOUS = '6' };
+/* Restarts the agent of @node with the version of @release. */
 void cluster_set_release(struct cluster *cluster, size_t node, enum cluster_release release);
 bool cluster_app_has_passed(const struct cluster *c, size_t app, unsigned revision); /* anywhere */
 size_t cluster_folder_of(size_t app);

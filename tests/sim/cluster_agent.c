@@ -364,7 +364,6 @@ static void carry_out(struct machine *m, const struct effect *effect)
     case EFFECT_COPY_BEFORE: /* as if the store were lost; lab.recreate checks that it is kept */
         break;
     case EFFECT_STORE:
-    case EFFECT_STANDINGS: /* only release 0.4 makes them */
     case EFFECT_REVISIONS:
     case EFFECT_APP_RELEASE:
     case EFFECT_FOLLOW:
@@ -433,7 +432,6 @@ static void begin_effects(struct machine *m, int rc)
     if (!node_is_unsettled(m->node)) {
         m->turn_end = 0;
         canary_look(m);
-        apps_look(m);
     }
     plan_pause(m);
 }

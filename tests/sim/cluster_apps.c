@@ -65,27 +65,11 @@ void apps_store_suspensions(struct machine *m, const struct suspensions *all)
         m->suspended[i] = all->items[i];
 }
 
-static bool is_older(const struct machine *m)
-{
-    return m->heads[m->index].version[2] == '3';
-}
-
 void cluster_set_release(struct cluster *c, size_t node, enum cluster_release release)
 {
-    if (is_older(&c->machines[node])) /* it has only its marks */
-        revisions_free(&c->machines[node].revisions);
     c->machines[node].heads[node].version[2] =
         release == RELEASE_THIS ? COVEY_VERSION[2] : (char)release;
     cluster_kill(c, node, 500);
-}
-
-/* Release 0.3 starts its workloads without waiting for its peers. Its
- * version makes all nodes follow its other rules. */
-void apps_look(struct machine *m)
-{
-    if (!is_older(m))
-        return;
-    m->node->commits.listen_until = MONO_NEVER;
 }
 
 void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on)

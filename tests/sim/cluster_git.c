@@ -297,7 +297,7 @@ static void judge(struct machine *m)
     const struct sync *s = &m->sync;
     bool older = m->head >= 0 && git_descends(c, m->head, s->commit);
 
-    if (older && !s->load.even_older && s->load.from.v != 0) {
+    if (older && s->load.from.v != 0) {
         finish(m, NODE_COMMIT_OLDER);
     } else if (!older && !git_descends(c, s->commit, m->head)) {
         finish(m, merge(m));

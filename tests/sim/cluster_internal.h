@@ -552,7 +552,6 @@ const struct sim_tree *git_tree(struct cluster *c, int commit); /* empty for -1 
 /* cluster_apps.c */
 size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_file *files);
 void apps_note_working(struct cluster *c);
-void apps_look(struct machine *m); /* after each step */
 void apps_store_suspensions(struct machine *m, const struct suspensions *all);
 
 /* cluster_revisions.c */

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/older.h"
 #include "tests/sim/cluster_internal.h"
 
 /* ---- Git ---- */
@@ -202,7 +201,7 @@ void revisions_store_release(struct machine *m, const struct value_app_release *
 
 static bool has_same_releases(struct cluster *c, const struct machine *a, const struct machine *b)
 {
-    if (a->node == NULL || older_lacks_progress(&a->node->commits)) /* 0.5 is not asked */
+    if (a->node == NULL)
         return true;
     for (size_t i = 0; i < a->app_releases.count; i++) {
         const struct value_app_release *own = &a->app_releases.items[i]->value;

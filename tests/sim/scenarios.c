@@ -276,7 +276,7 @@ void play_restart_storm(struct scenario_run *run)
 /* ---- updates ---- */
 
 /* New revisions again and again: whatever happens to agents and network, nobody takes away what the
- * others need. Above five nodes wishes are numbered by clocks, unless a node runs release 0.3. */
+ * others need. Above five nodes wishes are numbered by clocks. */
 void play_updates(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
@@ -301,7 +301,7 @@ void play_updates(struct scenario_run *run)
             cluster_push(c, rng_index(rng, cluster_count(c)), &spec);
         faults_play(c, rng_range(rng, 500, 30000), FAULT_NETWORK | FAULT_AGENTS | FAULT_PAUSES);
         if (large && rng_below(rng, 4) == 0)
-            cluster_set_release(c, 1, rng_below(rng, 3) == 0 ? RELEASE_0_3 : RELEASE_THIS);
+            cluster_set_release(c, 1, rng_below(rng, 3) == 0 ? RELEASE_PREVIOUS : RELEASE_THIS);
         if (rng_below(rng, 3) > 0)
             continue;
         faults_end(c);

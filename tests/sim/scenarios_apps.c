@@ -21,7 +21,6 @@ struct apps_run {
     unsigned revision;
     unsigned proven[CLUSTER_APPS]; /* the newest revision that has served in a settled cluster */
     bool known[CLUSTER_APPS];      /* its version in Git has failed a commit in a calm cluster */
-    size_t older;                  /* the node with the previous release; SIZE_MAX: none */
 };
 
 static size_t pick(struct apps_run *r, size_t count)
@@ -101,35 +100,19 @@ static void push_calmly(struct apps_run *r)
     is_alone = !has_unknown_fault(r, app);
     if (!settle(r) || !is_alone)
         return;
-    r->known[app] = fault != APP_WORKS && r->older == SIZE_MAX;
+    r->known[app] = fault != APP_WORKS;
     if (fault == APP_WORKS && r->proven[app] != r->revision)
         cluster_break(r->cluster, "a good push to app %zu does not run", app);
     if (fault == APP_FITS_NOWHERE && cluster_starts(r->cluster) != starts)
         cluster_break(r->cluster, "a version of app %zu that fits nowhere causes a restart", app);
 }
 
-/* Beside the previous release, an untried version cannot go back, so these pushes work then. */
 static void push_some(struct apps_run *r)
 {
-    size_t faults = r->older == SIZE_MAX ? APP_FAULTS : 1;
-
     for (size_t pushes = 1 + pick(r, 3); pushes > 0 && cluster_run(r->cluster, 1); pushes--) {
-        push(r, pick(r, CLUSTER_APPS), (enum cluster_fault)pick(r, faults));
+        push(r, pick(r, CLUSTER_APPS), (enum cluster_fault)pick(r, APP_FAULTS));
         cluster_run(r->cluster, (int64_t)pick(r, 20000));
     }
-}
-
-static void repair_beside_older(struct apps_run *r)
-{
-    bool is_broken = r->older != SIZE_MAX && has_unknown_fault(r, SIZE_MAX);
-
-    for (size_t i = 0; is_broken && i < CLUSTER_APPS; i++)
-        if (r->spec.apps[i].fault != APP_WORKS)
-            r->spec.apps[i] = (struct cluster_app){++r->revision, APP_WORKS};
-    if (is_broken)
-        cluster_push(r->cluster, pick_running(r), &r->spec);
-    if (is_broken)
-        settle(r);
 }
 
 static void push_while_off(struct apps_run *r)
@@ -137,7 +120,6 @@ static void push_while_off(struct apps_run *r)
     struct cluster *c = r->cluster;
     size_t node = pick(r, cluster_count(c));
 
-    repair_beside_older(r);
     cluster_power_cut(c, node, CLUSTER_NEVER);
     cluster_run(r->cluster, 8000);
     push_some(r);
@@ -148,7 +130,7 @@ static void push_while_off(struct apps_run *r)
             cluster_app_serves(c, i) <= cluster_app_applied(c, i))
             r->proven[i] = cluster_app_serves(c, i);
     cluster_start(c, node);
-    for (int looks = 0; looks < 100 && node != r->older && cluster_run(c, 50); looks++)
+    for (int looks = 0; looks < 100 && cluster_run(c, 50); looks++)
         if (cluster_app_runs_on(c, node, 0) != 0 && cluster_app_runs_on(c, node, 0) < r->proven[0])
             cluster_break(c, "pi%zu returns with an outdated version of a", node + 1);
     settle(r);
@@ -158,7 +140,6 @@ static void push_while_suspended(struct apps_run *r)
 {
     size_t app = pick(r, CLUSTER_APPS);
 
-    repair_beside_older(r);
     cluster_suspend(r->cluster, pick_running(r), app, true);
     cluster_run(r->cluster, 3000);
     push_some(r);
@@ -179,14 +160,12 @@ void play_apps(struct scenario_run *scenario)
     r.spec.order = orders[pick(&r, 3)];
     for (size_t i = 0; i < CLUSTER_APPS; i++)
         r.spec.apps[i].revision = ++r.revision;
-    r.older = pick(&r, 4) == 0 ? pick(&r, cluster_count(c)) : SIZE_MAX;
-    if (r.older != SIZE_MAX)
-        cluster_set_release(c, r.older, RELEASE_0_3);
+    if (pick(&r, 4) == 0)
+        cluster_set_release(c, pick(&r, cluster_count(c)), RELEASE_PREVIOUS);
     cluster_run(c, 3000);
     cluster_push(c, 0, &r.spec);
     settle(&r);
-    if (r.older == SIZE_MAX)
-        cluster_check_good_revisions(c);
+    cluster_check_good_revisions(c);
     while (cluster_broken(c)[0] == '\0' && cluster_now(c) < end && r.revision < REVISION_MAX) {
         size_t action = pick(&r, 6);
 
@@ -195,10 +174,7 @@ void play_apps(struct scenario_run *scenario)
         } else if (action == 1) {
             push_while_suspended(&r);
         } else if (action == 2) {
-            size_t node = pick_running(&r);
-
-            cluster_set_release(c, node, RELEASE_THIS); /* a restart, or an upgrade */
-            r.older = node == r.older ? SIZE_MAX : r.older;
+            cluster_set_release(c, pick_running(&r), RELEASE_THIS); /* a restart, or an upgrade */
             settle(&r);
         } else {
             push_calmly(&r);

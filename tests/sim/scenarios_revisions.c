@@ -181,8 +181,8 @@ static void set_trouble(struct story *s, enum trouble trouble, size_t victim, bo
         cluster_start(c, node);
     } else if (trouble == RESTART && on) {
         cluster_kill(c, node, 20 + (int64_t)pick(s, 3000));
-    } else if (trouble == OTHER_RELEASE && on) { /* all nodes change the form of their records */
-        cluster_set_release(c, node, pick(s, 3) == 0 ? RELEASE_0_5 : RELEASE_THIS);
+    } else if (trouble == OTHER_RELEASE && on) {
+        cluster_set_release(c, node, pick(s, 3) == 0 ? RELEASE_PREVIOUS : RELEASE_THIS);
     } else if (trouble == SUSPENSION) {
         cluster_suspend(c, node, victim % CLUSTER_FOLDERS, on);
     }

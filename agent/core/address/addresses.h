@@ -81,7 +81,6 @@ struct addresses {
     bool follows_stage;  /* this run has applied rule 20 to the adopted set */
     bool voters_storing; /* EFFECT_VOTERS is under way, or failed and waits for voters_retry */
     mono_t voters_retry;
-    node_id stands_in_for; /* as last sent in LEASES_STAND_IN */
 
     struct held_vip *vips;
     size_t vip_count;

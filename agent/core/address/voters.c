@@ -193,47 +193,12 @@ static bool has_missed_stage(const struct addresses *addresses)
     return false;
 }
 
-/* The former voter that can get no lease, because the other is late and this node, the new voter,
- * does not answer it. NODE_NONE: there is none. */
-static node_id find_unanswered_voter(const struct addresses *addresses)
-{
-    const node_id *voters = addresses->adopted.voters;
-    node_id late = find_late_voter(addresses);
-    node_id other = voters[node_id_equal(late, voters[0]) ? 1 : 0];
-
-    if (node_id_none(late) || !node_id_equal(addresses->core->config.self, voters[2]) ||
-        !has_adopted(addresses, other) || voting_answers(addresses, other))
-        return NODE_NONE;
-    return other;
-}
-
-/* Takes the place of that voter at the gateway. The report is a trouble record, because the status
- * of an older release shows those too. */
-static void stand_in(struct addresses *addresses)
-{
-    node_id former = find_unanswered_voter(addresses);
-    const struct peer *late = flock_find(addresses->flock, find_late_voter(addresses));
-    struct problem problem = {0};
-
-    if (!node_id_equal(former, addresses->stands_in_for))
-        lease_run(addresses, &(struct leases_event){.type = LEASES_STAND_IN, .from = former});
-    addresses->stands_in_for = former;
-    if (!node_id_none(former) && late != NULL && !flock_present(late)) {
-        problem_describe(&problem, "%s can hold no virtual IP until it is upgraded or %s is back",
-                         flock_name(addresses->flock, former), late->head.name);
-        advice_set(&problem.next, "Only if that node is off for good: {}");
-        advice_add_command(&problem.next, "agentctl node revoke %s", late->head.name);
-    }
-    flock_problem(addresses->flock, "voters", &problem);
-}
-
 const struct peer *voting_find_missing(const struct addresses *addresses,
                                        const struct held_vip *vip, node_id node)
 {
     const struct peer *late = flock_find(addresses->flock, find_late_voter(addresses));
-    bool is_self = node_id_equal(node, addresses->core->config.self);
 
-    if (late == NULL || flock_present(late) || (is_self && !node_id_none(addresses->stands_in_for)))
+    if (late == NULL || flock_present(late))
         return NULL;
     return follows_stage(addresses, node) && (vip->strict || is_former_voter(addresses, node))
                ? NULL
@@ -287,7 +252,6 @@ void voting_seen(struct addresses *addresses)
     struct voter_set newest = {0};
     struct voters_state state = {0};
 
-    stand_in(addresses);
     if (addresses->voters_storing)
         return;
     records_each(addresses->flock->records, NODE_NONE, "voters", find_newest, &newest);
@@ -333,7 +297,6 @@ void voting_stored(struct addresses *addresses, const struct voters_state *store
     }
     addresses->adopted = stored->current;
     addresses->follows_stage = true;
-    addresses->stands_in_for = NODE_NONE;
     lease_run(addresses, &step);
     /* Rule 11: a node reports a set only once it grants under no older one. */
     assert(leases_voters_number(addresses->leases) == addresses->adopted.number);

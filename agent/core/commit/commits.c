@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "agent/core/commit/app_releases.h"
+#include "agent/core/commit/exchange.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/gates/gates.h"
-#include "agent/core/commit/older.h"
 #include "agent/desired/protection.h"
 
 /* ---- the states ---- */
@@ -125,7 +125,8 @@ static void tell_known_head(struct commits *commits, bool reload)
     effect->reload = reload;
 }
 
-void commits_begin_again(struct commits *commits)
+/* Forgets the revisions, and reads the marks. */
+static void begin_again(struct commits *commits)
 {
     revisions_free(&commits->revisions);
     groups_update(commits);
@@ -180,7 +181,7 @@ static void follow_changes(struct commits *commits, const struct node_event_desi
                            const struct changes *changes, uint32_t place)
 {
     struct revisions *all = &commits->revisions;
-    bool is_first = all->summary.head[0] == '\0', as_whole = older_is_member(commits);
+    bool is_first = all->summary.head[0] == '\0';
 
     memcpy(all->summary.head, event->desired->commit, COMMIT_TEXT);
     all->summary.head_place = place;
@@ -194,11 +195,9 @@ static void follow_changes(struct commits *commits, const struct node_event_desi
     }
     follow_suspensions(commits);
     for (size_t i = 0; i < changes->count; i++) {
-        revisions_follow(all, &changes->items[i], event->desired, as_whole);
+        revisions_follow(all, &changes->items[i], event->desired, false);
         app_releases_follow(commits);
     }
-    if (as_whole && changes->count > 0)
-        migration_follow(commits, event->desired);
     revisions_forget_removed(all, event->desired);
 }
 
@@ -250,7 +249,7 @@ void commits_loaded(struct commits *commits, const struct node_event_desired *ev
         desired_free(event->desired);
     } else if (migration_is_due_again(commits, event->changes)) {
         desired_free(event->desired);
-        commits_begin_again(commits);
+        begin_again(commits);
     } else {
         take_head(commits, event, place);
     }
@@ -310,7 +309,6 @@ bool commits_survey(struct commits *commits)
     if (commits->head != NULL) {
         commits->lacks_records = !exchange_merge(commits);
         follow_suspensions(commits);
-        older_merge(commits);
     }
     fetch_survey(commits);
     commits->may_lack_verdicts = commits->lacks_records || fetch_is_under_way(commits);

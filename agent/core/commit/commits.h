@@ -16,11 +16,9 @@
 struct fetch { /* a commit that a peer names, or that was the head */
     char id[COMMIT_TEXT];
     enum { FETCH_WANTED, FETCH_REFUSED, FETCH_DONE } state;
-    uint32_t place;  /* 0: it was never loaded */
     node_id from;    /* a peer that has it; NODE_NONE: none */
     bool is_present; /* that peer is */
-    bool needs_place;
-    mono_t retry; /* MONO_NEVER: no request is due */
+    mono_t retry;    /* MONO_NEVER: no request is due */
     int64_t delay_ms;
 };
 
@@ -60,7 +58,6 @@ struct commits {
     struct {
         uint64_t number, examined; /* .revisions.number, as the records and .stored have it */
         uint64_t stored;           /* a hash of what the store has */
-        bool is_for_older;         /* the records are those that 0.5 reads */
     } published;
     struct {
         char has[COMMIT_TEXT]; /* as applied */
@@ -135,7 +132,7 @@ const char *commits_find_behind(const struct commits *commits, const struct app 
 /* The newest group that has had to wait at a gate, or NULL. */
 const struct group *commits_next(const struct commits *commits);
 void commits_describe_gate(const struct group *group, char text[VALUE_REASON_MAX]);
-/* Why @peer does not run a commit. False: it does not say, as no release before 0.4 does. */
+/* Why @peer does not run a commit. False: it does not say. */
 bool commits_read_holdup(const struct commits *commits, const struct peer *peer,
                          struct value_holdup *holdup);
 
@@ -192,7 +189,6 @@ bool commits_peer_k3s(const struct flock *flock, const struct peer *peer, struct
 
 /* ---- shared by the files of this folder ---- */
 void commits_begin_trials(struct commits *commits); /* of the groups that have begun to run */
-void commits_begin_again(struct commits *commits);  /* forgets the revisions, and reads the marks */
 
 void fetch_survey(struct commits *commits);
 void fetch_request(struct commits *commits);
@@ -202,7 +198,6 @@ void fetch_end_refusal(struct commits *commits);
 void fetch_end_own_refusal(struct commits *commits, const char *commit); /* if it is about that */
 bool fetch_is_under_way(const struct commits *commits); /* the first try for a peer's commit */
 bool fetch_is_awaited(const struct commits *commits);   /* or one of the first retries */
-uint32_t fetch_find_place(const struct commits *commits, const char *commit); /* 0: not known */
 mono_t fetch_deadline(const struct commits *commits);
 
 void marks_add_bad(struct commits *commits, const char *commit); /* marks_note_cause stores it */

@@ -3,14 +3,8 @@
 #include <string.h>
 
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/older.h"
 
 /* ---- reading ---- */
-
-struct value_revisions exchange_read_summary(const struct commits *commits, const struct peer *peer)
-{
-    return older_is_peer(commits, peer) ? (struct value_revisions){0} : peer->revisions;
-}
 
 struct app exchange_read_app(const struct commits *commits, const struct peer *peer,
                              const char *name)
@@ -120,11 +114,7 @@ static void merge_peer(struct commits *commits, const struct peer *peer,
 /* Changes whenever another merge may have a result. */
 static uint64_t hash_news(const struct commits *commits)
 {
-    uint64_t hash = hash64_mix(commits->revisions.number, commits->flock->progress_number);
-
-    for (size_t i = 0; i < commits->flock->peer_count; i++)
-        hash = hash64_mix(hash, older_is_peer(commits, &commits->flock->peers[i]));
-    return hash;
+    return hash64_mix(commits->revisions.number, commits->flock->progress_number);
 }
 
 bool exchange_merge(struct commits *commits)
@@ -137,7 +127,7 @@ bool exchange_merge(struct commits *commits)
     commits->merged = news;
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
-        struct value_revisions summary = exchange_read_summary(commits, peer);
+        struct value_revisions summary = peer->revisions;
 
         if (!peer_applies_commits(peer) || summary.head[0] == '\0')
             continue;
@@ -177,8 +167,6 @@ struct peer_progress exchange_progress(const struct commits *commits, const stru
     const struct revisions *all = &commits->revisions;
     struct peer_progress progress = {0};
 
-    if (older_is_peer(commits, peer))
-        return older_progress(commits, peer, group);
     for (const struct app *app = all->apps; app < all->apps + all->count; app++) {
         const struct candidate *own = group_candidate(group, app);
         struct peer_progress one;
@@ -208,8 +196,6 @@ struct peer_progress exchange_app_progress(const struct commits *commits, const 
     const struct candidate *own;
     struct peer_progress progress;
 
-    if (older_is_peer(commits, peer))
-        return older_progress(commits, peer, group);
     /* A peer that leaves apps out publishes the first one of each group. */
     if (group_candidate(group, app) == NULL || peer->revisions.is_partial)
         app = group_first_app(commits, group);
@@ -225,15 +211,9 @@ struct peer_progress exchange_app_progress(const struct commits *commits, const 
 
 bool exchange_is_trying(const struct commits *commits, const struct peer *peer, const char *app)
 {
-    bool tries_any =
-        peer->commit.health == VALUE_HEALTH_TRYING || peer->commit.health == VALUE_HEALTH_READY;
-    const struct candidate *c;
-    struct app theirs;
+    const struct app theirs = exchange_read_app(commits, peer, app);
+    const struct candidate *c = app_running(&theirs);
 
-    if (older_is_peer(commits, peer))
-        return tries_any;
-    theirs = exchange_read_app(commits, peer, app);
-    c = app_running(&theirs);
     return c != NULL && (c->state == CANDIDATE_TRYING || c->state == CANDIDATE_READY);
 }
 
@@ -271,8 +251,6 @@ bool exchange_is_behind(const struct commits *commits, const struct peer *peer,
     uint32_t place = untried != NULL ? untried->revision_place : app->value.good_place;
     struct app theirs = exchange_read_app(commits, peer, app->name);
 
-    if (older_is_peer(commits, peer))
-        return strcmp(peer->commit.commit, commits->own.commit) != 0 || !older_has_proven(peer);
     for (size_t i = 0; i < theirs.value.count; i++) {
         const struct candidate *c = &theirs.value.candidates[i];
         const struct candidate *own = app_find(app, c->commit);
@@ -281,5 +259,5 @@ bool exchange_is_behind(const struct commits *commits, const struct peer *peer,
         if (candidate_is_open(c->state) && (has_failed_here || c->revision_place <= place))
             return true;
     }
-    return exchange_read_summary(commits, peer).passed_place < place;
+    return peer->revisions.passed_place < place;
 }

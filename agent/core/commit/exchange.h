@@ -31,9 +31,7 @@ bool exchange_merge(struct commits *commits);
 /* Of the records "revision/APP" of @author, as far as they have arrived. */
 uint64_t exchange_digest(const struct commits *commits, node_id author);
 
-/* These give all zero if @peer has no such record. */
-struct value_revisions exchange_read_summary(const struct commits *commits,
-                                             const struct peer *peer);
+/* All zero if @peer has no such record. */
 struct app exchange_read_app(const struct commits *commits, const struct peer *peer,
                              const char *name);
 

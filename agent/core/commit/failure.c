@@ -201,7 +201,7 @@ void failure_adopt(struct commits *commits, const struct peer *peer, const struc
 {
     struct revisions *all = &commits->revisions;
     struct fault fault = {app->culprit, app->inputs, app->cause};
-    bool is_partial = exchange_read_summary(commits, peer).is_partial;
+    bool is_partial = peer->revisions.is_partial;
 
     /* The other apps of the group have records of their own, unless there are too many. */
     for (struct app *mate = all->apps; mate < all->apps + all->count; mate++) {
@@ -212,32 +212,6 @@ void failure_adopt(struct commits *commits, const struct peer *peer, const struc
     }
     read_cause(commits, peer);
     announce(commits, c->commit, app->cause);
-}
-
-void failure_adopt_commit(struct commits *commits, const struct peer *peer, const char *commit)
-{
-    struct revisions *all = &commits->revisions;
-    char cause[VALUE_REASON_MAX];
-    struct fault fault = {.cause = cause};
-    bool is_news = commits->head == NULL;
-
-    read_cause(commits, peer);
-    if (strcmp(commits->marks.failure.commit, commit) == 0)
-        memcpy(cause, commits->marks.failure.cause, sizeof cause);
-    else
-        snprintf(cause, sizeof cause, "%.64s rolled it back; see agentctl history there",
-                 peer->head.name);
-    for (size_t i = 0; commits->head != NULL && i < all->count; i++) {
-        struct app *app = &all->apps[i];
-        struct candidate *c = app_find(app, commit);
-
-        if (c == NULL || (app->is_suspended && candidate_is_at_gate(c->state)))
-            continue;
-        fault.inputs = revisions_hash_inputs(commits->head->desired, 0);
-        is_news = app_fail(all, app, c, fault) || is_news;
-    }
-    if (is_news)
-        announce(commits, commit, cause);
 }
 
 void failure_withdraw(struct commits *commits, const char *commit, const struct peer *peer)

@@ -12,8 +12,6 @@ void failure_reject(struct commits *commits, struct group *group, const struct e
 /* The candidate @c of @app, both as @peer has them, has failed here too; so does its group. */
 void failure_adopt(struct commits *commits, const struct peer *peer, const struct candidate *c,
                    const struct value_revision *app);
-/* An older @peer has given up @commit as a whole. */
-void failure_adopt_commit(struct commits *commits, const struct peer *peer, const char *commit);
 /* Takes back the bad mark of @commit, if it has one, because it is good on @peer. */
 void failure_withdraw(struct commits *commits, const char *commit, const struct peer *peer);
 

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/exchange.h"
 #include "agent/core/commit/merger.h"
-#include "agent/core/commit/older.h"
 #include "proto/base/backoff.h"
 
 #define FETCH_RETRY_MS 2000
@@ -60,26 +60,13 @@ static void note_commit(struct commits *commits, const struct peer *peer, const 
     if (fetch->from.v == 0 || flock_present(peer))
         fetch->from = peer->id;
     fetch->is_present = fetch->is_present || flock_present(peer);
-    if (fetch->place != 0 || !older_is_peer(commits, peer))
-        return;
-    fetch->needs_place = fetch->needs_place || older_needs_place(commits, peer, commit);
-    if (fetch->needs_place && fetch->state == FETCH_DONE)
-        want_again(commits, fetch);
 }
 
 /* Returns whether @peer has said which commits it has. */
 static bool read_peer(struct commits *commits, const struct peer *peer)
 {
-    struct value_revisions summary;
-
-    if (older_is_peer(commits, peer)) {
-        note_commit(commits, peer, peer->commit.commit);
-        note_commit(commits, peer, peer->commit.next);
-        return peer->commit.commit[0] != '\0';
-    }
-    summary = exchange_read_summary(commits, peer);
-    note_commit(commits, peer, summary.head);
-    return summary.head[0] != '\0';
+    note_commit(commits, peer, peer->revisions.head);
+    return peer->revisions.head[0] != '\0';
 }
 
 void fetch_survey(struct commits *commits)
@@ -115,13 +102,6 @@ bool fetch_is_awaited(const struct commits *commits)
     return is_fetching(commits, FETCH_AWAITED_MS);
 }
 
-uint32_t fetch_find_place(const struct commits *commits, const char *commit)
-{
-    const struct fetch *fetch = find_fetch(commits, commit);
-
-    return fetch != NULL ? fetch->place : 0;
-}
-
 /* ---- requests ---- */
 
 static void request(struct commits *commits, struct fetch *fetch)
@@ -129,7 +109,6 @@ static void request(struct commits *commits, struct fetch *fetch)
     struct effect *effect = outbox_add(commits->outbox, EFFECT_LOAD);
 
     effect->load.from = fetch->from;
-    effect->load.even_older = fetch->needs_place;
     merger_plan(commits, fetch->delay_ms, &effect->load);
     memcpy(effect->load.commit, fetch->id, sizeof effect->load.commit);
     fetch->retry = MONO_NEVER;
@@ -225,10 +204,8 @@ void fetch_loaded(struct commits *commits, const char *commit, uint32_t place)
 
     if (place > commits->revisions.summary.head_place)
         fetch_end_refusal(commits);
-    if (fetch == NULL)
-        return;
-    fetch->state = FETCH_DONE;
-    fetch->place = place;
+    if (fetch != NULL)
+        fetch->state = FETCH_DONE;
 }
 
 static void take_failed_mixture(struct commits *commits, const struct node_event_commit *event)

@@ -4,9 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/older.h"
-
-#define KEY "standing/"
+#include "agent/core/commit/commits.h"
 
 /* ---- the records of 0.4 ---- */
 
@@ -40,33 +38,14 @@ void standings_free(struct standings *all)
     *all = (struct standings){0};
 }
 
-static bool keep(struct commits *commits, const char *name, const struct value_standing *value)
-{
-    int rc = standings_merge(&commits->standings, name, value);
-
-    if (rc == ERR_NOMEM)
-        commits->outbox->no_memory = true;
-    return rc == ERR_NONE;
-}
-
 void migration_create(struct commits *commits)
 {
     const struct standings *stored = commits->core->config.standings;
 
     for (size_t i = 0; stored != NULL && i < stored->count; i++)
-        (void)keep(commits, stored->items[i].name, &stored->items[i].value);
-}
-
-void migration_seen(struct commits *commits, const struct record_view *record)
-{
-    struct value_standing value;
-
-    if (value_standing_decode(record->value, record->value_len, &value) != ERR_NONE ||
-        !keep(commits, record->key + strlen(KEY), &value))
-        return;
-    outbox_add(commits->outbox, EFFECT_STANDINGS)->standings = &commits->standings;
-    if (commits->head != NULL && older_is_member(commits))
-        migration_follow(commits, commits->head->desired);
+        if (standings_merge(&commits->standings, stored->items[i].name, &stored->items[i].value) ==
+            ERR_NOMEM)
+            commits->outbox->no_memory = true;
 }
 
 /* ---- what 0.4 makes of them ---- */
@@ -179,7 +158,8 @@ static void note_fault(struct app *app, const struct standing *item, uint64_t cu
     memcpy(app->value.cause, item->value.cause, sizeof app->value.cause);
 }
 
-void migration_follow(struct commits *commits, const struct desired *head)
+/* Fails the apps that 0.4 holds back in @head. */
+static void fail_held_apps(struct commits *commits, const struct desired *head)
 {
     struct revisions *all = &commits->revisions;
 
@@ -327,5 +307,5 @@ void migration_run(struct commits *commits, const struct node_event_desired *eve
         revisions_follow(&commits->revisions, c, head, true);
         take_marks(commits, c->commit, strcmp(c->commit, applied) == 0, head);
     }
-    migration_follow(commits, head);
+    fail_held_apps(commits, head);
 }

@@ -1,11 +1,9 @@
 /* Turns what releases before 0.5 have stored into revisions: the marks of good and bad commits, the
- * commits of suspensions, and the records "standing/" of 0.4. A member that still runs 0.4 goes on
- * publishing those records, and they are turned likewise. */
+ * commits of suspensions, and the records "standing/" of 0.4. */
 #ifndef COVEY_CORE_COMMIT_MIGRATION_H
 #define COVEY_CORE_COMMIT_MIGRATION_H
 
 #include "agent/core/event.h"
-#include "proto/record/record.h"
 #include "proto/record/value_standing.h"
 
 #define STANDINGS_MAX 128 /* as in 0.4 */
@@ -28,7 +26,6 @@ int standings_merge(struct standings *all, const char *name, const struct value_
 void standings_free(struct standings *all);
 
 void migration_create(struct commits *commits);
-void migration_seen(struct commits *commits, const struct record_view *record);
 
 /* Whether an earlier release has run here since the revisions were stored, and has judged one of
  * the @changes, which may be NULL, that lead to the first head. */
@@ -36,7 +33,5 @@ bool migration_is_due_again(const struct commits *commits, const struct changes 
 /* Fills the empty revisions. @changes lead from the last good commit to the head of @event. */
 void migration_run(struct commits *commits, const struct node_event_desired *event,
                    const struct changes *changes);
-/* Fails the apps that 0.4 holds back in @head. */
-void migration_follow(struct commits *commits, const struct desired *head);
 
 #endif

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/older.h"
+#include "agent/core/commit/exchange.h"
 #include "agent/desired/results.h"
 #include "proto/base/text.h"
 
@@ -154,8 +154,7 @@ static uint64_t find_untried(const struct commits *commits, const struct commit_
     uint64_t elsewhere = collect(view, app, WHY_ELSEWHERE, WHY_ELSEWHERE);
     uint64_t nowhere = collect(view, app, WHY_SIGNALLED, WHY_NODE_AWAITED);
 
-    /* An older member would not go back later. */
-    if (c->proven || !commits_may_go_back(commits->running->desired) || older_is_member(commits))
+    if (c->proven || !commits_may_go_back(commits->running->desired))
         return 0;
     /* Only a node that runs an untried workload takes it off the list. */
     if (c->state == CANDIDATE_UNTRIED)

@@ -1,7 +1,7 @@
 /* Publishes and stores this node's revisions. */
 #include <string.h>
 
-#include "agent/core/commit/older.h"
+#include "agent/core/commit/exchange.h"
 
 /* ---- storing ---- */
 
@@ -72,8 +72,7 @@ static bool publish_app(struct commits *commits, const struct app *app, bool has
 {
     char key[RECORD_KEY_MAX] = VALUE_REVISION_KEY;
     bool is_due = app->value.count > 0 && has_room;
-    bool is_added = is_due && !commits->published.is_for_older &&
-                    value_progress_add(progress, app->name, &app->value);
+    bool is_added = is_due && value_progress_add(progress, app->name, &app->value);
 
     memcpy(key + strlen(VALUE_REVISION_KEY), app->name, sizeof app->name);
     if (is_due && !is_added &&
@@ -105,25 +104,13 @@ static void publish_apps(struct commits *commits, struct value_progress *progres
 
 /* ---- the node ---- */
 
-/* Both functions delete last, so that a peer never finds no record in between. */
-static void publish_as_one(struct flock *flock, const struct value_progress *progress)
+static void publish_progress(struct flock *flock, const struct value_progress *progress)
 {
     uint8_t bytes[RECORD_VALUE_MAX];
     size_t len;
 
     if (value_progress_encode(progress, bytes, sizeof bytes, &len) == ERR_NONE)
         flock_publish(flock, VALUE_PROGRESS_KEY, bytes, len);
-    flock_unpublish(flock, VALUE_REVISIONS_KEY);
-    flock_unpublish(flock, VALUE_COMMIT_KEY);
-}
-
-static void publish_for_older(struct flock *flock, const struct value_progress *progress)
-{
-    if (progress->revisions.head[0] != '\0')
-        flock_publish_value(flock, VALUE_REVISIONS_KEY, &value_revisions_codec,
-                            &progress->revisions);
-    flock_publish_value(flock, VALUE_COMMIT_KEY, &value_commit_codec, &progress->commit);
-    flock_unpublish(flock, VALUE_PROGRESS_KEY);
 }
 
 mono_t publish_deadline(const struct commits *commits)
@@ -139,21 +126,16 @@ mono_t publish_deadline(const struct commits *commits)
 
 void publish_to_peers(struct commits *commits, bool has_new_commit)
 {
-    bool is_for_older = older_lacks_progress(commits);
     bool has_new_revisions = commits->published.number != commits->revisions.number &&
                              mono_is_never(publish_deadline(commits));
     struct value_progress progress;
 
-    if (!has_new_commit && !has_new_revisions && is_for_older == commits->published.is_for_older)
+    if (!has_new_commit && !has_new_revisions)
         return;
     commits->published.number = commits->revisions.number;
-    commits->published.is_for_older = is_for_older;
     progress = (struct value_progress){.commit = commits->own};
     /* After a start, the stored revisions say nothing until they have been applied to a head. */
     if (commits->head != NULL)
         publish_apps(commits, &progress);
-    if (is_for_older)
-        publish_for_older(commits->flock, &progress);
-    else
-        publish_as_one(commits->flock, &progress);
+    publish_progress(commits->flock, &progress);
 }

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/core/commit/app_releases.h"
-#include "agent/core/commit/older.h"
+#include "agent/core/commit/exchange.h"
 
 #define QUESTION_KEY "release-question"
 #define ANSWER_KEY "release-answer/%s"
@@ -38,7 +38,7 @@ static bool find_answer(const struct commits *commits, const struct peer *peer,
     *answer = (struct value_app_release){.result = APP_RELEASE_UNKNOWN};
     memcpy(answer->app, question.app, sizeof answer->app);
     memcpy(answer->commit, question.commit, sizeof answer->commit);
-    return strcmp(exchange_read_summary(commits, peer).head, commits->revisions.summary.head) == 0;
+    return strcmp(peer->revisions.head, commits->revisions.summary.head) == 0;
 }
 
 static void answer_peers(struct commits *commits)
@@ -67,7 +67,7 @@ static void answer_peers(struct commits *commits)
 
 struct respondents {
     struct value_release_question question; /* names them */
-    bool is_complete;                       /* no member is absent, or too old to answer */
+    bool is_complete;                       /* no member is absent */
     uint64_t key;                           /* identifies all this; never 0 */
 };
 
@@ -81,7 +81,7 @@ static struct respondents find_respondents(const struct commits *commits)
 
         if (!peer_applies_commits(peer))
             continue;
-        if (!flock_present(peer) || older_lacks_releases(commits, peer)) {
+        if (!flock_present(peer)) {
             found.is_complete = false;
         } else if (found.question.count < APP_RELEASE_ASKED_MAX) {
             found.question.asked[found.question.count++] = peer->id;

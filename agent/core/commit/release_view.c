@@ -5,7 +5,6 @@
 
 #include "agent/core/commit/app_releases.h"
 #include "agent/core/commit/exchange.h"
-#include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
@@ -192,9 +191,8 @@ static bool has_refused(const struct commits *commits, const struct peer *peer, 
 
     if (peer->commit.state != VALUE_COMMIT_FAILED && peer->commit.state != VALUE_COMMIT_DIVERGED)
         return false;
-    if (!commits_read_holdup(commits, peer, &holdup))
-        return earlier_has_refused(peer->commit.reason, prefix);
-    return holdup.why == VALUE_HOLDUP_REFUSED && text_starts_with(holdup.commit, prefix);
+    return commits_read_holdup(commits, peer, &holdup) && holdup.why == VALUE_HOLDUP_REFUSED &&
+           text_starts_with(holdup.commit, prefix);
 }
 
 static void view_refusals(const struct commits *commits, const char *prefix,

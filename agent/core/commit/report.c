@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/core/commit/gates/gates.h"
-#include "agent/core/commit/older.h"
+#include "agent/core/commit/exchange.h"
 #include "proto/base/shorten.h"
 
 #define HOLDUP_KEY "holdup"
@@ -107,8 +107,8 @@ static uint8_t find_trial_health(const struct commits *commits)
     return health;
 }
 
-/* A wait for a canary takes the place of the health. One for builds does not, so that an older
- * member sees the running commit pass its trial. */
+/* A wait for a canary takes the place of the health. One for builds does not, so that a peer
+ * sees the running commit pass its trial. */
 static uint8_t find_health(const struct commits *commits, const struct group *next)
 {
     const char *commit = commits->own.commit, *passed = commits->revisions.summary.passed;
@@ -129,13 +129,10 @@ static uint8_t find_health(const struct commits *commits, const struct group *ne
 
 static const char *find_bad(const struct commits *commits)
 {
-    const char *missed = older_find_missed(commits);
     const struct candidate *rolled_back = find_rolled_back(commits);
 
     if (commits_is_bad(commits, commits->own.commit))
-        return commits->own.commit; /* else an older peer would take it as proven */
-    if (missed != NULL)
-        return missed;
+        return commits->own.commit; /* else a peer would take it as proven */
     return rolled_back != NULL ? rolled_back->commit : commits->marks.bad[0];
 }
 

@@ -48,14 +48,6 @@ static void merge_pages(const struct data *data, node_id author, struct claims *
             data->outbox->no_memory = true;
 }
 
-/* An agent of an older release has no claims. The version in the store may be outdated, so it
- * counts only after the peer's records have arrived. */
-static bool is_old_release(const struct data *data, const struct peer *peer)
-{
-    return flock_has_record(data->flock, peer->id, "node") &&
-           flock_schema(data->flock, peer) < SCHEMA_0_2;
-}
-
 /* Decides whether this node has heard enough to trust its table. */
 static void check_progress(struct data *data)
 {
@@ -71,11 +63,10 @@ static void check_progress(struct data *data)
         if (!is_other_worker(peer))
             continue;
         has_summary = read_summary(data, peer, &summary);
-        agrees = flock_present(peer) &&
-                 (has_summary ? summary.known == data->known : is_old_release(data, peer));
-        data->synced = data->synced || (agrees && has_summary && summary.synced);
-        all_agree = all_agree && agrees && (!has_summary || summary.members == members);
-        /* A new card must not guess. After an upgrade, older members have nothing to say. */
+        agrees = flock_present(peer) && has_summary && summary.known == data->known;
+        data->synced = data->synced || (agrees && summary.synced);
+        all_agree = all_agree && agrees && summary.members == members;
+        /* A new card must not guess. A member of release 0.1 has no claims to tell. */
         must_hear = must_hear || flock_schema(data->flock, peer) >= SCHEMA_0_2;
         if (!agrees && waited < (flock_present(peer) ? DATA_PRESENT_WAIT_MS : DATA_ABSENT_WAIT_MS))
             caught_up = false;

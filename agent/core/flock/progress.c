@@ -1,5 +1,5 @@
 /* Decodes what a peer says of its commits when that arrives, from the record "progress" or from
- * those that it replaces. */
+ * those that it replaces, which release 0.6 publishes while it knows an older member. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "agent/desired/versions.h"
-#include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
 
 #define KEY "waits"
@@ -63,25 +61,13 @@ void waits_set_package_step(struct flock *flock, const char *step)
     publish(flock, &waits);
 }
 
-static enum value_wait read_older(const char *reason, char step[VALUE_STEP_MAX])
-{
-    const char *found = earlier_find_package_step(reason);
-
-    if (found == NULL)
-        return earlier_is_waiting(reason) ? VALUE_WAIT_OTHER : VALUE_WAIT_NONE;
-    utf8_shorten(step, VALUE_STEP_MAX, found);
-    return VALUE_WAIT_PACKAGES;
-}
-
 enum value_wait waits_read(const struct flock *flock, const struct peer *peer, const char *name,
-                           const char *reason, char step[VALUE_STEP_MAX])
+                           char step[VALUE_STEP_MAX])
 {
     struct value_waits waits;
     size_t i;
 
     step[0] = '\0';
-    if (!peer->self && flock_schema(flock, peer) < SCHEMA_0_6)
-        return read_older(reason, step);
     flock_read(flock, peer->id, KEY, &value_waits_codec, &waits);
     i = find_item(&waits, name);
     if (i == waits.count || waits.items[i].code == VALUE_WAIT_PREPARED)
@@ -92,14 +78,11 @@ enum value_wait waits_read(const struct flock *flock, const struct peer *peer, c
     return VALUE_WAIT_PACKAGES;
 }
 
-bool waits_is_prepared(const struct flock *flock, const struct peer *peer, const char *name,
-                       const char *reason)
+bool waits_is_prepared(const struct flock *flock, const struct peer *peer, const char *name)
 {
     struct value_waits waits;
     size_t i;
 
-    if (flock_schema(flock, peer) < SCHEMA_0_6)
-        return earlier_awaits_stop(reason);
     flock_read(flock, peer->id, KEY, &value_waits_codec, &waits);
     i = find_item(&waits, name);
     return i < waits.count && waits.items[i].code == VALUE_WAIT_PREPARED;

@@ -12,13 +12,11 @@ void waits_set(struct flock *flock, const char *name, enum value_wait code);
 /* With "", nothing waits for packages any longer. */
 void waits_set_package_step(struct flock *flock, const char *step);
 
-/* What @name waits for on @peer, and how far its packages are if it waits for those. @reason is its
- * sentence, which only an older member needs. */
+/* What @name waits for on @peer, and how far its packages are if it waits for those. */
 enum value_wait waits_read(const struct flock *flock, const struct peer *peer, const char *name,
-                           const char *reason, char step[VALUE_STEP_MAX]);
+                           char step[VALUE_STEP_MAX]);
 
 /* Whether that is VALUE_WAIT_PREPARED, which waits_read does not count as a wait. */
-bool waits_is_prepared(const struct flock *flock, const struct peer *peer, const char *name,
-                       const char *reason);
+bool waits_is_prepared(const struct flock *flock, const struct peer *peer, const char *name);
 
 #endif

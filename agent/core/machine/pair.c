@@ -173,8 +173,6 @@ static void take_message(struct pair *m, const struct pair_step *s, node_id from
     if (!node_id_equal(from, m->peer.node) ||
         ((msg->stamp ^ m->peer.said.stamp) <= STAMP_TIME_MASK && msg->stamp < m->peer.said.stamp))
         return; /* a later message has overtaken it */
-    if (!mono_is_zero(m->peer.received) && (msg->stamp ^ m->peer.said.stamp) > STAMP_TIME_MASK)
-        m->peer.restarted = s->now;
     m->peer.said = *msg;
     m->peer.received = s->now;
     m->peer.echoed = echoed;

@@ -59,7 +59,6 @@ struct pair_view {
     uint32_t document; /* a hash of the applied document; 0: this node cannot start it yet */
     uint16_t port;     /* the process's first port */
 
-    bool peer_is_old;  /* the other side runs a release before 0.4 */
     uint32_t pause_ms; /* the longest recent pause of the link to it; 0: the link is calm */
 
     uint64_t lease_epoch; /* of the address's lease; 0: not held, or not by an exclusive rule */
@@ -132,7 +131,6 @@ struct pair {
         mono_t received;      /* MONO_ZERO: nothing yet */
         mono_t echoed;        /* that message was sent after this time of ours */
         mono_t frame;         /* its last datagram of any kind */
-        mono_t restarted;     /* the first message after a restart of its agent; or MONO_ZERO */
     } peer;
     struct msg_pair told; /* the last message to the peer */
     mono_t asked_at;

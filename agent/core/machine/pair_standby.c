@@ -9,7 +9,6 @@
 #define CLEAN_STARTS_MAX 3 /* such runs in a row, after which the folder is copied afresh */
 #define CATCH_UP_MAX_MS 3600000
 #define LEAVE_LEASE_MS 1500 /* longer than the primary's back-off between campaigns */
-#define OLD_PROBES_MS 4000  /* less than PAIR_RIGHT_MS, after which the primary goes on alone */
 
 /* Whether the primary of this term is heard, and its message has all of @flags. */
 static bool hears_primary(struct pair *m, const struct pair_step *s, uint8_t flags)
@@ -87,14 +86,6 @@ static void update_mark(struct pair *m, const struct pair_step *s)
     }
 }
 
-/* A restarted agent of release 0.3 takes its process for failed between the answers of the startup
- * and the readiness probe, and gives way to a standby that is ready just then. */
-static bool awaits_old_primary(struct pair *m, const struct pair_step *s)
-{
-    return s->view->peer_is_old && !mono_is_zero(m->peer.restarted) &&
-           !pair_is_due(m, s, mono_add(m->peer.restarted, OLD_PROBES_MS));
-}
-
 void pair_decide_standby(struct pair *m, struct pair_step *s)
 {
     const struct pair_view *view = s->view;
@@ -121,8 +112,7 @@ void pair_decide_standby(struct pair *m, struct pair_step *s)
                      pair_is_due(m, s, m->start_at),
         .lease = promoted || (may_take && (hears_primary(m, s, MSG_PAIR_YIELDS) ||
                                            pair_is_due(m, s, m->lease_at)))};
-    if (view->process == PAIR_PROCESS_READY && m->wants.runs && !view->cannot_store &&
-        !awaits_old_primary(m, s))
+    if (view->process == PAIR_PROCESS_READY && m->wants.runs && !view->cannot_store)
         s->flags |= MSG_PAIR_READY;
     if (!may_take || !pair_is_due(m, s, view->claims_from))
         s->flags |= MSG_PAIR_UNABLE;

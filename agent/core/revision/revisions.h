@@ -6,8 +6,7 @@
  *  2. A commit that changes an app of a group without a verdict takes the rest of that group along.
  *  3. A failed group is tried again only by a commit that changes the app at fault or the settings
  *     that it depends on, or by an empty commit. A merge that takes its files is neither.
- *  4. While a member is older than 0.5, and until a first commit has passed, each commit takes all
- *     candidates along.
+ *  4. Until a first commit has passed, each commit takes all candidates along.
  *
  * Choice and verdicts (revisions.c)
  *  5. An app runs its newest candidate that has passed the gates and has not failed; else its good
@@ -117,7 +116,7 @@ void revisions_settle_head(struct revisions *all);
 
 /* ---- follow.c ---- */
 
-/* Takes in one commit on the way to @head. @as_whole: a member is older than 0.5. */
+/* Takes in one commit on the way to @head. @as_whole: as releases before 0.5 did. */
 void revisions_follow(struct revisions *all, const struct change *change,
                       const struct desired *head, bool as_whole);
 /* If @c of @app is deployed later, another app whose newest candidate is in the rest of its commit,

@@ -257,9 +257,8 @@ void instance_end(struct work *work, struct instance *instance)
 }
 
 /* Whether @peer is trying a commit or rolling one back, so that what is ready there may yet fail.
- * @there: its record of the instance, which can arrive before its record of the commit. */
-static bool is_unsettled(const struct work *work, const struct peer *peer, const char *name,
-                         const struct value_instance *there)
+ * Its record of the instance @name can arrive before its record of the commit. */
+static bool is_unsettled(const struct work *work, const struct peer *peer, const char *name)
 {
     return commits_awaits_verdict(work->commits) ||
            commits_is_bad(work->commits, peer->commit.commit) ||
@@ -267,7 +266,7 @@ static bool is_unsettled(const struct work *work, const struct peer *peer, const
            peer->commit.health == VALUE_HEALTH_READY ||
            (peer->commit.health == VALUE_HEALTH_BACK &&
             (strcmp(peer->commit.commit, peer->commit.bad) == 0 ||
-             outdated_read(work, peer, name, there)));
+             outdated_read(work, peer, name)));
 }
 
 /* Whether a moving instance may stop: the new node has it ready, or the time is up. A cron run is
@@ -291,7 +290,7 @@ static bool is_move_done(struct work *work, struct instance *instance)
     if (!is_present || !instance_read(work, instance->moved_to, instance->name, &value))
         value = (struct value_instance){.state = VALUE_WAITING};
     if (is_present && process_counts(instance->process) && handover_starts_first(instance) &&
-        (is_unsettled(work, peer, instance->name, &value) ||
+        (is_unsettled(work, peer, instance->name) ||
          mono_before(work->core->now, work->flock->stale_until))) {
         instance->away_since = work->core->now;
         return instance_reached(work, instance, mono_add(work->core->now, MOVE_CHECK_MS));

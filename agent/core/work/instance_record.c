@@ -4,7 +4,6 @@
 
 #include "agent/core/flock/waits.h"
 #include "agent/core/work/trial/trial.h"
-#include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
 
 static uint8_t map_state(const struct work *work, const struct process *process)
@@ -66,7 +65,7 @@ static void format_reason(const struct process *process, char text[VALUE_REASON_
     if (process->reason[0] != '\0')
         snprintf(text, VALUE_REASON_MAX, "%s", process->reason);
     else if (process->instance->next_reason[0] != '\0')
-        shorten_format(text, VALUE_REASON_MAX, EARLIER_NEXT_VERSION "%s",
+        shorten_format(text, VALUE_REASON_MAX, "its next version: %s",
                        process->instance->next_reason);
     else if (process->stranded)
         snprintf(text, VALUE_REASON_MAX, "was started with an address that has changed");

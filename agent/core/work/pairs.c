@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/core/data/systems.h"
-#include "agent/desired/versions.h"
 #include "proto/base/quote.h"
 #include "proto/base/shorten.h"
 
@@ -151,7 +150,6 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
     const struct pair *m = &copy->machine;
     const struct data_claim *claim = data_find(work->data, copy->instance);
     struct data_folder folder = data_folder_of(work->data, copy->instance);
-    const struct peer *peer = flock_find(work->flock, m->peer.node);
     uint64_t id = m->mark.folder;
 
     *view = (struct pair_view){.setting = PAIR_OFF,
@@ -177,8 +175,6 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
         flock_self(work->flock)->facts.draining || !work_may_run(work, w, work->core->config.self);
     if (m->mark.role == PAIR_ROLE_SOLE || m->storing)
         view->candidate = choose_standby(work, w, claim, m);
-    view->peer_is_old = peer != NULL && peer->head.version[0] != '\0' &&
-                        versions_schema(peer->head.version) < SCHEMA_0_4;
     view->claims_from = leases_claims_from(work->addresses->leases);
     view->pause_ms = leases_longest_pause(work->addresses->leases, work->core->now, m->peer.node);
     if (!has_other_address(work, copy))

@@ -82,11 +82,10 @@ bool takeover_can_run(const struct work *work, const struct instance *instance,
     if (peer == NULL || !flock_present(peer) || !instance_read(work, node, instance->name, &there))
         return false;
     if (w->cron)
-        return waits_read(work->flock, peer, instance->name, there.reason, step) == VALUE_WAIT_NONE;
+        return waits_read(work->flock, peer, instance->name, step) == VALUE_WAIT_NONE;
     if (may_run_twice && process_counts(instance->process))
         return there.state == VALUE_READY || there.state == VALUE_COMPLETED;
-    return there.state != VALUE_WAITING ||
-           waits_is_prepared(work->flock, peer, instance->name, there.reason);
+    return there.state != VALUE_WAITING || waits_is_prepared(work->flock, peer, instance->name);
 }
 
 static bool has_started(const struct instance *instance)

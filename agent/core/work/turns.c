@@ -16,8 +16,7 @@
  * itself in its list is its clock: its later wishes get greater numbers, which answers all wishes
  * up to that one. A restart sets a clock back, so a number begins with a series: a hash of the
  * present members and their boot numbers. A clock answers only wishes of its series, and a waiting
- * wish gets a new number when the series changes. While a release before 0.4 is present, all use
- * lists. */
+ * wish gets a new number when the series changes. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +24,6 @@
 
 #include "agent/core/commit/gates/gates.h"
 #include "agent/core/work/turns.h"
-#include "agent/desired/versions.h"
 
 #define SEEN_ALL_NODES 5 /* up to so many nodes, the list of seen wishes follows each of them */
 #define SEEN_AHEAD 9 /* wishes that a larger cluster's node lists beyond those that may be next */
@@ -100,8 +98,6 @@ static uint64_t current_series(const struct work *work)
         const struct peer *peer = &flock->peers[i];
         if (!flock_present(peer))
             continue;
-        if (versions_schema(peer->head.version) < SCHEMA_0_4)
-            return own;
         hash = hash64_mix(hash ^ peer->id.v, records_version(flock->records, peer->id) >> 32);
         present++;
     }

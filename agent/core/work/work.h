@@ -469,9 +469,8 @@ void stranded_update(
 
 /* ---- starting the next process before the old one stops: handover.c ---- */
 
-/* Whether the instance @name, whose record on @peer is @value, has a next version on its way. */
-bool outdated_read(const struct work *work, const struct peer *peer, const char *name,
-                   const struct value_instance *value);
+/* Whether the instance @name on @peer has a next version on its way. */
+bool outdated_read(const struct work *work, const struct peer *peer, const char *name);
 void outdated_publish(struct work *work); /* after .is_outdated of an instance has changed */
 /* True: the process of @instance must be left as it is, because a hand-over replaces it. Swaps the
  * two processes once the next one is ready. */

@@ -24,7 +24,7 @@ static bool add_file(json_t *answer, const char *name, const char *path, struct 
     json_t *value;
     int rc = os_file_read(AT_FDCWD, path, 0, FILE_BYTES_MAX, &text, err);
 
-    if (rc == ERR_NOTFOUND) /* release 0.2 looks for these words */
+    if (rc == ERR_NOTFOUND)
         err_set(err, rc, "k3s has written no %s yet", path);
     if (rc != ERR_NONE)
         return false;

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "agent/data/copy/owner_inside.h"
-#include "agent/desired/versions.h"
 #include "agent/instance/uv_instances.h"
 #include "agent/process/os_freezer.h"
 #include "agent/sys/os_clock.h"
@@ -275,22 +274,15 @@ static void on_connected(void *context, int code, uint8_t *data, size_t size, co
 }
 
 /* Writes the order for this node and the one for its peer. */
-static int write_orders(const struct copier *copier, node_id from, node_id to,
+static int write_orders(const struct copier *copier, node_id from,
                         const struct copy_request *request, char own[COPY_LINE_MAX],
                         char other[COPY_LINE_MAX], struct err *err)
 {
     struct copy_order order = {.request = *request,
                                .send = node_id_equal(from, copier->self->identity.id)};
     const struct value_head *sender = order.send ? NULL : node_peer(copier->self->node, from);
-    const struct value_head *receiver = node_peer(copier->self->node, to);
-    bool is_remote = !node_id_equal(to, copier->self->identity.id);
-    unsigned schema = receiver != NULL ? versions_schema(receiver->version) : 0;
     int rc;
 
-    if (is_remote && schema < SCHEMA_0_3)
-        order.request.keep_daily = order.request.keep_weekly = 0; /* it could not read them */
-    if (is_remote && schema < SCHEMA_0_5)
-        memset(order.request.pinned, 0, sizeof order.request.pinned);
     if (!order.send && sender == NULL)
         return err_set(err, ERR_INVALID, "the node with the files is not a member");
     snprintf(order.from, sizeof order.from, "%s", order.send ? copier->self->name : sender->name);
@@ -314,7 +306,7 @@ int copier_start(struct copier *copier, node_id from, node_id to,
 
     if (copier->self->node == NULL || (!node_id_equal(from, self) && !node_id_equal(to, self)))
         return err_set(err, ERR_INVALID, "a transfer must start or end on this node");
-    rc = write_orders(copier, from, to, request, own, other, err);
+    rc = write_orders(copier, from, request, own, other, err);
     if (rc != ERR_NONE)
         return rc;
     job = add_job(copier, local ? NODE_NONE : peer, own, watcher, err);

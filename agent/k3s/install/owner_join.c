@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/base/earlier.h"
-
 const struct status_node *k3s_find_node(const struct status *status, const char *name)
 {
     for (size_t i = 0; i < status->node_count; i++)
@@ -25,10 +23,9 @@ static void on_token(void *context, int code, uint8_t *data, size_t size, const 
     int64_t restored = json_integer_value(json_object_get(answer, "restored"));
     bool had_none = join->has_none;
 
+    (void)reason;
     join->pending = false;
-    /* Release 0.2 answers with an error. The link has ERR_NOTFOUND too, so its words count. */
-    join->has_none = json_is_null(json_object_get(answer, "token")) ||
-                     (code == ERR_NOTFOUND && reason != NULL && earlier_lacks_k3s_token(reason));
+    join->has_none = json_is_null(json_object_get(answer, "token"));
     if (is_new)
         snprintf(join->token, sizeof join->token, "%s", token);
     if (token != NULL && restored != join->restored) {

@@ -11,6 +11,7 @@
 
 #include "agent/core/node_parts.h"
 #include "tests/unit/mixing.h"
+#include "tests/unit/peer_revisions.h"
 
 #define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
@@ -26,7 +27,6 @@ static struct mixing mixing;
 static struct rollout_marks marks; /* as the store has them */
 static char stored[COMMIT_TEXT];   /* of the latest EFFECT_STORE */
 static char loaded[COMMIT_TEXT];   /* of the latest EFFECT_LOAD */
-static const char *version;        /* of all members */
 static unsigned warnings;
 
 static void step_once(struct node_event *event, int64_t ms)
@@ -73,7 +73,7 @@ static void admit(node_id id, const char *name)
 
     event.peer.head = (struct value_head){.role = VALUE_ROLE_AGENT, .serial = (uint32_t)id.v};
     snprintf(event.peer.head.name, sizeof event.peer.head.name, "%s", name);
-    snprintf(event.peer.head.version, sizeof event.peer.head.version, "%s", version);
+    snprintf(event.peer.head.version, sizeof event.peer.head.version, COVEY_VERSION);
     step(&event, 0);
 }
 
@@ -121,7 +121,7 @@ static void create(void)
                                  .adopted = {.number = 1, .count = 1, .voters = {self}}};
     struct err err;
 
-    snprintf(config.head.version, sizeof config.head.version, "%s", version);
+    snprintf(config.head.version, sizeof config.head.version, COVEY_VERSION);
     assert_int_equal(node_create(&config, &node, &err), ERR_NONE);
     admit(pi1, "pi1");
     admit(pi3, "pi3");
@@ -139,13 +139,33 @@ static void is(node_id id, enum member_state state)
     flock_find(&node->flock, id)->state = (uint8_t)state;
 }
 
-static void shows(node_id id, const char *commit, uint8_t health)
+static uint32_t place_of(const char *commit)
 {
-    struct value_commit *value = &flock_find(&node->flock, id)->commit;
+    const struct value_revisions *own = &node->commits.revisions.summary;
 
-    snprintf(value->commit, sizeof value->commit, "%s", commit);
-    value->health = health;
+    return strcmp(commit, own->head) == 0 ? own->head_place : (uint32_t)(commit[0] - 'a' + 1);
+}
+
+static void shows_after(node_id id, const char *good, const char *commit, uint8_t state)
+{
+    struct value_revisions summary = {.head_place = place_of(commit),
+                                      .passed_place = place_of(good)};
+
+    memcpy(summary.head, commit, COMMIT_TEXT);
+    memcpy(summary.passed, good, COMMIT_TEXT);
+    peer_revisions_set(node, id, summary, state);
+    loaded[0] = '\0';
     wait_ms(1);
+}
+
+static void has_passed(node_id id, const char *commit)
+{
+    shows_after(id, commit, commit, CANDIDATE_NONE);
+}
+
+static void shows(node_id id, const char *commit, uint8_t state)
+{
+    shows_after(id, A, commit, state);
 }
 
 static bool runs(const char *commit)
@@ -169,7 +189,6 @@ static int set_up(void **state)
     (void)state;
     marks = (struct rollout_marks){.good = {A}};
     revisions_free(&mixing.stored);
-    version = "0.4.0"; /* the peers speak only through the record "commit" */
     create();
     is(pi1, MEMBER_ALIVE);
     is(pi3, MEMBER_ALIVE);
@@ -193,15 +212,15 @@ static void it_waits_until_the_canary_has_shown_it_ready(void **state)
     assert_true(holds(B) && runs(A));
     assert_string_equal(node->commits.own.reason,
                         "bbbbbbbbbb waits until it is ready on the canary pi1");
-    shows(pi1, A, VALUE_HEALTH_GOOD);
-    shows(pi1, B, VALUE_HEALTH_TRYING);
-    shows(pi3, B, VALUE_HEALTH_READY); /* not the one that was named */
+    has_passed(pi1, A);
+    shows(pi1, B, CANDIDATE_TRYING);
+    shows(pi3, B, CANDIDATE_READY); /* not the one that was named */
     wait_ms(600000);
     assert_true(holds(B) && runs(A));
-    shows(pi1, B, VALUE_HEALTH_READY);
+    shows(pi1, B, CANDIDATE_READY);
     assert_true(runs(B));
     assert_string_equal(node->commits.own.reason, "");
-    shows(pi1, B, VALUE_HEALTH_TRYING); /* what was let go on goes on */
+    shows(pi1, B, CANDIDATE_TRYING); /* what was let go on goes on */
     assert_true(runs(B));
 }
 
@@ -209,11 +228,11 @@ static void all_that_are_named_go_first(void **state)
 {
     (void)state;
     push(B, "pi1, pi3", "pi9");
-    shows(pi1, B, VALUE_HEALTH_READY);
+    shows(pi1, B, CANDIDATE_READY);
     assert_true(holds(B));
     assert_string_equal(node->commits.own.reason,
                         "bbbbbbbbbb waits until it is ready on the canary pi3");
-    shows(pi3, B, VALUE_HEALTH_READY);
+    shows(pi3, B, CANDIDATE_READY);
     assert_true(runs(B));
     push(C, "pi1, pi2", NULL); /* this one, too */
     assert_true(runs(C));
@@ -223,7 +242,7 @@ static void a_canary_that_vanishes_has_shown_nothing(void **state)
 {
     (void)state;
     push(B, NULL, "pi1");
-    shows(pi1, B, VALUE_HEALTH_TRYING);
+    shows(pi1, B, CANDIDATE_TRYING);
     is(pi1, MEMBER_DEAD);
     wait_ms(1);
     assert_true(node_deadline(node).ms <= node->core.now.ms + 10000);
@@ -238,7 +257,7 @@ static void a_canary_that_vanishes_has_shown_nothing(void **state)
     wait_ms(1);
     assert_string_equal(node->commits.own.reason,
                         "bbbbbbbbbb waits until it is ready on the canary pi1");
-    shows(pi1, B, VALUE_HEALTH_READY);
+    shows(pi1, B, CANDIDATE_READY);
     assert_true(runs(B));
 }
 
@@ -253,10 +272,10 @@ static void a_canary_that_is_away_from_the_beginning_is_waited_for(void **state)
      * not wait in vain, call it good. */
     push(C, "pi3", "pi1");
     assert_true(holds(C));
-    shows(pi3, C, VALUE_HEALTH_READY);
+    shows(pi3, C, CANDIDATE_READY);
     assert_true(runs(C));
     push(D, NULL, "pi1");
-    shows(pi3, D, VALUE_HEALTH_GOOD);
+    has_passed(pi3, D);
     assert_true(runs(D));
 }
 
@@ -266,20 +285,17 @@ static void a_later_commit_takes_its_place(void **state)
     push(B, "pi1", NULL);
     push(C, NULL, NULL);
     assert_true(runs(C));
-    shows(pi1, B, VALUE_HEALTH_READY);
+    shows(pi1, B, CANDIDATE_READY);
     assert_true(runs(C));
 }
 
 static void what_the_canary_gives_up_is_never_applied(void **state)
 {
-    struct peer *canary = flock_find(&node->flock, pi1);
     const char *commit, *name;
     (void)state;
 
     push(B, "pi1", NULL);
-    snprintf(canary->commit.bad, sizeof canary->commit.bad, "%s", B);
-    canary->commit.health = VALUE_HEALTH_BACK;
-    wait_ms(1);
+    shows(pi1, B, CANDIDATE_FAILED);
     assert_false(node_held(node, &commit, &name));
     assert_true(runs(A));
     push(B, NULL, NULL);
@@ -296,7 +312,7 @@ static void a_restart_while_it_waits_goes_on_with_what_ran(void **state)
     restart();
     push(C, "pi1", NULL); /* the branch stands there */
     assert_true(runs(B) && holds(C));
-    shows(pi1, C, VALUE_HEALTH_READY);
+    shows(pi1, C, CANDIDATE_READY);
     assert_true(runs(C));
     assert_string_equal(stored, C);
     restart();
@@ -317,20 +333,8 @@ static void a_commit_that_came_with_the_restart_waits_too(void **state)
     push(B, NULL, "pi1");
     assert_null(node->desired);
     assert_string_equal(node->commits.own.next, B);
-    shows(pi1, B, VALUE_HEALTH_READY);
+    shows(pi1, B, CANDIDATE_READY);
     assert_true(runs(B));
-}
-
-/* pi1 publishes that it runs @commit and has rolled back @bad. */
-static void publishes(const char *commit, uint8_t health, const char *bad)
-{
-    struct peer *peer = flock_find(&node->flock, pi1);
-
-    snprintf(peer->commit.commit, sizeof peer->commit.commit, "%s", commit);
-    snprintf(peer->commit.bad, sizeof peer->commit.bad, "%s", bad);
-    peer->commit.health = health;
-    loaded[0] = '\0';
-    wait_ms(1);
 }
 
 static void a_new_node_runs_what_the_canary_has_returned_to(void **state)
@@ -339,34 +343,9 @@ static void a_new_node_runs_what_the_canary_has_returned_to(void **state)
     marks = (struct rollout_marks){.good = {""}};
     revisions_free(&mixing.stored);
     restart();
-    publishes(A, VALUE_HEALTH_BACK, B);
-    assert_string_equal(loaded, A);
-    push(A, NULL, "pi1");
-    assert_true(runs(A));
-}
-
-static void a_new_node_fetches_the_older_commit_after_a_rollback(void **state)
-{
-    (void)state;
-    marks = (struct rollout_marks){.good = {""}};
-    revisions_free(&mixing.stored);
-    restart();
-    publishes(A, VALUE_HEALTH_GOOD, "");
-    push(B, "pi1", NULL); /* from a remote */
-    step(&(struct node_event){.type = NODE_COMMIT, .commit = {A, .result = NODE_COMMIT_OLDER}}, 0);
-    publishes(B, VALUE_HEALTH_TRYING, "");
+    push(B, NULL, "pi1");
     assert_true(holds(B));
-    publishes(A, VALUE_HEALTH_BACK, B);
-    assert_false(holds(B));
-    assert_string_equal(loaded, A);
-}
-
-static void a_canary_that_is_rolling_back_has_not_passed(void **state)
-{
-    (void)state;
-    push(B, "pi1", NULL);
-    strcpy(flock_find(&node->flock, pi1)->commit.bad, B);
-    shows(pi1, B, VALUE_HEALTH_BACK);
+    shows(pi1, B, CANDIDATE_FAILED);
     assert_true(runs(A));
 }
 
@@ -414,7 +393,7 @@ static void a_rollback_takes_one_step_and_loads_nothing(void **state)
     (void)state;
     push(B, NULL, NULL);
     push(C, NULL, NULL);
-    publishes(A, VALUE_HEALTH_BACK, C);
+    shows(pi1, C, CANDIDATE_FAILED);
     assert_true(runs(A) && node->commits.own.health == VALUE_HEALTH_BACK);
     assert_string_equal(loaded, "");
     assert_string_equal(stored, A);
@@ -424,8 +403,8 @@ static void a_rollback_takes_one_step_and_loads_nothing(void **state)
 static void make_good(const char *commit)
 {
     push(commit, NULL, NULL);
-    shows(pi1, commit, VALUE_HEALTH_READY);
-    shows(pi3, commit, VALUE_HEALTH_READY);
+    shows(pi1, commit, CANDIDATE_READY);
+    shows(pi3, commit, CANDIDATE_READY);
     wait_ms(ROLLOUT_STABLE_MS);
     wait_ms(1);
     assert_string_equal(marks.good[0], commit);
@@ -435,30 +414,15 @@ static void a_node_that_returns_does_not_undo_a_good_commit(void **state)
 {
     (void)state;
     make_good(B);
-    publishes(A, VALUE_HEALTH_BACK, B);
+    shows(pi1, B, CANDIDATE_FAILED);
     assert_true(runs(B) && node->commits.own.health == VALUE_HEALTH_GOOD);
     /* The same from the other side. */
     push(C, NULL, NULL);
-    publishes(B, VALUE_HEALTH_BACK, C);
+    shows_after(pi1, B, C, CANDIDATE_FAILED);
     assert_true(runs(B));
-    shows(pi3, C, VALUE_HEALTH_GOOD);
+    has_passed(pi3, C);
     assert_true(runs(C));
     assert_string_equal(marks.bad[0], "");
-}
-
-static void beside_an_older_release_a_bad_mark_wins(void **state)
-{
-    (void)state;
-    version = "0.3.0";
-    restart();
-    is(pi1, MEMBER_ALIVE);
-    is(pi3, MEMBER_ALIVE);
-    push(A, NULL, NULL);
-    make_good(B);
-    publishes(A, VALUE_HEALTH_BACK, B);
-    push(B, NULL, NULL); /* the node asks for its head again */
-    shows(pi3, B, VALUE_HEALTH_GOOD);
-    assert_true(runs(A));
 }
 
 static void the_marks_are_bounded_and_bad_overrides_good(void **state)
@@ -469,7 +433,7 @@ static void the_marks_are_bounded_and_bad_overrides_good(void **state)
     for (unsigned i = 0; i < 2 * FETCHES_MAX; i++) {
         snprintf(commit, sizeof commit, "%040u", i);
         deliver(commit, NULL, NULL, (struct node_event_desired){.place = 2 + i});
-        publishes(A, VALUE_HEALTH_BACK, commit);
+        shows(pi1, commit, CANDIDATE_FAILED);
     }
     assert_string_equal(marks.bad[0], commit);
     assert_string_equal(marks.good[0], A);
@@ -493,13 +457,10 @@ int main(void)
         TEST(a_restart_while_it_waits_goes_on_with_what_ran),
         TEST(a_commit_that_came_with_the_restart_waits_too),
         TEST(a_new_node_runs_what_the_canary_has_returned_to),
-        TEST(a_new_node_fetches_the_older_commit_after_a_rollback),
-        TEST(a_canary_that_is_rolling_back_has_not_passed),
         TEST(a_late_answer_does_not_undo_a_newer_commit),
         TEST(a_new_commit_runs_only_once_it_is_stored),
         TEST(a_rollback_takes_one_step_and_loads_nothing),
         TEST(a_node_that_returns_does_not_undo_a_good_commit),
-        TEST(beside_an_older_release_a_bad_mark_wins),
         TEST(the_marks_are_bounded_and_bad_overrides_good),
         TEST(names_that_the_flock_does_not_know),
     };

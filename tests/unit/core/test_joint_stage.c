@@ -142,19 +142,6 @@ static void the_former_voters_always_vote_for_each_other(void **state)
     assert_true(grants(SECOND));
 }
 
-static void the_new_voter_stands_in_and_reports_it_until_an_upgrade(void **state)
-{
-    (void)state;
-    start(THIRD, true);
-    flock_find(&node->flock, three.voters[SECOND])->state = MEMBER_DEAD;
-    receive_adoption(FIRST);
-    assert_true(node_id_equal(node->addresses.stands_in_for, three.voters[FIRST]));
-    assert_true(flock_troubled(&node->flock, flock_self(&node->flock), "voters"));
-    receive_stage(FIRST, three.number, true);
-    assert_true(node_id_none(node->addresses.stands_in_for));
-    assert_false(flock_troubled(&node->flock, flock_self(&node->flock), "voters"));
-}
-
 static void an_upgraded_node_enters_a_stage_that_still_lasts(void **state)
 {
     const struct value_voters two = {.number = 2, .count = 2, .voters = {{11}, {12}}};
@@ -185,7 +172,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(only_a_node_that_follows_the_stage_gets_a_vote),
         TEST(the_former_voters_always_vote_for_each_other),
-        TEST(the_new_voter_stands_in_and_reports_it_until_an_upgrade),
         TEST(an_upgraded_node_enters_a_stage_that_still_lasts),
     };
 

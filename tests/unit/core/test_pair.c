@@ -131,24 +131,6 @@ static void paired_means_that_the_standby_could_take_over(void **state)
     assert_true(t.machine.told.flags & MSG_PAIR_VOUCHES);
 }
 
-static void a_standby_waits_for_the_probes_of_an_old_primary(void **state)
-{
-    (void)state;
-    for (int old = 0; old <= 1; old++) {
-        struct msg_pair restarted = vouch;
-
-        begin(PAIR_ROLE_STANDBY);
-        t.view.peer_is_old = old;
-        hear(vouch);
-        assert_true(t.machine.told.flags & MSG_PAIR_READY);
-        restarted.stamp = UINT64_C(1) << 50;
-        hear(restarted);
-        assert_int_equal((t.machine.told.flags & MSG_PAIR_READY) == 0, old);
-        pass(PAIR_RIGHT_MS - PAIR_ASK_MS);
-        assert_true(t.machine.told.flags & MSG_PAIR_READY);
-    }
-}
-
 static void a_right_is_for_one_copy_and_one_life(void **state)
 {
     struct msg_pair answer = vouch;
@@ -277,7 +259,6 @@ int main(void)
         cmocka_unit_test(the_right_counts_from_the_question),
         cmocka_unit_test(after_a_pause_a_standby_waits_beyond_its_right),
         cmocka_unit_test(paired_means_that_the_standby_could_take_over),
-        cmocka_unit_test(a_standby_waits_for_the_probes_of_an_old_primary),
         cmocka_unit_test(a_right_is_for_one_copy_and_one_life),
         cmocka_unit_test(a_standby_is_silent_while_it_is_promoted),
         cmocka_unit_test(going_alone_needs_an_unbroken_lease),

@@ -98,7 +98,7 @@ static void expect_wait(enum value_wait code, const char *package_step)
     char found[VALUE_STEP_MAX];
 
     wait_s(1);
-    assert_int_equal(waits_read(&node->flock, flock_self(&node->flock), "web.0", "", found), code);
+    assert_int_equal(waits_read(&node->flock, flock_self(&node->flock), "web.0", found), code);
     assert_string_equal(found, package_step);
 }
 

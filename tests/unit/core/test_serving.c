@@ -516,15 +516,14 @@ static void a_new_cron_is_waived(void **state)
 static void an_instance_is_outdated_while_its_next_version_starts(void **state)
 {
     const struct peer *self = flock_self(&node->flock);
-    const struct value_instance silent = {0};
 
     (void)state;
-    assert_false(outdated_read(&node->work, self, "web.0", &silent));
+    assert_false(outdated_read(&node->work, self, "web.0"));
     push(SETTINGS("defaults: {updateOrder: StartFirst}"), WEB("two", "a"));
-    assert_true(outdated_read(&node->work, self, "web.0", &silent));
-    assert_false(outdated_read(&node->work, self, "web.1", &silent));
+    assert_true(outdated_read(&node->work, self, "web.0"));
+    assert_false(outdated_read(&node->work, self, "web.1"));
     push(SETTINGS("defaults: {updateOrder: StartFirst}"), WEB("one", "a"));
-    assert_false(outdated_read(&node->work, self, "web.0", &silent));
+    assert_false(outdated_read(&node->work, self, "web.0"));
 }
 
 static void the_workload_that_takes_the_room_is_at_fault(void **state)

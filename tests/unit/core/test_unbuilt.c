@@ -6,6 +6,7 @@
 #include "agent/core/node_parts.h"
 #include "tests/unit/desired_fixture.h"
 #include "tests/unit/mixing.h"
+#include "tests/unit/peer_revisions.h"
 
 #define WEB(more)                                                                                  \
     WORKLOAD_HEAD("web")                                                                           \
@@ -142,6 +143,16 @@ static void create(void)
     assert_int_equal(node_create(&config, &node, NULL), ERR_NONE);
 }
 
+static void peer_shows(unsigned good, unsigned head, uint8_t state)
+{
+    struct value_revisions summary = {.head_place = head, .passed_place = good};
+
+    memcpy(summary.head, id_of(head), COMMIT_TEXT);
+    memcpy(summary.passed, id_of(good), COMMIT_TEXT);
+    peer_revisions_set(node, pi2, summary, state);
+    step((struct node_event){.type = NODE_TIMER}, 1);
+}
+
 /* Adds a present peer that runs the good commit 1. */
 static struct peer *add_peer(void)
 {
@@ -156,6 +167,7 @@ static struct peer *add_peer(void)
     peer->state = MEMBER_ALIVE;
     peer->commit.health = VALUE_HEALTH_GOOD;
     memcpy(peer->commit.commit, id_of(1), COMMIT_TEXT);
+    peer_shows(1, 1, CANDIDATE_NONE);
     return peer;
 }
 
@@ -246,15 +258,12 @@ static void a_drained_node_that_cannot_build_holds_nobody(void **state)
 
 static void a_node_that_is_behind_fails_no_later_commit(void **state)
 {
-    struct peer *peer = add_peer();
-
     (void)state;
-    memcpy(peer->commit.commit, id_of(2), COMMIT_TEXT);
+    (void)add_peer();
+    peer_shows(2, 2, CANDIDATE_NONE);
     push(2, 2, WEB(""));
     report(seen.key, PREREQUISITE_FAILED);
-    memcpy(peer->commit.commit, id_of(3), COMMIT_TEXT);
-    peer->commit.health = VALUE_HEALTH_TRYING;
-    wait_s(1);
+    peer_shows(2, 3, CANDIDATE_TRYING);
     push(3, 2, WEB("") "  restartPolicy: OnFailure\n");
     report(seen.key, PREREQUISITE_FAILED);
     assert_true(runs(1) && !is_bad(2) && !is_bad(3) && lets_peers_go_on(3));
@@ -294,61 +303,20 @@ static void a_failed_build_does_not_undo_the_push_before_it(void **state)
 
 static void a_peers_failed_build_does_not_end_the_probation_before_it(void **state)
 {
-    struct peer *peer = add_peer();
-
     (void)state;
+    (void)add_peer();
     push(2, 1, WEB("") "  restartPolicy: OnFailure\n");
     push(3, 2, WEB(""));
-    memcpy(peer->commit.bad, id_of(3), COMMIT_TEXT);
-    wait_s(1);
+    peer_shows(1, 3, CANDIDATE_FAILED);
     assert_true(runs(2) && is_bad(3));
     assert_int_equal(node->commits.own.health, VALUE_HEALTH_TRYING);
 }
 
-static void a_commit_that_replaces_a_failed_one_waits_for_its_build(void **state)
-{
-    struct peer *peer = add_peer();
-
-    (void)state;
-    push(3, 3, WEB(""));
-    report(seen.key, PREREQUISITE_FAILED);
-    memcpy(peer->commit.commit, id_of(2), COMMIT_TEXT);
-    wait_s(1);
-    assert_string_equal(seen.load, id_of(2));
-    load(2, 2, WEB(""), true);
-    assert_true(runs(1));
-    report(seen.key, PREREQUISITE_MET);
-    assert_true(runs(2) && commits_is_back(&node->commits));
-}
-
-static void a_commit_that_a_newer_build_replaces_is_not_loaded_again(void **state)
-{
-    struct peer *peer = add_peer();
-
-    (void)state;
-    push(4, 4, WEB(""));
-    report(seen.key, PREREQUISITE_FAILED);
-    memcpy(peer->commit.commit, id_of(2), COMMIT_TEXT);
-    memcpy(peer->commit.next, id_of(3), COMMIT_TEXT);
-    peer->commit.health = VALUE_HEALTH_TRYING;
-    wait_s(1);
-    seen.load[0] = '\0';
-    load(3, 3, WEB(""), true);
-    load(2, 2, WEB(""), true);
-    wait_s(1);
-    assert_string_equal(seen.load, "");
-    report(seen.key, PREREQUISITE_FAILED);
-    assert_true(is_bad(3));
-    wait_s(1);
-    assert_string_equal(node->commits.own.next, id_of(2));
-}
-
 static void a_commit_that_is_good_elsewhere_is_not_failed(void **state)
 {
-    struct peer *peer = add_peer();
-
     (void)state;
-    memcpy(peer->commit.commit, id_of(2), COMMIT_TEXT);
+    (void)add_peer();
+    peer_shows(2, 2, CANDIDATE_NONE);
     push(2, 2, WEB(""));
     report(seen.key, PREREQUISITE_FAILED);
     assert_true(runs(1) && !is_bad(2));
@@ -380,8 +348,7 @@ static void a_present_peer_is_awaited_while_it_builds(void **state)
     report(seen.key, PREREQUISITE_MET);
     assert_true(runs(1));
     node->commits.groups->since = mono_add(node->core.now, -UNBUILT_FETCH_MS);
-    memcpy(peer->commit.next, id_of(2), COMMIT_TEXT);
-    step((struct node_event){.type = NODE_TIMER}, 1);
+    peer_shows(1, 2, CANDIDATE_BUILDING);
     assert_true(runs(1));
     peer->state = MEMBER_DEAD;
     step((struct node_event){.type = NODE_TIMER}, 1);
@@ -417,8 +384,6 @@ int main(void)
         TEST(a_failed_build_fails_the_commit_at_once),
         TEST(a_failed_build_does_not_undo_the_push_before_it),
         TEST(a_peers_failed_build_does_not_end_the_probation_before_it),
-        TEST(a_commit_that_replaces_a_failed_one_waits_for_its_build),
-        TEST(a_commit_that_a_newer_build_replaces_is_not_loaded_again),
         TEST(a_commit_that_is_good_elsewhere_is_not_failed),
         TEST(a_new_commit_tries_a_failed_build_again),
         TEST(a_present_peer_is_awaited_while_it_builds),

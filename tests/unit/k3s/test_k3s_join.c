@@ -52,14 +52,6 @@ static void test_a_server_says_whether_it_has_the_cluster(void **state)
     assert_int_equal(conclude(ERR_NONE, "{\"token\": null}"), K3S_CLUSTER_NONE);
 }
 
-static void test_release_0_2_says_it_with_an_error(void **state)
-{
-    (void)state;
-    assert_int_equal(
-        conclude(ERR_NOTFOUND, "k3s has written no /var/lib/rancher/k3s/server/token yet"),
-        K3S_CLUSTER_NONE);
-}
-
 static void test_other_errors_create_no_cluster(void **state)
 {
     (void)state;
@@ -72,7 +64,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_server_says_whether_it_has_the_cluster),
-        cmocka_unit_test(test_release_0_2_says_it_with_an_error),
         cmocka_unit_test(test_other_errors_create_no_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

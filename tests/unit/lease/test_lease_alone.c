@@ -245,42 +245,6 @@ static void rule_20_the_gateway_and_the_new_voter_replace_a_dead_peer(void **sta
     assert_true(view(now).state == LEASE_HELD && view(now).solo);
 }
 
-/* Node 3 is the new voter, and node 2 is silent. Returns when node 3 got the lease; 0: never. */
-static int64_t stand_in(bool with_register, int verdict_of_one)
-{
-    struct seen seen = {0};
-
-    make(three, 2, true, START);
-    step(START, (struct leases_event){.type = LEASES_VOTERS, .voters = &grown, .on = true});
-    step(START, (struct leases_event){.type = LEASES_REGISTER, .on = with_register});
-    want(START, LEASE_SOLO);
-    assert_int_equal(step(START, (struct leases_event){.type = LEASES_STAND_IN, .from = one}),
-                     ERR_NONE);
-    for (int64_t now = START; seen.acquired == 0 && now < LATER; now++) {
-        struct msg_lease request = {0};
-
-        timer(now);
-        if (sent(MSG_LEASE_REQUEST, one) != NULL)
-            request = *sent(MSG_LEASE_REQUEST, one);
-        respond(now, &seen, false);
-        if (request.item_count == 0 && request.digest == 0)
-            continue;
-        reply(now, one, request, verdict_of_one);
-        respond(now, &seen, false);
-    }
-    return seen.acquired;
-}
-
-static void rule_21_the_new_voter_stands_in_with_the_register_and_a_majority(void **state)
-{
-    const int64_t challenge = DELAY + LEASE_TERM_MAX / 2 + LEASE_FENCE_MAX;
-    (void)state;
-
-    assert_in_range(stand_in(true, MSG_GRANT), START + LEASE_SILENCE_BOOT + challenge, LATER);
-    assert_int_equal(stand_in(false, MSG_GRANT), 0);
-    assert_int_equal(stand_in(true, MSG_REFUSE), 0);
-}
-
 static void rule_21_a_joint_stage_can_begin_late(void **state)
 {
     (void)state;
@@ -309,7 +273,6 @@ int main(void)
         TEST(rule_20_a_frame_of_a_newer_set_ends_solo_leases),
         TEST(rule_20_the_joint_stage_needs_the_former_pair),
         TEST(rule_20_the_gateway_and_the_new_voter_replace_a_dead_peer),
-        TEST(rule_21_the_new_voter_stands_in_with_the_register_and_a_majority),
         TEST(rule_21_a_joint_stage_can_begin_late),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -38,7 +38,7 @@ static void serve(void *context, node_id peer, const uint8_t *request, size_t le
 
     if (side->no_sessions && len == strlen("session")) {
         side->refused++;
-        uv_link_answer(ticket, ERR_INVALID, NULL, 0, "this agent does not know that request");
+        uv_link_answer(ticket, ERR_VERSION, NULL, 0, LINK_UNKNOWN_REQUEST);
         return;
     }
     side->served++;

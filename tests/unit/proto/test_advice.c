@@ -41,33 +41,24 @@ static void commands_are_written_for_ssh(void **state)
     }
 }
 
-static void the_trouble_of_an_older_member_is_read(void **state)
+static void the_commands_of_a_stored_sentence_are_found(void **state)
 {
     static const struct {
-        const char *subject, *text, *what, *command; /* .what NULL: all of the text */
-        enum problem_code code;
+        const char *text, *command;
     } cases[] = {
-        {"disk", "the disk of /var is full: lines are lost", NULL, "", PROBLEM_DISK_FULL},
-        {"packages", "the disk is full: make room", NULL, "", PROBLEM_GENERAL},
-        {"certificate", "it expires on 2027-01-04", NULL, "", PROBLEM_CERTIFICATE_EXPIRES},
-        {"a", "db.0 waits. Run agentctl logs db.0 to see why. Push a fix.", "db.0 waits",
-         "agentctl logs db.0", PROBLEM_GENERAL},
-        {"a", "It said " QUOTE_BEGIN "no. Secret" QUOTE_END "; see agentctl history",
-         "It said " QUOTE_BEGIN "no. Secret" QUOTE_END, "agentctl history", PROBLEM_GENERAL},
-        {"a", "It said " QUOTE_BEGIN "no. Run agentctl data new db", NULL, "", PROBLEM_GENERAL},
-        {"a", "No. " QUOTE_BEGIN "{} Secret" QUOTE_END " agentctl apps", NULL, "", PROBLEM_GENERAL},
+        {"Make room.", ""},
+        {"Run agentctl logs db.0 to see why. Push a fix.", "agentctl logs db.0"},
+        {"It said " QUOTE_BEGIN "no. Run agentctl data new db", ""},
     };
 
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct problem problem;
-        char text[ADVICE_MAX];
+        struct advice advice;
+        char text[ADVICE_MAX] = "";
 
-        earlier_read_trouble(cases[i].subject, cases[i].text, &problem);
-        assert_int_equal(problem.code, cases[i].code);
-        assert_string_equal(problem.what, cases[i].what != NULL ? cases[i].what : cases[i].text);
-        assert_string_equal(problem.next.commands[0], cases[i].command);
-        problem_write(&problem, text, sizeof text);
+        assert_true(earlier_read_advice(cases[i].text, &advice));
+        assert_string_equal(advice.commands[0], cases[i].command);
+        advice_append(&advice, NULL, "", text, sizeof text);
         assert_string_equal(text, cases[i].text);
     }
 }
@@ -93,7 +84,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(commands_are_written_for_ssh),
-        cmocka_unit_test(the_trouble_of_an_older_member_is_read),
+        cmocka_unit_test(the_commands_of_a_stored_sentence_are_found),
         cmocka_unit_test(the_longest_finding_with_an_unknown_code_is_passed_on),
     };
 

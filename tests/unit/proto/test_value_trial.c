@@ -45,21 +45,9 @@ static void a_culprit_has_a_commit_and_a_known_stage(void **state)
     assert_int_equal(value_culprit_encode(&culprit, bytes, sizeof bytes, &len), ERR_INVALID);
 }
 
-static void the_sentences_of_release_0_3_are_understood(void **state)
+static void stored_sentences_are_understood(void **state)
 {
-    const char *building = "0123456789 is not applied yet: building web";
-    const char *waiting = "0123456789 waits until it is ready on the canary pi1";
-
     (void)state;
-    assert_true(earlier_is_outdated("its next version: waits for its turn"));
-    assert_false(earlier_is_outdated("waits for its turn"));
-    assert_true(earlier_has_refused("0123456789: cluster.yaml:3: no such field", COMMIT));
-    assert_false(earlier_has_refused("012345678a: cluster.yaml:3: no such field", COMMIT));
-    assert_true(earlier_misses_canary("0123456789 waits until it is ready on the canary pi1, "
-                                      "which is unavailable"));
-    assert_false(earlier_misses_canary(waiting));
-    assert_true(earlier_is_building(building) && !earlier_is_building(waiting));
-    assert_string_equal(earlier_find_progress(building), "building web");
     assert_true(earlier_has_failed_to_build("web failed to build on pi1: make ended with 2"));
     assert_false(earlier_has_failed_to_build("web.0 on pi1 failed 3 times (exited with code 1)"));
     assert_true(earlier_has_failed_to_start("web.0 on pi1 failed (could not be started: no x)"));
@@ -72,7 +60,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_holdup_has_a_known_code),
         cmocka_unit_test(a_culprit_has_a_commit_and_a_known_stage),
-        cmocka_unit_test(the_sentences_of_release_0_3_are_understood),
+        cmocka_unit_test(stored_sentences_are_understood),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -86,7 +86,7 @@ static void a_commit_on_trial_shows_each_step(void **state)
     find_instance("rest-api.0")->value.state = VALUE_RUNNING;
     find_instance("rest-api.1")->outdated = true;
     strcpy(f.nodes[0].commit.next, NEXT);
-    strcpy(f.nodes[0].commit.reason, "4444444444 is not applied yet: building hello");
+    f.nodes[0].holdup = (struct value_holdup){VALUE_HOLDUP_BUILDING, NEXT, "building hello"};
     render("/deployments");
     expect(">in 42 s</time>");
     expect("starting</span>");

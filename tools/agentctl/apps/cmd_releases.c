@@ -9,7 +9,6 @@
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/apps/rollback_manifest.h"
 #include "tools/agentctl/branch/branch.h"
-#include "tools/agentctl/deploy/progress/earlier_agent.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
@@ -22,16 +21,9 @@
 static json_t *fetch_releases(const struct context *context, const char *app, struct err *err)
 {
     char path[PATH_SIZE];
-    const json_t *newest;
-    json_t *document;
 
     snprintf(path, sizeof path, "/v1/releases?app=%s", app);
-    document = client_get(context, path, err);
-    newest = json_array_get(json_object_get(document, "items"), 0);
-    if (newest == NULL || json_object_get(newest, "result") != NULL)
-        return document;
-    json_decref(document);
-    return earlier_agent_fetch_releases(context, app, err);
+    return client_get(context, path, err);
 }
 
 static void print_releases(const struct context *context, const char *app, const json_t *releases)

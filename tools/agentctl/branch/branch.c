@@ -40,9 +40,7 @@ static int request_turn(const struct context *context, const char *parent, struc
 
     snprintf(path, sizeof path, "/v1/turn?parent=%s", parent);
     rc = client_post(context, path, NULL, &turn, err);
-    if (rc == ERR_NOTFOUND) /* an agent before 0.6 */
-        rc = ERR_NONE;
-    else if (rc != ERR_NONE)
+    if (rc != ERR_NONE)
         err_wrap(err, "nothing was changed");
     else if (member_is(turn, "state", "moved"))
         rc = branch_report_moved(err);
@@ -83,21 +81,6 @@ int branch_await_load(const struct context *context, struct err *err)
     return client_post(&patient, "/v1/sync", NULL, NULL, err);
 }
 
-/* An agent before 0.6 answers before it has moved the branch. */
-static bool is_durable(const struct context *context, const json_t *answer)
-{
-    json_t *head = NULL;
-    bool is_head;
-
-    if (json_object_get(answer, "durable") != NULL)
-        return member_true(answer, "durable");
-    if (branch_await_load(context, NULL) == ERR_NONE)
-        head = client_get(context, "/v1/files?rev=branch", NULL);
-    is_head = head != NULL && member_is(head, "commit", member_string(answer, "commit"));
-    json_decref(head);
-    return is_head;
-}
-
 static int send_commit(const struct context *context, const char *text, json_t **done,
                        struct err *err)
 {
@@ -105,7 +88,7 @@ static int send_commit(const struct context *context, const char *text, json_t *
     struct err cause;
     int rc = client_send(context, "/v1/commit", text, &answer, &cause);
 
-    if (rc == ERR_NONE && is_durable(context, answer)) {
+    if (rc == ERR_NONE && member_true(answer, "durable")) {
         *done = answer;
         return ERR_NONE;
     }

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "agent/git/os_git_changes.h"
-#include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/apps/apps.h"
@@ -225,8 +224,7 @@ static int plan_app(const struct linking *l, bool is_in_clone, struct err *err)
         text_put(&a->trailers, "Retry: %s\n", l->app);
     }
     a->linked = l->app;
-    /* A Pi with 0.5 learns the groups from a newer one, which must get the commit first. */
-    if (!is_in_clone || (can_ask && cluster_knows(a->context, SCHEMA_0_6)))
+    if (!is_in_clone || can_ask)
         text_put(&a->trailers, CHANGES_LATER_TRAILER ": %s\n", l->app);
     return ERR_NONE;
 }

@@ -56,8 +56,8 @@ static json_t *fetch_instances(const struct restart *r, bool *scheduled, struct 
     return found;
 }
 
-/* Asks for each instance whose turn it is. That is for an agent of release 0.5, which takes no
- * request for all nodes, and for one that was restarted meanwhile and has forgotten it. */
+/* Asks for each instance whose turn it is. That is for an agent that was restarted meanwhile, and
+ * has forgotten the request. */
 static int request_each(const struct restart *r, struct err *err)
 {
     size_t count = json_array_size(r->instances);
@@ -82,8 +82,6 @@ static int request_restart(const struct restart *r, struct err *err)
     const json_t *asked;
     size_t i;
 
-    if (rc == ERR_INVALID)
-        return request_each(r, err);
     json_array_foreach(json_object_get(answer, "nodes"), i, asked)
     {
         const char *node = member_string(asked, "node"), *problem = member_string(asked, "problem");

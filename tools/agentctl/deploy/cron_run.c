@@ -5,7 +5,6 @@
 #include <time.h>
 
 #include "agent/sys/os_clock.h"
-#include "proto/base/earlier.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/wait/wait.h"
@@ -24,11 +23,9 @@ bool cron_print_waits(const json_t *apps, const char *before)
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
             const char *reason = member_string(instance, "reason");
-            const json_t *code = json_object_get(instance, "waits");
-            bool waits = code != NULL ? json_is_true(code) : earlier_is_waiting(reason);
 
             if (!member_is(app, "kind", "CronWorkload") || !member_true(instance, "nodeAlive") ||
-                !waits)
+                !member_true(instance, "waits"))
                 continue;
             printf("%s%s %s\n", printed ? "" : before, member_string(instance, "name"), reason);
             printed = true;

@@ -6,7 +6,6 @@
 
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
-#include "proto/base/earlier.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/progress/build_output.h"
 #include "tools/agentctl/deploy/progress/package_line.h"
@@ -226,10 +225,7 @@ static void report_apps(struct progress *p, const json_t *status, const char *ru
 
 static bool misses_canary(const json_t *state)
 {
-    const json_t *holdup = json_object_get(state, "holdup");
-
-    return holdup != NULL ? member_is(holdup, "why", "CanaryAway")
-                          : earlier_misses_canary(member_string(state, "reason"));
+    return member_is(json_object_get(state, "holdup"), "why", "CanaryAway");
 }
 
 /* Prints why nodes hold the commit back. Returns the state of the last such node, or NULL. */
@@ -329,14 +325,14 @@ static void print_verdict(struct progress *p, const json_t *status)
 
 /* Follows the last commit of the push or its successor, and then each earlier commit that is still
  * open or has failed. False: the agent does not answer. */
-static bool fetch_record(struct progress *p, const json_t *status, struct err *err)
+static bool fetch_record(struct progress *p, struct err *err)
 {
     for (;;) {
         enum verdict verdict;
         bool has_passed, is_over;
 
         json_decref(p->record);
-        p->record = verdict_fetch(p->context, status, p->commit, err);
+        p->record = verdict_fetch(p->context, p->commit, err);
         verdict = verdict_read(p->record);
         has_passed = verdict == VERDICT_GOOD || verdict == VERDICT_DEFERRED;
         is_over = p->passed != NULL && !member_true(p->record, "current");
@@ -492,7 +488,7 @@ static enum wait_state check_push(struct wait *wait, struct err *err)
         return WAIT_FAILED;
     }
     status = status_poll(p->context, &p->last_status, err);
-    if (status != NULL && fetch_record(p, status, err))
+    if (status != NULL && fetch_record(p, err))
         state = look(p, status, &held) ? WAIT_DONE : wait_pending(err, "there is no verdict yet");
     json_decref(status);
     if (held && !p->has_timeout)

@@ -6,7 +6,6 @@
 
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/builds.h"
-#include "tools/agentctl/deploy/progress/earlier_agent.h"
 #include "tools/agentctl/deploy/progress/remedies.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
@@ -109,20 +108,15 @@ static enum wait_state check_settling(struct wait *wait, struct err *err)
     return is_settling(next) && wait->checks + 1 < RETURN_POLLS ? WAIT_PENDING : WAIT_DONE;
 }
 
-json_t *verdict_fetch(const struct context *context, const json_t *status, const char *commit,
-                      struct err *err)
+json_t *verdict_fetch(const struct context *context, const char *commit, struct err *err)
 {
     char path[32 + COMMIT_TEXT];
     json_t *record;
 
     snprintf(path, sizeof path, "/v1/verdict?commit=%.40s", commit);
     record = client_get(context, path, err);
-    if (record == NULL && err->code != ERR_NOTFOUND && err->code != ERR_VERSION)
+    if (record == NULL)
         return NULL;
-    if (!member_is(record, "kind", "Verdict")) {
-        json_decref(record);
-        return earlier_agent_make_verdict(status, commit, err);
-    }
     if (is_settling(record)) {
         struct settling settling = {path, record};
         struct wait wait = {context, &settling, MONO_NEVER, VERDICT_POLL_MS, .pauses_first = true};

@@ -22,10 +22,8 @@ enum verdict {
     VERDICT_REFUSED, /* a node has another history */
 };
 
-/* Returns the record of @commit, which the caller releases; or NULL and @err. Only an agent before
- * 0.6 needs the @status. */
-json_t *verdict_fetch(const struct context *context, const json_t *status, const char *commit,
-                      struct err *err);
+/* Returns the record of @commit, which the caller releases; or NULL and @err. */
+json_t *verdict_fetch(const struct context *context, const char *commit, struct err *err);
 enum verdict verdict_read(const json_t *record);             /* VERDICT_PENDING for NULL */
 bool verdict_has_app(const json_t *record, const char *app); /* the commit has a release of it */
 bool verdict_has_failed(enum verdict verdict);               /* for good */

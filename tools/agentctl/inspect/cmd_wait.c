@@ -133,7 +133,7 @@ static int fetch_state(const struct context *context, char followed[COMMIT_TEXT]
 
     if (rc != ERR_NONE || followed[0] == '\0')
         return rc;
-    *record = verdict_fetch(context, *status, followed, err);
+    *record = verdict_fetch(context, followed, err);
     if (verdict_read(*record) == VERDICT_REPLACED)
         snprintf(followed, COMMIT_TEXT, "%s", member_string(*record, "replacedBy"));
     return *record != NULL ? ERR_NONE : err->code;
@@ -162,7 +162,7 @@ static int report_failure(const struct context *context, const struct condition 
     if (has_failed)
         failed = json_incref((json_t *)record);
     else if (later != NULL)
-        failed = verdict_fetch(context, status, later, &err);
+        failed = verdict_fetch(context, later, &err);
     has_failed = verdict_has_failed(verdict_read(failed));
     if (has_failed)
         verdict_print_failure(context, failed, "agentctl: ", "");

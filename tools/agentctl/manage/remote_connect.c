@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/versions.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/lib/wait/wait.h"
@@ -183,9 +182,6 @@ static void print_notice(const struct connecting *c)
         fprintf(c->out, "The commits that were removed from the remote are published again.\n");
     if (member_integer(c->remote, "readOnlyRemotes") > 0)
         fprintf(c->out, "While it is connected, the remotes of agent.yaml are not used.\n");
-    if (!cluster_knows(c->context, SCHEMA_0_6))
-        fprintf(c->out,
-                "A Pi that is older than 0.6 reaches the remote only through the others.\n");
 }
 
 /* Returns the options that consent needs besides --yes. */

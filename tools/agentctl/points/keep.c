@@ -60,17 +60,15 @@ static bool can_copy(const struct job *job, const struct part *part)
 {
     const struct listing_item *item = &part->item;
     bool has_backup = item->backup == LISTING_BACKUP_FILES || item->backup == LISTING_BACKUP_STOP;
-    const json_t *nodes = job->survey.list.nodes;
-    json_t *states;
+    json_t *states, *state;
+    const char *node;
     struct err ignored; /* there is no copy then */
     bool is_able =
         points_ask(job->context, "state", job->app, json_object(), &states, &ignored) == ERR_NONE;
 
-    /* A node with Covey 0.5 lists its data, but has no such state. */
-    for (size_t i = 0; i < json_array_size(nodes) && is_able; i++) {
-        const char *node = json_string_value(json_array_get(nodes, i));
-
-        is_able = member_true(json_object_get(states, node), "keeps");
+    json_object_foreach(states, node, state)
+    {
+        is_able = is_able && member_true(state, "keeps");
     }
     json_decref(states);
     return is_able && has_backup && !item->backup_suspended && item->state == LISTING_IN_USE;

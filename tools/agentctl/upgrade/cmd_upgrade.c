@@ -216,7 +216,6 @@ static int upgrade_node(const struct context *context, const char *program)
         return fail(&err);
     if (rc != ERR_NONE && rc != ERR_UNREACHABLE && rc != ERR_DENIED) /* those end it below */
         warn_unchecked("the commit", &err);
-    upgrade_pass_verdicts(context);
     before = take_snapshot(context);
     rc = client_post(context, "/v1/upgrade", json_pack("{s:s*}", "program", program), NULL, &err);
     status = rc == ERR_NONE ? follow(context, before) : fail(&err);

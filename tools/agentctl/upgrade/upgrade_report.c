@@ -1,15 +1,12 @@
 #include "tools/agentctl/upgrade/upgrade_report.h"
 
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/desired/desired.h"
 #include "agent/desired/versions.h"
-#include "agent/process/os_shim.h"
 #include "agent/sys/os_child.h"
-#include "agent/sys/os_file.h"
 #include "tools/agentctl/catalog/add_for.h"
 #include "tools/agentctl/upgrade/changes.h"
 
@@ -104,39 +101,6 @@ int upgrade_check_config(const struct context *context, struct err *err)
         rc = child_call(argv, "", CHECK_MS, err);
     json_decref(answer);
     return rc;
-}
-
-static void pass_verdict(const char *run_dir, const json_t *instance)
-{
-    char path[PATH_MAX], text[32];
-
-    snprintf(text, sizeof text, "ready %lld\n", member_integer(instance, "pid"));
-    if (os_path_format(path, NULL, OS_SHIM_VERDICT, run_dir, member_string(instance, "name")) ==
-        ERR_NONE)
-        (void)os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_VOLATILE, NULL);
-}
-
-void upgrade_pass_verdicts(const struct context *context)
-{
-    char socket[PATH_MAX];
-    const char *run_dir;
-    const json_t *app, *instance;
-    json_t *status =
-        ask_schema(context) < SCHEMA_0_4 ? client_get(context, "/v1/status", NULL) : NULL;
-    size_t i, k;
-
-    snprintf(socket, sizeof socket, "%s", context->socket);
-    run_dir = dirname(socket);
-    json_array_foreach(json_object_get(status, "apps"), i, app)
-    {
-        json_array_foreach(json_object_get(app, "instances"), k, instance)
-        {
-            if (member_is(instance, "state", "ready") &&
-                member_is(instance, "node", member_string(json_object_get(status, "self"), "name")))
-                pass_verdict(run_dir, instance);
-        }
-    }
-    json_decref(status);
 }
 
 /* ---- afterwards ---- */

@@ -12,10 +12,6 @@ int upgrade_check_commits(const struct context *context, json_t *steps, struct e
 /* Has this release's agentd check the running agent's agent.yaml. Errors: as child_call. */
 int upgrade_check_config(const struct context *context, struct err *err);
 
-/* Release 0.3 keeps no verdicts of probes for the next agent, which would run a startup probe
- * again. So this writes them for it, if that release is running. */
-void upgrade_pass_verdicts(const struct context *context);
-
 /* Returns the cluster's processes and virtual IPs, from the answers to GET /v1/apps and /v1/vips:
  * {"processes": {WHAT: STATE}, "addresses": {WHAT: STATE}}, and likewise as "unknown" the processes
  * of Pis that are not responding. NULL: an answer is NULL. */

@@ -5,8 +5,7 @@
 
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/gates/inside.h"
-#include "agent/core/commit/older.h"
-#include "proto/base/earlier.h"
+#include "agent/core/commit/exchange.h"
 #include "proto/base/shorten.h"
 
 bool unbuilt_is_waiting(const struct group *group)
@@ -49,9 +48,7 @@ bool unbuilt_awaits(const struct commits *commits, const struct group *group,
 static void show_awaited(struct commits *commits, struct group *group, const struct peer *peer)
 {
     struct value_holdup holdup;
-    const char *progress = commits_read_holdup(commits, peer, &holdup)
-                               ? holdup.progress
-                               : earlier_find_progress(peer->commit.reason);
+    const char *progress = commits_read_holdup(commits, peer, &holdup) ? holdup.progress : "";
     char text[2 * VALUE_REASON_MAX];
 
     if (strcmp(peer->commit.next, group->commit) != 0)
@@ -59,13 +56,6 @@ static void show_awaited(struct commits *commits, struct group *group, const str
     snprintf(text, sizeof text, "built here, but not on %s%s%s", peer->head.name,
              progress[0] != '\0' ? ": " : "", progress);
     gates_show(group, VALUE_HOLDUP_WAITING, text);
-}
-
-static void let_peers_go_on(struct commits *commits, struct group *group)
-{
-    if (group->state != CANDIDATE_BUILT && older_is_member(commits))
-        older_publish_built(commits, group->commit);
-    group_set_state(commits, group, CANDIDATE_BUILT);
 }
 
 /* A node that cannot make a result must not delay the others for ever. It fails the group, or else
@@ -82,7 +72,7 @@ static void handle_failure(struct commits *commits, struct group *group,
     if (progress->runs_elsewhere || group->proven)
         commits->made_elsewhere = progress->key;
     if (commits->made_elsewhere == progress->key || (blocked && is_drained)) {
-        let_peers_go_on(commits, group);
+        group_set_state(commits, group, CANDIDATE_BUILT);
     } else if (!blocked) {
         failure_reject(commits, group, &progress->item);
     } else if (overdue) {
@@ -104,7 +94,7 @@ void unbuilt_update(struct commits *commits, struct group *group,
         gates_show(group, VALUE_HOLDUP_BUILDING, progress->item.text);
     if (progress->state != PREREQUISITE_MET)
         return;
-    let_peers_go_on(commits, group);
+    group_set_state(commits, group, CANDIDATE_BUILT);
     /* If the group is proven, this node is late, and must not stay behind any longer. */
     for (size_t i = 0; !group->proven && i < commits->flock->peer_count; i++)
         if (unbuilt_awaits(commits, group, &commits->flock->peers[i])) {

@@ -191,7 +191,7 @@ static bool is_changing(const struct work *work, const struct desired_workload *
             if (canary_delays(work->commits, peer, w) ||
                 !instance_read(work, peer->id, name, &value) || value.state != VALUE_READY)
                 continue;
-            if (outdated_read(work, peer, name, &value) || !runs_the_same(work, peer, w) ||
+            if (outdated_read(work, peer, name) || !runs_the_same(work, peer, w) ||
                 (!w->references && w->pair == NULL && value.generation != w->generation))
                 return true;
         }

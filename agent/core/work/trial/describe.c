@@ -3,7 +3,6 @@
 
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/trial.h"
-#include "proto/base/earlier.h"
 
 const char *trial_describe_start(const struct process *process)
 {
@@ -55,7 +54,7 @@ void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX]
     const char *next = trial_describe_next(instance);
 
     if (next != NULL)
-        snprintf(text, VALUE_REASON_MAX, EARLIER_NEXT_VERSION "%s", next);
+        snprintf(text, VALUE_REASON_MAX, "its next version: %s", next);
     else if (instance->workload != NULL && !instance->workload->cron)
         snprintf(text, VALUE_REASON_MAX, "%s", trial_describe_start(instance->process));
 }

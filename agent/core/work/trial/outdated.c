@@ -3,9 +3,7 @@
 #include <string.h>
 
 #include "agent/core/work/work.h"
-#include "agent/desired/versions.h"
 #include "proto/base/bytes.h"
-#include "proto/base/earlier.h"
 
 #define KEY "outdated"
 #define HASH_BYTES 3
@@ -33,14 +31,11 @@ void outdated_publish(struct work *work)
         flock_unpublish(work->flock, KEY);
 }
 
-bool outdated_read(const struct work *work, const struct peer *peer, const char *name,
-                   const struct value_instance *value)
+bool outdated_read(const struct work *work, const struct peer *peer, const char *name)
 {
     struct record_view record;
     uint8_t hash[HASH_BYTES];
 
-    if (!peer->self && flock_schema(work->flock, peer) < SCHEMA_0_4)
-        return earlier_is_outdated(value->reason);
     if (records_get(work->flock->records, peer->id, KEY, &record) != ERR_NONE)
         return false;
     put_hash(hash, name);

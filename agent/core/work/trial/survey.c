@@ -35,7 +35,7 @@ struct survey survey_group(const struct work *work, const char *workload, const 
         survey.passed |= placed && peer_has_tried(progress);
         survey.served |= candidate_runs(progress.state) && value.state == VALUE_READY;
         survey.starting |= value.state == VALUE_STARTING || value.state == VALUE_RUNNING;
-        survey.outdated |= outdated_read(work, peer, name, &value);
+        survey.outdated |= outdated_read(work, peer, name);
     }
     return survey;
 }

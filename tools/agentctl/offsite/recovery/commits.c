@@ -80,7 +80,7 @@ static int advance(const struct recovery *recovery, char head[COMMIT_TEXT], cons
 static enum wait_state check_verdict(struct wait *wait, struct err *err)
 {
     const char *commit = *(const char **)wait->subject;
-    json_t *record = verdict_fetch(wait->context, NULL, commit, err);
+    json_t *record = verdict_fetch(wait->context, commit, err);
     enum verdict verdict = verdict_read(record);
 
     json_decref(record);
