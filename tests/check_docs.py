@@ -45,7 +45,8 @@ OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 END = re.compile(r"\s(?:#|--|\||&&|;)(?:\s|$)")  # of a command, or of the options that are its own
 FIGURES = ROOT / "docs/reference/figures.md"  # it names the commit of each run
 # Apart from these pages, only the design may name an older command about data.
-WITH_OLDER_COMMANDS = {f"docs/reference/{name}.md" for name in ("data", "logins", "offsite", "upgrading")}
+WITH_OLDER_COMMANDS = {f"docs/reference/{name}.md"
+                       for name in ("data", "logins", "offsite", "upgrading")}
 
 
 def code(text: str) -> list[str]:

@@ -46,7 +46,8 @@ class KeptWay(Imports):
         ):
             with self.subTest(source):
                 self.deploy(COVEY_0_5, files)
-                offer = " ".join(f"source.{key}={str(value).lower()}" for key, value in source.items())
+                offer = " ".join(f"source.{key}={str(value).lower()}"
+                                 for key, value in source.items())
                 self.assertIn(f"settings shop set {offer}\n", self.push({"README": "1"}))
                 self.assertNotRegex(self.manifest(), ADDITIONS)
                 self.assertNotIn("as before", self.push({"README": "2"}))

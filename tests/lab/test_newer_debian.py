@@ -184,7 +184,7 @@ class Upgrade(NewCardTest):
     def test_1_the_join_and_the_status_say_what_differs(self):
         self.assertIn("pi2 has Debian 13, and pi1 has Debian 12", self.joined)
         self.assertRegex(self.pi1.text("status"),
-                         r"(?s)pi2 has Debian 13, and pi1 has Debian 12.*agentctl data move --all --convert")
+                         r"(?s)pi2 has Debian 13, and pi1 has Debian 12.*move --all --convert")
 
     def test_2_files_do_not_move_to_a_system_that_cannot_open_them(self):
         pid = self.pid("books")
@@ -307,7 +307,8 @@ class Pair(LinkTest):
         copies = old.items_of("data", "list", "postgres")[0]["copies"]
         self.assertEqual({copy["node"] for copy in copies[:2]}, {"pi1", "pi2"})
         self.assertEqual(old.items_of("data", "list", "postgres")[0]["dumpNode"], old.name)
-        self.refused("data move postgres --convert", "data", "restore", "postgres", "--node", new.name)
+        self.refused("data move postgres --convert",
+                     "data", "restore", "postgres", "--node", new.name)
 
         stop, acknowledged = threading.Event(), []
         writer = threading.Thread(target=self.insert_until, args=(stop, acknowledged))

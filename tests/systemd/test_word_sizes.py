@@ -42,7 +42,8 @@ class WordSizes(NewCards):
         self.assertIn("pi1 has 64-bit Debian 12, and pi2 has 32-bit Debian 12",
                       self.replace_card("pi1", "pi2"))
         self.await_step("pi2", "data move --all --convert")
-        self.refused("data move postgres pi1", "is from 32-bit Debian 12.*data move postgres pi1 --convert")
+        self.refused("data move postgres pi1",
+                     "is from 32-bit Debian 12.*data move postgres pi1 --convert")
         self.refused("data move --all pi1", "nothing was moved")
         self.check_server("pi2", 32)
         self.assertIn("postgres.0 was upgraded to 64-bit Debian 12", covey("data upgrade"))

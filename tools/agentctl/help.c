@@ -5,7 +5,7 @@
 #include "agent/desired/yaml/report.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/older_verbs.h"
 #include "tools/agentctl/shell/other_tools.h"
 
 #define COMMANDS_MAX 80

@@ -7,7 +7,7 @@
 
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/older_verbs.h"
 
 static int execute(const struct context *context, const struct command *command, int argc,
                    char **argv)
@@ -86,6 +86,7 @@ static int run_older(struct context *context, const struct command_line *line)
         status = usage(line->name, "cannot use %s with the other options", older.unknown);
     else
         status = run(context, &older);
+    context->line = line;
     command_line_free(&older);
     return status;
 }

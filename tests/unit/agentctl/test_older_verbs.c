@@ -6,7 +6,7 @@
 
 #include "proto/base/text.h"
 #include "tools/agentctl/apps/words.h"
-#include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/older_verbs.h"
 
 #include <cmocka.h>
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/older_verbs.h"
 
 /* A forced command is "[allow RIGHTS] [push-only APP]". Release 0.4 knows only the second part, and
  * refuses a key with the first. */

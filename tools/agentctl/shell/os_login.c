@@ -12,7 +12,7 @@
 
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/older_verbs.h"
 #include "tools/agentctl/shell/other_tools.h"
 
 #define ADDED_WORDS 4 /* "agentctl", an implied option, "--" and NULL */

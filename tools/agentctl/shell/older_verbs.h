@@ -1,7 +1,7 @@
 /* The help and the messages teach ten verbs about data. Released commands have more, which scripts
  * use and which still do the work: docs/reference/data.md lists both forms. Pure. */
-#ifndef COVEY_AGENTCTL_RESTORE_OLDER_VERBS_H
-#define COVEY_AGENTCTL_RESTORE_OLDER_VERBS_H
+#ifndef COVEY_AGENTCTL_SHELL_OLDER_VERBS_H
+#define COVEY_AGENTCTL_SHELL_OLDER_VERBS_H
 
 #include "tools/agentctl/lib/options.h"
 

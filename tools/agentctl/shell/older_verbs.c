@@ -1,4 +1,4 @@
-#include "tools/agentctl/restore/older_verbs.h"
+#include "tools/agentctl/shell/older_verbs.h"
 
 #include <assert.h>
 #include <string.h>
