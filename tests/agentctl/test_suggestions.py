@@ -25,7 +25,7 @@ import powershell
 RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
 # They write shell scripts and the manual page.
 NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
-# Three are older commands themselves. Scripts for Covey 0.6 look for "points restore" in the last.
+# Three are older commands themselves. Scripts for earlier versions read the last one's advice.
 WITH_OLDER_COMMANDS = tuple(f"tools/agentctl/{name}.c" for name in (
     "points/cmd_points", "offsite/cmd_file", "db/restore", "lib/failed_data"))
 ANY = "ANY"  # what a format fills in

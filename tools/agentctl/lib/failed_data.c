@@ -27,6 +27,7 @@ static const struct listing_entry *find_copy(const struct listing_item *folder, 
     return NULL;
 }
 
+/* Scripts that were written for 0.5 look for the words "data restore" here. */
 static void print_folder(FILE *out, const struct listing_item *folder, const char *prefix)
 {
     const char *name = folder->name;
@@ -36,7 +37,7 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
     fprintf(out, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
             name, folder->node);
     if (copy != NULL)
-        fprintf(out, "The newest copy from before is on %s: %s restore %s %s\n", copy->node,
+        fprintf(out, "The newest copy from before is on %s: %s data restore %s %s\n", copy->node,
                 suggest_program(), name, copy->id);
     else if (folder->before_update || folder->copies != NULL)
         fprintf(out, "No copy from before is known: see %s data list %s\n", suggest_program(),
@@ -49,7 +50,7 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
     if (first != NULL && first != copy)
         fprintf(out,
                 "%searlier versions have failed on that folder too. The copy from before the first "
-                "of them is on %s: %s restore %s %s\n",
+                "of them is on %s: %s data restore %s %s\n",
                 prefix, first->node, suggest_program(), name, first->id);
 }
 

@@ -4,7 +4,8 @@
 
 #include "tools/agentctl/manifest/manifest.h"
 
-#define OFFER "the app is built as before, %s. To change that, run: ssh covey@PI settings APP set "
+#define OFFER                                                                                      \
+    "the app is built as before, %s. To change that, run: ssh covey@PI settings APP set source."
 
 unsigned kept_way_find_new(const char *manifest, const struct recipe_plan *next,
                            const struct recipe_platform *platform)
@@ -39,10 +40,10 @@ void kept_way_offer(unsigned omitted, const struct recipe_plan *next, struct tex
     bool has_front_end = next->front_folder[0] != '\0';
 
     if ((omitted & RECIPE_ADDS_FOLDER) != 0)
-        text_put(notes, OFFER "source.folder=%s%s%s\n", "at the top of its repository",
-                 next->folder, has_front_end ? " source.frontEnd=" : "", next->front_folder);
+        text_put(notes, OFFER "folder=%s%s%s\n", "at the top of its repository", next->folder,
+                 has_front_end ? " source.frontEnd=" : "", next->front_folder);
     else if ((omitted & RECIPE_ADDS_FRONT_END) != 0)
-        text_put(notes, OFFER "source.frontEnd=%s\n", "without its front end", next->front_folder);
+        text_put(notes, OFFER "frontEnd=%s\n", "without its front end", next->front_folder);
     else if (!has_front_end) /* which brings the proxy in any case */
-        text_put(notes, OFFER "source.proxy=true\n", "without a proxy for its port on localhost");
+        text_put(notes, OFFER "proxy=true\n", "without a proxy for its port on localhost");
 }
