@@ -93,7 +93,7 @@ class Points(PointsTest):
         self.refused("no file other", "points", "restore", "shop", self.a, "--file", "other")
         self.refused("no file x", "points", "restore", "shop", self.a, "--file=x", "--dry-run")
         self.refused("needs --at", "points", "restore", "shop", "16:55")
-        self.refused("list, create, restore", "points", "shop")
+        self.refused('"help points" explains them', "points", "shop")
         self.assertIn("--into", self.points("--help"))
         self.refused("needs a path", "points", "restore", "shop", self.a, "--file", "../x")
         self.shell("add", "postgres", "--for", "look")

@@ -13,6 +13,8 @@
 #include "proto/base/bytes.h"
 #include "proto/base/encoding.h"
 
+#define SESSIONS_MAX 8 /* for one pass over a folder whose files keep vanishing */
+
 /* ---- files that have changed ---- */
 
 static bool remove_logs(int parent, const char *name)
@@ -191,14 +193,19 @@ static int fetch_folder(struct receiver *r, const struct text *excludes, uint64_
                         struct err *err)
 {
     struct rsync_fetch fetch = describe_session(r);
-    int rc = relay_send(r->transfer->relay, RELAY_SERVE, "files", err);
+    int rc = ERR_BUSY;
 
     fetch.excludes = excludes;
     /* A failed card may return another content for a file that has not changed. */
     fetch.by_checksum = r->doubts_times && (!r->is_rescue || r->reused);
     fetch.in_place = r->patches_files;
     fetch.may_vanish = r->request->live;
-    return rc == ERR_NONE ? rsync_fetch(r->transfer->relay, &fetch, bytes, err) : rc;
+    for (int session = 0; session < SESSIONS_MAX && rc == ERR_BUSY; session++) {
+        rc = relay_send(r->transfer->relay, RELAY_SERVE, "files", err);
+        if (rc == ERR_NONE)
+            rc = rsync_fetch(r->transfer->relay, &fetch, bytes, err);
+    }
+    return rc;
 }
 
 /* A session that leaves out all but the directories of the staged files, and so walks no uploads.

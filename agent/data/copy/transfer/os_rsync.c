@@ -20,6 +20,7 @@
 #define FDS 4
 #define ARGS_MAX 32
 #define EXIT_NO_RSYNC 127
+#define EXIT_PARTIAL 23
 #define EXIT_VANISHED 24
 
 /* Starts rsync with @fds as its descriptors 0 to 3. Returns its pid, or -1. */
@@ -379,7 +380,13 @@ static int run_client(struct relay *relay, struct client *c, pid_t pid, int shel
         return rc;
     if (connected && (status == 0 || (status == EXIT_VANISHED && c->fetch->may_vanish)))
         return ERR_NONE;
-    return explain_status(status, &session, err);
+    rc = explain_status(status, &session, err);
+    /* If a file vanishes before its attributes are read, rsync reports that as any other error,
+     * and deletes nothing more in the target. */
+    if (rc == ERR_IO && status == EXIT_PARTIAL && c->fetch->may_vanish &&
+        strstr(err->text, "failed: No such file or directory") != NULL)
+        rc = err->code = ERR_BUSY;
+    return rc;
 }
 
 int rsync_fetch(struct relay *relay, const struct rsync_fetch *fetch, uint64_t *bytes,
