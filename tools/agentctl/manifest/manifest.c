@@ -8,8 +8,8 @@
 #include "tools/agentctl/manifest/yaml_text.h"
 
 /* The manifests of Covey 0.6 and later are recognized by these. */
-#define PROXY_LINE "  ports: [{name: http}, {name: backend}] # of proxy.sh, and behind it\n"
-#define FRONT_END_LINE "sh -ec \"$1\" # the front end"
+#define PROXY_PORTS "[{name: http}, {name: backend}]"
+#define FRONT_END_CALL "sh -ec \"$1\""
 #define FRONT_SCRIPT_BEGIN "      - sh\n      - |\n"
 #define FOLDER_LINE "        cd ./"
 
@@ -130,7 +130,7 @@ static const char *name_port(const struct recipe_plan *plan)
 static void put_service(struct text *out, const struct recipe_plan *plan)
 {
     if (plan->has_proxy)
-        text_put(out, PROXY_LINE);
+        text_put(out, "  ports: " PROXY_PORTS " # of proxy.sh, and behind it\n");
     else
         text_put(out, "  ports: [{name: http}] # it must listen on $PORT\n");
     if (plan->scratch) {
@@ -155,7 +155,7 @@ static void put_script(struct text *out, const char *app, const struct recipe_pl
     if (plan->edition == EDITION_CURRENT)
         text_put(out, "        # the build of %s\n", app);
     if (plan->front_script.size > 0)
-        put_lines(out, 8, FRONT_END_LINE);
+        put_lines(out, 8, FRONT_END_CALL " # the front end");
     if (plan->folder[0] != '\0')
         text_put(out, FOLDER_LINE "%s\n", plan->folder);
     put_lines(out, 8, plan->script.data);
@@ -207,9 +207,9 @@ unsigned manifest_read_additions(const char *manifest)
     /* A front end's script comes last, and begins with such a line too. */
     if (folder != NULL && (front_script == NULL || folder < front_script))
         found |= RECIPE_ADDS_FOLDER;
-    if (strstr(manifest, FRONT_END_LINE) != NULL)
+    if (strstr(manifest, FRONT_END_CALL) != NULL)
         found |= RECIPE_ADDS_FRONT_END;
-    if (strstr(manifest, PROXY_LINE) != NULL)
+    if (strstr(manifest, PROXY_PORTS) != NULL)
         found |= RECIPE_ADDS_PROXY;
     return found;
 }
