@@ -62,6 +62,7 @@ class SafeTest(AppTest):
 
     def follow_advice(self, pi: flock.Pi, said: str) -> None:
         """Runs the last restore command in the message @said."""
-        commands = re.findall(r"(?:agentctl|\.local) (restore [\w.]+(?: \d+T\d+Z)?)", said)
+        commands = re.findall(r"(?:agentctl|\.local) ((?:data )?restore [\w.]+(?: \d+T\d+Z)?)",
+                              said)
         self.assertTrue(commands, said)
         self.flock.must(pi, *commands[-1].split())
