@@ -224,7 +224,7 @@ finish() {
     trap '' INT TERM HUP
     $ended && return
     ended=true
-    { kill "${helpers[@]}" && wait "${helpers[@]}"; } 2>/dev/null
+    end_helpers 2>/dev/null
     if ((status != 0 && status != 130)) && [[ -n ${dir:-} ]]; then
         keep=true
     fi

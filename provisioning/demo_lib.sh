@@ -65,6 +65,15 @@ helper() {
     helpers+=($!)
 }
 
+# The number of a helper that has ended may belong to any other process by now.
+end_helpers() {
+    local pid running=()
+    for pid in $(jobs -pr); do
+        if [[ " ${helpers[*]} " == *" $pid "* ]]; then running+=("$pid"); fi
+    done
+    ((${#running[@]} == 0)) || { kill "${running[@]}" && wait "${running[@]}"; }
+}
+
 # ctl PI COMMAND...: agentctl there.
 ctl() {
     "$bin/agentctl" --socket "$dir/$1/run/agent.sock" "${@:2}"
