@@ -234,7 +234,7 @@ static void report_repository(struct offsite_runner *runner, bool is_overdue)
 
     if (damage == OFFSITE_MENDING) {
         problem_describe(&backup, "the off-site repository is damaged");
-        advise(runner, "The next backup repairs it, or now: {}", "repair", &backup);
+        advise(runner, "The next backup repairs it, or now: {}", "backup --repair", &backup);
     } else if (is_overdue) {
         problem_describe(&backup, "the off-site backup is overdue");
         advise(runner, ": see {}", "list", &backup);
@@ -243,7 +243,7 @@ static void report_repository(struct offsite_runner *runner, bool is_overdue)
         problem_describe(
             &snapshots,
             "some off-site snapshots lack files that no Pi has, so none is thinned out");
-        advise(runner, "To delete those: {}", "forget damaged", &snapshots);
+        advise(runner, "To delete those: {}", "remove damaged", &snapshots);
     }
     if (runner->problem[0] == '\0')
         publish_trouble(runner, TROUBLE_BACKUP, &backup);
