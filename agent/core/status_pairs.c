@@ -8,8 +8,11 @@
 #include "agent/core/work/pairs.h"
 #include "proto/base/text.h"
 
+#define PAIR_REPORT_MS 120000 /* a Pi that has returned reports its copy within this time */
+
 struct side {
     const struct peer *peer; /* NULL: there is none */
+    bool has_record;         /* set only for the other side */
     struct value_pair value;
 };
 
@@ -45,6 +48,41 @@ static bool is_any_defended(const struct status *status)
     for (size_t i = 0; i < status->app_count; i++)
         defended = defended || status->apps[i].defended;
     return defended;
+}
+
+static bool is_first_start(const struct status *status, const char *workload)
+{
+    const struct desired_workload *w = desired_workload(status->desired, workload);
+
+    for (size_t i = 0; i < status->node_count; i++)
+        if (!status_is_present(&status->nodes[i]))
+            return false;
+    for (size_t i = 0; i < status->revision_count; i++)
+        if (strcmp(status->revisions[i].app, w->app) == 0)
+            return status->revisions[i].good[0] == '\0';
+    return false;
+}
+
+/* Whether the nodes are about to settle by themselves which copy counts, as in each normal start.
+ */
+static bool is_settling(const struct work *work, const struct status *status,
+                        const struct side *own, const struct side *other, const char *workload)
+{
+    if (other->peer == NULL)
+        return is_first_start(status, workload);
+    if (!flock_present(other->peer))
+        return false;
+    if (!other->has_record)
+        return mono_diff(work->core->now, other->peer->since) < PAIR_REPORT_MS;
+    return pair_role_is_primary(own->value.role);
+}
+
+static void describe_settling(struct status_pair *out)
+{
+    problem_describe(&out->details, "%s waits until its copies have found each other", out->name);
+    advice_set(&out->details.next, "Wait. If it stays so, run: {}");
+    advice_add_command(&out->details.next, "agentctl logs %s", out->name);
+    problem_write(&out->details, out->text, sizeof out->text);
 }
 
 static void describe_waiting(const struct side *own, const struct peer *other, bool is_cut_off,
@@ -202,7 +240,7 @@ static void fill_pair(const struct work *work, const struct status *status, stru
         return;
     other.peer = flock_find(work->flock, own.value.partner);
     if (other.peer != NULL)
-        (void)pairs_read(work, other.peer, out->name, &other.value);
+        other.has_record = pairs_read(work, other.peer, out->name, &other.value);
     out->state = own.value.state;
     out->term = own.value.term;
     out->serves = own.value.serves;
@@ -219,7 +257,10 @@ static void fill_pair(const struct work *work, const struct status *status, stru
         out->state = PAIR_ALONE;
     if (out->state == PAIR_COPYING)
         out->copied_percent = read_percent(own.value.detail);
-    describe_pair(status, &own, &other, out);
+    if (out->state == PAIR_WAITING && is_settling(work, status, &own, &other, out->name))
+        describe_settling(out);
+    else
+        describe_pair(status, &own, &other, out);
     if (out->state == PAIR_STARTING && out->serves && other.peer != NULL &&
         out->standby[0] != '\0' &&
         pairs_has_other_address(work, own.peer->id, out->name) !=

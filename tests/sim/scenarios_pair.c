@@ -42,6 +42,23 @@ void expect_commits(struct cluster *c, int64_t within_ms, const char *when)
             cluster_break(c, "%s, no commit is acknowledged", when);
 }
 
+/* While nothing has failed, no node may suggest a command that loses data. */
+static void expect_calm_start(struct cluster *c, const char *when)
+{
+    int64_t end = cluster_now(c) + PAIR_MS;
+    char headline[CLUSTER_TEXT_MAX];
+
+    while (find_copy(c, PAIR_PAIRED) < 0 && cluster_run(c, POLL_MS)) {
+        for (size_t i = 0; i < cluster_count(c); i++) {
+            cluster_headline(c, i, headline, sizeof headline);
+            if (strstr(headline, "--accept-loss") != NULL && strstr(headline, "for good") == NULL)
+                cluster_break(c, "%s, pi%zu says: %s", when, i + 1, headline);
+        }
+        if (cluster_now(c) > end)
+            cluster_break(c, "%s, the copies do not become a pair", when);
+    }
+}
+
 static void expect_applied(struct cluster *c)
 {
     int64_t end = cluster_now(c) + PAIR_MS;
@@ -130,7 +147,7 @@ void play_pair_faults(struct scenario_run *run)
     if (rng_below(cluster_rng(c), 5) == 0)
         cluster_fail_gateway_test(c);
     cluster_push(c, 0, &spec);
-    expect_state(c, PAIR_PAIRED, "at first");
+    expect_calm_start(c, "at first");
     if (cluster_count(c) > 2) /* leases are not exclusive while the voters grow from two to three */
         cluster_run(c, VOTERS_MS);
     end = cluster_now(c) + (int64_t)(run->hours * HOUR_MS);
@@ -174,6 +191,7 @@ static void play_blackout(struct cluster *c, size_t primary, size_t first, bool 
         (cluster_shop_commits(c) != commits || cluster_shop_copy(c, first).state != PAIR_WAITING))
         cluster_break(c, "pi%zu has booted alone and does not wait", first + 1);
     faults_end(c);
+    expect_calm_start(c, "after a power cut");
     expect_commits(c, QUIET_MS, "after a power cut");
     expect_primary(c, primary, "after a power cut");
 }
