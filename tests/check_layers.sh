@@ -235,6 +235,13 @@ check_sleeps() {
             "agentctl waits only in wait_until: see tools/agentctl/lib/wait/wait.h"
 }
 
+check_failures() {
+    sources | { grep -E '^agent/(core/health|web|daemon)/' || true; } |
+        { grep -v '^agent/web/status_json\.c$' || true; } |
+        refuse 'status->(failure|culprit)\b' \
+            "only the JSON has the failure of earlier releases: read status->failed_push"
+}
+
 check_folder_sizes() {
     sources | sed 's|/[^/]*$||' | sort | uniq -c |
         awk -v max="$FILES_MAX" '$1 > max { print $2 ": more than " max " files: split the folder" }'
@@ -262,7 +269,8 @@ check_lengths() {
 check_tree() {
     local breaches
     cd "$1"
-    breaches=$(check_sources && check_time_t && check_sleeps && check_lengths && check_folder_sizes)
+    breaches=$(check_sources && check_time_t && check_sleeps && check_failures && check_lengths &&
+        check_folder_sizes)
     if [[ -n $breaches ]]; then
         echo "$breaches"
         return 1
@@ -339,6 +347,7 @@ self_test() {
     breaks tools/agentctl/x.c '    if (lstat(path, &info) != 0)'
     breaks tools/agentctl/data/x.c '        os_clock_sleep(POLL_MS);'
     breaks tools/agentctl/x.c '    sleep(1);'
+    breaks agent/web/page_x.c '    put(status->failure->cause);'
     mapfile -t long < <(seq $((LINES_MAX + 1)))
     breaks agent/sys/os_x.c "${long[@]}"
     holds agent/core/x.c '/* time(NULL) is not called, nor' ' * rand() */' 'x = "open(";' 'node->write(1);' \

@@ -14,6 +14,7 @@
 #include "agent/desired/desired.h"
 #include "proto/base/advice.h"
 #include "proto/base/id.h"
+#include "proto/record/deploy/value_app_release.h"
 #include "proto/record/value.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
@@ -124,6 +125,19 @@ struct status_revision { /* of one app; a revision is a commit, or "" */
     struct status_candidate candidates[VALUE_CANDIDATES_MAX]; /* newest first */
     bool is_app; /* and not another part of the repository, such as cluster.yaml */
 };
+
+struct status_failed_push { /* the newest push, as the record of the app at fault has it */
+    const char *commit;     /* NULL: it has not failed */
+    const char *app;        /* or another part of the repository; "": the commit has no record */
+    const char *runs;       /* the revision of that app that runs in its place; "": none */
+    struct release_cause cause;
+    bool was_applied;
+};
+
+static inline const char *status_failed_push_outcome(const struct status_failed_push *push)
+{
+    return push->was_applied ? "rolled back" : "not applied";
+}
 
 struct status_install { /* a commit at a gate, which waits for packages on a node */
     const char *commit, *node_name;
@@ -311,6 +325,8 @@ struct status {
     const struct desired *desired;         /* that is applied, or NULL */
     const struct desired_foreign *foreign; /* waiting for k3s */
     size_t foreign_count;
+    struct status_failed_push failed_push;
+    /* Only the JSON has these two, for programs that were written for earlier releases. */
     const struct value_failure *failure; /* of a rolled back or unhealthy commit; NULL: not known */
     struct value_culprit culprit;        /* of .failure; without a commit, it is not known */
     struct status_revision *revisions;

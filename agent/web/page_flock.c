@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "agent/core/health/cause.h"
 
 struct page_look page_look_node(enum status_member_state state)
 {
@@ -24,19 +23,21 @@ static void put_commit(struct html *html, const char *commit)
         html_put(html, "<code title=\"%s\">%.10s</code>", commit, commit);
 }
 
-static void put_commit_trouble(struct html *html, const struct value_commit *commit,
-                               const struct value_failure *failure, bool was_applied)
+static void put_failed_push(struct html *html, const struct status_failed_push *push)
 {
-    const char *outcome = was_applied ? "rolled back" : "not applied";
+    if (push->commit == NULL)
+        return;
+    html_raw(html, "<p class=\"reason\">");
+    html_badge(html, "bad", "bad", status_failed_push_outcome(push));
+    html_put(html, " commit %.10s was %s and is not retried", push->commit,
+             status_failed_push_outcome(push));
+    if (push->cause.detail.cause[0] != '\0')
+        html_put(html, ": %s", push->cause.detail.cause);
+    html_raw(html, "</p>");
+}
 
-    if (commit->health == VALUE_HEALTH_BACK) {
-        html_raw(html, "<p class=\"reason\">");
-        html_badge(html, "bad", "bad", outcome);
-        html_put(html, " commit %.10s was %s and is not retried", commit->bad, outcome);
-        if (failure != NULL && strcmp(failure->commit, commit->bad) == 0)
-            html_put(html, ": %s", failure->cause);
-        html_raw(html, "</p>");
-    }
+static void put_refusal(struct html *html, const struct value_commit *commit)
+{
     if (commit->state != VALUE_COMMIT_FAILED && commit->state != VALUE_COMMIT_DIVERGED)
         return;
     html_raw(html, "<p class=\"reason\">");
@@ -101,7 +102,7 @@ static void put_node(struct html *html, const struct page *page, const struct st
     html->calm = false;
     html_raw(html, "</td><td role=\"cell\" data-label=\"Commit\">");
     put_commit(html, n->commit.commit);
-    put_commit_trouble(html, &n->commit, NULL, cause_was_applied(page->status));
+    put_refusal(html, &n->commit);
     html_raw(html, "</td><td role=\"cell\" data-label=\"Started\">");
     html_time(html, page->status->now, n->facts.started, "unknown");
     html_put(html,
@@ -248,6 +249,7 @@ void page_commit(struct html *html, const struct status *status)
     html_raw(html, " <span>applied ");
     html_time(html, status->now, self->commit.applied, "never");
     html_raw(html, "</span></p>");
-    put_commit_trouble(html, &self->commit, status->failure, cause_was_applied(status));
+    put_failed_push(html, &status->failed_push);
+    put_refusal(html, &self->commit);
     html_raw(html, "</section>\n");
 }

@@ -485,8 +485,10 @@ json_t *status_json(const struct status *status)
         (json_int_t)status->lease_ms, "agreed", (int)status->agreed, "nodes",
         status_json_nodes(status), "vips", status_json_vips(status), "apps",
         status_json_apps(status), "drift", drifts(status), "waitingForK3s", foreign(status));
-    if (document != NULL && !status->is_brief)
+    if (document != NULL && !status->is_brief) {
         json_object_set_new(document, "summary", status_json_summary(status, &summary));
+        json_object_set_new(document, "findings", status_json_findings(status));
+    }
     if (document != NULL && status->failure != NULL)
         json_object_set_new(document, "failure", failure(status->failure, &status->culprit));
     if (document != NULL && status->revision_count > 0)

@@ -19,6 +19,7 @@ void status_json_add_app(const struct status *status, const struct status_app *a
 json_t *status_json_revisions(const struct status *status);
 json_t *status_json_pairs(const struct status *status);
 struct summary;
+json_t *status_json_findings(const struct status *status);
 json_t *status_json_summary(const struct status *status, const struct summary *summary);
 json_t *status_json_troubles(const struct status *status, const struct summary *summary);
 json_t *status_json_installs(const struct status *status);

@@ -1,4 +1,5 @@
-/* The summary, the troubles and the installations in the status, with their codes and commands. */
+/* The findings, the summary, the troubles and the installations in the status. */
+#include "agent/core/health/findings.h"
 #include "agent/core/health/summary.h"
 #include "agent/web/status_json.h"
 
@@ -44,6 +45,48 @@ json_t *status_json_installs(const struct status *status)
         json_array_append_new(items, json_pack("{s:s, s:s, s:o}", "commit", install->commit, "node",
                                                install->node_name, "packageStep",
                                                status_json_text(install->step)));
+    }
+    return items;
+}
+
+static const char *name_severity(const struct finding_entry *entry)
+{
+    if (entry->rank == RANK_ALERT)
+        return "info";
+    if (entry->rank == RANK_DEPLOYING)
+        return "deploying";
+    return entry->health == STATUS_OK ? "warning" : status_health_name(entry->health);
+}
+
+static json_t *next_json(const struct advice *advice, const char *ssh_node)
+{
+    char next[ADVICE_MAX] = "";
+
+    if (!advice_is_clause(advice))
+        advice_append(advice, ssh_node, "", next, sizeof next);
+    return status_json_text(next);
+}
+
+json_t *status_json_findings(const struct status *status)
+{
+    json_t *items = json_array();
+    struct findings findings;
+    struct finding finding;
+
+    findings_list(status, &findings);
+    for (size_t at = 0; items != NULL && at < findings.count; at++) {
+        json_t *item;
+
+        findings_get(&findings, at, &finding);
+        item = json_pack("{s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "code",
+                         finding.condition->name, "subject", status_json_text(finding.subject),
+                         "severity", name_severity(&findings.entries[at]), "message",
+                         status_json_text(finding_sentence(&finding)), "effect",
+                         status_json_text(finding.effect), "since", status_json_time(finding.since),
+                         "next", next_json(&finding.next, NULL), "nextOverSsh",
+                         next_json(&finding.next, status->self_name));
+        status_json_add_commands(&finding.next, item);
+        json_array_append_new(items, item);
     }
     return items;
 }

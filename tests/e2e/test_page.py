@@ -179,7 +179,7 @@ class PageTest(unittest.TestCase):
         before = page.evaluate(below_headline)
         self.server.become("degraded")
         page.until("document.querySelector('.health').textContent === 'Failed'", "the news")
-        self.assertEqual(self.text(page, "h1"), "pi2 is not responding")
+        self.assertRegex(self.text(page, "h1"), "^pi2 is not responding, and was last")
         self.assertIn("dead", self.text(page, "[data-key=node-pi2]"))
         self.assertIn("Failed", page.evaluate("document.title"))
         self.assertTrue(page.evaluate("window.kept === document.querySelector('h1')"))
@@ -251,7 +251,7 @@ class PageTest(unittest.TestCase):
 
     def test_is_complete_without_javascript(self):
         page = self.page("degraded", javascript=False)
-        self.assertEqual(self.text(page, "h1"), "pi2 is not responding")
+        self.assertRegex(self.text(page, "h1"), "^pi2 is not responding, and was last")
         self.assertTrue(page.evaluate("document.querySelector('noscript a').checkVisibility()"))
         for view in VIEWS[1:]:
             link = f"document.querySelector('nav a[href=\"/{view}\"]').href"

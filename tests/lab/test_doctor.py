@@ -72,14 +72,14 @@ class Doctor(unittest.TestCase):
 
     def test_the_command_for_the_pool_is_named_as_soon_as_one_pi_knows_it(self):
         fix = "agentctl pool 10.78.5.210-10.78.5.230"
-        reports = [{"subject": "network", "node": "pi1"},
-                   {"subject": "network", "node": "pi2", "commands": [{"command": fix}]}]
+        finding = {"code": "PoolOutsideNetwork", "severity": "failed", "message": "it is outside"}
+        reports = [finding, {**finding, "commands": [{"command": fix}]}]
         agent = self.enterContext(
             socketserver.UnixStreamServer(str(self.pi.run / "fixed.sock"), FixedStatus))
         threading.Thread(target=agent.serve_forever, daemon=True).start()
         self.addCleanup(agent.shutdown)
-        for troubles in (reports, reports[::-1]):
-            agent.status = {**self.pi.status(), "troubles": troubles}
+        for findings in (reports, reports[::-1]):
+            agent.status = {**self.pi.status(), "findings": findings}
             self.expect(self.doctor(socket="fixed.sock"), "pool", "bad", fix)
 
     def test_no_haproxy(self):

@@ -79,7 +79,7 @@ class Recreate(SafeTest):
             status = self.pi1.ctl("status")
             self.assertEqual(status.status, 0)
             self.assertEqual("bare.0 has no backup" in status.stdout, is_named)
-            self.assertEqual("no backup: bare.0" in self.pi1.ctl("doctor").stdout, is_named)
+            self.assertEqual("bare.0 has no backup" in self.pi1.ctl("doctor").stdout, is_named)
 
     def test_5_one_pi_is_enough(self) -> None:
         home = self.deploy("api", {"Procfile": "web: python3 serve\nworker: sleep 1d\n"})

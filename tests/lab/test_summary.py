@@ -151,6 +151,12 @@ class Summary(SafeTest):
         self.assertRegex(self.other.status()["headline"], f"^{cause}")
         self.run_step(step)
         self.expect("notes", "/", "two")
+        self.expect_status(self.other, "Degraded", f"{cause}, and was last heard", "",
+                           f"Check the power.* new card with Debian .*replace {self.holder.name}.*")
+        first = self.other.status()["findings"][0]
+        self.assertEqual((first["code"], first["subject"]), ("PiAway", self.holder.name))
+        checks = {item["name"]: item for item in self.other.items("doctor")}
+        self.assertEqual(checks["members"]["fix"], first["next"])
 
 
 class BootsAlone(SafeTest):

@@ -182,6 +182,7 @@ static void degraded(struct status_fixture *f)
     f->nodes[1].rtt_ms = -1;
     f->nodes[0].commit.state = VALUE_COMMIT_FAILED;
     f->nodes[0].commit.health = VALUE_HEALTH_BACK;
+    f->status.failed_push = (struct status_failed_push){COMMIT_OLD, "", "", .was_applied = true};
     snprintf(f->nodes[0].commit.bad, sizeof f->nodes[0].commit.bad, "%s", COMMIT_OLD);
     snprintf(f->nodes[0].commit.reason, sizeof f->nodes[0].commit.reason,
              "apps/web/rest-api.yaml:9: replicas is \"two\", expected a number from 0 to 256");

@@ -128,12 +128,8 @@ static void view_trial(const struct commits *commits, const struct group *group,
     }
 }
 
-static enum release_state find_state(const struct app_release *release, const struct app *app)
+static enum release_state find_candidate_state(const struct app *app, const struct candidate *c)
 {
-    static const enum release_state of_result[] = {[APP_RELEASE_DROPPED] = RELEASE_STATE_DROPPED,
-                                                   [APP_RELEASE_REPLACED] = RELEASE_STATE_REPLACED,
-                                                   [APP_RELEASE_FAILED] = RELEASE_STATE_FAILED,
-                                                   [APP_RELEASE_READY] = RELEASE_STATE_READY};
     static const enum release_state of_candidate[] = {
         [CANDIDATE_WAITING] = RELEASE_STATE_WAITING,
         [CANDIDATE_BUILDING] = RELEASE_STATE_BUILDING,
@@ -145,13 +141,22 @@ static enum release_state find_state(const struct app_release *release, const st
         [CANDIDATE_UNHEALTHY] = RELEASE_STATE_UNHEALTHY,
         [CANDIDATE_UNTRIED] = RELEASE_STATE_UNTRIED,
         [CANDIDATE_FAILED] = RELEASE_STATE_FAILED};
-    const struct candidate *c = release_find_candidate(release, app);
 
-    if (app == NULL || c == NULL)
-        return of_result[release->value.result];
     if (app->is_suspended && candidate_is_at_gate(c->state))
         return RELEASE_STATE_SUSPENDED;
     return of_candidate[c->state];
+}
+
+static enum release_state find_state(const struct app_release *release, const struct app *app)
+{
+    static const enum release_state of_result[] = {[APP_RELEASE_DROPPED] = RELEASE_STATE_DROPPED,
+                                                   [APP_RELEASE_REPLACED] = RELEASE_STATE_REPLACED,
+                                                   [APP_RELEASE_FAILED] = RELEASE_STATE_FAILED,
+                                                   [APP_RELEASE_READY] = RELEASE_STATE_READY};
+    const struct candidate *c = release_find_candidate(release, app);
+
+    return app != NULL && c != NULL ? find_candidate_state(app, c)
+                                    : of_result[release->value.result];
 }
 
 struct release_view release_view_make(const struct commits *commits, size_t at)
@@ -180,6 +185,22 @@ struct release_view release_view_make(const struct commits *commits, size_t at)
         else
             view_trial(commits, group, &view);
     }
+    return view;
+}
+
+struct release_view release_view_candidate(const struct commits *commits, const struct app *app,
+                                           const struct candidate *c)
+{
+    const struct release_log *log = &commits->releases.log;
+    struct release_view view = {.state = find_candidate_state(app, c), .runs = app_choose(app)};
+
+    for (size_t at = release_log_first(log, app->name); release_log_at(log, app->name, at) != NULL;
+         at++)
+        if (strcmp(log->items[at]->value.commit, c->commit) == 0)
+            return release_view_make(commits, at);
+    /* It has arrived in this turn of the loop, or comes from a store of 0.4 and names no commit. */
+    if (c == app_failed(app))
+        memcpy(view.cause.detail.cause, app->value.cause, sizeof app->value.cause);
     return view;
 }
 

@@ -36,6 +36,8 @@ struct release_view {
 
 const struct release_log *release_view_log(const struct commits *commits);
 struct release_view release_view_make(const struct commits *commits, size_t at);
+struct release_view release_view_candidate(const struct commits *commits, const struct app *app,
+                                           const struct candidate *c);
 /* The release that decides the state of the commit whose id begins with @prefix. */
 struct release_view release_view_commit(const struct commits *commits, const char *prefix);
 

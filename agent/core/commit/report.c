@@ -26,6 +26,17 @@ static const struct candidate *find_rolled_back(const struct commits *commits)
     return newest;
 }
 
+const char *commits_find_failed(const struct commits *commits)
+{
+    const struct candidate *c = find_rolled_back(commits);
+    bool is_going_back = commits_is_bad(commits, commits->own.commit) &&
+                         commits->revisions.summary.passed[0] != '\0';
+
+    if (is_going_back)
+        return commits->own.commit;
+    return c != NULL ? c->commit : NULL;
+}
+
 bool commits_is_back(const struct commits *commits)
 {
     const struct candidate *c = find_rolled_back(commits);

@@ -2,13 +2,8 @@
 
 #include <string.h>
 
-#include "agent/core/health/next_step.h"
+#include "agent/core/health/findings.h"
 #include "proto/base/encoding.h"
-
-struct update {
-    struct alerts *alerts;
-    int64_t wall; /* Unix seconds */
-};
 
 /* Copies whole UTF-8 characters only. A text that was cut inside one is not valid in JSON. */
 static void copy_utf8(char *to, size_t size, const char *from)
@@ -30,10 +25,9 @@ static struct alert *find_alert(struct alerts *alerts, const struct finding *fin
     return NULL;
 }
 
-static void record_finding(void *context, const struct finding *finding)
+/* @wall is in Unix seconds. */
+static void record_finding(struct alerts *alerts, const struct finding *finding, int64_t wall)
 {
-    const struct update *update = context;
-    struct alerts *alerts = update->alerts;
     struct alert *alert = find_alert(alerts, finding);
 
     if (alert == NULL) {
@@ -41,8 +35,7 @@ static void record_finding(void *context, const struct finding *finding)
             return;
         alert = &alerts->list[alerts->count++];
         *alert = (struct alert){.condition = finding->condition, .first = alerts->updated};
-        alert->since =
-            finding->since > 0 && finding->since < update->wall ? finding->since : update->wall;
+        alert->since = finding->since > 0 && finding->since < wall ? finding->since : wall;
         memcpy(alert->subject, finding->subject, sizeof alert->subject);
         alert->names = next_step_find_names(finding);
     }
@@ -81,10 +74,15 @@ static void fire_due(struct alerts *alerts)
 
 void alerts_update(struct alerts *alerts, const struct status *status, mono_t now)
 {
-    struct update update = {alerts, status->now};
+    struct findings findings;
+    struct finding finding;
 
     alerts->updated = now;
-    conditions_check(status, record_finding, &update);
+    findings_list(status, &findings);
+    for (size_t at = 0; at < findings.count; at++) {
+        findings_get(&findings, at, &finding);
+        record_finding(alerts, &finding, status->now);
+    }
     remove_ended(alerts);
     fire_due(alerts);
 }

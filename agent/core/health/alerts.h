@@ -1,4 +1,4 @@
-/* The agents' own alerts, which need no monitoring server. Each finding of conditions.h is a
+/* The agents' own alerts, which need no monitoring server. Each finding of findings.h is a
  * pending alert, and fires when it has lasted for its condition's delay. Pure. */
 #ifndef COVEY_CORE_HEALTH_ALERTS_H
 #define COVEY_CORE_HEALTH_ALERTS_H

@@ -4,12 +4,6 @@
 
 #include "agent/core/health/outage.h"
 
-const char *cause_of_rollback(const struct status *status)
-{
-    /* Release 0.2 publishes no cause. */
-    return status->failure != NULL ? status->failure->cause : "its changes were not ready in time";
-}
-
 void cause_append_commits(const struct status *status, char *text, size_t size)
 {
     const char *separator = ": ";

@@ -11,15 +11,6 @@ const struct status_app *cause_find(const struct status *status, const struct st
 /* How an instance of @app last failed, or NULL if none is crashing. */
 const char *cause_crash_reason(const struct status *status, const struct status_app *app);
 
-/* Why the latest commit that was rolled back has failed. */
-const char *cause_of_rollback(const struct status *status);
-
-/* False: that commit is known to have failed before it was applied, as when its build fails. */
-static inline bool cause_was_applied(const struct status *status)
-{
-    return status->culprit.commit[0] == '\0' || status->culprit.applied;
-}
-
 /* Appends the commit of each present node to @text: ": pi1 runs 1a2b3c4d5e, pi2 runs none". */
 void cause_append_commits(const struct status *status, char *text, size_t size);
 

@@ -2,15 +2,17 @@
  * (provisioning/example/apps/monitoring) match that rule, so that users see them once. */
 #include "agent/core/health/conditions.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/core/health/conditions_inside.h"
 #include "agent/core/health/deploying.h"
-#include "agent/desired/versions.h"
+#include "agent/core/health/next_step.h"
 #include "proto/base/encoding.h"
 #include "proto/base/shorten.h"
+#include "proto/base/text.h"
 
 /* A format may cut a text, such as quoted output, within a character, which JSON does not allow. */
 static void drop_cut_characters(char *text)
@@ -43,6 +45,7 @@ bool describe_finding(struct finding *out, const char *subject, const char *form
 bool describe_problem(struct finding *out, const char *subject, const char *lead, const char *text,
                       const struct problem *details)
 {
+    out->statement[0] = '\0';
     if (details->what[0] != '\0')
         shorten_format(out->statement, sizeof out->statement, "%s%s", lead, details->what);
     drop_cut_characters(out->statement);
@@ -58,71 +61,6 @@ static bool check_secrets(const struct status *status, size_t i, struct finding 
     (void)i;
     problem_write(&status->secret_problem, text, sizeof text);
     return text[0] != '\0' && describe_problem(out, "", "", text, &status->secret_problem);
-}
-
-/* ---- nodes ---- */
-
-static bool check_node_cloned(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_node *n = &status->nodes[i];
-
-    if (n->state != STATUS_QUARANTINED)
-        return false;
-    out->health = STATUS_FAILED;
-    snprintf(out->summary, sizeof out->summary, "Two machines use the identity of %s", n->name);
-    return describe_finding(out, n->name,
-                            "Two machines use the identity of %s: an SD card was cloned. Stop one "
-                            "of them, rename its state directory and join it again",
-                            n->name);
-}
-
-static bool check_node_dead(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_node *n = &status->nodes[i];
-
-    if (n->state != STATUS_DEAD)
-        return false;
-    out->since = n->heard_ms > 0 ? status->now - n->heard_ms / 1000 : 0;
-    snprintf(out->summary, sizeof out->summary, "%s is not responding", n->name);
-    if (n->machine_answers) {
-        snprintf(out->cause, sizeof out->cause,
-                 "%s is not responding, but it is on the network: its agentd may have stopped",
-                 n->name);
-        advice_set(
-            &out->next,
-            "Log in to %s with your own user, and run systemctl status agentd. If you cannot "
-            "log in, switch it off and on.",
-            n->name);
-    } else if (!advise_new_card(status, n, &out->next)) {
-        advice_set(&out->next, "Check the power and the WiFi of %s.", n->name);
-    }
-    return describe_finding(out, n->name, "%s is not responding", n->name);
-}
-
-static bool check_node_too_old(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_node *n = &status->nodes[i];
-    struct problem problem = {0};
-
-    if (n->version == NULL || !versions_is_too_old(n->version))
-        return false;
-    versions_describe_too_old(n->name, n->version, &problem);
-    out->next = problem.next;
-    shorten_format(out->cause, sizeof out->cause, "%s", problem.what);
-    shorten_format(out->summary, sizeof out->summary, "%s", problem.what);
-    snprintf(out->effect, sizeof out->effect, "Pushes, upgrades and new Pis are refused.");
-    describe_finding(out, n->name, "%s", problem.what);
-    advice_append(&out->next, NULL, ". ", out->headline, sizeof out->headline);
-    return true;
-}
-
-static bool check_node_deaf(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_node *n = &status->nodes[i];
-
-    return n->deaf &&
-           describe_finding(out, n->name, "%s does not hear %s, so this status may be out of date",
-                            n->name, status->self_name);
 }
 
 /* For problems that must not block pushes and upgrades: a failed backup, or an undervoltage, which
@@ -350,7 +288,7 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, check_space, .trouble = "space", .delay_s = 60, .is_note = true},
     {"CardReplaced", "node",
      {"Switch {node} off only if {} on another Pi calls it revoked.", {"agentctl node list"}},
-     CONDITION_TROUBLE, .trouble = "replaced", .delay_s = 0, .is_cause = true, .has_remedy = true},
+     CONDITION_TROUBLE, .trouble = TROUBLE_REPLACED, .delay_s = 0, .is_cause = true, .has_remedy = true},
     {"CardWearsOut", "node", {"See dmesg on {node}, and copy its card to a new one.", {0}},
      CONDITION_TROUBLE, .trouble = "card", .delay_s = 0},
     {"Undervoltage", "node",
@@ -451,54 +389,58 @@ const struct condition *conditions_get(size_t i)
     return i < CONDITION_COUNT ? &conditions[i] : NULL;
 }
 
-/* A row that matches several subjects raises one alert for each: "pi2 app/web.0". */
-static bool match_trouble(const char *pattern, const struct status_trouble *t, struct finding *out)
+static bool matches_several(const struct condition *condition)
 {
-    size_t len = strlen(pattern);
-    bool is_prefix = len == 0 || pattern[len - 1] == '/';
+    return condition->trouble[0] == '\0' || text_ends_with(condition->trouble, "/");
+}
+
+bool conditions_match_trouble(const struct condition *condition, const char *subject)
+{
+    return matches_several(condition) ? text_starts_with(subject, condition->trouble)
+                                      : strcmp(subject, condition->trouble) == 0;
+}
+
+/* A row that matches several subjects raises one alert for each: "pi2 app/web.0". */
+static void describe_trouble(const struct status_trouble *t, struct finding *out)
+{
     char subject[RECORD_KEY_MAX], lead[FINDING_SUMMARY_MAX];
 
-    if (strncmp(t->subject, pattern, is_prefix ? len : len + 1) != 0)
-        return false;
-    snprintf(subject, sizeof subject, "%.60s%s%.60s", t->node_name, is_prefix ? " " : "",
-             is_prefix ? t->subject : "");
+    snprintf(subject, sizeof subject, "%.60s", t->node_name);
+    if (matches_several(out->condition))
+        text_join(subject, sizeof subject, " ", "%.60s", t->subject);
     out->since = t->value.since;
     out->trouble = t;
     snprintf(lead, sizeof lead, "%s: ", t->node_name);
-    return describe_problem(out, subject, lead, t->value.what, &t->details);
+    (void)describe_problem(out, subject, lead, t->value.what, &t->details);
 }
 
-void conditions_check(const struct status *status,
-                      void (*report)(void *context, const struct finding *finding), void *context)
+/* Fills in what the check has left to others. */
+static void complete(struct finding *out)
 {
-    const size_t counts[CONDITION_SCOPES] = {
-        [CONDITION_SECRETS] = 1,
-        [CONDITION_PAIR] = status->pair_count,
-        [CONDITION_NODE] = status->node_count,
-        [CONDITION_VIP] = status->vip_count,
-        [CONDITION_DATA] = status->data_count,
-        [CONDITION_APP] = status->app_count,
-        [CONDITION_INSTANCE] = status->instance_count,
-        [CONDITION_DRIFT] = status->drift_count,
-        [CONDITION_TROUBLE] = status->trouble_count,
-        [CONDITION_CLUSTER] = 1,
-    };
-    struct finding finding = {.health = STATUS_DEGRADED};
+    if (out->statement[0] == '\0')
+        memcpy(out->statement, out->headline, sizeof out->statement);
+    if (advice_is_given(&out->next))
+        return;
+    if (out->remedy != NULL) {
+        out->next = *out->remedy;
+    } else if (!out->condition->has_remedy) {
+        const struct step_names names = next_step_find_names(out);
 
-    for (enum condition_scope scope = 0; scope < CONDITION_SCOPES; scope++)
-        for (size_t i = 0; i < counts[scope]; i++)
-            for (const struct condition *c = conditions; c < conditions + CONDITION_COUNT; c++) {
-                finding.condition = c;
-                if (c->scope != scope ||
-                    !(c->trouble != NULL ? match_trouble(c->trouble, &status->troubles[i], &finding)
-                                         : c->check(status, i, &finding)))
-                    continue;
-                finding.health = c->is_cause ? STATUS_FAILED : finding.health;
-                finding.is_deploying = finding.is_deploying || deploying_explains(status, c, i);
-                if (c->trouble == NULL || c->check == NULL || c->check(status, i, &finding))
-                    report(context, &finding);
-                finding = (struct finding){.health = STATUS_DEGRADED};
-                if (c->trouble != NULL)
-                    break;
-            }
+        next_step_make(out->condition, &names, &out->next);
+    }
+}
+
+bool conditions_check(const struct status *status, const struct condition *condition, size_t i,
+                      struct finding *out)
+{
+    assert(condition->check != NULL || condition->scope == CONDITION_TROUBLE);
+    out->condition = condition;
+    out->health = condition->is_cause ? STATUS_FAILED : STATUS_DEGRADED;
+    if (condition->scope == CONDITION_TROUBLE)
+        describe_trouble(&status->troubles[i], out);
+    if (condition->check != NULL && !condition->check(status, i, out))
+        return false;
+    out->is_deploying = out->is_deploying || deploying_explains(status, condition, i);
+    complete(out);
+    return true;
 }

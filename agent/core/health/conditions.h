@@ -1,6 +1,5 @@
-/* The list of health conditions: everything that can be wrong with the cluster. The first line of
- * the status (headline.h) and the alerts (alerts.h) are both computed from it, so whatever degrades
- * the status also raises an alert. Pure.
+/* The table of health conditions: everything that can be wrong with the cluster. findings.h lists
+ * those that are true. Pure.
  *
  * To add a condition, add a row to conditions.c, and a check function beside those of its
  * subject. A problem that a node reports about itself (NODE_TROUBLE) needs no function. It needs a
@@ -14,8 +13,8 @@
 #define COMMIT_HELD_S 1800       /* a commit that waits for longer is a problem */
 #define ALERT_NODE_DEAD "PiAway" /* the alert that holds back follow-up alerts */
 
-/* What a condition is checked for. Of two equally severe findings, the one in the earlier scope
- * becomes the first line of the status. */
+/* What a condition is checked for. Of two findings of the same rank, the one in the earlier scope
+ * is listed first. */
 enum condition_scope {
     CONDITION_SECRETS, /* once */
     CONDITION_PAIR,    /* for each of status->pairs */
@@ -36,16 +35,16 @@ struct finding {
     enum status_health health;    /* STATUS_DEGRADED unless changed; STATUS_OK: only an alert */
     int64_t since;                /* Unix seconds; 0: unknown */
     char subject[RECORD_KEY_MAX]; /* the value of the alert's label */
-    char headline[STATUS_HEADLINE_MAX]; /* for the first line of the status */
-    char summary[FINDING_SUMMARY_MAX];  /* for the alert; "": the same as .headline */
-    /* For summary.h. Where a text is "", it follows from .headline and the condition. */
-    char cause[STATUS_HEADLINE_MAX];
-    char effect[FINDING_SUMMARY_MAX]; /* a sentence about what else is lost than running apps */
-    struct advice next;
-    char statement[STATUS_HEADLINE_MAX];  /* .headline without .remedy, and without a dead Pi */
-    const struct advice *remedy;          /* with which .headline ends, or NULL */
+    char statement[STATUS_HEADLINE_MAX]; /* what is wrong; a check may leave it to .headline */
+    char effect[FINDING_SUMMARY_MAX];    /* a sentence about what else is lost than running apps */
+    struct advice next;          /* a check may leave it to .remedy, or else to the condition */
+    const struct advice *remedy; /* what the producer of the problem advises, or NULL */
+    /* Two released forms of the statement. */
+    char headline[STATUS_HEADLINE_MAX];   /* for the first line of the status; it ends in .remedy */
+    char summary[FINDING_SUMMARY_MAX];    /* for the alert; "": the same as .headline */
     const struct status_trouble *trouble; /* that it is about, or NULL */
     bool is_failed_push;
+    bool is_crash;       /* which is a problem of its own, whatever else is wrong */
     bool is_failed_disk; /* it also explains why its Pi is dead */
     bool lists_room;     /* its statement says what takes the room on a disk */
     bool is_deploying;   /* a deployment in progress explains it */
@@ -79,9 +78,13 @@ struct condition {
 /* Row @i of the list, or NULL after the last one. */
 const struct condition *conditions_get(size_t i);
 
-/* Calls @report for each finding in @status. The finding is valid only during the call. */
-void conditions_check(const struct status *status,
-                      void (*report)(void *context, const struct finding *finding), void *context);
+/* Whether @condition, whose scope has an item @i, is true for it. @out is all zero on entry.
+ * It is written only for a finding, and for a trouble, which must match @condition. */
+bool conditions_check(const struct status *status, const struct condition *condition, size_t i,
+                      struct finding *out);
+
+/* Whether the trouble @subject is one for @condition. */
+bool conditions_match_trouble(const struct condition *condition, const char *subject);
 
 /* Whether a node has refused the newest commit or has rolled it back. */
 bool conditions_is_commit_refused(const struct value_commit *commit);

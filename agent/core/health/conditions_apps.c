@@ -46,11 +46,12 @@ static void describe_cause(const struct status *status, const struct status_app 
 
     if (crashed == NULL)
         return;
+    out->is_crash = true;
     verb = crashed->restarts >= CRASH_LOOP_RESTARTS ? "keeps crashing" : "has crashed";
     /* While it starts again, its reason is that of a probe. */
     if (crashed->state == VALUE_BACKOFF || crashed->state == VALUE_FAILED)
         reason = crashed->reason;
-    shorten_format(out->cause, sizeof out->cause, "%s %s%s%s", cause->name, verb,
+    shorten_format(out->statement, sizeof out->statement, "%s %s%s%s", cause->name, verb,
                    reason[0] != '\0' ? ": " : "", reason);
     advice_set(&out->next, "To read its last output, run: {}");
     advice_add_command(&out->next, "agentctl logs -p %s", cause->name);

@@ -17,96 +17,132 @@ bool conditions_is_commit_refused(const struct value_commit *commit)
     return has_commit_failed(commit) || commit->health == VALUE_HEALTH_BACK;
 }
 
-static void explain_failed_push(const struct status *status, const char *commit,
-                                struct finding *out)
-{
-    const struct value_culprit *culprit = &status->culprit;
+/* ---- the newest push has failed ---- */
 
-    out->is_failed_push = true;
-    out->is_deploying = deploying_replaces_failures(status);
-    if (culprit->workload[0] == '\0' || culprit->stage == VALUE_CULPRIT_FIT) {
-        shorten_format(out->cause, sizeof out->cause, "Commit %.10s was %s: %s", commit,
-                       cause_was_applied(status) ? "rolled back" : "not applied",
-                       cause_of_rollback(status));
+static const char *describe_cause(const struct status_failed_push *push)
+{
+    const char *cause = push->cause.detail.cause;
+
+    return cause[0] != '\0' ? cause : "its changes were not ready in time";
+}
+
+static void advise_on_failure(const struct status_failed_push *push, struct finding *out)
+{
+    const char *workload = push->cause.workload;
+    bool is_build = push->cause.code == CAUSE_BUILD;
+
+    if (workload[0] == '\0' || push->cause.code == CAUSE_NO_FIT) {
+        shorten_format(out->statement, sizeof out->statement, "Commit %.10s was %s: %s",
+                       push->commit, status_failed_push_outcome(push), describe_cause(push));
         advice_set(&out->next, "Push a fix or a revert. To see each commit's result, run: {}");
         advice_add_command(&out->next, "agentctl history");
         return;
     }
-    if (culprit->stage == VALUE_CULPRIT_BUILD)
-        shorten_format(out->cause, sizeof out->cause, "%s", cause_of_rollback(status));
+    if (is_build)
+        shorten_format(out->statement, sizeof out->statement, "%s", describe_cause(push));
     else
-        shorten_format(out->cause, sizeof out->cause, "Release %.10s failed: %s", commit,
-                       cause_of_rollback(status));
+        shorten_format(out->statement, sizeof out->statement, "Release %.10s failed: %s",
+                       push->commit, describe_cause(push));
     advice_set(&out->next,
                "Push a fix, or correct the setting if you have changed one. To read the "
                "output, run: {}");
-    if (culprit->stage == VALUE_CULPRIT_BUILD)
-        advice_add_command(&out->next, "agentctl builds %s", culprit->workload);
+    if (is_build)
+        advice_add_command(&out->next, "agentctl builds %s", workload);
     else
-        advice_add_command(&out->next, "agentctl logs %s", culprit->workload);
+        advice_add_command(&out->next, "agentctl logs %s", workload);
 }
 
-/* What runs in place of the failed commit. The node's newest commit may be another app's. */
-static const char *find_kept(const struct status *status, const struct value_commit *commit)
+/* What runs in place of the failed release. The newest commit of @node may be another app's. */
+static void describe_kept(const struct status *status, const struct status_node *node,
+                          char text[FINDING_SUMMARY_MAX])
 {
-    const char *app = "";
+    const struct status_failed_push *push = &status->failed_push;
+    const char *verb = push->was_applied ? "runs again" : "keeps running";
+    bool has_workload = false; /* the revision before an app's first push has only its settings */
 
     for (size_t i = 0; i < status->app_count; i++)
-        if (strcmp(status->apps[i].name, status->culprit.workload) == 0)
-            app = status->apps[i].app;
-    for (size_t i = 0; i < status->revision_count; i++)
-        if (strcmp(status->revisions[i].app, app) == 0 && status->revisions[i].revision[0] != '\0')
-            return status->revisions[i].revision;
-    return commit->commit;
+        has_workload = has_workload || strcmp(status->apps[i].app, push->app) == 0;
+    if (!name_valid(push->app))
+        snprintf(text, FINDING_SUMMARY_MAX, "%.10s %s", node->commit.commit, verb);
+    else if (has_workload && push->runs[0] != '\0')
+        snprintf(text, FINDING_SUMMARY_MAX, "%.10s %s", push->runs, verb);
+    else
+        snprintf(text, FINDING_SUMMARY_MAX, "%s does not run", push->app);
 }
 
+static bool describe_failed_push(const struct status *status, const struct status_node *n,
+                                 struct finding *out)
+{
+    const struct status_failed_push *push = &status->failed_push;
+    const char *cause = describe_cause(push), *outcome = status_failed_push_outcome(push);
+    /* The reason says what the rollback took away, unless it is about the next commit. */
+    const char *undone = n->commit.next[0] == '\0' ? n->commit.reason : "";
+    char kept[FINDING_SUMMARY_MAX];
+
+    out->is_failed_push = true;
+    out->is_deploying = deploying_replaces_failures(status);
+    advise_on_failure(push, out);
+    snprintf(out->summary, sizeof out->summary, "%.40s %s commit %.10s: %.160s", n->name,
+             push->was_applied ? "rolled back" : "did not apply", push->commit, cause);
+    if (undone[0] != '\0')
+        shorten_format(out->effect, sizeof out->effect, "%s.", undone);
+    if (strcmp(n->commit.commit, push->commit) == 0)
+        return describe_finding(out, n->name, "Commit %.10s is being rolled back: %s", push->commit,
+                                cause);
+    describe_kept(status, n, kept);
+    if (status->agreed)
+        return describe_finding(
+            out, n->name, "Commit %.10s was %s: %s. %s%s%s; see agentctl history", push->commit,
+            outcome, cause, kept, undone[0] != '\0' ? ". " : "", undone);
+    describe_finding(out, n->name,
+                     "Commit %.10s was %s: %s. The nodes do not apply the same commit yet",
+                     push->commit, outcome, cause);
+    cause_append_commits(status, out->headline, sizeof out->headline);
+    return true;
+}
+
+/* A push fails on all nodes, but its alert has the label of each. */
 bool check_commit_refused(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_node *n = &status->nodes[i];
-    const struct value_commit *c = &n->commit;
-    const char *bad = status->failure != NULL ? status->failure->commit : c->bad;
-    const char *cause = cause_of_rollback(status);
-    bool has_run = cause_was_applied(status);
-    const char *outcome = has_run ? "rolled back" : "not applied";
 
-    if (!status_is_present(n) || !conditions_is_commit_refused(c))
+    if (!status_is_present(n) || n->role == VALUE_ROLE_WITNESS)
         return false;
-    if (c->health == VALUE_HEALTH_BACK)
-        snprintf(out->summary, sizeof out->summary, "%.40s %s commit %.10s: %.160s", n->name,
-                 has_run ? "rolled back" : "did not apply", bad, cause);
-    else
-        snprintf(out->summary, sizeof out->summary, "%s has not applied a commit: %.150s", n->name,
-                 c->reason);
-    if (has_commit_failed(c))
-        return describe_finding(out, n->name, "%s: commit %s", n->name, c->reason);
-    explain_failed_push(status, bad, out);
-    /* The reason says what the rollback took away, unless it is about the next commit. */
-    if (out->cause[0] != '\0' && c->reason[0] != '\0' && c->next[0] == '\0')
-        shorten_format(out->effect, sizeof out->effect, "%s.", c->reason);
-    if (bad[0] != '\0' && strcmp(c->commit, bad) == 0)
-        return describe_finding(out, n->name, "Commit %.10s is being rolled back: %s", bad, cause);
-    if (status->agreed)
-        return describe_finding(
-            out, n->name, "Commit %.10s was %s: %s. %.10s %s%s%s; see agentctl history", bad,
-            outcome, cause, find_kept(status, c), has_run ? "runs again" : "keeps running",
-            c->reason[0] != '\0' ? ". " : "", c->reason);
-    describe_finding(out, n->name,
-                     "Commit %.10s was %s: %s. The nodes do not apply the same commit yet", bad,
-                     outcome, cause);
-    cause_append_commits(status, out->headline, sizeof out->headline);
-    return true;
+    if (!has_commit_failed(&n->commit))
+        return status->failed_push.commit != NULL && describe_failed_push(status, n, out);
+    snprintf(out->summary, sizeof out->summary, "%s has not applied a commit: %.150s", n->name,
+             n->commit.reason);
+    return describe_finding(out, n->name, "%s: commit %s", n->name, n->commit.reason);
+}
+
+/* ---- commits that have not come through on a node ---- */
+
+/* Why a release of @commit is not ready, or "". */
+static const char *find_cause(const struct status *status, const char *commit)
+{
+    for (size_t i = 0; i < status->revision_count; i++)
+        for (size_t k = 0; k < status->revisions[i].count; k++) {
+            const struct status_candidate *candidate = &status->revisions[i].candidates[k];
+
+            if (!candidate->is_open && candidate->cause[0] != '\0' &&
+                strcmp(candidate->commit, commit) == 0)
+                return candidate->cause;
+        }
+    return "";
 }
 
 /* The subject is the commit, so that all nodes that run it share one alert. */
 bool check_commit_unhealthy(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_node *n = &status->nodes[i];
-    bool known = status->failure != NULL && strcmp(status->failure->commit, n->commit.commit) == 0;
+    const char *cause;
 
-    return status_is_present(n) && n->commit.health == VALUE_HEALTH_UNHEALTHY &&
-           describe_finding(
-               out, n->commit.commit, "%s: the changes of commit %.10s are not ready%s%s", n->name,
-               n->commit.commit, known ? ": " : "", known ? status->failure->cause : "");
+    if (!status_is_present(n) || n->commit.health != VALUE_HEALTH_UNHEALTHY)
+        return false;
+    cause = find_cause(status, n->commit.commit);
+    return describe_finding(out, n->commit.commit,
+                            "%s: the changes of commit %.10s are not ready%s%s", n->name,
+                            n->commit.commit, cause[0] != '\0' ? ": " : "", cause);
 }
 
 bool check_commit_held(const struct status *status, size_t i, struct finding *out)

@@ -3,12 +3,11 @@
 #include <string.h>
 
 #include "agent/core/health/conditions_inside.h"
-#include "proto/base/shorten.h"
 #include "proto/wire/points.h"
 
-static void explain_unused_folder(const struct status_data *d, struct finding *out)
+static void advise_on_unused_folder(const struct status_data *d, struct finding *out)
 {
-    shorten_format(out->cause, sizeof out->cause, "%s", d->details.what);
+    out->remedy = NULL;
     advice_set(
         &out->next,
         "Both are kept until you restore the unused one or delete it. To list them, run: {}");
@@ -22,10 +21,11 @@ bool check_data(const struct status *status, size_t i, struct finding *out)
 
     if (d->problem != out->condition->data)
         return false;
-    if (d->problem == STATUS_DATA_UNUSED)
-        explain_unused_folder(d, out);
     out->health = d->problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
-    return describe_problem(out, d->claim->instance, "", d->text, &d->details);
+    describe_problem(out, d->claim->instance, "", d->text, &d->details);
+    if (d->problem == STATUS_DATA_UNUSED)
+        advise_on_unused_folder(d, out);
+    return true;
 }
 
 /* One finding for all folders, in the last scope, so that it hides no more urgent note. */

@@ -137,9 +137,10 @@ bool check_disk(const struct status *status, size_t i, struct finding *out)
     }
     if (code != PROBLEM_DISK_FULL)
         return true;
-    shorten_format(out->cause, sizeof out->cause, "The disk of %s is full", node);
+    shorten_format(out->statement, sizeof out->statement, "The disk of %s is full", node);
     shorten_format(out->effect, sizeof out->effect,
                    "Apps on %s cannot save data, and pushes that need a build wait.", node);
+    out->remedy = NULL;
     advise_on_room(status, node, &out->next);
     return true;
 }
@@ -160,7 +161,8 @@ bool check_tie_breaker(const struct status *status, size_t i, struct finding *ou
     for (size_t k = 0; k < status->trouble_count; k++)
         count += strcmp(status->troubles[k].subject, status->troubles[i].subject) == 0;
     out->health = STATUS_OK;
-    shorten_format(out->cause, sizeof out->cause, "The router does not answer %s%s",
+    out->remedy = NULL;
+    shorten_format(out->statement, sizeof out->statement, "The router does not answer %s%s",
                    count > 1 ? "either Pi" : node,
                    has_dead_node(status) ? ", so nothing fails over. Check the router too" : "");
     shorten_format(out->effect, sizeof out->effect, "If a Pi fails now, %s cannot take over.",

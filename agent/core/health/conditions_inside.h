@@ -4,12 +4,20 @@
 
 #include "agent/core/health/conditions.h"
 
+#define TROUBLE_REPLACED "replaced" /* the subject of a node whose card has been replaced */
+
 __attribute__((format(printf, 3, 4))) bool
 describe_finding(struct finding *out, const char *subject, const char *format, ...);
 
 /* The same with the headline @lead and @text. @details, which are those of @text, are borrowed. */
 bool describe_problem(struct finding *out, const char *subject, const char *lead, const char *text,
                       const struct problem *details);
+
+/* ---- conditions_nodes.c ---- */
+bool check_node_cloned(const struct status *status, size_t i, struct finding *out);
+bool check_node_dead(const struct status *status, size_t i, struct finding *out);
+bool check_node_too_old(const struct status *status, size_t i, struct finding *out);
+bool check_node_deaf(const struct status *status, size_t i, struct finding *out);
 
 /* ---- conditions_pairs.c ---- */
 bool check_pair_stopped(const struct status *status, size_t i, struct finding *out);
@@ -23,9 +31,8 @@ bool check_systems_differ(const struct status *status, size_t i, struct finding 
 /* Describes @pair if it has no standby because that node has another system. */
 bool explain_pair_by_systems(const struct status *status, const struct status_pair *pair,
                              struct finding *out);
-/* Sets @next if the node @dead has an older release, and so may be off to get a new card. */
-bool advise_new_card(const struct status *status, const struct status_node *dead,
-                     struct advice *next);
+/* A present Pi with the newest system, if possible this one. NULL: none says what it has. */
+const struct status_node *find_newest_system(const struct status *status);
 
 /* ---- conditions_commits.c ---- */
 bool check_commit_refused(const struct status *status, size_t i, struct finding *out);

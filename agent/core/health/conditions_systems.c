@@ -87,7 +87,7 @@ static bool describe(const struct status *status, const struct status_node *newe
                      struct finding *out)
 {
     advise(status, newest, oldest, &out->next);
-    snprintf(out->cause, sizeof out->cause, "%s", what);
+    snprintf(out->statement, sizeof out->statement, "%s", what);
     snprintf(out->summary, sizeof out->summary, "%s", what);
     describe_finding(out, subject, "%s", what);
     advice_append(&out->next, NULL, ". ", out->headline, sizeof out->headline);
@@ -186,17 +186,10 @@ bool explain_pair_by_systems(const struct status *status, const struct status_pa
     return describe(status, primary, standby, pair->name, what, out);
 }
 
-bool advise_new_card(const struct status *status, const struct status_node *dead,
-                     struct advice *next)
+const struct status_node *find_newest_system(const struct status *status)
 {
     const struct status_node *newest = find_extreme(status, true);
-    char system[DEBIAN_TEXT];
+    const struct status_node *self = find_node(status, status->self_name);
 
-    if (newest == NULL || dead->system.release == 0 ||
-        dead->system.release >= newest->system.release)
-        return false;
-    advice_set(next, "Check its power and WiFi. Or give it a new card with %s, and run on %s: {}",
-               debian_describe(newest->system, dead->system, system), newest->name);
-    advice_add_command(next, "sudo agentctl node replace %s", dead->name);
-    return true;
+    return self != NULL && !debian_is_older(self->system, newest->system) ? self : newest;
 }

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/health/conditions.h"
+#include "agent/core/health/findings.h"
 #include "agent/desired/rank.h"
 #include "proto/base/text.h"
 
@@ -23,68 +23,77 @@ static bool is_commit_agreed(const struct status *status)
     return true;
 }
 
-struct survey {
-    struct status *status;
-    bool has_note, has_cause;
-    bool has_lost_node, has_wider_cause;   /* than one that stops single apps */
-    char explanation[STATUS_HEADLINE_MAX]; /* the first finding that explains others, or "" */
-    size_t notes;                          /* that are not in the headline otherwise */
-};
-
-static void keep_worst(void *context, const struct finding *finding)
+static const struct condition *find_condition(const struct findings *findings, size_t at)
 {
-    struct survey *survey = context;
-    struct status *status = survey->status;
-
-    survey->has_note = survey->has_note || finding->condition->is_note;
-    survey->has_cause = survey->has_cause || finding->condition->is_cause;
-    survey->has_wider_cause |= finding->condition->is_cause && !finding->condition->stops_app;
-    survey->has_lost_node |=
-        finding->is_failed_disk || strcmp(finding->condition->name, ALERT_NODE_DEAD) == 0;
-    if (finding->is_failed_disk || (finding->condition->explains && survey->explanation[0] == '\0'))
-        memcpy(survey->explanation, finding->headline, sizeof survey->explanation);
-    if (finding->health < status->health ||
-        (finding->health == status->health && !finding->condition->is_cause))
-        return;
-    status->health = finding->health;
-    memcpy(status->headline, finding->headline, sizeof status->headline);
+    return conditions_get(findings->entries[at].row);
 }
 
-/* "pi1 is not responding. notes.0 waits for pi1, …", unless that would cut off the command. */
-static void begin_with_explanation(struct survey *survey)
+/* The index of the worst finding that the first one may explain; 0: there is none. */
+static size_t find_consequence(const struct findings *findings)
 {
-    char *headline = survey->status->headline, *both = survey->explanation;
-    bool fits = strlen(both) + sizeof ". " + strlen(headline) <= STATUS_HEADLINE_MAX;
-    bool is_cause_first = survey->has_lost_node ? survey->has_wider_cause : survey->has_cause;
+    const struct finding_entry *entries = findings->entries;
+    size_t worst = 0;
 
-    if (both[0] == '\0' || is_cause_first || !fits || strstr(headline, both) != NULL)
+    for (size_t at = 1; at < findings->count && entries[at].health != STATUS_OK; at++) {
+        const struct condition *condition = find_condition(findings, at);
+        /* That a dead Pi's replicas are missing goes without saying, unless an app is down. That a
+         * commit waits for it does not. */
+        bool is_obvious = entries[0].rank == RANK_DEAD_NODE && entries[at].health < STATUS_FAILED &&
+                          condition->follow_up && condition->scope != CONDITION_NODE;
+
+        if (entries[at].row != entries[0].row && !is_obvious &&
+            (worst == 0 || entries[at].health > entries[worst].health))
+            worst = at;
+    }
+    return worst;
+}
+
+/* "pi1 is not responding. notes.0 waits for pi1, …". The second part stands alone if it names the
+ * first, or if its command would be cut off. */
+static void describe_problems(const struct findings *findings, char headline[STATUS_HEADLINE_MAX])
+{
+    size_t at = find_condition(findings, 0)->explains ? find_consequence(findings) : 0;
+    struct finding finding;
+
+    findings_get(findings, 0, &finding);
+    memcpy(headline, finding.headline, STATUS_HEADLINE_MAX);
+    if (at == 0)
         return;
-    text_join(both, STATUS_HEADLINE_MAX, ". ", "%s", headline);
-    memcpy(headline, both, STATUS_HEADLINE_MAX);
+    findings_get(findings, at, &finding);
+    if (strstr(finding.headline, headline) != NULL ||
+        strlen(headline) + sizeof ". " + strlen(finding.headline) > STATUS_HEADLINE_MAX)
+        headline[0] = '\0';
+    text_join(headline, STATUS_HEADLINE_MAX, ". ", "%s", finding.headline);
 }
 
 /* Appends the first note to the headline, and counts the others. Nodes often have the same trouble,
  * such as a certificate's. */
-static void append_note(void *context, const struct finding *finding)
+static void append_notes(const struct findings *findings, char headline[STATUS_HEADLINE_MAX])
 {
-    struct survey *survey = context;
-    char *headline = survey->status->headline;
-    size_t used = strlen(headline);
-    const char *what = finding->trouble != NULL ? finding->trouble->value.what : finding->headline;
+    struct finding note;
+    size_t count = 0;
 
-    if (finding->condition->is_note && strstr(headline, what) == NULL && survey->notes++ == 0)
-        snprintf(headline + used, STATUS_HEADLINE_MAX - used, "; but %.400s", finding->headline);
+    for (size_t at = 0; at < findings->count; at++) {
+        const char *what;
+
+        if (!find_condition(findings, at)->is_note)
+            continue;
+        findings_get(findings, at, &note);
+        what = note.trouble != NULL ? note.trouble->value.what : note.headline;
+        if (strstr(headline, what) == NULL && count++ == 0)
+            text_join(headline, STATUS_HEADLINE_MAX, "; ", "but %.400s", note.headline);
+    }
+    if (count > 1)
+        text_join(headline, STATUS_HEADLINE_MAX, " ", "(and %zu more)", count - 1);
 }
 
-static void append_notes(struct survey *survey)
+/* Such a finding ends in the command to type, and most notes follow from it. */
+static bool has_cause(const struct findings *findings)
 {
-    char *headline = survey->status->headline;
-    size_t used;
-
-    conditions_check(survey->status, append_note, survey);
-    used = strlen(headline);
-    if (survey->notes > 1)
-        snprintf(headline + used, STATUS_HEADLINE_MAX - used, " (and %zu more)", survey->notes - 1);
+    for (size_t at = 0; at < findings->count; at++)
+        if (find_condition(findings, at)->is_cause)
+            return true;
+    return false;
 }
 
 #define COUNTS_TEXT 64
@@ -137,22 +146,25 @@ static const char *find_probation(const struct status *status)
 void headline_evaluate(struct status *status)
 {
     const char *probation = find_probation(status);
-    struct survey survey = {.status = status};
+    struct findings findings;
+    bool has_note;
 
     status->agreed = is_commit_agreed(status);
-    status->health = STATUS_OK;
-    conditions_check(status, keep_worst, &survey);
-    begin_with_explanation(&survey);
-    if (status->health == STATUS_OK && status->node_count == 1 && status->app_count == 0)
+    findings_list(status, &findings);
+    status->health = findings.health;
+    has_note = findings.count > 0 && findings.entries[0].rank >= RANK_NOTE;
+    if (status->health != STATUS_OK)
+        describe_problems(&findings, status->headline);
+    else if (status->node_count == 1 && status->app_count == 0)
         snprintf(status->headline, sizeof status->headline,
                  "Ready: one node and nothing to run yet. Push a repository, or add another node");
-    else if (status->health == STATUS_OK)
-        describe_healthy(status, survey.has_note || probation != NULL);
+    else
+        describe_healthy(status, has_note || probation != NULL);
     if (probation != NULL && status->health == STATUS_OK)
         text_join(status->headline, sizeof status->headline, "; ",
                   "but commit %.10s has not passed its health check yet", probation);
-    if (!survey.has_cause) /* it ends in the command to type, and most notes follow from it */
-        append_notes(&survey);
+    if (!has_cause(&findings))
+        append_notes(&findings, status->headline);
 }
 
 void status_note(struct status *status, const char *text)

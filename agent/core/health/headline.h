@@ -1,4 +1,4 @@
-/* The first line of the status: the most severe finding of conditions.h, or "All good". Pure. */
+/* The first line of the status: the first finding of findings.h, or "All good". Pure. */
 #ifndef COVEY_CORE_HEALTH_HEADLINE_H
 #define COVEY_CORE_HEALTH_HEADLINE_H
 

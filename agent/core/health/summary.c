@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "agent/core/health/deploying.h"
-#include "agent/core/health/next_step.h"
+#include "agent/core/health/findings.h"
 #include "agent/core/health/outage.h"
 #include "proto/base/advice.h"
 #include "proto/base/shorten.h"
@@ -148,20 +148,6 @@ static void add_other_waiting(const struct status *status, const struct finding 
     add_sentence(&names, "waits for its data too", "wait for their data too", out);
 }
 
-static bool has_remedy_clause(const struct finding *finding)
-{
-    return finding->remedy != NULL && advice_is_clause(finding->remedy);
-}
-
-/* Adds @effect of a dead Pi, without naming that Pi again. */
-static void add_effect(const struct finding *effect, struct summary *out)
-{
-    bool is_whole = effect->statement[0] == '\0' || has_remedy_clause(effect);
-
-    text_join(out->affected, sizeof out->affected, " ", "%s.",
-              is_whole ? effect->headline : effect->statement);
-}
-
 /* An earlier failed push is no effect of another cause. @effect, which may be NULL, follows the
  * apps that it explains. */
 static void describe_affected(const struct status *status, bool is_failed_push,
@@ -180,7 +166,7 @@ static void describe_affected(const struct status *status, bool is_failed_push,
         add_harmed(&harmed[harm], harm, out);
         if (effect != NULL &&
             harm == (effect->health == STATUS_FAILED ? HARM_DOWN : HARM_PARTIAL)) {
-            add_effect(effect, out);
+            text_join(out->affected, sizeof out->affected, " ", "%s.", finding_sentence(effect));
             add_other_waiting(status, effect, out);
         }
     }
@@ -197,26 +183,14 @@ static void describe_affected(const struct status *status, bool is_failed_push,
 
 /* ---- the cause and the next step ---- */
 
-struct survey {                /* a finding without a condition is none */
-    struct finding cause;      /* the most important */
-    struct finding effect;     /* the most important one about the data of a dead Pi */
-    struct finding risk;       /* a note with an effect, which may explain the others */
-    struct finding room;       /* what takes the room on the disk that the cause is about */
-    struct finding other;      /* the most important one that says something else */
+struct survey {            /* a finding without a condition is none */
+    struct finding cause;  /* the first in the list */
+    struct finding effect; /* the first about the data of a dead Pi */
+    struct finding risk;   /* the first note with an effect, which may explain the others */
+    struct finding room;   /* what takes the room on the disk that the cause is about */
+    struct finding other;  /* the first that says something else */
+    enum finding_rank cause_rank;
     enum status_health health; /* apart from what a deployment explains */
-};
-
-enum importance {
-    IMPORTANCE_NONE, /* only an alert, or no problem */
-    IMPORTANCE_NOTE,
-    IMPORTANCE_NOTE_WITH_EFFECT, /* other notes may follow from it */
-    IMPORTANCE_DEGRADED,
-    IMPORTANCE_FAILED,
-    IMPORTANCE_EXPLANATION,
-    IMPORTANCE_STOPPED_APP,
-    IMPORTANCE_DEAD_NODE,
-    IMPORTANCE_FAILED_DISK,
-    IMPORTANCE_CAUSE,
 };
 
 static bool is_named(const struct finding *finding, const char *name)
@@ -224,37 +198,10 @@ static bool is_named(const struct finding *finding, const char *name)
     return strcmp(finding->condition->name, name) == 0;
 }
 
-static enum importance rank(const struct finding *finding)
+static bool repeats_cause(const struct finding *finding, const struct survey *survey)
 {
-    if (finding->condition == NULL || finding->is_deploying)
-        return IMPORTANCE_NONE;
-    if (finding->health == STATUS_OK && !finding->condition->is_note)
-        return IMPORTANCE_NONE;
-    if (finding->health == STATUS_OK)
-        return finding->effect[0] != '\0' ? IMPORTANCE_NOTE_WITH_EFFECT : IMPORTANCE_NOTE;
-    if (finding->condition->is_cause)
-        return finding->condition->stops_app ? IMPORTANCE_STOPPED_APP : IMPORTANCE_CAUSE;
-    if (finding->is_failed_disk)
-        return IMPORTANCE_FAILED_DISK;
-    if (is_named(finding, ALERT_NODE_DEAD))
-        return IMPORTANCE_DEAD_NODE;
-    if (finding->condition->explains)
-        return IMPORTANCE_EXPLANATION;
-    return finding->health == STATUS_FAILED ? IMPORTANCE_FAILED : IMPORTANCE_DEGRADED;
-}
+    const struct finding *cause = &survey->cause;
 
-static void find_cause(void *context, const struct finding *finding)
-{
-    struct survey *survey = context;
-
-    if (!finding->is_deploying && finding->health > survey->health)
-        survey->health = finding->health;
-    if (rank(finding) > rank(&survey->cause))
-        survey->cause = *finding;
-}
-
-static bool repeats_cause(const struct finding *finding, const struct finding *cause)
-{
     if (finding->condition == cause->condition) /* nodes often have the same trouble */
         return !cause->condition->explains || strcmp(finding->subject, cause->subject) == 0;
     if (finding->is_failed_push && cause->is_failed_push)
@@ -265,11 +212,11 @@ static bool repeats_cause(const struct finding *finding, const struct finding *c
     /* What follows from the different systems has the same next step. */
     if (is_named(finding, "SystemsDiffer"))
         return strcmp(finding->next.commands[0], cause->next.commands[0]) == 0;
-    if (finding->trouble != NULL && cause->trouble != NULL && rank(cause) >= IMPORTANCE_EXPLANATION)
+    if (finding->trouble != NULL && cause->trouble != NULL &&
+        survey->cause_rank >= RANK_EXPLANATION)
         return strcmp(finding->trouble->node_name, cause->trouble->node_name) == 0;
     /* The affected apps have a line of their own. */
-    return finding->condition->follow_up && !finding->condition->is_note &&
-           finding->cause[0] == '\0';
+    return finding->condition->follow_up && !finding->condition->is_note && !finding->is_crash;
 }
 
 /* Data that waits for a dead Pi is no second problem, and has the way out if the Pi stays dead. */
@@ -289,22 +236,43 @@ static bool lists_room_for(const struct finding *finding, const struct finding *
 }
 
 /* A finding competes only with those of its own kind, so that no kind hides another. */
-static void find_others(void *context, const struct finding *finding)
+static void add_to_survey(struct survey *survey, const struct finding *finding,
+                          enum finding_rank rank)
 {
-    struct survey *survey = context;
-    struct finding *best = &survey->other;
+    struct finding *kind = &survey->other;
 
-    if (repeats_cause(finding, &survey->cause)) {
-        if (lists_room_for(finding, &survey->cause))
-            survey->room = *finding;
-        return;
+    if (survey->cause.condition == NULL) {
+        kind = &survey->cause;
+        survey->cause_rank = rank;
+    } else if (repeats_cause(finding, survey)) {
+        kind = lists_room_for(finding, &survey->cause) ? &survey->room : NULL;
+    } else if (is_effect(finding, &survey->cause)) {
+        kind = &survey->effect;
+    } else if (rank == RANK_RISK) {
+        kind = &survey->risk;
+    } else if (rank == RANK_NOTE && survey->risk.condition != NULL) {
+        kind = NULL; /* it may follow from the risk */
     }
-    if (is_effect(finding, &survey->cause))
-        best = &survey->effect;
-    else if (rank(finding) == IMPORTANCE_NOTE_WITH_EFFECT)
-        best = &survey->risk;
-    if (rank(finding) > rank(best))
-        *best = *finding;
+    if (kind != NULL && kind->condition == NULL)
+        *kind = *finding;
+    if (finding->health > survey->health)
+        survey->health = finding->health;
+}
+
+static void take_survey(const struct status *status, struct survey *survey)
+{
+    struct findings findings;
+    struct finding finding;
+
+    findings_list(status, &findings);
+    for (size_t at = 0; at < findings.count; at++) {
+        enum finding_rank rank = findings.entries[at].rank;
+
+        if (rank == RANK_ALERT || rank == RANK_DEPLOYING)
+            continue;
+        findings_get(&findings, at, &finding);
+        add_to_survey(survey, &finding, rank);
+    }
 }
 
 /* Notes the trouble of @finding, if the summary has all that it says. */
@@ -324,33 +292,17 @@ static void add_other(const struct finding *finding, const char *ssh_node, struc
     if (finding->condition == NULL)
         return;
     cover(finding, out);
-    if (finding->cause[0] != '\0') {
-        text_join(out->also, sizeof out->also, "; ", "%s", finding->cause);
-    } else if (finding->remedy != NULL) {
-        text_join(out->also, sizeof out->also, "; ", "%s", finding->statement);
+    text_join(out->also, sizeof out->also, "; ", "%s", finding->statement);
+    if (finding->remedy != NULL)
         advice_append(finding->remedy, ssh_node, ". ", out->also, sizeof out->also);
-    } else {
-        text_join(out->also, sizeof out->also, "; ", "%s", finding->headline);
-    }
 }
 
 static void describe_cause(const struct finding *cause, struct summary *out)
 {
-    const char *text = cause->headline;
-
-    if (advice_is_given(&cause->next)) {
-        out->next[0] = cause->next;
-    } else if (cause->remedy != NULL) {
-        out->next[0] = *cause->remedy;
-        text = has_remedy_clause(cause) ? cause->headline : cause->statement;
-    } else if (!cause->condition->has_remedy) {
-        const struct step_names names = next_step_find_names(cause);
-
-        next_step_make(cause->condition, &names, &out->next[0]);
-    }
+    out->next[0] = cause->next;
     out->code = cause->condition->name;
     memcpy(out->subject, cause->subject, sizeof out->subject);
-    snprintf(out->cause, sizeof out->cause, "%s", cause->cause[0] != '\0' ? cause->cause : text);
+    snprintf(out->cause, sizeof out->cause, "%s", finding_sentence(cause));
     if (cause->effect[0] != '\0')
         text_join(out->affected, sizeof out->affected, " ", "%s", cause->effect);
 }
@@ -365,8 +317,7 @@ static void describe_problems(const struct status *status, const struct survey *
     cover(&survey->cause, out);
     cover(&survey->room, out);
     shorten_format(out->also, sizeof out->also, "%s", survey->room.statement);
-    if (rank(&survey->other) > rank(&survey->risk)) /* a mere note may follow from the risk */
-        add_other(&survey->other, ssh_node, out);
+    add_other(&survey->other, ssh_node, out);
     add_other(&survey->risk, ssh_node, out);
     if (effect != NULL && effect->remedy != NULL)
         out->next[1] = *effect->remedy;
@@ -415,7 +366,7 @@ void summary_make(const struct status *status, const char *ssh_node, struct summ
     struct survey survey = {0};
 
     *out = (struct summary){.state = SUMMARY_OK};
-    conditions_check(status, find_cause, &survey);
+    take_survey(status, &survey);
     if (deploying != NULL && survey.health == STATUS_OK) {
         out->state = SUMMARY_DEPLOYING;
         describe_affected(status, false, NULL, out);
@@ -423,7 +374,6 @@ void summary_make(const struct status *status, const char *ssh_node, struct summ
         add_other(&survey.cause, ssh_node, out);
     } else if (survey.cause.condition != NULL) {
         out->state = states[survey.health];
-        conditions_check(status, find_others, &survey);
         describe_problems(status, &survey, ssh_node, out);
     } else {
         describe_without_finding(status, out);

@@ -1,5 +1,5 @@
 /* What a person reads first in the status and on the page: the cause, then the apps that it
- * affects, then the next step. It is computed from the same findings as the alerts. Pure. */
+ * affects, then the next step. It is written from the list in findings.h. Pure. */
 #ifndef COVEY_CORE_HEALTH_SUMMARY_H
 #define COVEY_CORE_HEALTH_SUMMARY_H
 

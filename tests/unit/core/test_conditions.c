@@ -23,6 +23,7 @@ struct example {
     const char *secret_problem;
     const struct desired *desired;
     struct status_node node; /* the second of two */
+    struct status_failed_push failed_push;
     struct status_vip vip;
     struct status_data data;
     struct status_pair pair;
@@ -59,8 +60,8 @@ static const struct example examples[] = {
     {"PiTooOld", STATUS_DEGRADED, .node.version = "0.5.0"},
     {"PiNotHeard", STATUS_DEGRADED, .node.deaf = true},
     {"CommitNotApplied", STATUS_DEGRADED, .node.commit.state = VALUE_COMMIT_DIVERGED},
-    {"CommitNotApplied", STATUS_DEGRADED,
-     .node = {.state = STATUS_SUSPECT, .commit.health = VALUE_HEALTH_BACK}},
+    {"CommitNotApplied", STATUS_DEGRADED, .node.role = VALUE_ROLE_WITNESS,
+     .failed_push = {"1234", "", ""}},
     {"CommitUnhealthy", STATUS_DEGRADED, .node.commit.health = VALUE_HEALTH_UNHEALTHY},
     {"CommitHeld", STATUS_DEGRADED, .node.commit.health = VALUE_HEALTH_HELD},
     {"CommitNotEverywhere", STATUS_DEGRADED, .node.commit.commit = "1234"},
@@ -173,6 +174,7 @@ static const struct alert *run_example(struct example e)
     struct status_app apps[] = {e.app, {.name = "postgres", .app = "postgres", .off = true}};
     struct status status = {.now = NOON,
                             .desired = e.desired,
+                            .failed_push = e.failed_push,
                             .nodes = nodes,
                             .node_count = 2,
                             .vips = &e.vip,
@@ -192,6 +194,8 @@ static const struct alert *run_example(struct example e)
 
     nodes[1].name = "pi2";
     apps[0].name = "backup";
+    if (apps[0].app == NULL)
+        apps[0].app = "backup";
     if (e.app.database != NULL)
         status.desired = linked_app(apps[0].name, e.app.database, NULL);
     if (e.secret_problem != NULL)

@@ -116,17 +116,19 @@ static void a_commit_was_refused(void **state)
 static void a_commit_was_rolled_back(void **state)
 {
     (void)state;
-    w->nodes[0].commit.health = VALUE_HEALTH_BACK;
+    w->status.failed_push = (struct status_failed_push){"cccc", "web", "aaaa", .was_applied = true};
     expect_status(STATUS_DEGRADED, "was rolled back");
+    expect_status(STATUS_DEGRADED, "aaaa runs again");
+    w->status.failed_push.app = "new"; /* its revision has only settings */
+    expect_status(STATUS_DEGRADED, "new does not run");
 }
 
 static void a_rollback_names_its_cause_and_nodes_that_differ(void **state)
 {
-    static const struct value_failure failure = {.commit = "cccc", .cause = "web.0 on pi2 failed"};
-
     (void)state;
-    w->status.failure = &failure;
-    w->nodes[0].commit = (struct value_commit){.commit = "bbbb", .health = VALUE_HEALTH_BACK};
+    w->status.failed_push = (struct status_failed_push){
+        "cccc", "cluster.yaml", "", {.detail.cause = "web.0 on pi2 failed"}, true};
+    w->nodes[0].commit = (struct value_commit){.commit = "bbbb"};
     w->nodes[1].commit = w->nodes[0].commit;
     expect_status(STATUS_DEGRADED, "cccc was rolled back: web.0 on pi2 failed. bbbb runs again");
     strcpy(w->nodes[1].commit.commit, "aaaa");

@@ -123,6 +123,35 @@ static void a_dead_pi_comes_before_its_data(void **state)
     assert_contains(w.status.headline, "pi1 is not responding. notes.0 waits");
 }
 
+static void a_dead_pi_says_since_when_and_leads_to_a_new_card(void **state)
+{
+    static const struct data_claim claim = {.instance = "notes.0", .state = DATA_KEPT};
+
+    (void)state;
+    w.status.self_name = "pi2";
+    w.nodes[0] = (struct status_node){
+        .name = "pi1", .state = STATUS_DEAD, .heard_ms = -1, .system = {12, 32}};
+    w.nodes[1].system = (struct debian){13, 64};
+    expect(SUMMARY_DEGRADED, "has not been heard since pi2 started", "",
+           "new card with 64-bit Debian 13, and run on pi2: sudo agentctl node replace pi1");
+    w.nodes[0].heard_ms = 3 * 3600 * 1000;
+    w.status.data_count = 1;
+    w.data = make_waiting(&claim);
+    expect(SUMMARY_FAILED, "last heard 3 hours ago", "",
+           "replace-card.md. Or run: agentctl restore");
+}
+
+static void the_headline_and_the_summary_begin_with_the_same_finding(void **state)
+{
+    (void)state;
+    push();
+    w.revision.revision = "bbbb";
+    w.app.ready = 0;
+    add_trouble("card", "its SD card reports errors");
+    expect(SUMMARY_DEGRADED, "pi1: its SD card reports errors", "", "dmesg");
+    assert_string_equal(w.status.headline, "pi1: its SD card reports errors");
+}
+
 static void a_pi_without_its_agent_is_not_called_off(void **state)
 {
     (void)state;
@@ -383,16 +412,13 @@ static void a_deployment_that_waits_for_long_is_a_problem(void **state)
 
 static void a_failed_build_lasts_until_its_fix_is_pushed(void **state)
 {
-    static const struct value_failure failure = {.commit = "bbbb", .cause = "make has failed"};
-
     (void)state;
     w.revision.count = 1;
     w.revision.candidates[0].has_failed = true;
-    w.nodes[0].commit.health = VALUE_HEALTH_BACK;
-    w.status.failure = &failure;
-    w.status.culprit = (struct value_culprit){.workload = "notes", .stage = VALUE_CULPRIT_BUILD};
+    w.status.failed_push = (struct status_failed_push){
+        "bbbb", "notes", "aaaa", {CAUSE_BUILD, "notes", {.cause = "make has failed"}}, false};
     expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "agentctl builds notes");
-    w.status.culprit = (struct value_culprit){0}; /* as after a boot of both Pis */
+    w.status.failed_push.cause.workload[0] = '\0'; /* as in a record from before 0.6 */
     expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "Push a fix");
     w.status.app_count = 0; /* its revision has only settings */
     expect(SUMMARY_DEGRADED, "make has failed", "notes is not deployed.", "Push a fix");
@@ -513,6 +539,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_dead_pi_comes_before_its_data, set_up),
+        cmocka_unit_test_setup(a_dead_pi_says_since_when_and_leads_to_a_new_card, set_up),
+        cmocka_unit_test_setup(the_headline_and_the_summary_begin_with_the_same_finding, set_up),
         cmocka_unit_test_setup(a_pi_without_its_agent_is_not_called_off, set_up),
         cmocka_unit_test_setup(a_full_disk_comes_before_a_crash, set_up),
         cmocka_unit_test_setup(a_restore_comes_before_the_app_that_it_has_stopped, set_up),

@@ -10,9 +10,11 @@
 #include "agent/sys/os_backup_age.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
+#include "proto/base/unicode.h"
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/doctor/os_doctor.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/shell/os_login.h"
 
 #define FOLDER_MAX 512
 #define STATE_DIR "/var/lib/covey"
@@ -99,59 +101,100 @@ static void look_at_isolation(json_t *items, const json_t *status)
         add(items, "isolation", DOCTOR_OK, "", "no virtual IP depends on only two voters", "");
 }
 
-static void describe_trouble(const json_t *trouble, char text[DOCTOR_TEXT_MAX])
+/* ---- the agent's findings ---- */
+
+/* These checks had a name before their findings had a code. Other checks are named by the code. */
+static const struct named_check {
+    const char *code, *name;
+    enum doctor_result result;
+    bool fix_is_command; /* scripts may run it */
+    const char *fix;     /* for a finding without a next step */
+} named_checks[] = {
+    {"PiAway", "members", .result = DOCTOR_BAD},
+    {"RouterNotTieBreaker", "router", .result = DOCTOR_WARNING},
+    {"PoolOutsideNetwork", "pool", DOCTOR_BAD, true, "connect all Pis to the same network"},
+    {"DataHasNoBackup", "data-copies", .result = DOCTOR_WARNING},
+};
+
+static struct named_check find_check(const json_t *finding)
 {
-    snprintf(text, DOCTOR_TEXT_MAX, "%s: %s", member_string(trouble, "node"),
-             member_string(trouble, "what"));
+    const char *code = member_string(finding, "code");
+    struct named_check check = {code, code, .result = DOCTOR_NOTE};
+
+    for (size_t i = 0; i < sizeof named_checks / sizeof named_checks[0]; i++)
+        if (strcmp(named_checks[i].code, code) == 0)
+            return named_checks[i];
+    if (member_is(finding, "severity", "failed"))
+        check.result = DOCTOR_BAD;
+    else if (member_is(finding, "severity", "degraded"))
+        check.result = DOCTOR_WARNING;
+    return check;
 }
 
-static void look_at_router(json_t *items, const json_t *status)
+static bool is_problem(const json_t *finding)
 {
-    char text[DOCTOR_TEXT_MAX];
-    const json_t *trouble;
-    size_t i;
-
-    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
-    {
-        if (!member_is(trouble, "subject", "router"))
-            continue;
-        describe_trouble(trouble, text);
-        add(items, "router", DOCTOR_WARNING,
-            "Pairs and singletons do not fail over until the router has been tested", text,
-            "switch both Pis on, and connect them to the same router");
-    }
+    return !member_is(finding, "severity", "info") && !member_is(finding, "severity", "deploying");
 }
 
-/* A node names the command that moves the pool once it has seen all others in its network. The
- * nodes get there one by one, so a report with that command is preferred. */
-static void look_at_pool(json_t *items, const json_t *status)
+/* Adds one check for all @findings with the code of @first. Of several Pis with the same problem,
+ * some may not know its command yet. */
+static void add_findings(json_t *items, const json_t *findings, const json_t *first)
 {
-    const json_t *trouble, *report = NULL, *fix = NULL;
-    char text[DOCTOR_TEXT_MAX];
+    const struct named_check check = find_check(first);
+    char evidence[DOCTOR_TEXT_MAX] = "";
+    const json_t *finding, *advisor = first;
+    const char *fix;
     size_t i;
 
-    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
-    {
-        if (fix != NULL || !member_is(trouble, "subject", "network"))
-            continue;
-        report = trouble;
-        fix = json_array_get(json_object_get(trouble, "commands"), 0);
-    }
-    if (report == NULL) {
-        add(items, "pool", DOCTOR_OK, "", "no virtual IP is outside the Pis' network", "");
+    if (member_find(items, "name", check.name) != NULL)
         return;
+    json_array_foreach(findings, i, finding)
+    {
+        if (!member_is(finding, "code", check.code) || !is_problem(finding))
+            continue;
+        text_join(evidence, sizeof evidence, "; ", "%s", member_string(finding, "message"));
+        if (json_object_get(advisor, "commands") == NULL &&
+            json_object_get(finding, "commands") != NULL)
+            advisor = finding;
     }
-    describe_trouble(report, text);
-    add(items, "pool", DOCTOR_BAD, "Clients cannot reach the virtual IPs", text,
-        fix != NULL ? member_string(fix, "command") : "connect all Pis to the same network");
+    fix = check.fix_is_command
+              ? member_string(json_array_get(json_object_get(advisor, "commands"), 0), "command")
+              : login_choose_next(advisor, member_string(advisor, "next"));
+    if (fix[0] == '\0')
+        fix = check.fix != NULL ? check.fix : "see agentctl status";
+    json_array_append_new(items, json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", check.name,
+                                           "result", doctor_result_name(check.result), "cause",
+                                           member_string(first, "message"), "evidence",
+                                           utf8_repair(evidence), "fix", fix));
 }
 
+static void look_at_findings(json_t *items, const json_t *status)
+{
+    const json_t *findings = json_object_get(status, "findings"), *finding;
+    size_t i;
+
+    json_array_foreach(findings, i, finding)
+    {
+        if (is_problem(finding))
+            add_findings(items, findings, finding);
+    }
+    if (member_find(items, "name", "pool") != NULL)
+        return;
+    if (findings != NULL)
+        add(items, "pool", DOCTOR_OK, "", "no virtual IP is outside the Pis' network", "");
+    else
+        add(items, "pool", DOCTOR_SKIPPED, "", "the agent lists no findings", "");
+}
+
+/* A member that is suspect or has shut down is no finding. */
 static void look_at_members(json_t *items, const json_t *status)
 {
     char silent[DOCTOR_TEXT_MAX] = "";
     const json_t *node;
     size_t i;
 
+    if (member_find(items, "name", "members") != NULL)
+        return;
     json_array_foreach(json_object_get(status, "nodes"), i, node)
     {
         if (!member_is(node, "state", "alive"))
@@ -167,6 +210,8 @@ static void look_at_members(json_t *items, const json_t *status)
     else
         add(items, "members", DOCTOR_OK, "", "all members respond", "");
 }
+
+/* ---- other checks that ask the agent ---- */
 
 /* Returns the entries of @open that come @from "lan" or "internet", as one line to be freed. */
 static char *join_open(const json_t *open, const char *from)
@@ -233,11 +278,10 @@ static json_t *look_at_agent(const struct context *context, json_t *items)
     else
         add(items, "agent", DOCTOR_WARNING, "The cluster is degraded",
             member_string(status, "headline"), "agentctl status; agentctl events");
+    look_at_findings(items, status);
     look_at_members(items, status);
     look_for_foreign(items, status);
     look_at_isolation(items, status);
-    look_at_router(items, status);
-    look_at_pool(items, status);
     if (is_in_cluster(status))
         look_for_open(context, items);
     return status;
@@ -283,25 +327,6 @@ static void look_for_backup(json_t *items, const json_t *status)
             "");
         break;
     }
-}
-
-static void look_at_data_copies(const json_t *status, json_t *items)
-{
-    struct text missing = {0};
-    const json_t *folder;
-    size_t i;
-
-    json_array_foreach(json_object_get(status, "data"), i, folder)
-    {
-        if (member_is(folder, "problem", "noBackup"))
-            text_put(&missing, "%s%s",
-                     missing.size > 0 ? ", " : "no backup: ", member_string(folder, "instance"));
-    }
-    if (missing.data != NULL)
-        add(items, "data-copies", DOCTOR_WARNING,
-            "a workload's data would be lost if its SD card fails", missing.data,
-            "agentctl protect shows how to add backups, and commits them");
-    text_free(&missing);
 }
 
 /* k3s' datastore and volumes that have no copy on another card. */
@@ -401,11 +426,14 @@ static void print_findings(const struct context *context, const json_t *items)
     table_print(table);
     json_array_foreach(items, i, item)
     {
-        if (member_string(item, "cause")[0] == '\0')
+        const char *cause = member_string(item, "cause");
+
+        if (cause[0] == '\0')
             continue;
-        printf("\n%s: %s.\n  seen: %s\n  fix:  %s\n", member_string(item, "name"),
-               member_string(item, "cause"), member_string(item, "evidence"),
-               member_string(item, "fix"));
+        printf("\n%s: %s.\n", member_string(item, "name"), cause);
+        if (!member_is(item, "evidence", cause))
+            printf("  seen: %s\n", member_string(item, "evidence"));
+        printf("  fix:  %s\n", member_string(item, "fix"));
     }
 }
 
@@ -416,7 +444,7 @@ static bool all_good(const json_t *items)
 
     json_array_foreach(items, i, item)
     {
-        if (member_string(item, "cause")[0] != '\0')
+        if (!member_is(item, "cause", "") && !member_is(item, "result", "note"))
             return false;
     }
     return true;
@@ -438,7 +466,6 @@ static int cmd_doctor(const struct context *context, int argc, char **argv)
     look_for_backup(items, status);
     if (is_in_cluster(status))
         look_at_k3s_copies(context, items);
-    look_at_data_copies(status, items);
     look_at_machine(items, status);
     good = all_good(items);
     if (context->json)
@@ -461,9 +488,9 @@ const struct command doctor_command = {
     .arguments = "[--report [--power-cut] [FILE]]",
     .summary = "check this machine and its cluster for problems, and suggest fixes",
     .help = "Checks WiFi, ARP settings, the nftables rules (fence), clock, control groups,\n"
-            "disk and voltage, and queries the agent. Some checks require root. Exit status:\n"
-            "0 all is good, 3 a problem was found, 4 no agent answers (the machine is still\n"
-            "checked).\n\n"
+            "disk and voltage, and lists the agent's findings. Some checks require root.\n"
+            "Exit status: 0 all is good or there are only notes, 3 a problem was found, 4 no\n"
+            "agent answers (the machine is still checked).\n\n"
             "--report also measures the hardware (WiFi, broadcasts, the SD card) and writes\n"
             "one file without secrets that you can share. --power-cut first asks you to\n"
             "unplug another Pi, and measures the time until its virtual IP answers again.\n"

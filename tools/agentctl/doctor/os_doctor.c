@@ -31,7 +31,8 @@ const char *doctor_result_name(enum doctor_result result)
     static const char *const names[] = {[DOCTOR_OK] = "ok",
                                         [DOCTOR_WARNING] = "warning",
                                         [DOCTOR_BAD] = "bad",
-                                        [DOCTOR_SKIPPED] = "skipped"};
+                                        [DOCTOR_SKIPPED] = "skipped",
+                                        [DOCTOR_NOTE] = "note"};
     return names[result];
 }
 

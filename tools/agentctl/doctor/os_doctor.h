@@ -16,6 +16,8 @@ enum doctor_result {
     DOCTOR_BAD,     /* something will not work */
     DOCTOR_SKIPPED, /* there is no such thing here, or no right to look at it: evidence says which
                      */
+    DOCTOR_NOTE, /* a warning of agentctl status, which changes the exit status of neither command
+                  */
 };
 
 struct doctor_where {
