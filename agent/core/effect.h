@@ -218,6 +218,7 @@ struct effect_probe {
     uint32_t ticket; /* comes back in NODE_PROBE */
     int64_t timeout_ms;
     struct addr target; /* HTTP, TCP */
+    bool is_on_trial;   /* its workload is, so the probe looks more closely */
     enum health_verdict verdict; /* VERDICT */
 };
 

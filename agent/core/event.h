@@ -367,6 +367,8 @@ struct node_event_probe {
     uint16_t other_port; /* the program has opened this one instead of its only port; 0: none */
     bool is_other_local; /* and only at loopback */
     bool is_idle;        /* it has opened no port, and has computed nothing for a second */
+    bool is_redirected;  /* .refusal is that of the page to which the probed one redirects */
+    bool is_computing;   /* the probe has failed, and the program keeps a core or a disk busy */
 };
 
 struct node_event_trouble {

@@ -74,17 +74,31 @@ static const char *find_header(const char *text, const char *name)
     return NULL;
 }
 
-/* A program does this if it insists on HTTPS and ignores X-Forwarded-Proto. After a redirect that
- * sets a cookie, the visitor's next request differs, so that is no loop. */
-static bool redirects_to_itself(const char *origin, const char *path, const char *text)
+bool probe_http_find_redirect(const char *origin, const char *text, char path[PROBE_PATH_MAX + 1])
 {
     const char *location = find_header(text, "Location:");
+    size_t length;
 
-    if (location == NULL || !has_all_headers(text) || find_header(text, "Set-Cookie:") != NULL)
+    if (!is_redirect(read_status(text)) || location == NULL || !has_all_headers(text) ||
+        find_header(text, "Set-Cookie:") != NULL)
         return false;
     if (strncasecmp(location, origin, strlen(origin)) == 0)
         location += strlen(origin);
-    return strcspn(location, " \r\n") == strlen(path) && text_starts_with(location, path);
+    length = strcspn(location, " \t\r\n");
+    if (location[0] != '/' || location[1] == '/' || length > PROBE_PATH_MAX ||
+        memchr(location, '#', length) != NULL)
+        return false;
+    memcpy(path, location, length);
+    path[length] = '\0';
+    return true;
+}
+
+/* A program does this if it insists on HTTPS and ignores X-Forwarded-Proto. */
+static bool redirects_to_itself(const char *origin, const char *path, const char *text)
+{
+    char target[PROBE_PATH_MAX + 1];
+
+    return probe_http_find_redirect(origin, text, target) && strcmp(target, path) == 0;
 }
 
 struct probe_answer probe_http_read_answer(const char *origin, const char *path, const char *text)

@@ -22,4 +22,8 @@ bool probe_http_is_complete(const char *origin, const char *text);
 /* Only a request with an @origin can get a refusal. */
 struct probe_answer probe_http_read_answer(const char *origin, const char *path, const char *text);
 
+/* Whether the answer @text sends a visitor on to another page of @origin, whose @path it then
+ * writes. After a redirect that sets a cookie, a probe could not ask as that visitor does. */
+bool probe_http_find_redirect(const char *origin, const char *text, char path[PROBE_PATH_MAX + 1]);
+
 #endif

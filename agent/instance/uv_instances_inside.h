@@ -58,7 +58,8 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     mono_t search_at; /* when a failed probe may next look for its other port; 0 ms: none failed */
     struct port_search {     /* what the last such search has found */
         uint16_t other_port; /* see struct node_event_probe */
-        bool is_other_local, is_idle;
+        bool is_other_local, is_idle, is_computing;
+        bool was_busy; /* see struct os_listener */
         uint64_t cpu_us;
         mono_t at;
     } search;
@@ -94,6 +95,7 @@ struct probe_ticket {
     char name[INSTANCE_MAX];
     enum health_probe which;
     uint32_t ticket;
+    bool is_only_port; /* it probes the only port of its program */
     uint64_t began_ms; /* of the loop's clock */
     struct probe_ticket *next;
 };

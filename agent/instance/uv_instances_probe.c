@@ -10,11 +10,12 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_clock.h"
 
-#define SEARCH_MS 1000    /* between searches for the port that a program has opened instead */
-#define IDLE_US_PER_MS 30 /* a program that uses less than 3 % of a core is not starting */
+#define SEARCH_MS 1000         /* between two looks at a program that fails its probe */
+#define IDLE_US_PER_MS 30      /* a program that uses less than 3 % of a core is not starting, */
+#define COMPUTES_US_PER_MS 200 /* and one that uses 20 % does more than answer its probes */
 
 static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason,
-                       uint16_t refusal)
+                       struct probe_refusal refusal)
 {
     struct node_event event = {.type = NODE_PROBE};
 
@@ -26,18 +27,21 @@ static void post_probe(const struct probe_ticket *ticket, bool success, const ch
         event.probe.other_port = run->search.other_port;
         event.probe.is_other_local = run->search.is_other_local;
         event.probe.is_idle = run->search.is_idle;
+        event.probe.is_computing = run->search.is_computing;
     }
     event.probe.instance = ticket->name;
     event.probe.which = ticket->which;
     event.probe.ticket = ticket->ticket;
     event.probe.success = success;
     event.probe.reason = reason;
-    event.probe.refusal = refusal;
+    event.probe.refusal = refusal.status;
+    event.probe.is_redirected = refusal.is_redirected;
     if (ticket->instances->closed == NULL)
         ticket->instances->post.event(ticket->instances->post.context, &event);
 }
 
-static void probe_done(void *context, bool success, const char *reason, uint16_t refusal)
+static void probe_done(void *context, bool success, const char *reason,
+                       struct probe_refusal refusal)
 {
     struct probe_ticket *ticket = context;
 
@@ -50,22 +54,27 @@ static void probe_done(void *context, bool success, const char *reason, uint16_t
     free(ticket);
 }
 
-/* Looks for a port that the program of @run has opened instead of its only one. If it has opened
- * none, its use of the processor tells whether it is still starting. */
-static void search_port(struct run *run, mono_t now)
+/* Looks at how much the program of @run computes. If the probe is for its only port, this also
+ * looks for a port that it has opened instead. */
+static void examine_program(struct run *run, bool is_only_port, mono_t now)
 {
     uint16_t given = run->known.ports[0].port;
     struct os_listener found = os_port_find_listener(run->pid, given);
     const struct port_search before = run->search;
+    bool has_span = !mono_is_zero(before.at) && found.cpu_us >= before.cpu_us;
+    uint64_t used_us = found.cpu_us - before.cpu_us, span_ms = (uint64_t)mono_diff(now, before.at);
 
-    run->search = (struct port_search){.cpu_us = found.cpu_us, .at = now};
-    if (found.port == given || os_port_served(given))
+    run->search =
+        (struct port_search){.cpu_us = found.cpu_us, .was_busy = found.is_busy, .at = now};
+    /* A program that waits for a slow card, or for its turn on a core, uses little time itself. */
+    run->search.is_computing =
+        has_span && (used_us >= span_ms * COMPUTES_US_PER_MS || (found.is_busy && before.was_busy));
+    if (!is_only_port || found.port == given || os_port_served(given))
         return;
     run->search.other_port = found.port;
     run->search.is_other_local = found.is_loopback;
     run->search.is_idle =
-        found.port == 0 && !found.is_busy && !mono_is_zero(before.at) &&
-        found.cpu_us - before.cpu_us < (uint64_t)mono_diff(now, before.at) * IDLE_US_PER_MS;
+        found.port == 0 && !found.is_busy && has_span && used_us < span_ms * IDLE_US_PER_MS;
 }
 
 static void explain_other_port(const struct run *run, char advice[PROBE_REASON_MAX])
@@ -83,9 +92,9 @@ static void explain_other_port(const struct run *run, char advice[PROBE_REASON_M
                  port, run->known.ports[0].name, port);
 }
 
-/* The search reads all of /proc, and a program that starts fails many probes in quick succession.
- */
-static void port_probe_done(void *context, bool success, const char *reason, uint16_t refusal)
+/* A look reads all of /proc, and a program that starts fails many probes in quick succession. */
+static void examining_probe_done(void *context, bool success, const char *reason,
+                                 struct probe_refusal refusal)
 {
     const struct probe_ticket *ticket = context;
     struct run *run = uv_instances_run(ticket->instances, ticket->name);
@@ -96,7 +105,7 @@ static void port_probe_done(void *context, bool success, const char *reason, uin
         run->search = (struct port_search){0};
     } else if (run != NULL && !mono_before(now, run->search_at)) {
         if (!mono_is_zero(run->search_at))
-            search_port(run, now);
+            examine_program(run, ticket->is_only_port, now);
         run->search_at = mono_add(now, SEARCH_MS);
     }
     if (run != NULL && run->search.other_port != 0) {
@@ -151,7 +160,7 @@ static int start_exec(struct uv_instances *instances, struct probe_ticket *ticke
         spec->env = enter.env;
         rc = uv_probe_start(instances->loop, spec, &ticket->probe);
     } else {
-        post_probe(ticket, false, err.text, 0);
+        post_probe(ticket, false, err.text, (struct probe_refusal){0});
     }
     os_enter_free(&enter);
     return rc;
@@ -164,6 +173,7 @@ void uv_instances_probe(struct uv_instances *instances, const struct effect_prob
     struct uv_probe_spec spec = {.probe = effect->probe,
                                  .target = effect->target,
                                  .timeout_ms = effect->timeout_ms,
+                                 .follows_redirect = effect->is_on_trial,
                                  .env = env,
                                  .done = probe_done};
     struct probe_ticket *ticket = calloc(1, sizeof *ticket);
@@ -180,8 +190,9 @@ void uv_instances_probe(struct uv_instances *instances, const struct effect_prob
     ticket->began_ms = uv_now(instances->loop);
     snprintf(ticket->name, sizeof ticket->name, "%s", effect->instance);
     spec.context = ticket;
-    if (probes_only_port(run, effect))
-        spec.done = port_probe_done;
+    ticket->is_only_port = probes_only_port(run, effect);
+    if (ticket->is_only_port || (effect->is_on_trial && effect->which != HEALTH_LIVENESS))
+        spec.done = examining_probe_done;
     if (run != NULL && effect->probe->kind == DESIRED_PROBE_EXEC) {
         uv_instances_placeholders(run, effect->workload, &placeholders);
         spec.argv = placeholders_fill_words(&placeholders, effect->probe->command);

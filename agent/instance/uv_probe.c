@@ -27,12 +27,13 @@ struct uv_probe {
     uint16_t refusal; /* the status of the answer for the origin, if that was a refusal */
     bool names;       /* the answer has a name, and is read to its end */
     bool client_errors;
+    unsigned redirects, redirects_max; /* that it has followed, after which it has passed */
     bool done;
     int handles;
     char request[PROBE_REQUEST_MAX];
     char answer[ANSWER_MAX];
     size_t used;
-    void (*report)(void *context, bool success, const char *reason, uint16_t refusal);
+    void (*report)(void *context, bool success, const char *reason, struct probe_refusal refusal);
     void *context;
 };
 
@@ -53,13 +54,15 @@ static void close_all(struct uv_probe *probe)
 
 static void finish(struct uv_probe *probe, bool success, const char *reason)
 {
+    bool is_redirected = probe->redirects > 0;
     /* A page for health checks that fails under both names only says that it is not ready. */
     bool is_about_visitors = success || probe->client_errors;
 
     if (probe->done)
         return;
     probe->done = true;
-    probe->report(probe->context, success, reason, is_about_visitors ? probe->refusal : 0);
+    probe->report(probe->context, success || is_redirected, is_redirected ? "" : reason,
+                  (struct probe_refusal){is_about_visitors ? probe->refusal : 0, is_redirected});
     /* A child that is being killed keeps the probe until it is reaped. */
     if (probe->job == NULL)
         close_all(probe);
@@ -106,7 +109,7 @@ static const char *current_origin(const struct uv_probe *probe)
 static int connect_to_target(struct uv_probe *probe);
 
 /* The first connection is closed, so its handle is free for the second. */
-static void ask_by_address(uv_handle_t *handle)
+static void ask_again(uv_handle_t *handle)
 {
     struct uv_probe *probe = handle->data;
     int rc;
@@ -115,7 +118,6 @@ static void ask_by_address(uv_handle_t *handle)
         closed(handle);
         return;
     }
-    probe->origin[0] = '\0';
     probe->used = 0;
     rc = connect_to_target(probe);
     if (rc != 0)
@@ -130,9 +132,21 @@ static void judge_status(struct uv_probe *probe)
                   answer.status <= (probe->client_errors ? 499 : 399);
     char reason[PROBE_REASON_MAX] = "";
 
+    if (passes && origin != NULL && probe->redirects < probe->redirects_max &&
+        probe_http_find_redirect(origin, probe->answer, probe->path)) {
+        probe->redirects++;
+        uv_close((uv_handle_t *)&probe->tcp, ask_again);
+        return;
+    }
+    if (probe->redirects > 0) {
+        probe->refusal = answer.status >= 500 ? answer.status : 0;
+        finish(probe, true, "");
+        return;
+    }
     if (!passes && origin != NULL) {
         probe->refusal = answer.is_refusal ? answer.status : 0;
-        uv_close((uv_handle_t *)&probe->tcp, ask_by_address);
+        probe->origin[0] = '\0';
+        uv_close((uv_handle_t *)&probe->tcp, ask_again);
         return;
     }
     if (answer.status == 0)
@@ -217,6 +231,8 @@ static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spe
     if (wanted->origin != NULL)
         snprintf(probe->origin, sizeof probe->origin, "%s", wanted->origin);
     probe->client_errors = wanted->client_errors;
+    probe->redirects_max =
+        spec->follows_redirect && wanted->client_errors ? PROBE_REDIRECTS_MAX : 0;
     probe->names = strcmp(probe->path, DESIRED_TUNNEL_PATH) == 0;
     probe->target = spec->target;
     return connect_to_target(probe);

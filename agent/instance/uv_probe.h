@@ -2,7 +2,8 @@
  *
  * An HTTP probe with an origin asks as a visitor of that Route does. If that answer does not pass,
  * it asks again with the replica's address as the host, and the second answer decides: a page for
- * health checks may exist only there. */
+ * health checks may exist only there. A redirect passes, but the probe may follow it to report a
+ * server error there as a refusal. */
 #ifndef COVEY_INSTANCE_UV_PROBE_H
 #define COVEY_INSTANCE_UV_PROBE_H
 
@@ -13,18 +14,25 @@
 #include "proto/base/id.h"
 
 #define PROBE_REASON_MAX 128
+#define PROBE_REDIRECTS_MAX 3
 
 struct uv_loop_s;
 struct uv_probe; /* one under way */
+
+struct probe_refusal { /* see struct node_event_probe */
+    uint16_t status;
+    bool is_redirected;
+};
 
 struct uv_probe_spec { /* borrowed for the call */
     const struct desired_probe *probe;
     struct addr target; /* HTTP, TCP */
     int64_t timeout_ms;
+    bool follows_redirect;   /* if the probe accepts client errors, as a pushed app's does */
     const char *const *argv; /* exec: in the place of the probe's command; NULL: that */
     const char *const *env;  /* exec; NULL-terminated */
-    /* @reason of a failure or a refusal, else "". @refusal: see struct node_event_probe. */
-    void (*done)(void *context, bool success, const char *reason, uint16_t refusal);
+    /* @reason of a failure or a refusal, else "". */
+    void (*done)(void *context, bool success, const char *reason, struct probe_refusal refusal);
     void *context; /* freed by the caller in done, if at all */
 };
 

@@ -10,7 +10,9 @@ from django.http import HttpResponse
 from django.urls import path
 settings.configure(ROOT_URLCONF=__name__, SECRET_KEY="test", {settings}, MIDDLEWARE=[
     "django.middleware.security.SecurityMiddleware", "django.middleware.common.CommonMiddleware"])
-urlpatterns = [path("", lambda request: HttpResponse("page", status={status}))]
+urlpatterns = [path("", lambda request: HttpResponse("page", status={status},
+                                                   headers={{"Location": "/login"}})),
+               path("login", lambda request: HttpResponse("login", status={login}))]
 execute_from_command_line(["shop", "runserver", "--noreload", "0:" + os.environ["PORT"]])
 """
 DOMAIN = "apiVersion: covey.dev/v1\nkind: Settings\nspec: {routes: {shop: {hosts: [%s]}}}\n"
@@ -19,9 +21,9 @@ REDIRECT = HOSTS + ", SECURE_SSL_REDIRECT=True"
 TRUSTING = REDIRECT + ', SECURE_PROXY_SSL_HEADER=("HTTP_X_FORWARDED_PROTO", "https")'
 
 
-def site(settings: str, status: int = 200) -> Files:
+def site(settings: str, status: int = 200, login: int = 200) -> Files:
     return {"Procfile": "web: /usr/bin/python3 serve\n",
-            "serve": SITE.format(settings=settings, status=status)}
+            "serve": SITE.format(settings=settings, status=status, login=login)}
 
 
 class Ready(AppTest):
@@ -39,7 +41,10 @@ class Ready(AppTest):
     def test_2_a_redirect_loop_and_a_server_error_fail(self) -> None:
         self.assertIn("to itself", self.push("shop", site(REDIRECT), succeeds=False))
         self.assertIn("with status 500", self.push("shop", site(HOSTS, 500), succeeds=False))
+        self.assertIn("with a redirect, and its target with status 500",
+                      self.push("shop", site(HOSTS, 302, login=500), succeeds=False))
         self.expect("shop", "/", "page")
+        self.push("shop", site(HOSTS, 302))
 
     def test_3_an_api_may_ask_for_a_password(self) -> None:
         self.push("shop", site('ALLOWED_HOSTS=["shop.local", "store.local"]', 401))

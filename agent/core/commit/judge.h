@@ -25,7 +25,7 @@ enum evidence_why {
     WHY_BUILDING,            /* a build or download of the commit is not finished */
     WHY_DEPENDENCY_INSTALLS, /* it waits for something that waits for packages */
     WHY_DEPENDENCY,          /* it waits for another workload, its turn or its standby */
-    WHY_INSTALLING,          /* it waits for its packages, first preStart hook or a probe's delay */
+    WHY_INSTALLING,          /* it waits for packages, preStart or a probe's delay, or computes */
     WHY_STARTING,            /* its process or its probe is not ready */
 
     WHY_EXITED, /* it keeps exiting, and has failed at .at */

@@ -388,10 +388,7 @@ static bool installs_for(const struct work *work, const struct peer *peer,
         return false;
     if (!flock_read(work->flock, peer->id, INSTALLING_FOR_KEY, &value_installing_codec, &delayed))
         return true; /* a member before 0.6 does not say for which workloads */
-    for (size_t i = 0; i < delayed.count; i++)
-        if (delayed.workloads[i] == (uint32_t)hash64_string(w->name))
-            return true;
-    return false;
+    return value_installing_has(&delayed, w->name);
 }
 
 bool prerequisites_any_installs_for(const struct work *work, const struct desired_workload *w)
@@ -420,19 +417,24 @@ static void add_awaited(const struct work *work, struct awaited *awaited, const 
     }
 }
 
-bool prerequisites_peer_delays(const struct work *work, const struct peer *peer,
-                               const struct desired_workload *w)
+bool prerequisites_any_awaited(const struct work *work, const struct peer *peer,
+                               const struct desired_workload *w, workload_test *test)
 {
     struct awaited awaited = {{w}, 1};
 
-    if (!prerequisites_peer_installs(work, peer))
-        return false;
     for (size_t i = 0; i < awaited.count; i++) {
-        if (installs_for(work, peer, awaited.items[i]))
+        if (test(work, peer, awaited.items[i]))
             return true;
         add_awaited(work, &awaited, awaited.items[i]->needs);
     }
     return awaited.count == PREREQUISITES_AWAITED_MAX;
+}
+
+bool prerequisites_peer_delays(const struct work *work, const struct peer *peer,
+                               const struct desired_workload *w)
+{
+    return prerequisites_peer_installs(work, peer) &&
+           prerequisites_any_awaited(work, peer, w, installs_for);
 }
 
 mono_t prerequisites_delayed_at(const struct work *work, const struct desired_workload *w)

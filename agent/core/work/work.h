@@ -394,6 +394,11 @@ bool prerequisites_any_installs_for(const struct work *work, const struct desire
 /* Whether @peer installs or builds for @w, or for an unready workload that @w waits for. */
 bool prerequisites_peer_delays(const struct work *work, const struct peer *peer,
                                const struct desired_workload *w);
+typedef bool workload_test(const struct work *work, const struct peer *peer,
+                           const struct desired_workload *w);
+/* Whether @test holds on @peer for @w, or for an unready workload that @w waits for in the end. */
+bool prerequisites_any_awaited(const struct work *work, const struct peer *peer,
+                               const struct desired_workload *w, workload_test *test);
 /* When @w last waited for its packages here; 0 ms: never. */
 mono_t prerequisites_delayed_at(const struct work *work, const struct desired_workload *w);
 /* Whether @instance waits for an installation, so that the health timeout must not run. */

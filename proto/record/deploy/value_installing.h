@@ -1,4 +1,5 @@
-/* The record "installing-for": the workloads that wait for what its author installs or builds. */
+/* The record "installing-for": the workloads that wait for what its author installs or builds.
+ * "starting-slowly" has the same format. */
 #ifndef COVEY_RECORD_VALUE_INSTALLING_H
 #define COVEY_RECORD_VALUE_INSTALLING_H
 
@@ -16,5 +17,13 @@ static const struct field value_installing_fields[] = {
     {FIELD(value_installing, workloads[0])},
 };
 static const struct value_codec value_installing_codec = CODEC_OF(value_installing, NULL);
+
+static inline bool value_installing_has(const struct value_installing *value, const char *workload)
+{
+    for (size_t i = 0; i < value->count; i++)
+        if (value->workloads[i] == (uint32_t)hash64_string(workload))
+            return true;
+    return false;
+}
 
 #endif

@@ -55,11 +55,11 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void note_done(void *context, bool success, const char *reason, uint16_t refusal)
+static void note_done(void *context, bool success, const char *reason, struct probe_refusal refusal)
 {
     struct world *w = context;
 
-    assert_int_equal(refusal, 0); /* these probes have no origin */
+    assert_int_equal(refusal.status, 0); /* these probes have no origin */
     w->done++;
     w->success = success;
     snprintf(w->reason, sizeof w->reason, "%s", reason);

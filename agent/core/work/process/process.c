@@ -169,13 +169,15 @@ static void run_health_effects(struct work *work, struct process *process,
         if (i == HEALTH_READINESS)
             probes_note_request(process);
         effect = outbox_add(work->outbox, EFFECT_PROBE);
-        effect->probe = (struct effect_probe){.instance = process->name,
-                                              .workload = w,
-                                              .probe = probes[i],
-                                              .which = (enum health_probe)i,
-                                              .ticket = out->probe[i].ticket,
-                                              .timeout_ms = out->probe[i].timeout_ms,
-                                              .target = probe_target(work, process, probes[i])};
+        effect->probe =
+            (struct effect_probe){.instance = process->name,
+                                  .workload = w,
+                                  .probe = probes[i],
+                                  .which = (enum health_probe)i,
+                                  .ticket = out->probe[i].ticket,
+                                  .timeout_ms = out->probe[i].timeout_ms,
+                                  .is_on_trial = commits_find_trial(work->commits, w) != NULL,
+                                  .target = probe_target(work, process, probes[i])};
     }
     if (out->ready_changed && process->machine.policy.probed) {
         struct supervise_event event = {.type = process->health.ready ? SUPERVISE_PROBE_READY

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "agent/core/work/trial/slow_start.h"
 #include "agent/core/work/trial/state.h"
 #include "proto/base/shorten.h"
 
@@ -92,8 +93,9 @@ static void describe_refusal(const struct process *process, struct problem *prob
                          "or give readinessProbe another path",
                          name, probe->origin, probe->path, status);
     } else {
-        problem_describe(problem, "%s answers %s%s with status %u", name, probe->origin,
-                         probe->path, status);
+        problem_describe(
+            problem, "%s answers %s%s%s with status %u", name, probe->origin, probe->path,
+            process->trial->visit.is_redirected ? " with a redirect, and its target" : "", status);
         advice_set(&problem->next, "; see {}");
         advice_add_command(&problem->next, "agentctl logs %s", name);
     }
@@ -116,6 +118,7 @@ bool probes_judge_result(struct work *work, struct process *process,
 
     if (!health_awaits(&process->health, event->which, event->ticket))
         return event->success;
+    slow_start_take_probe(work, process, event);
     if (event->which == HEALTH_READINESS)
         port_advice_take_probe(work, process, event);
     if (event->which == HEALTH_LIVENESS && event->success &&
@@ -128,6 +131,7 @@ bool probes_judge_result(struct work *work, struct process *process,
         visit->first = work->core->now;
     visit->last = work->core->now;
     visit->refusal = event->refusal;
+    visit->is_redirected = event->is_redirected;
     visit->is_answered = event->success || event->refusal != 0;
     if (!has_answer(process))
         return event->success;

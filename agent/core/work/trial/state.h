@@ -9,7 +9,8 @@
 struct visit {    /* the readiness probe's latest answer for the host of its Route (probes.c) */
     uint64_t url; /* as a hash; 0: none */
     bool is_answered;
-    uint16_t refusal;   /* see struct node_event_probe */
+    uint16_t refusal; /* these two as in struct node_event_probe */
+    bool is_redirected;
     mono_t first, last; /* of the answers in a row with that refusal */
 };
 
@@ -52,7 +53,8 @@ struct missed_port {     /* what a process does instead of opening its only port
 struct process_trial {
     struct visit visit;
     struct missed_port missed;
-    mono_t asked_at; /* when serving.c last asked where it listens */
+    mono_t asked_at;     /* when serving.c last asked where it listens */
+    mono_t computing_at; /* of its latest probe, if that found it computing (slow_start.c) */
 };
 
 struct instance_trial {
@@ -61,6 +63,7 @@ struct instance_trial {
     struct restart_tally restarts;
     uint64_t bad_request_url; /* the visit.url that its good version answers with 400; 0: none */
     struct request_watch watch;
+    uint64_t slow_trial; /* .number of the group in whose trial it got more time (slow_start.c) */
 };
 
 struct trials {

@@ -11,6 +11,7 @@
 #include "agent/core/work/trial/fit.h"
 #include "agent/core/work/trial/requests.h"
 #include "agent/core/work/trial/serving.h"
+#include "agent/core/work/trial/slow_start.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/trial/state.h"
 #include "agent/core/work/trial/survey.h"
@@ -298,6 +299,7 @@ static void describe_unready(const struct work *work, const struct instance *ins
     const char *node = work->core->config.head.name;
     const char *reason = process->reason;
     bool has_run = process->judge_generation == instance->workload->generation;
+    long long waited_s = work->core->desired->sync.health_timeout_s;
     char standby[VALUE_REASON_MAX];
     size_t used;
 
@@ -313,6 +315,8 @@ static void describe_unready(const struct work *work, const struct instance *ins
     if (reason[0] == '\0')
         reason = instance->placement == PLACEMENT_WAITING ? "waits for its turn"
                                                           : trial_describe_start(process);
+    if (slow_start_has_delayed(work, instance) && process->machine.state == SUPERVISE_RUNNING)
+        waited_s = mono_diff(work->core->now, process->machine.started_at) / 1000;
     if (keeps_exiting && exits->count > 1)
         snprintf(item->text, sizeof item->text, "%.60s on %.30s failed %u times", instance->name,
                  node, exits->count);
@@ -320,7 +324,7 @@ static void describe_unready(const struct work *work, const struct instance *ins
         snprintf(item->text, sizeof item->text, "%.60s on %.30s failed", instance->name, node);
     else
         snprintf(item->text, sizeof item->text, "%.60s on %.30s is not ready after %lld s",
-                 instance->name, node, (long long)work->core->desired->sync.health_timeout_s);
+                 instance->name, node, waited_s);
     used = strlen(item->text);
     item->detail_at = (uint8_t)used;
     snprintf(item->text + used, sizeof item->text - used, " (%s)",
@@ -363,7 +367,8 @@ static struct evidence examine_instance(const struct work *work, const struct in
     }
     if (releases_is_stalled(work, instance->workload))
         return (struct evidence){.why = WHY_NODE_AWAY, .workload = instance->workload};
-    installing = prerequisites_delay(work, instance) || is_preparing(instance);
+    installing = prerequisites_delay(work, instance) || is_preparing(instance) ||
+                 slow_start_delays(work, instance);
     item.at = find_failure_time(work, instance);
     if (item.at.ms != 0)
         item.why = WHY_EXITED;
@@ -375,6 +380,9 @@ static struct evidence examine_instance(const struct work *work, const struct in
     /* What it has waited for may have returned with a node just before the deadline. */
     if (item.why == WHY_STARTING)
         item.since = mono_max(item.since, find_time_after_peers(work, true, 0));
+    /* What has waited for a slow start has its own time from when it could start. */
+    if (slow_start_has_delayed(work, instance))
+        item.since = mono_max(item.since, instance_newest(instance)->machine.since);
     describe_unready(work, instance, &item);
     if (item.why == WHY_STARTING)
         serving_examine_listener(work, instance, &item);
@@ -532,6 +540,7 @@ void work_judge(struct work *work)
     /* Workloads that a shutdown stops say nothing about their revisions. */
     if (work->core->desired == NULL || work->shutdown.phase != SHUTDOWN_NONE)
         return;
+    slow_start_publish(work);
     for (struct group *g = commits->groups; g != NULL && commits_can_judge(commits); g = g->next)
         if (is_concerned(work, g))
             judge_group(work, g);
