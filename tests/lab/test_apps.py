@@ -129,6 +129,18 @@ class Apps(AppTest):
         self.assertRegex(first.result().stderr, "(?s)a later push.*failed to build")
         self.assertNotEqual(first.result().returncode, 0)
 
+    def test_5_the_push_that_a_forced_one_replaces_fails(self) -> None:
+        folder = self.commit("lost", {"Makefile": "a: a.c\n\tsleep 1d\n", "a.c": ""})
+        with ThreadPoolExecutor() as pool:
+            first = pool.submit(self.flock.git, "push", "covey@pi1:lost.git", "main", folder=folder,
+                                check=False)
+            eventually(lambda: self.pi1.commit().get("next"), "it is not accepted")
+            other = self.commit("unrelated", {"index.html": "other"})
+            self.flock.git("push", "--force", "covey@pi2:lost.git", "main", folder=other)
+        self.assertIn("was undone before its verdict", first.result().stderr)
+        self.assertNotEqual(first.result().returncode, 0)
+        self.expect("lost", "/", "other")
+
     def test_6_submodules_need_an_import(self) -> None:
         theme = self.commit("theme", {"style.css": "blue"})
         self.flock.git("-c", "protocol.file.allow=always", "submodule", "add", theme,

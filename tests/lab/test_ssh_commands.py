@@ -196,11 +196,20 @@ class SshCommands(AppTest):
         self.addCleanup(self.shell, "timeout", "120")
         self.addCleanup(self.shell, "destroy", "slow", "--yes")
         self.shell("timeout", "3")
-        said = self.push("slow", {"Procfile": "web: sleep 15; exec python3 serve\n",
-                                  **server("v1")}, succeeds=False)
+        go = self.flock.folder / "go"
+        start = f"web: until test -e {go}; do sleep 0.5; done; exec python3 serve\n"
+        said = self.push("slow", {"Procfile": start, **server("v1")}, succeeds=False)
         self.assertIn("healthTimeoutSeconds: ssh covey@pi1.local timeout 600", said)
+        self.push("slow", None, succeeds=False)
+        go.touch()
         self.shell("timeout", "600")
         self.expect("slow", "/A", "v1 None")
+
+        def results() -> list[str]:
+            releases = self.pi1.json("releases", "slow")["items"]
+            return [item["result"] + "*" * item["running"] for item in releases]
+
+        eventually(lambda: results()[:2] == ["ready*", "failed"], results)
         self.assertIn("up to an hour", self.refused("timeout", "2h"))
 
     def test_a_limited_key(self) -> None:

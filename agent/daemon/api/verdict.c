@@ -17,7 +17,8 @@
 struct succession {
     char app[NODE_NAME_MAX + 1];
     char revision[COMMIT_TEXT];
-    char next[COMMIT_TEXT], newest[COMMIT_TEXT]; /* later commits that have asked for the app */
+    /* Later commits that have asked for the app. .judged is the first that was not replaced. */
+    char next[COMMIT_TEXT], judged[COMMIT_TEXT], newest[COMMIT_TEXT];
 };
 
 struct verdict_task {
@@ -30,30 +31,35 @@ struct verdict_task {
     struct err err;
 };
 
+static bool is_replaced(const struct app_release *release)
+{
+    return release->value.result == APP_RELEASE_DROPPED ||
+           release->value.result == APP_RELEASE_REPLACED;
+}
+
 static void add_succession(struct verdict_task *task, const struct release_log *log, size_t at)
 {
     const struct value_app_release *value = &log->items[at]->value;
-    size_t newest = release_log_first(log, value->app);
+    size_t newest = release_log_first(log, value->app), judged = at - 1;
     struct succession *item;
 
     if (newest == at || task->count == VERDICT_COMPARED_MAX)
         return;
+    while (judged > newest && is_replaced(log->items[judged]))
+        judged--;
     item = &task->items[task->count++];
     memcpy(item->app, value->app, sizeof item->app);
     memcpy(item->revision, value->revision, COMMIT_TEXT);
     memcpy(item->next, log->items[at - 1]->value.commit, COMMIT_TEXT);
+    memcpy(item->judged, log->items[judged]->value.commit, COMMIT_TEXT);
     memcpy(item->newest, log->items[newest]->value.commit, COMMIT_TEXT);
 }
 
 /* Whether the app at the index @at has got another revision before its verdict. */
 static bool is_overwritten(const struct release_log *log, size_t at)
 {
-    const struct value_app_release *value = &log->items[at]->value;
-    bool is_replaced =
-        value->result == APP_RELEASE_DROPPED || value->result == APP_RELEASE_REPLACED;
-
-    return is_replaced && at > 0 &&
-           strcmp(log->items[at - 1]->value.revision, value->revision) != 0;
+    return is_replaced(log->items[at]) && at > 0 &&
+           strcmp(log->items[at - 1]->value.revision, log->items[at]->value.revision) != 0;
 }
 
 static int compare(struct verdict_task *task, const struct succession *item, bool *is_undone)
@@ -65,6 +71,12 @@ static int compare(struct verdict_task *task, const struct succession *item, boo
     later = follows ? item->next : item->newest; /* else the next is on another side of a merge */
     if (rc == ERR_NONE)
         rc = git_is_undone(task->repo, item->app, item->revision, later, is_undone, &task->err);
+    /* The next one has kept it, but has not run to a verdict either. */
+    if (rc == ERR_NONE && follows && !*is_undone && strcmp(item->judged, item->next) != 0) {
+        rc = git_is_undone(task->repo, item->app, item->revision, item->judged, is_undone,
+                           &task->err);
+        later = *is_undone ? item->judged : later;
+    }
     if (item == task->items || *is_undone)
         json_object_set_new(task->verdict, "replacedBy", json_string(later));
     if (*is_undone)

@@ -251,18 +251,30 @@ static const struct git_release *find_listed(const struct git_releases *releases
 int git_find_release(const struct git_repo *repo, const struct git_releases *releases,
                      const char *commit, const struct git_release **release, struct err *err)
 {
-    struct git_call call = {.args = {"--literal-pathspecs", "rev-list", "-1", commit, "--"},
-                            .commits = {commit}};
-    struct child_result last;
+    char retry[OPTION_TEXT];
+    struct git_call changes = {.args = {"--literal-pathspecs", "rev-list", "-1", commit, "--"},
+                               .commits = {commit}};
+    const struct git_call retries = {.args = {"rev-list", "-1", retry, commit, "--"},
+                                     .commits = {commit}};
+    struct child_result changed = {0}, retried = {0};
     int rc;
 
     *release = find_listed(releases, commit);
     if (*release != NULL)
         return ERR_NONE;
-    rc = read_for_folders(repo, releases, &call, &last, err);
-    if (rc != ERR_NONE)
-        return rc;
-    *release = find_listed(releases, last.output);
-    child_result_free(&last);
-    return ERR_NONE;
+    snprintf(retry, sizeof retry, "--grep=^Retry: %s$", releases->app);
+    rc = read_for_folders(repo, releases, &changes, &changed, err);
+    if (rc == ERR_NONE)
+        rc = git_read(repo, &retries, &retried, err, WHAT);
+    if (rc == ERR_NONE) {
+        /* A retry has the files of a release that has failed, and takes its place. */
+        const struct git_release *again = find_listed(releases, retried.output);
+
+        *release = find_listed(releases, changed.output);
+        if (again != NULL && (*release == NULL || again < *release))
+            *release = again;
+    }
+    child_result_free(&changed);
+    child_result_free(&retried);
+    return rc;
 }

@@ -92,6 +92,25 @@ static bool builds_on(const struct git_repo *repo, const char *folder, const cha
            count_changed_lines(repo, folder, parent, later) == first + second;
 }
 
+static int find_discarded(const struct git_repo *repo, const char *revision, const char *later,
+                          bool *is_discarded, struct err *err)
+{
+    char trailer[32 + COMMIT_TEXT], range[2 * COMMIT_TEXT + 2];
+    const struct git_call call = {.args = {"rev-list", "-1", trailer, range, "--"},
+                                  .commits = {revision, later}};
+    struct child_result found;
+    int rc;
+
+    snprintf(trailer, sizeof trailer, "--grep=^" GIT_DISCARDS_TRAILER ": %.40s$", revision);
+    snprintf(range, sizeof range, "%.40s..%.40s", revision, later);
+    rc = git_read(repo, &call, &found, err, WHAT);
+    if (rc != ERR_NONE)
+        return rc;
+    *is_discarded = found.output_size > 0;
+    child_result_free(&found);
+    return ERR_NONE;
+}
+
 int git_is_undone(const struct git_repo *repo, const char *app, const char *revision,
                   const char *later, bool *is_undone, struct err *err)
 {
@@ -99,6 +118,9 @@ int git_is_undone(const struct git_repo *repo, const char *app, const char *revi
     int rc;
 
     *is_undone = false;
+    rc = find_discarded(repo, revision, later, is_undone, err);
+    if (rc != ERR_NONE || *is_undone)
+        return rc;
     snprintf(folder, sizeof folder, "apps/%s", app);
     snprintf(code, sizeof code, "apps/%s/src", app);
     snprintf(parent, sizeof parent, "%.40s^", revision);

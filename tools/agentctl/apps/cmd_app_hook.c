@@ -8,6 +8,7 @@
 
 #include "agent/git/os_git_merge.h"
 #include "agent/git/releases/os_git_releases.h"
+#include "agent/git/releases/os_git_undone.h"
 #include "agent/git/releases/os_git_steps.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
@@ -93,7 +94,7 @@ static void compare_with_replaced(const struct git_repo *cluster, const char *he
 {
     char source[IMPORT_PATH_SIZE], replaced[COMMIT_TEXT];
     const struct git_call call = {
-        .args = {"log", "-1", ("--format=%h %(trailers:key=" IMPORT_TRAILER ",valueonly)"), head,
+        .args = {"log", "-1", ("--format=%H %(trailers:key=" IMPORT_TRAILER ",valueonly)"), head,
                  "--", source}};
     struct child_result last;
     bool continues = false, goes_back = false;
@@ -181,11 +182,13 @@ static int make_commit(const struct context *context, const struct git_repo *clu
         text_join(changes.message, sizeof changes.message, "\n", GIT_PRECEDES_TRAILER ": %s",
                   import->precedes);
     /* Git cannot refuse a push that loses what came by another Pi or by flock.git. */
-    if (rc == ERR_NONE && !changes.is_first && !changes.is_unchanged && lost[0] != '\0')
+    if (rc == ERR_NONE && !changes.is_first && !changes.is_unchanged && lost[0] != '\0') {
         fprintf(stderr,
-                VERDICT_PREFIX "note: this replaces the files of the cluster's commit %s, which "
+                VERDICT_PREFIX "note: this replaces the files of the cluster's commit %.10s, which "
                                "are not in the pushed history\n",
                 lost);
+        text_join(changes.message, sizeof changes.message, "\n", GIT_DISCARDS_TRAILER ": %s", lost);
+    }
     if (rc == ERR_NONE &&
         !(changes.is_unchanged && is_running(context, cluster, head, import->name))) {
         rc = git_add_text(cluster, &addition, head, os_clock_wall_ms() / 1000, text, sizeof text,

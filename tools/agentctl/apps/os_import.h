@@ -32,7 +32,7 @@ struct import_changes {
     bool is_unchanged;   /* the cluster has these files already */
     bool is_converted;   /* its manifest had no checksum, and gets one */
     bool awaits_upgrade; /* it gets the manifest of release 0.4 */
-    char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 5 * COMMIT_TEXT];
+    char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 7 * COMMIT_TEXT];
     char source[IMPORT_PATH_SIZE], manifest_path[DESIRED_PATH_MAX], settings_path[DESIRED_PATH_MAX];
     char tree[COMMIT_TEXT]; /* the app's files without its submodules */
     char steps_path[DESIRED_PATH_MAX];

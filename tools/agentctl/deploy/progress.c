@@ -26,21 +26,22 @@
 
 struct progress {
     const struct context *context;
-    json_t *last_status;      /* for status_poll */
-    char commit[COMMIT_TEXT]; /* the one that is followed now */
-    json_t *record;           /* of that commit, at the last look */
-    json_t *passed;           /* that of the push's last commit, once it has passed */
-    const char *earlier;      /* the push's other commits that are still to be followed */
-    const char *app;          /* NULL: the push is one to the cluster's repository */
-    enum verdict verdict;     /* of the whole push */
-    json_t *seen;             /* subject: its text at the previous look */
-    json_t *printed;          /* the lines that were printed, as keys */
-    json_t *changed;          /* the names of the workloads that the commit has changed, as keys */
-    bool is_brief;            /* it leaves out the steps that every good commit passes */
-    bool is_first;            /* it is the first push of .app */
-    bool has_timeout;         /* else the time at a gate does not count */
-    char advice[LINE_SIZE];   /* of report_port, */
-    mono_t advised_at;        /* and since when it holds; 0 ms: it does not */
+    json_t *last_status;        /* for status_poll */
+    char commit[COMMIT_TEXT];   /* the one that is followed now */
+    json_t *record;             /* of that commit, at the last look */
+    char replaced[COMMIT_TEXT]; /* the first that was followed to its successor, or "" */
+    json_t *passed;             /* that of the push's last commit, once it has passed */
+    const char *earlier;        /* the push's other commits that are still to be followed */
+    const char *app;            /* NULL: the push is one to the cluster's repository */
+    enum verdict verdict;       /* of the whole push */
+    json_t *seen;               /* subject: its text at the previous look */
+    json_t *printed;            /* the lines that were printed, as keys */
+    json_t *changed;        /* the names of the workloads that the commit has changed, as keys */
+    bool is_brief;          /* it leaves out the steps that every good commit passes */
+    bool is_first;          /* it is the first push of .app */
+    bool has_timeout;       /* else the time at a gate does not count */
+    char advice[LINE_SIZE]; /* of report_port, */
+    mono_t advised_at;      /* and since when it holds; 0 ms: it does not */
     mono_t start, printed_at;
     mono_t held_at;         /* when the commit was last seen at a gate */
     unsigned awaited_looks; /* in a row at which find_awaited had a reason */
@@ -442,6 +443,22 @@ static const char *report_open(struct progress *p, const json_t *status, bool *h
     return reason;
 }
 
+/* A successor of the successor may have taken back what this push has brought. That record then
+ * replaces p->record. */
+static bool take_undone(struct progress *p)
+{
+    struct err err;
+    json_t *own = p->replaced[0] != '\0' ? verdict_fetch(p->context, p->replaced, &err) : NULL;
+
+    if (verdict_read(own) != VERDICT_UNDONE) {
+        json_decref(own);
+        return false;
+    }
+    json_decref(p->record);
+    p->record = own;
+    return true;
+}
+
 /* Reports @status. True: that was the last line. *@held: the commit waits at a gate on a node. */
 static bool look(struct progress *p, const json_t *status, bool *held)
 {
@@ -459,6 +476,8 @@ static bool look(struct progress *p, const json_t *status, bool *held)
     }
     update_packages(p, package_line_erase);
     if (verdict == VERDICT_REPLACED) {
+        if (p->replaced[0] == '\0')
+            memcpy(p->replaced, p->commit, sizeof p->replaced);
         snprintf(p->commit, sizeof p->commit, "%s", member_string(p->record, "replacedBy"));
         fprintf(stderr,
                 VERDICT_PREFIX
@@ -466,7 +485,7 @@ static bool look(struct progress *p, const json_t *status, bool *held)
                 p->commit);
         return false;
     }
-    p->verdict = verdict;
+    p->verdict = verdict == VERDICT_GOOD && take_undone(p) ? VERDICT_UNDONE : verdict;
     print_verdict(p, status);
     return true;
 }
