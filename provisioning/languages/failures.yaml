@@ -1,4 +1,4 @@
-# What a push advises about an app that has never run. The rules read the file "manifest", and after a failure "build.log"
+# What a push advises about an app that has failed, and has never run. The rules read the file "manifest", and "build.log"
 # or "process.log". A log is the app's text, so a group that gets into a command matches only plain characters.
 detect: [{files: [manifest], pattern: '^# Do not edit: each push derives'}]
 
@@ -108,46 +108,11 @@ failures:
       pattern: '^  command: [^"]*"(\. [^;]*proxy\.sh; )?([[:print:]]*)", "'
       all: [{files: [process.log]}]
       note: 'Its command is: \2'
-  - - files: [build.log]
+  # A rule of the first step names at most two commands, so that a push names at most three.
+  - - files: [build.log, process.log]
       note: |
-        Each of these commands builds it again, without a commit in its repository:
-          Debian packages   ssh covey@PI settings APP set build.packages=NAME,NAME
-          language version  ssh covey@PI settings APP set source.version=NUMBER
-          install command   ssh covey@PI settings APP set "source.install='COMMAND'"
-          build command     ssh covey@PI settings APP set "source.build='COMMAND'"
-          other folders     ssh covey@PI settings APP set source.folder=FOLDER source.frontEnd=null
-          a variable        ssh covey@PI settings APP set "build.env='[{name: NAME, value: VALUE}]'"
-    - files: [process.log]
-      note: |
-        Its README may say what it needs. Each of these commands tries it again, without a commit in its repository:
-          a variable       ssh covey@PI config APP set NAME=VALUE
-          a database       ssh covey@PI add postgres --for APP --as DATABASE_URL
-          Redis            ssh covey@PI add redis --for APP --as REDIS_URL
-          Debian packages  ssh covey@PI settings APP set packages=NAME,NAME
-          start command    ssh covey@PI settings APP set "processes.web='COMMAND'"
-          a fixed port     ssh covey@PI settings APP set "ports='[{name: http, port: NUMBER}]'"
-          language version ssh covey@PI settings APP set source.version=NUMBER
-          no web server    ssh covey@PI settings APP set processes.web=null "processes.worker='COMMAND'"
-          only a job       ssh covey@PI settings APP set processes.web=null jobs.main.schedule=@hourly "jobs.main.command='COMMAND'"
-          also a worker    ssh covey@PI settings APP set "processes.worker='COMMAND'"
-          also a job       ssh covey@PI settings APP set jobs.NAME.schedule=@hourly "jobs.NAME.command='COMMAND'"
-          pages it writes  ssh covey@PI settings APP set packages=busybox "processes.web='busybox httpd -f -p \$HOST:\$PORT -h FOLDER'"
-          a migration      ssh covey@PI settings APP set "processes.release='COMMAND'"
-          install command  ssh covey@PI settings APP set "source.install='COMMAND'"
-          build command    ssh covey@PI settings APP set "source.build='COMMAND'"
-          health check     ssh covey@PI settings APP set readinessProbe.httpGet.path=/PATH
-          no page at all   ssh covey@PI settings APP set readinessProbe.httpGet=null "readinessProbe.tcpSocket='{port: http}'"
-          a file           ssh covey@PI files APP put PATH < FILE; ssh covey@PI start APP
-          a setup command  ssh covey@PI run APP COMMAND; ssh covey@PI start APP
-  # Many apps start, and then still lack something.
-  - - unless: [{files: [process.log]}, {files: [manifest], pattern: '^  data: scratch'}]
-      note: |
-        If its README asks for more:
-          a variable  ssh covey@PI config APP set NAME=VALUE
-          a file      ssh covey@PI files APP put PATH < FILE
-          a command   ssh covey@PI run APP COMMAND
-          processes   ssh covey@PI settings APP set "processes.web='COMMAND'" "processes.worker='COMMAND'"
-          a job       ssh covey@PI settings APP set jobs.NAME.schedule=@hourly "jobs.NAME.command='COMMAND'"
+        Its README may say what it needs. A setting or a variable tries it again, as docs/guides/failed-push.md shows.
+        For packages, commands and ports, see: ssh covey@PI help settings
 
 misses-variable:
   - files: [process.log]

@@ -26,18 +26,21 @@ class Remedies(AppTest):
         self.assertIn("""ssh covey@pi1.local settings shop set "processes.web='COMMAND'""", said)
         self.set("shop", "processes.web=python3 serve", "source.folder=a/b", "source.build=false")
         self.assertRegex(self.push("shop", None, pi="pi2", succeeds=False),
-                         '(?s)whole log: ssh covey@pi2.local builds .*shop set "source.build=')
+                         '(?s)whole log: ssh covey@pi2.local builds .*help settings')
         self.assertIn("has no folder c", self.set("shop", "source.folder=c", succeeds=False))
         said = self.set("shop", "source.build=touch built", succeeds=False)
-        self.assertRegex(said, r"(?s)config shop seal SHOP_KEY.*is: python3 serve.*files shop put")
+        self.assertRegex(said, r"(?s)config shop seal SHOP_KEY.*is: python3 serve.*help settings")
+        self.assertLessEqual(said.count("ssh covey@"), 3, said)
+        self.assertIn("processes.TYPE", self.shell("help", "settings").stdout)
         self.shell("files", "shop", "put", "config.ini", input="a = 1")
         self.config("shop", "seal", "SHOP_KEY", input="key")
         self.expect("shop", "/SHOP_KEY", "v1 key")
 
     def test_2_a_worker_outlasts_its_failure_and_a_rollback(self) -> None:
-        self.assertIn("ssh covey@pi1.local run blog COMMAND",
-                      self.push("blog", {"Procfile": "web: python3 serve", **server("v1")}))
-        self.assertNotIn("COMMAND", self.push("blog", server("v2")))
+        said = self.push("blog", {"Procfile": "web: python3 serve", **server("v1")})
+        # Indented lines are the build's output, or say that something takes long.
+        self.assertLessEqual(len(re.findall(r"covey: \S", said)), 8, said)
+        self.push("blog", server("v2"))
         self.assertNotIn("README", self.set("blog", WORKER, succeeds=False))
         self.config("blog", "set", "MAILBOX=inbox")
         eventually(lambda: "inbox" in self.shell("logs", "blog-mail").stdout, "no worker runs")
@@ -69,7 +72,8 @@ class Remedies(AppTest):
     def test_4_the_pages_that_a_job_writes_are_served_as_advised(self) -> None:
         said = self.push("pages", {"Procfile": "web: false", "out/index.html": "old"},
                          succeeds=False)
-        advice = re.search(r"pages it writes +ssh covey@\S+ (.*)", said)[1]
+        guide = (flock.ROOT / re.search(r"docs/\S+\.md", said)[0]).read_text()
+        advice = re.search(r"pages that it writes \| `(.*)`", guide)[1].replace("shop", "pages")
         # The user's shell removes the outer quotes, and ssh joins the words.
         flock.run("sh", "-c", f"{self.ssh} covey@pi1 {advice.replace('FOLDER', 'out')}")
         self.set("pages", "jobs.main.schedule=@yearly",

@@ -21,7 +21,6 @@
 #include "tools/agentctl/apps/summary.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/os_push.h"
-#include "tools/agentctl/deploy/progress/remedies.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
 
@@ -270,7 +269,7 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
         memcpy(before, head, COMMIT_TEXT);
         snprintf(refspec, sizeof refspec, "%s:refs/heads/%s", commit, cluster->branch);
         if (strcmp(commit, head) != 0) {
-            is_accepted = os_push_relay(cluster->path, refspec);
+            is_accepted = os_push_relay(cluster->path, refspec, follows);
         } else {
             fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "%s runs these files already\n",
                     import->name);
@@ -282,8 +281,6 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
         verdict = progress_follow_push(context, commit, import->name, is_first, seconds);
     print_prefixed(VERDICT_PREFIX, leftovers->data);
     print_conflicts(context, import->name, began_ms);
-    if (is_first && follows && !verdict_has_failed(verdict))
-        remedies_print_next_steps(context, import->name);
     if (verdict == VERDICT_GOOD) {
         struct desired *desired = git_load_desired(cluster, commit);
 

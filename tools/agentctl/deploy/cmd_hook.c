@@ -337,16 +337,19 @@ static int post_receive(const struct context *context)
         unsupported[0] = '\0';
     rc = client_post(&patient, "/v1/sync", NULL, &document, &err);
     if (rc == ERR_TIMEOUT && !follow)
-        fprintf(stderr, "covey: accepted here; it waits for the agent to load it%s\n", unsupported);
+        fprintf(stderr,
+                VERDICT_PREFIX VERDICT_ACCEPTED_HERE_TEXT "it waits for the agent to load it%s\n",
+                unsupported);
     else if (rc != ERR_NONE)
         fprintf(stderr, "covey: accepted, but not applied yet: %s%s\n", err.text, unsupported);
     else if (has_commit && member_string(document, "commit")[0] != '\0' &&
              !member_is(document, "commit", commit)) /* it may have failed already */
-        fprintf(stderr, "covey: accepted here; still at %.10s: see agentctl events%s\n",
+        fprintf(stderr,
+                VERDICT_PREFIX VERDICT_ACCEPTED_HERE_TEXT "still at %.10s: see agentctl events%s\n",
                 member_string(document, "commit"), unsupported);
     else
-        fprintf(stderr, "covey: accepted here; %s%s\n", member_string(document, "message"),
-                unsupported);
+        fprintf(stderr, VERDICT_PREFIX VERDICT_ACCEPTED_HERE_TEXT "%s%s\n",
+                member_string(document, "message"), unsupported);
     if (follow && member_string(document, "commit")[0] != '\0' && has_commit)
         follow_push(context, before, commit, seconds);
     else if (follow && has_commit)

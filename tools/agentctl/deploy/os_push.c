@@ -19,9 +19,10 @@
 
 struct reader {
     struct push_result *result;
-    bool no_options; /* Git has said NO_OPTIONS: the push is repeated, so the rest is not shown */
-    bool continued;  /* .line is the rest of a long line */
-    bool relay;      /* only the hook's lines and Git's errors are shown, without "remote: " */
+    bool no_options;  /* Git has said NO_OPTIONS: the push is repeated, so the rest is not shown */
+    bool continued;   /* .line is the rest of a long line */
+    bool relay;       /* only the hook's lines and Git's errors are shown, without "remote: " */
+    bool is_followed; /* with .relay: the caller goes on to print what becomes of the commit */
     size_t size;
     char line[LINE_SIZE];
 };
@@ -77,6 +78,8 @@ static void relay_line(const struct reader *reader, bool whole)
     if (begins(reader, "To ") || begins(reader, " ! [") ||
         begins(reader, "error: failed to push") || begins(reader, "hint: ") ||
         reports_lost_race(reader) || end == 0)
+        return;
+    if (reader->is_followed && begins(reader, HOOK_LINE VERDICT_ACCEPTED_HERE_TEXT))
         return;
     while (whole && end > start && strchr(" \r\n", reader->line[end - 1]) != NULL)
         end--;
@@ -166,12 +169,12 @@ static bool try_push(const char *repository, const char *option, struct push_res
     return !reader.no_options;
 }
 
-bool os_push_relay(const char *repository, const char *refspec)
+bool os_push_relay(const char *repository, const char *refspec, bool follows)
 {
     const char *const argv[] = {"git",     "--git-dir", repository, "push",
                                 "--quiet", repository,  refspec,    NULL};
     struct push_result result = {0};
-    struct reader reader = {.result = &result, .relay = true};
+    struct reader reader = {.result = &result, .relay = true, .is_followed = follows};
 
     /* Its hooks inherit the options of the push that this hook serves. */
     (void)setenv("GIT_PUSH_OPTION_0", "no-wait", 1);

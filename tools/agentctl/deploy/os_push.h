@@ -19,8 +19,9 @@ void os_push(const char *repository, const char *option, struct push_result *res
 
 /* For a hook: pushes @refspec to the local @repository, from the objects that the environment adds
  * to it. What its hooks print is printed as this program's own. They do not wait for a verdict.
+ * If the caller @follows the commit, the line that only says that it was accepted is left out.
  * Returns whether the push was accepted. */
-bool os_push_relay(const char *repository, const char *refspec);
+bool os_push_relay(const char *repository, const char *refspec, bool follows);
 
 /* For a hook: reads the options of git push -o. False: the push is not to be followed. *@seconds 0:
  * the default. */

@@ -63,6 +63,7 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
 /* agentctl push finds the outcome by these beginnings of a line of the hook. */
 #define VERDICT_PREFIX "covey: "
 #define VERDICT_ACCEPTED_TEXT "accepted"
+#define VERDICT_ACCEPTED_HERE_TEXT VERDICT_ACCEPTED_TEXT " here; " /* and nothing is wrong */
 #define VERDICT_READY_TEXT "ready: "
 #define VERDICT_FAILED_TEXT "failed: "
 #define VERDICT_PENDING_TEXT "no verdict yet: "

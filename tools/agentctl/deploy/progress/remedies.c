@@ -14,7 +14,7 @@
 
 #define SUGGESTED_TIMEOUT_MIN_S 600
 
-/* @log_name is that by which the rules know @log, or NULL if nothing has failed. */
+/* @log_name is that by which the rules know @log. */
 static void print_advice(const struct context *context, const json_t *status, const char *app,
                          const char *log_name, const char *log, const char *prefix)
 {
@@ -26,8 +26,7 @@ static void print_advice(const struct context *context, const json_t *status, co
     files = json_object_get(branch, "files");
     generated_path(app, path);
     evidence = json_pack("{s:s}", "manifest", member_string(files, path));
-    if (log_name != NULL)
-        json_object_set_new(evidence, log_name, json_string_nocheck(log));
+    json_object_set_new(evidence, log_name, json_string_nocheck(log));
     recipe_explain_failure(evidence, &notes);
     snprintf(host, sizeof host, "%s.local", member_string(json_object_get(status, "self"), "name"));
     settings_path(app, path);
@@ -66,13 +65,4 @@ void remedies_print_timeout(const struct context *context, const json_t *record,
     fprintf(stderr, "%sif it only starts slowly, %sraise healthTimeoutSeconds: %s timeout %u\n",
             prefix, getenv(LIMITED_KEY_VARIABLE) != NULL ? "ask the cluster's owner to " : "",
             suggest_program(), longer < HEALTH_TIMEOUT_MAX_S ? longer : HEALTH_TIMEOUT_MAX_S);
-}
-
-void remedies_print_next_steps(const struct context *context, const char *app)
-{
-    json_t *status = client_get(context, "/v1/status", NULL);
-
-    if (status != NULL)
-        print_advice(context, status, app, NULL, NULL, VERDICT_PREFIX);
-    json_decref(status);
 }

@@ -11,9 +11,6 @@
 void remedies_print(const struct context *context, const json_t *status, const json_t *record,
                     const char *log, const char *prefix);
 
-/* The same after a first push of @app that has not failed. */
-void remedies_print_next_steps(const struct context *context, const char *app);
-
 /* If the health timeout has ended the release of @record, names the command that raises it. */
 void remedies_print_timeout(const struct context *context, const json_t *record,
                             const char *prefix);
