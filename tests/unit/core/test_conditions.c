@@ -61,7 +61,7 @@ static const struct example examples[] = {
     {"PiNotHeard", STATUS_DEGRADED, .node.deaf = true},
     {"CommitNotApplied", STATUS_DEGRADED, .node.commit.state = VALUE_COMMIT_DIVERGED},
     {"CommitNotApplied", STATUS_DEGRADED, .node.role = VALUE_ROLE_WITNESS,
-     .failed_push = {"1234", "", ""}},
+     .failed_push = {.commit = "1234", .app = "", .runs = ""}},
     {"CommitUnhealthy", STATUS_DEGRADED, .node.commit.health = VALUE_HEALTH_UNHEALTHY},
     {"CommitHeld", STATUS_DEGRADED, .node.commit.health = VALUE_HEALTH_HELD},
     {"CommitNotEverywhere", STATUS_DEGRADED, .node.commit.commit = "1234"},
