@@ -228,6 +228,8 @@ struct status_drift {
     struct value_drift value;
 };
 
+#define TROUBLE_WRITES "writes/" /* and an instance whose writeProbe fails */
+
 /* What is wrong with a node itself. */
 struct status_trouble {
     char subject[RECORD_KEY_MAX]; /* "disk", "remote", "app/web.0" */

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/core/node_troubles.h"
-#include "agent/data/copy/request.h"
 #include "agent/folders/owner_reports.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_file.h"
@@ -37,7 +36,7 @@ static void read_problem(struct reading *reading, const char *instance)
                        reading->watch->self->config->state_dir, instance) != ERR_NONE)
         return;
     (void)os_file_read_into(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, line, PROBLEM_BYTES_MAX);
-    copy_clean_text(clean, sizeof clean, line);
+    shorten_line(clean, sizeof clean, line);
     len = strlen(clean);
     while (len > 0 && clean[len - 1] == ' ')
         len--;

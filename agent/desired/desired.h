@@ -229,7 +229,7 @@ struct desired_workload {
     enum desired_listen listen;
     const struct desired_port *ports;
     size_t port_count;
-    struct desired_probe startup, readiness, liveness;
+    struct desired_probe startup, readiness, liveness, write;
     enum desired_restart restart;
     uint32_t stop_grace_s; /* terminationGracePeriodSeconds, 0..3600 */
     struct desired_map node_selector;

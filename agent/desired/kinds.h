@@ -223,7 +223,7 @@ struct kind_workload {
     struct schema_list spread; /* struct desired_spread */
     uint32_t listen;           /* enum desired_listen */
     struct schema_list ports;  /* struct kind_port */
-    const struct kind_probe *startup, *readiness, *liveness;
+    const struct kind_probe *startup, *readiness, *liveness, *write;
     const struct kind_strategy *strategy;
     const struct kind_backup *backup;
     const struct kind_data_format *data_format;

@@ -317,6 +317,14 @@ static const struct schema_field workload_spec_fields[] = {
      .offset = offsetof(struct kind_workload, pair),
      .since = SCHEMA_0_2,
      .help = "run it as a primary and a standby, with replicas: 2; either node may then fail"},
+    {.name = "writeProbe",
+     .type = SCHEMA_OBJECT,
+     .table = &probe_table,
+     .no_restart = true,
+     .offset = offsetof(struct kind_workload, write),
+     .since = SCHEMA_0_7,
+     .help = "checks whether a ready server takes writes; a failure is reported, and restarts "
+             "nothing"},
     {.name = NULL},
 };
 

@@ -174,6 +174,7 @@ void uv_instances_probe(struct uv_instances *instances, const struct effect_prob
                                  .target = effect->target,
                                  .timeout_ms = effect->timeout_ms,
                                  .follows_redirect = effect->is_on_trial,
+                                 .explains = effect->which == HEALTH_WRITE,
                                  .env = env,
                                  .done = probe_done};
     struct probe_ticket *ticket = calloc(1, sizeof *ticket);
@@ -191,7 +192,7 @@ void uv_instances_probe(struct uv_instances *instances, const struct effect_prob
     snprintf(ticket->name, sizeof ticket->name, "%s", effect->instance);
     spec.context = ticket;
     ticket->is_only_port = probes_only_port(run, effect);
-    if (ticket->is_only_port || (effect->is_on_trial && effect->which != HEALTH_LIVENESS))
+    if (ticket->is_only_port || (effect->is_on_trial && effect->which <= HEALTH_READINESS))
         spec.done = examining_probe_done;
     if (run != NULL && effect->probe->kind == DESIRED_PROBE_EXEC) {
         uv_instances_placeholders(run, effect->workload, &placeholders);

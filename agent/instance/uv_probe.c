@@ -5,11 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "agent/instance/probe_http.h"
 #include "agent/runtime/uv_job.h"
 #include "agent/sys/os_socket.h"
+#include "proto/base/shorten.h"
 
 #define ORIGIN_MAX 272  /* holds a scheme and any host name */
 #define ANSWER_MAX 2048 /* bytes of an answer that are looked at */
@@ -17,6 +19,7 @@
 struct uv_probe {
     uv_tcp_t tcp;
     struct uv_job *job; /* of an exec probe, until its process has exited */
+    int output;         /* the pipe from which its explanation is read; -1: none */
     uv_timer_t timer;
     uv_connect_t connect;
     uv_write_t write;
@@ -47,6 +50,8 @@ static void closed(uv_handle_t *handle)
 
 static void close_all(struct uv_probe *probe)
 {
+    if (probe->output >= 0)
+        close(probe->output);
     uv_close((uv_handle_t *)&probe->timer, closed);
     if (probe->kind != DESIRED_PROBE_EXEC && !uv_is_closing((uv_handle_t *)&probe->tcp))
         uv_close((uv_handle_t *)&probe->tcp, closed);
@@ -240,6 +245,15 @@ static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spe
 
 /* ---- exec ---- */
 
+/* False: the command has printed nothing. */
+static bool read_explanation(struct uv_probe *probe, char reason[PROBE_REASON_MAX])
+{
+    if (probe->output < 0 || read(probe->output, probe->answer, sizeof probe->answer - 1) <= 0)
+        return false;
+    shorten_line(reason, PROBE_REASON_MAX, probe->answer);
+    return reason[0] != '\0';
+}
+
 static void on_child_exit(void *context, const struct uv_job_result *result)
 {
     struct uv_probe *probe = context;
@@ -251,20 +265,29 @@ static void on_child_exit(void *context, const struct uv_job_result *result)
         close_all(probe);
         return;
     }
-    snprintf(reason, sizeof reason, "the command %s", result->why);
+    if (!read_explanation(probe, reason))
+        snprintf(reason, sizeof reason, "the command %s", result->why);
     finish(probe, success, success ? "" : reason);
 }
 
 static int start_exec(struct uv_probe *probe, uv_loop_t *loop, const struct uv_probe_spec *spec,
                       struct err *err)
 {
-    const struct uv_job_spec job = {.args = spec->argv != NULL ? spec->argv : spec->probe->command,
-                                    .env = spec->env,
-                                    .own_group = true, /* a timeout ends all of it */
-                                    .done = on_child_exit,
-                                    .context = probe};
+    struct uv_job_spec job = {.args = spec->argv != NULL ? spec->argv : spec->probe->command,
+                              .env = spec->env,
+                              .own_group = true, /* a timeout ends all of it */
+                              .done = on_child_exit,
+                              .context = probe};
+    int ends[2], rc;
 
-    return uv_job_start(loop, &job, &probe->job, err);
+    /* Without a pipe, the probe still has its result. */
+    if (!spec->explains || uv_pipe(ends, UV_NONBLOCK_PIPE, 0) != 0)
+        return uv_job_start(loop, &job, &probe->job, err);
+    probe->output = ends[0];
+    job.output = &ends[1];
+    rc = uv_job_start(loop, &job, &probe->job, err);
+    close(ends[1]);
+    return rc;
 }
 
 /* Reports a start that failed, from the loop and not from within uv_probe_start. */
@@ -284,6 +307,7 @@ int uv_probe_start(uv_loop_t *loop, const struct uv_probe_spec *spec, struct uv_
     if (probe == NULL)
         return ERR_NOMEM;
     probe->kind = spec->probe->kind;
+    probe->output = -1;
     probe->report = spec->done;
     probe->context = spec->context;
     probe->handles = probe->kind == DESIRED_PROBE_EXEC ? 1 : 2;

@@ -29,6 +29,7 @@ struct uv_probe_spec { /* borrowed for the call */
     struct addr target; /* HTTP, TCP */
     int64_t timeout_ms;
     bool follows_redirect;   /* if the probe accepts client errors, as a pushed app's does */
+    bool explains;           /* exec: the first line of its output is the reason of a failure */
     const char *const *argv; /* exec: in the place of the probe's command; NULL: that */
     const char *const *env;  /* exec; NULL-terminated */
     /* @reason of a failure or a refusal, else "". */

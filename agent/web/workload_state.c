@@ -16,6 +16,10 @@ const char *workload_state_describe_outage(const struct status *status, const st
         return ", but its SD card has failed";
     case OUTAGE_NO_ROOM:
         return ", but its disk is full";
+    case OUTAGE_NO_WRITES:
+        return ", but takes no writes";
+    case OUTAGE_SERVER_NO_WRITES:
+        return ", but its database or broker takes no writes";
     case OUTAGE_NONE:
         break;
     }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/encoding.h"
 #include "proto/base/quote.h"
 #include "proto/base/unicode.h"
 
@@ -60,4 +61,19 @@ void shorten_format(char *out, size_t size, const char *format, ...)
     va_start(args, format);
     shorten_vformat(out, size, format, args);
     va_end(args);
+}
+
+void shorten_line(char *out, size_t size, const char *text)
+{
+    size_t len, at = 0;
+
+    shorten_format(out, size, "%.*s", (int)strcspn(text, "\n"), text);
+    len = strlen(out);
+    while (at < len) {
+        size_t step = utf8_sequence(out + at, len - at);
+
+        if (step == 0 || (unsigned char)out[at] < ' ' || out[at] == 0x7f)
+            out[at] = '?';
+        at += step > 0 ? step : 1;
+    }
 }

@@ -16,4 +16,7 @@ void shorten_format(char *out, size_t size, const char *format, ...)
 void shorten_vformat(char *out, size_t size, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
 
+/* The same for the first line of @text, which may be a program's output, as printable UTF-8. */
+void shorten_line(char *out, size_t size, const char *text);
+
 #endif

@@ -39,6 +39,15 @@ variants:
             prepare: {exec: {command: [/bin/sh, "${file:postgres.sh}", initdb]}}
             export: {exec: {command: [/bin/sh, "${file:postgres.sh}", export]}}
             import: {exec: {command: [/bin/sh, "${file:postgres.sh}", import]}}
+  - when: release-0.7
+    spec:
+      workloads:
+        postgres:
+          writeProbe:
+            exec: {command: [/bin/sh, "${file:postgres.sh}", writable]}
+            periodSeconds: 15
+            timeoutSeconds: 10
+            failureThreshold: 2
 link:
   default: true
   variable: DATABASE_URL

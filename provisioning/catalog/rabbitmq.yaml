@@ -16,6 +16,15 @@ variants:
           dataFormat:
             export: {exec: {command: [/bin/sh, "${file:rabbitmq.sh}", export]}}
             import: {exec: {command: [/bin/sh, "${file:rabbitmq.sh}", import]}}
+  - when: release-0.7
+    spec:
+      workloads:
+        rabbitmq:
+          writeProbe:
+            exec: {command: [/bin/sh, "${file:rabbitmq.sh}", writable]}
+            periodSeconds: 20
+            timeoutSeconds: 20
+            failureThreshold: 2
 link:
   variable: AMQP_URL
   url: "amqp://@USER@:@PASSWORD@@${service:rabbitmq/amqp}/@USER@"

@@ -19,6 +19,15 @@ variants:
         "@NAME@":
           backup: {currentCopy: always} # any beginning of its log is consistent
           dataFormat: {} # a later Redis loads it
+  - when: release-0.7
+    spec:
+      workloads:
+        "@NAME@":
+          writeProbe:
+            exec: {command: [/bin/sh, "${file:redis.sh}", writable]}
+            periodSeconds: 15
+            timeoutSeconds: 10
+            failureThreshold: 2
 link:
   # All users of one Redis share its channels, whatever their numbered database is.
   ownServer: true

@@ -73,6 +73,14 @@ static bool leave_healthy(const struct status *status, size_t i, struct finding 
     return true;
 }
 
+static bool count_as_failed(const struct status *status, size_t i, struct finding *out)
+{
+    (void)status;
+    (void)i;
+    out->health = STATUS_FAILED;
+    return true;
+}
+
 /* Its effect makes it come before the restarts that the other Pis still need. */
 static bool check_system_stopped(const struct status *status, size_t i, struct finding *out)
 {
@@ -322,6 +330,9 @@ static const struct condition conditions[] = {
      .explains = true},
     {"BackupNotVerified", "node", {"Fix the cause, then run {}.", {"agentctl restore {name} --verify"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "verify/", .delay_s = 0, .is_note = true},
+    {"ServerTakesNoWrites", "node",
+     {"Remove that cause. To read the server's log, run: {}", {"agentctl logs {name}"}},
+     CONDITION_TROUBLE, count_as_failed, .trouble = TROUBLE_WRITES, .delay_s = 60, .critical = true},
     {"ServerReportsProblem", "node",
      {"Do what the server says. To see its log, run {}.", {"agentctl logs NAME"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "server", .delay_s = 300, .is_note = true},

@@ -4,6 +4,7 @@
 #include "agent/desired/exposure.h"
 #include "agent/desired/policy/policy.h"
 #include "proto/base/array.h"
+#include "proto/base/text.h"
 
 bool outage_is_down(const struct status *status, const struct status_app *workload)
 {
@@ -126,6 +127,32 @@ static bool lacks_room(const struct status *status, const struct status_app *wor
     return false;
 }
 
+static bool refuses_writes(const struct status *status, const char *workload)
+{
+    for (size_t i = 0; i < status->trouble_count; i++) {
+        const char *subject = status->troubles[i].subject;
+        const char *instance = subject + strlen(TROUBLE_WRITES);
+
+        if (text_starts_with(subject, TROUBLE_WRITES) && text_starts_with(instance, workload) &&
+            instance[strlen(workload)] == '.')
+            return true;
+    }
+    return false;
+}
+
+static bool has_server_without_writes(const struct status *status,
+                                      const struct status_app *workload)
+{
+    const struct desired_workload *client = desired_workload(status->desired, workload->name);
+
+    if (client == NULL || client->links == NULL || workload->desired == 0)
+        return false;
+    for (const char *const *link = client->links->workloads; *link != NULL; link++)
+        if (refuses_writes(status, *link))
+            return true;
+    return false;
+}
+
 enum outage outage_find(const struct status *status, const struct status_app *workload)
 {
     if (outage_is_down(status, workload))
@@ -136,5 +163,9 @@ enum outage outage_find(const struct status *status, const struct status_app *wo
         return OUTAGE_NO_DISK;
     if (outage_missing_database(status, workload) != NULL)
         return OUTAGE_NO_DATABASE;
-    return lacks_room(status, workload) ? OUTAGE_NO_ROOM : OUTAGE_NONE;
+    if (lacks_room(status, workload))
+        return OUTAGE_NO_ROOM;
+    if (refuses_writes(status, workload->name))
+        return OUTAGE_NO_WRITES;
+    return has_server_without_writes(status, workload) ? OUTAGE_SERVER_NO_WRITES : OUTAGE_NONE;
 }

@@ -11,7 +11,9 @@ enum outage {
     OUTAGE_NO_ADDRESS,
     OUTAGE_NO_DISK, /* it needs a disk that has failed */
     OUTAGE_NO_DATABASE,
-    OUTAGE_NO_ROOM, /* its data is on a full disk */
+    OUTAGE_NO_ROOM,          /* its data is on a full disk */
+    OUTAGE_NO_WRITES,        /* its writeProbe fails */
+    OUTAGE_SERVER_NO_WRITES, /* that of a server to which its app is linked does */
     OUTAGE_NONE,
 };
 

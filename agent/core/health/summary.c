@@ -21,6 +21,8 @@ enum harm {
     HARM_NO_DISK,
     HARM_NO_DATABASE,
     HARM_NO_ROOM,
+    HARM_NO_WRITES,
+    HARM_SERVER_NO_WRITES,
     HARM_PARTIAL,
     HARM_STARTING,
     HARM_OUTDATED,
@@ -61,6 +63,10 @@ static enum harm find_workload_harm(const struct status *status, const struct st
         return HARM_NO_DISK;
     case OUTAGE_NO_ROOM:
         return HARM_NO_ROOM;
+    case OUTAGE_NO_WRITES:
+        return HARM_NO_WRITES;
+    case OUTAGE_SERVER_NO_WRITES:
+        return HARM_SERVER_NO_WRITES;
     case OUTAGE_NONE:
         break;
     }
@@ -124,6 +130,9 @@ static void add_harmed(struct names *names, enum harm harm, struct summary *out)
                           "are on the failed card and cannot save"},
         [HARM_NO_DATABASE] = {"runs without its database", "run without their databases"},
         [HARM_NO_ROOM] = {"has its data on a full disk", "have their data on a full disk"},
+        [HARM_NO_WRITES] = {"takes no writes", "take no writes"},
+        [HARM_SERVER_NO_WRITES] = {"cannot write to its database or broker",
+                                   "cannot write to their database or broker"},
         [HARM_PARTIAL] = {"runs with fewer replicas", "run with fewer replicas"},
         [HARM_STARTING] = {"is starting", "are starting"},
         [HARM_OUTDATED] = {"still runs its previous release", "still run their previous releases"},

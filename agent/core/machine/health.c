@@ -59,6 +59,18 @@ static bool in_flight(const struct health_track *t)
     return !mono_is_never(t->timeout);
 }
 
+bool health_refuses_writes(const struct health *h)
+{
+    const struct health_track *t = &h->probe[HEALTH_WRITE];
+
+    return h->active && h->ready && t->policy.present && t->failures >= t->policy.failure_threshold;
+}
+
+static mono_t next_run(const struct health *h, int probe)
+{
+    return probe == HEALTH_WRITE && !h->ready ? MONO_NEVER : h->probe[probe].next;
+}
+
 static void schedule(struct health_track *t, mono_t at)
 {
     t->next = at;
@@ -70,6 +82,7 @@ static void set_ready(struct health *h, bool ready, struct health_out *out)
     if (h->ready == ready)
         return;
     h->ready = ready;
+    h->probe[HEALTH_WRITE].failures = 0; /* whatever has made it unready may have caused them */
     out->ready_changed = true;
 }
 
@@ -119,6 +132,11 @@ static void judge(struct health *h, mono_t now, enum health_probe probe, bool su
 
     t->timeout = MONO_NEVER;
     schedule(t, mono_max(t->regular, now));
+    if (probe == HEALTH_WRITE) {
+        t->has_passed = t->has_passed || success;
+        t->failures = success ? 0 : t->failures + 1;
+        return;
+    }
     if (probe == HEALTH_STARTUP && h->started) { /* it ran only for its answer */
         if (success)
             schedule(t, MONO_NEVER);
@@ -159,7 +177,7 @@ static void run_due(struct health *h, mono_t now, struct health_out *out)
 {
     for (int i = 0; i < HEALTH_PROBES; i++) {
         struct health_track *t = &h->probe[i];
-        if (!h->active || in_flight(t) || !mono_reached(now, t->next))
+        if (!h->active || in_flight(t) || !mono_reached(now, next_run(h, i)))
             continue;
         t->counts = mono_reached(now, t->regular);
         if (t->counts)
@@ -187,7 +205,7 @@ void health_begin(struct health *h, mono_t now, mono_t started_at, struct health
         h->probe[i].successes = 0;
         h->probe[i].failures = 0;
         h->probe[i].has_passed = false;
-        h->probe[i].eager_ms = i == HEALTH_LIVENESS ? 0 : HEALTH_EAGER_MS;
+        h->probe[i].eager_ms = i <= HEALTH_READINESS ? HEALTH_EAGER_MS : 0;
     }
     if (has_passed_startup(h, now))
         begin_others(h, now, out);
@@ -263,7 +281,7 @@ mono_t health_deadline(const struct health *h)
 
     for (int i = 0; i < HEALTH_PROBES && h->active; i++) {
         const struct health_track *t = &h->probe[i];
-        wake = mono_min(wake, in_flight(t) ? t->timeout : t->next);
+        wake = mono_min(wake, in_flight(t) ? t->timeout : next_run(h, i));
     }
     return wake;
 }

@@ -7,7 +7,9 @@
  * that came later. One addition: until a startup or readiness probe succeeds for the first time, it
  * is tried between its regular runs too, soon and then ever more seldom, so that a program that is
  * up in 20 ms does not wait a period to be called ready; these tries count as no failures. How a
- * probe is made (HTTP, TCP, exec) is the caller's business. */
+ * probe is made (HTTP, TCP, exec) is the caller's business.
+ *
+ * Kubernetes has no write probe. It runs only while the instance is ready, and changes nothing. */
 #ifndef COVEY_CORE_HEALTH_H
 #define COVEY_CORE_HEALTH_H
 
@@ -16,7 +18,13 @@
 
 #include "proto/base/mono.h"
 
-enum health_probe { HEALTH_STARTUP, HEALTH_READINESS, HEALTH_LIVENESS, HEALTH_PROBES };
+enum health_probe {
+    HEALTH_STARTUP,
+    HEALTH_READINESS,
+    HEALTH_LIVENESS,
+    HEALTH_WRITE,
+    HEALTH_PROBES,
+};
 
 /* The caller's results are late: this long after a probe's own timeout it counts as failed. */
 #define HEALTH_RESULT_GRACE_MS 1000
@@ -97,6 +105,9 @@ enum health_verdict health_verdict(const struct health *h);
 
 /* Whether the process counts as ready only by an inherited verdict. */
 bool health_presumes_ready(const struct health *h);
+
+/* Whether the process is ready, and its write probe has reached the failure threshold. */
+bool health_refuses_writes(const struct health *h);
 
 /* The process started at @started_at (in the past for one that was found running): schedule its
  * probes from the beginning. Tickets of earlier runs are void. */

@@ -39,7 +39,7 @@ bool reload_changes_probes(const struct process *process)
            w->pair == NULL &&
            !(is_same_probe(&old->startup, &w->startup) &&
              is_same_probe(&old->readiness, &w->readiness) &&
-             is_same_probe(&old->liveness, &w->liveness));
+             is_same_probe(&old->liveness, &w->liveness) && is_same_probe(&old->write, &w->write));
 }
 
 bool reload_has_files(const struct desired_workload *w, enum desired_change change)

@@ -240,7 +240,8 @@ static void write_instances(struct exposition *e, const struct instance_stats *s
 {
     static const char *const probes[] = {[HEALTH_STARTUP] = "startup",
                                          [HEALTH_READINESS] = "readiness",
-                                         [HEALTH_LIVENESS] = "liveness"};
+                                         [HEALTH_LIVENESS] = "liveness",
+                                         [HEALTH_WRITE] = "write"};
 
     for (size_t c = 0; c < sizeof columns / sizeof columns[0]; c++) {
         int from = columns[c].from;

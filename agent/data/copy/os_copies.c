@@ -17,6 +17,7 @@
 #include "agent/sys/os_folder.h"
 #include "proto/wire/points.h"
 #include "proto/base/encoding.h"
+#include "proto/base/shorten.h"
 
 #define TIME_FORMAT "%Y%m%dT%H%M%SZ"
 #define TIME_PATTERN "[0-9]*T[0-9]*Z"
@@ -282,7 +283,7 @@ struct copy_verdict os_copies_verdict(const char *state_dir, const struct copy_i
         !copy_name_valid(verdict.id))
         return (struct copy_verdict){0};
     verdict.time = (int64_t)time;
-    copy_clean_text(verdict.problem, sizeof verdict.problem, at);
+    shorten_line(verdict.problem, sizeof verdict.problem, at);
     return verdict;
 }
 

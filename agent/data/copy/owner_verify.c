@@ -171,7 +171,7 @@ static void report_trouble(const struct verifier *v, const char *name, const str
     else if (s != NULL && s->obstacle[0] != '\0')
         snprintf(text, sizeof text, "the backup of %.80s cannot be verified: %s", name,
                  s->obstacle);
-    copy_clean_text(what, sizeof what, text);
+    shorten_line(what, sizeof what, text);
     queue_trouble(v->copier->queue, subject, what);
 }
 
@@ -262,7 +262,7 @@ static void take_result(struct verifier *v, struct subject *s)
         s->copy.verdict = v->verdict;
         s->is_outdated = false;
     } else if (plan.stops || s->schedule.failures > QUIET_FAILURES) {
-        copy_clean_text(s->obstacle, sizeof s->obstacle, err->text);
+        shorten_line(s->obstacle, sizeof s->obstacle, err->text);
     }
 }
 
@@ -329,8 +329,8 @@ static int store_verdict(struct verifier *v, const struct copy_watcher *watcher,
         return copier_run(v->copier, "verify-end", v->copy.name, watcher, err);
     v->verdict.time = os_clock_wall_ms() / 1000;
     memcpy(v->verdict.id, v->copy.id, sizeof v->verdict.id);
-    copy_clean_text(v->verdict.problem, sizeof v->verdict.problem,
-                    result->code != ERR_NONE ? result->text : "");
+    shorten_line(v->verdict.problem, sizeof v->verdict.problem,
+                 result->code != ERR_NONE ? result->text : "");
     snprintf(line, sizeof line, "%s %s %" PRId64 " %s %s", v->copy.name, v->copy.folder,
              v->verdict.time, v->verdict.id, v->verdict.problem);
     return copier_run(v->copier, "verify-end", line, watcher, err);

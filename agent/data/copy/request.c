@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "proto/base/encoding.h"
-#include "proto/base/shorten.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define LINE_PREFIX "copy 1 "
@@ -208,19 +207,6 @@ bool copy_read_kind(const char **at, enum copy_kind *kind)
         if (strcmp(word, kinds[*kind]) == 0)
             return true;
     return false;
-}
-
-void copy_clean_text(char *out, size_t size, const char *text)
-{
-    size_t len = strcspn(text, "\n");
-
-    shorten_format(out, size, "%.*s", (int)len, text);
-    len = strlen(out);
-    for (size_t at = 0, step; at<len; at += step> 0 ? step : 1) {
-        step = utf8_sequence(out + at, len - at);
-        if (step == 0 || (unsigned char)out[at] < ' ' || out[at] == 0x7f)
-            out[at] = '?';
-    }
 }
 
 int copy_read_error(const char *text, struct err *err)

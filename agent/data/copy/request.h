@@ -105,9 +105,6 @@ bool copy_read_word(const char **at, char *word, size_t size);
 bool copy_read_number(const char **at, uint64_t *number);
 bool copy_read_kind(const char **at, enum copy_kind *kind);
 
-/* Copies the first line of @text, which may be a program's output, as printable UTF-8. */
-void copy_clean_text(char *out, size_t size, const char *text);
-
 /* Reads "CODE MESSAGE" into @err and returns the code, which is never ERR_NONE. */
 int copy_read_error(const char *text, struct err *err);
 

@@ -286,8 +286,9 @@ static int read_probes(const struct object *object, const struct kind_workload *
     int startup = read_probe(object, "startupProbe", spec->startup, w, &w->startup);
     int readiness = read_probe(object, "readinessProbe", spec->readiness, w, &w->readiness);
     int liveness = read_probe(object, "livenessProbe", spec->liveness, w, &w->liveness);
+    int write = read_probe(object, "writeProbe", spec->write, w, &w->write);
 
-    return startup != 0 ? startup : readiness != 0 ? readiness : liveness;
+    return startup != 0 ? startup : readiness != 0 ? readiness : liveness != 0 ? liveness : write;
 }
 
 /* Every part is read, so that every error is reported. */

@@ -239,6 +239,7 @@ int workload_read_commands(const struct object *object, const struct kind_worklo
         {"startupProbe", &w->startup.command},
         {"readinessProbe", &w->readiness.command},
         {"livenessProbe", &w->liveness.command},
+        {"writeProbe", &w->write.command},
     };
     struct placeholder found;
     int rc = 0;

@@ -111,6 +111,8 @@ static const struct example examples[] = {
     {"RemoteOutOfSync", STATUS_DEGRADED,
      .trouble = {"remote/refused", "pi2", .value.what = "refuses the push"}},
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},
+    {"ServerTakesNoWrites", STATUS_FAILED,
+     .trouble = {"writes/db.0", "pi2", .value.what = "db takes no writes"}},
     {"ServerReportsProblem", STATUS_OK, .trouble = {"server", "pi2", .value.what = "db: is bad"}},
     {"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "is bad"}},
     {"DatabaseNotRestored", STATUS_FAILED,

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/versions.h"
+
 const char *addition_read(const struct addition *a, const char *path)
 {
     const json_t *text = json_object_get(a->files, path);
@@ -69,8 +71,12 @@ static bool is_chosen(const struct addition *a, const struct tree_node *entry, c
 
         return is_named(a, other) || find_added(a, other) != NULL;
     }
-    if (strcmp(when, CATALOG_0_6) == 0)
-        return !a->has_0_5 || (added != NULL && catalog_has_variant(added, when));
+    if (text_starts_with(when, CATALOG_RELEASE)) {
+        unsigned schema = versions_schema(when + strlen(CATALOG_RELEASE));
+        bool is_known = schema < SCHEMA_CURRENT || !a->has_older_pi;
+
+        return is_known || (added != NULL && catalog_has_variant(added, when));
+    }
     assert(strcmp(when, CATALOG_SEVERAL_PIS) == 0);
     if (is_named(a, entry->key) && option_given(a->context, "--pair"))
         return true;

@@ -8,7 +8,7 @@
 
 #define CATALOG_PARTS_MAX 8
 #define CATALOG_SEVERAL_PIS "several-pis" /* the "when" of a variant */
-#define CATALOG_0_6 "release-0.6"         /* likewise */
+#define CATALOG_RELEASE "release-"        /* likewise, before a version of Covey */
 #define CATALOG_WITH "with-"              /* likewise, before the name of another entry */
 
 struct catalog { /* starts as {0} */

@@ -190,11 +190,7 @@ static int read_pis(struct addition *a, struct err *err)
         return err_wrap(err, "add needs the Pis' keys, from --host HOST or --keys FILE");
     if (rc == ERR_NONE && node != NULL && json_object_get(a->pis, node) == NULL)
         return err_set(err, ERR_NOTFOUND, "no Pi is named %.63s: status lists them", node);
-    if (rc == ERR_NONE && keys == NULL && !cluster_knows(a->context, SCHEMA_0_5))
-        return err_set(err, ERR_VERSION,
-                       "add needs Covey 0.5 on every Pi, and one is older or has not reported its "
-                       "version. Upgrade first: agentctl upgrade --all");
-    a->has_0_5 = rc == ERR_NONE && keys == NULL && !cluster_knows(a->context, SCHEMA_0_6);
+    a->has_older_pi = rc == ERR_NONE && keys == NULL && !cluster_knows(a->context, SCHEMA_CURRENT);
     return rc;
 }
 

@@ -9,6 +9,7 @@
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/trial/trial.h"
+#include "agent/core/work/trial/writes.h"
 #include "proto/base/shorten.h"
 
 #define PROBE "probe: " /* prefix of a reason that comes from a probe */
@@ -162,6 +163,7 @@ static void run_health_effects(struct work *work, struct process *process,
     probes[HEALTH_STARTUP] = &w->startup;
     probes[HEALTH_READINESS] = &w->readiness;
     probes[HEALTH_LIVENESS] = &w->liveness;
+    probes[HEALTH_WRITE] = &w->write;
     for (int i = 0; i < HEALTH_PROBES; i++) {
         struct effect *effect;
         if (!out->probe[i].run)
@@ -230,6 +232,7 @@ void process_bind_probes(struct work *work, struct process *process)
     set_probe(&probes[HEALTH_STARTUP], &w->startup);
     set_probe(&probes[HEALTH_READINESS], &w->readiness);
     set_probe(&probes[HEALTH_LIVENESS], &w->liveness);
+    set_probe(&probes[HEALTH_WRITE], &w->write);
     for (int i = 0; i < HEALTH_PROBES; i++)
         same = same && is_same_probe(&probes[i], &process->health.probe[i].policy);
     if (!same)
@@ -415,6 +418,13 @@ void work_probe(struct work *work, const struct node_event_probe *event)
         return;
     if (event->which == HEALTH_PROBES) {
         reload_checked(work, process, event);
+        return;
+    }
+    if (event->which == HEALTH_WRITE) {
+        health_result(&process->health, work->core->now, event->which, event->ticket,
+                      event->success, &out);
+        run_health_effects(work, process, &out);
+        writes_take_probe(work, process, event);
         return;
     }
     if (probes_is_news(process, event))

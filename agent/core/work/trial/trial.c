@@ -14,6 +14,7 @@
 #include "agent/core/work/trial/slow_start.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/trial/state.h"
+#include "agent/core/work/trial/writes.h"
 #include "agent/core/work/trial/survey.h"
 #include "agent/core/work/turns.h"
 
@@ -546,4 +547,5 @@ void work_judge(struct work *work)
             judge_group(work, g);
     serving_report_trouble(work);
     port_advice_report(work);
+    writes_end_reports(work);
 }

@@ -34,6 +34,7 @@
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/shorten.h"
 #include "proto/wire/keys.h"
 
 #define CONNECTION 3
@@ -180,7 +181,7 @@ static int end_verification(const char *state_dir, const char *line, struct err 
         !copy_read_word(&line, verdict.id, sizeof verdict.id))
         return ERR_NONE;
     verdict.time = (int64_t)time;
-    copy_clean_text(verdict.problem, sizeof verdict.problem, line);
+    shorten_line(verdict.problem, sizeof verdict.problem, line);
     return os_copies_set_verdict(state_dir, name, folder, &verdict, err);
 }
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Redis of Debian's package as a workload (docs/databases.md): redis.sh COMMAND
 #   run              starts the server with settings.conf; clients log in with $REDIS_PASSWORD
-#   ready            the probe
+#   ready, writable  the probes
 #   dump HOST:PORT   the backup
 #   restore          makes a data folder from the dump in $BACKUP_DIR
 #   list, open APP [WORD...], export APP, import APP [--yes], undo APP   for "agentctl db"
@@ -73,6 +73,16 @@ TEXT
 ready() {
     answer=$(ask ping 2>&1) || :
     [ "$answer" = PONG ] || fail "$answer"
+}
+
+# Redis judges this as a write, but an empty value changes no key.
+writable() {
+    answer=$(ask setrange covey-write-probe 0 "" 2>&1) && return
+    case $answer in
+    OOM*) echo "it has reached its maxmemory. Delete keys, or raise that in its settings.conf" ;;
+    *) echo "$answer" ;;
+    esac
+    exit 1
 }
 
 check_dump() { # FILE
@@ -169,6 +179,7 @@ import() { # APP
 case ${1:-} in
 run) run ;;
 ready) ready ;;
+writable) writable ;;
 dump) dump "$2" ;;
 restore) restore ;;
 list)
@@ -206,5 +217,5 @@ undo)
     replace previous.rdb
     echo "$2 has its previous keys again. A second undo takes that back."
     ;;
-*) echo "usage: redis.sh run|ready|dump|restore|list|open|export|import|replace|undo" >&2 && exit 2 ;;
+*) echo "usage: redis.sh run|ready|writable|dump|restore|list|open|export|import|replace|undo" >&2 && exit 2 ;;
 esac

@@ -3,6 +3,7 @@
 #   init      makes the data folder if there is none, with the user $POSTGRES_USER and the database $POSTGRES_DB
 #   run       starts the server with settings.conf
 #   ready     the probe, which logs in; the first one after a start gives the users their sealed passwords
+#   writable  the probe that says why apps cannot write
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
 #   export    dumps the stopped server's folder to $BACKUP_DIR, for "agentctl data move --all --convert"
@@ -205,6 +206,27 @@ ready() {
     [ -z "${PAIR_ROLE:-}" ] || timeout 3 sh "$CONFIG_DIR/pair.sh" carry || :
 }
 
+# This user can still log in when the apps have taken all their connections. A standby is read-only by design,
+# and so may a linked app's database be, by its own wish.
+writable() {
+    why=$("$bin/psql" -qAtX -v ON_ERROR_STOP=1 -v main="${POSTGRES_DB:-}" -h /tmp -p "$PORT" postgres <<'SQL'
+SET statement_timeout = 0;
+SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+    - coalesce(current_setting('reserved_connections', true)::int, 0) AS allowed \gset
+SELECT CASE
+    WHEN pg_is_in_recovery() THEN ''
+    WHEN current_setting('default_transaction_read_only')::bool OR EXISTS (
+        SELECT FROM pg_db_role_setting JOIN pg_database ON oid = setdatabase, unnest(setconfig) AS setting
+        WHERE datname = :'main' AND setrole = 0 AND setting ~* '^default_transaction_read_only=(on|t|y|1)')
+    THEN 'it is read-only. Switch its setting default_transaction_read_only off'
+    WHEN (SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend') >= :allowed
+    THEN format('all its %s connections are in use. Close some, or raise max_connections in its settings.conf', :allowed)
+    ELSE '' END;
+SQL
+    )
+    [ -z "$why" ] || fail "$why"
+}
+
 run() {
     remove_stale_locks
     take_settings_from_git
@@ -322,6 +344,7 @@ case ${1:-} in
 init) [ -s "$data/PG_VERSION" ] || first_start ;;
 run) run ;;
 ready) ready ;;
+writable) writable ;;
 restore) restore ;;
 export) export_folder ;;
 initdb) create_cluster "$data.empty" ;;
@@ -339,5 +362,5 @@ session) session ;;
 roles) roles ;;
 links) links ;;
 archive) start_archive "$2" ;;
-*) echo "usage: postgres.sh init|run|ready|restore|verify|export|import" >&2 && exit 2 ;;
+*) echo "usage: postgres.sh init|run|ready|writable|restore|verify|export|import" >&2 && exit 2 ;;
 esac

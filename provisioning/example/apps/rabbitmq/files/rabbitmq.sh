@@ -1,5 +1,5 @@
 #!/bin/sh
-# RabbitMQ of Debian's package as a workload: rabbitmq.sh run|ready|reload|export|import|ctl ARGUMENT...
+# RabbitMQ of Debian's package as a workload: rabbitmq.sh run|ready|writable|reload|export|import|ctl ARGUMENT...
 # Everything that is kept lies in $HOME. Erlang's ports answer on 127.0.0.1 alone. At each start the user
 # $RABBITMQ_USER gets the password $RABBITMQ_PASSWORD and all permissions; without a password there is
 # only RabbitMQ's own guest, who may come from 127.0.0.1.
@@ -160,6 +160,20 @@ note_system() {
     grep -qsxF "$system" "$HOME/.covey-debian" || echo "$system" >"$HOME/.covey-debian" || :
 }
 
+# With an alarm, the broker blocks all publishers. Its own tools would start an Erlang machine to say so.
+writable() {
+    address=$HOST
+    [ "$address" != 0.0.0.0 ] || address=127.0.0.1
+    metrics=$(curl --silent --show-error --fail --noproxy '*' "http://$address:$PORT_PROMETHEUS/metrics")
+    case $(echo "$metrics" | sed -n 's/^rabbitmq_alarms_\([a-z_]*\) 1$/\1/p') in
+    "") return ;;
+    *disk*) echo "it has an alarm for its disk, and blocks all publishers. Make room on the card" ;;
+    *memory*) echo "it has an alarm for memory, and blocks all publishers. Empty its long queues, or raise its memory limit" ;;
+    *) echo "it has too many open files, and takes no further connection" ;;
+    esac
+    exit 1
+}
+
 # ---- "agentctl data upgrade": a newer RabbitMQ refuses this one's folder ----
 
 # Starts a broker that no client can reach. The next start writes the real one's settings again.
@@ -213,6 +227,7 @@ ready)
     [ ! -e "$HOME/unlinked-due" ] || delete_unlinked_users
     rm -f "$HOME/unlinked-due"
     ;;
+writable) writable ;;
 reload) reload ;;
 export) export_folder ;;
 import) import_folder ;;

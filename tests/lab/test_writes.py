@@ -1,0 +1,91 @@
+"""The write probes of docs/reference/updates.md, with the catalogue's servers."""
+
+import flock
+from flock import eventually
+from link_lab import PLAIN, PSQL, LinkTest
+
+# The catalogue's periods would make each case a minute longer.
+OFTEN = ("apiVersion: covey.dev/v1\nkind: Settings\nspec:\n  workloads:\n"
+         "    %s: {writeProbe: {periodSeconds: 1}}\n")
+
+
+class Writes(LinkTest):
+    def link(self, entry: str, app: str, server: str, *options: str) -> None:
+        self.push(app, PLAIN)
+        self.shell("add", entry, "--for", app, *options)
+        self.pull()
+        self.flock.write({f"apps/{server}/settings.yaml": OFTEN % server})
+        self.flock.git("push", "covey@pi1:flock.git", "HEAD:main")
+
+    def findings(self) -> list[str]:
+        return [finding["message"] for finding in self.pi2.status()["findings"]
+                if finding["code"] == "ServerTakesNoWrites"]
+
+    def check_reported(self, server: str, app: str, reason: str) -> None:
+        eventually(lambda: any(reason in message for message in self.findings()),
+                   self.pi2.headline)
+        done = self.shell("status", check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(f"{server} takes no writes: {reason}", done.stdout)
+        self.assertIn(f"{app} cannot write to its database or broker", done.stdout)
+
+    def await_end(self) -> None:
+        eventually(lambda: not self.findings(), self.pi2.headline)
+
+    def test_a_full_redis(self) -> None:
+        self.link("redis", "cache", "redis-cache")
+        before = self.pids("redis-cache", "cache")
+        cli = "redis-cli --no-auth-warning -u $REDIS_URL"
+        for key in ("a", "b"):
+            self.inside("cache", f"{cli} setrange {key} 60000000 x")
+        self.assertIn("OOM", self.inside("cache", f"{cli} set c x"))
+        self.check_reported("redis-cache", "cache", "it has reached its maxmemory")
+        self.inside("cache", f"{cli} del a b")
+        self.await_end()
+        self.assertEqual(self.inside("cache", f"{cli} dbsize"), "0")
+        self.assertEqual(self.pids("redis-cache", "cache"), before)
+
+    def test_rabbitmq_with_an_alarm(self) -> None:
+        def control(words: str) -> None:
+            node = self.pi1.app("rabbitmq")["instances"][0]["node"]
+            pi = self.pi1 if node == "pi1" else self.pi2
+            pi.text("exec", "rabbitmq", "--", "sh", "-c", f"sh $CONFIG_DIR/rabbitmq.sh ctl {words}")
+
+        self.link("rabbitmq", "mail", "rabbitmq")
+        before = self.pids("rabbitmq", "mail")
+        control("set_vm_memory_high_watermark 0.0001")
+        self.check_reported("rabbitmq", "mail", "it has an alarm for memory")
+        control("set_disk_free_limit 1000000GB")
+        self.check_reported("rabbitmq", "mail", "it has an alarm for its disk")
+        control("set_vm_memory_high_watermark 0.6")
+        control("set_disk_free_limit 1MB")
+        self.await_end()
+        self.assertEqual(self.pids("rabbitmq", "mail"), before)
+
+    def test_a_pair_that_is_read_only_or_has_no_connection_left(self) -> None:
+        def alter(statement: str) -> None:
+            primary = self.pi1.status()["pairs"][0]["primary"]
+            pi = self.pi1 if primary == "pi1" else self.pi2
+            pi.text("exec", "postgres", "--", "sh", "-c",
+                    f'{PSQL} -h /tmp -p $PORT postgres -c "{statement}" -c "SELECT pg_reload_conf()"')
+
+        self.link("postgres", "shop", "postgres")
+        self.await_pair()
+        before = self.pids("postgres", "shop")
+        alter("ALTER SYSTEM SET default_transaction_read_only = on")
+        self.check_reported("postgres", "shop", "it is read-only")
+        self.assertEqual(len(self.findings()), 1)  # the standby is not named
+        alter("ALTER SYSTEM RESET default_transaction_read_only")
+        self.await_end()
+
+        alter("ALTER ROLE app_shop CONNECTION LIMIT -1")
+        self.inside("shop", f"for i in $(seq 110); do {PSQL} $DATABASE_URL "
+                            "-c 'SELECT pg_sleep(900)' >/dev/null 2>&1 & done")
+        self.check_reported("postgres", "shop", "all its 97 connections are in use")
+        alter("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app_shop'")
+        self.await_end()
+        self.assertEqual(self.pids("postgres", "shop"), before)
+
+
+if __name__ == "__main__":
+    flock.main()
