@@ -72,8 +72,4 @@ int versions_check_members(const struct desired *before, const struct desired *n
  * Errors: ERR_VERSION. */
 int versions_check_downgrade(const struct desired *desired, const char *version, struct err *err);
 
-/* Appends a line to @warnings if @w stops first for want of a line in its manifest, which release
- * 0.3 did not ask for (parse/workload_order.c). */
-void workload_report_order(const struct desired_workload *w, struct text *warnings);
-
 #endif

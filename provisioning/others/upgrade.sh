@@ -89,7 +89,7 @@ package_version() {
 }
 
 # check_release NODE: the new release checks the node's agent.yaml and the applied commit, from an
-# unpacked package. Release 0.3 cannot, nor can a program that still lacks a library.
+# unpacked package. A program that still lacks a library cannot.
 check_release() {
     local status=0
     # shellcheck disable=SC2016 # there, not here
@@ -122,25 +122,8 @@ install_packages() {
     on "$1" rm -r "$folder"
 }
 
-# The agents update the system. A release before 0.6 has no part in that, but its own command updates
-# all Pis over ssh.
 update_system() {
-    local update older=${nodes[-1]}
-    if update=$(agentctl -o json system 2>/dev/null); then
-        older=$(grep -E '"(name|takesPart)":' <<<"$update" | paste - - |
-            sed -nE '/"takesPart": *false/{s/^ *"name": *"([^"]*)".*/\1/p;q}')
-    fi
-    if [[ -z $older ]]; then
-        on "${nodes[-1]}" agentctl system update --limit "$BACK_S"
-    elif [[ -n ${address[$older]} ]]; then
-        on "$older" true || die "$(refusal "$older")"
-        say "$older has an older Covey, so it leads the system upgrade"
-        "${ssh[@]}" -A "${address[$older]}" agentctl upgrade --all --system
-    elif ! agentctl help system >/dev/null 2>&1; then # after a downgrade
-        agentctl upgrade --all --system
-    else
-        die "the agent of $older is older than its package, or does not answer: run sudo agentctl upgrade"
-    fi
+    on "${nodes[-1]}" agentctl system update --limit "$BACK_S"
 }
 
 count_paired() {

@@ -16,21 +16,18 @@ PI = """case $2 in
 *os-release*) echo "~deb13u1_arm64.deb" ;;
 esac
 """
-AGENTCTL = """#!/bin/sh
-printf '"name": "%s",\\n"takesPart": %s,\\n' pi2 {takes_part} pi3 true
-"""
 PACKAGE = "covey_1~deb13u1_arm64.deb"
 
 
 class Upgrade(unittest.TestCase):
-    def upgrade(self, *packages: str, fault: str = "", takes_part: str = "true") -> str:
+    def upgrade(self, *packages: str, fault: str = "") -> str:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name in ("upgrade", "reach"):
             shutil.copy(OTHERS / f"{name}.sh", folder / f"agent-{name}")
         for name in packages:
             (folder / name).touch()
         (folder / "pi").write_text(PI.format(fault=fault))
-        (folder / "agentctl").write_text(AGENTCTL.format(takes_part=takes_part))
+        (folder / "agentctl").write_text("#!/bin/sh\n")
         (folder / "agentctl").chmod(0o755)
         result = subprocess.run(
             ["bash", "agent-upgrade", "--system", *packages, "--", "pi2=there", "pi3=here"],
@@ -44,11 +41,6 @@ class Upgrade(unittest.TestCase):
     def test_packages_come_first(self) -> None:
         self.assertRegex(self.upgrade(PACKAGE, fault="*tar*) cat >/dev/null ;;"),
                          "all 2 are upgraded\nhere updates the system\n$")
-
-    def test_an_older_pi_leads(self) -> None:
-        said = self.upgrade(takes_part="false", fault='there) echo "ssh $*" ;;')
-        self.assertIn("ssh -A there agentctl upgrade --all --system", said)
-        self.assertNotIn("updates the system", said)
 
     def test_no_package_fits(self) -> None:
         self.assertIn("nothing was begun", self.upgrade("covey_1~deb12u1_armhf.deb"))

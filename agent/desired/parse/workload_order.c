@@ -115,7 +115,7 @@ void workloads_choose_order(enum desired_order by_default, struct desired_worklo
     }
 }
 
-void workload_report_order(const struct desired_workload *w, struct text *warnings)
+static void report_order(const struct desired_workload *w, struct text *warnings)
 {
     if (w->order != DESIRED_ORDER_UNDECLARED || w->replicas == 0)
         return;
@@ -139,6 +139,6 @@ void workloads_report_order(const struct desired *before, const struct desired *
 
         if (old != NULL &&
             (old->generation != w->generation || old->order == DESIRED_ORDER_START_FIRST))
-            workload_report_order(w, warnings);
+            report_order(w, warnings);
     }
 }

@@ -8,7 +8,6 @@
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/lib/app_revisions.h"
-#include "tools/agentctl/upgrade/changes.h"
 #include "tools/agentctl/upgrade/connections.h"
 #include "tools/agentctl/manifest/yaml_add.h"
 
@@ -339,15 +338,36 @@ static void plan_conversions(struct protections *plan)
     desired_free(desired);
 }
 
+/* Whether a data folder of @w has files that are kept, and nothing copies them. */
+static bool lacks_backup(const struct desired *desired, const json_t *status,
+                         const struct desired_workload *w)
+{
+    bool has_copies = w->backup.schedule != NULL || w->pair != NULL || desired->offsite != NULL;
+    const json_t *folder;
+    size_t i;
+
+    if (has_copies || w->backup.suspend || w->data_from != NULL || w->replicas == 0)
+        return false;
+    if (w->data != DESIRED_DATA_ONCE_WRITTEN)
+        return w->data == DESIRED_DATA_KEEP;
+    json_array_foreach(json_object_get(status, "data"), i, folder)
+    {
+        const char *instance = member_string(folder, "instance");
+
+        if (text_starts_with(instance, w->name) && instance[strlen(w->name)] == '.')
+            return true;
+    }
+    return false;
+}
+
 static void plan_backups(struct protections *plan)
 {
     struct desired *desired = desired_share(plan->desired);
-    const struct cluster_facts facts = {.desired = desired, .status = plan->status};
 
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
-        if (changes_lacks_backup(&facts, w) && is_wanted(plan, w->app))
+        if (lacks_backup(desired, plan->status, w) && is_wanted(plan, w->app))
             plan_backup(plan, w);
     }
     desired_free(desired);

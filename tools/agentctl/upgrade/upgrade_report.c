@@ -5,10 +5,8 @@
 #include <string.h>
 
 #include "agent/desired/desired.h"
-#include "agent/desired/versions.h"
 #include "agent/sys/os_child.h"
 #include "tools/agentctl/catalog/add_for.h"
-#include "tools/agentctl/upgrade/changes.h"
 
 #define CHECK_MS 10000
 
@@ -27,35 +25,23 @@ static void add_step(json_t *steps, const char *text)
     json_array_append_new(steps, json_string(text));
 }
 
-/* The release of the agent that runs. One that does not answer counts as this one. */
-static unsigned ask_schema(const struct context *context)
+static void add_catalog_updates(const struct context *context, json_t *files,
+                                struct desired *desired, json_t *steps)
 {
-    json_t *answer = client_get(context, "/v1/upgrade", NULL);
-    unsigned schema =
-        answer != NULL ? versions_schema(member_string(answer, "version")) : SCHEMA_CURRENT;
-
-    json_decref(answer);
-    return schema;
-}
-
-/* What this release does differently with the commit @files, which it accepts. */
-static void add_changes(const struct context *context, json_t *files, struct desired *desired,
-                        json_t *steps)
-{
-    json_t *status = client_get(context, "/v1/status", NULL);
     json_t *outdated = add_list_outdated(context, files, desired);
-    const struct cluster_facts facts = {desired, status, outdated};
-    struct text lines = {0};
+    char step[ERR_TEXT_MAX];
+    const json_t *name;
+    size_t i;
 
-    changes_list(&facts, ask_schema(context), &lines);
-    for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL && rest != NULL;)
-        add_step(steps, line);
-    if (status == NULL || lines.failed)
-        add_step(steps,
-                 "this check is incomplete, so read all steps in docs/reference/upgrading.md");
-    text_free(&lines);
+    json_array_foreach(outdated, i, name)
+    {
+        snprintf(step, sizeof step,
+                 "%.63s: the catalogue has an update, which the upgrade does not install. "
+                 "Afterwards, run: agentctl add %.63s --update",
+                 json_string_value(name), json_string_value(name));
+        add_step(steps, step);
+    }
     json_decref(outdated);
-    json_decref(status);
 }
 
 int upgrade_check_commits(const struct context *context, json_t *steps, struct err *err)
@@ -73,7 +59,7 @@ int upgrade_check_commits(const struct context *context, json_t *steps, struct e
             return rc;
         rc = parse_commit_files(files, &desired, err);
         if (rc == ERR_NONE)
-            add_changes(context, files, desired, steps);
+            add_catalog_updates(context, files, desired, steps);
         json_decref(files);
         if (rc != ERR_NONE && i == 0)
             return err_wrap(err, "Covey " COVEY_VERSION " cannot run the applied commit");
@@ -92,7 +78,7 @@ int upgrade_check_config(const struct context *context, struct err *err)
     char program[PATH_MAX];
     json_t *answer = NULL;
     int rc = client_request(context, "GET", "/v1/upgrade", NULL, &answer, NULL, err);
-    const char *path = member_string(answer, "config"); /* release 0.3 does not say */
+    const char *path = member_string(answer, "config");
     const char *const argv[] = {program, "--check", path[0] != '\0' ? "--config" : NULL, path,
                                 NULL};
 

@@ -1,9 +1,8 @@
-/* What agentctl upgrade --check says of a cluster, and what it is quiet about. */
+/* Which connections agentctl protect expects to be refused, and which it is quiet about. */
 #include <stdio.h>
 
-#include "agent/desired/versions.h"
 #include "tests/unit/desired_fixture.h"
-#include "tools/agentctl/upgrade/changes.h"
+#include "tools/agentctl/upgrade/connections.h"
 
 #define SERVER                                                                                     \
     WORKLOAD_HEAD("wiki")                                                                          \
@@ -19,12 +18,11 @@
 
 static const char status_text[] =
     "{\"nodes\": [{\"name\": \"pi1\", \"address\": \"10.0.0.11:8801\"}, {\"name\": \"pi2\"}],"
-    " \"vips\": [{\"address\": \"10.0.0.210\"}], \"troubles\": [{\"subject\": \"held/late\"}],"
-    " \"data\": [{\"instance\": \"wiki.0\"}],"
+    " \"vips\": [{\"address\": \"10.0.0.210\"}],"
     " \"apps\": [{\"name\": \"wiki\", \"instances\": [{\"ports\": {\"http\": 21000}}]}]}";
 
 /* The lines for the documents @wiki, and for another app whose spec is @bot. */
-static const char *list(unsigned schema, const char *wiki, const char *bot)
+static const char *list(const char *wiki, const char *bot)
 {
     static char said[4096];
     json_t *status = json_loads(status_text, 0, NULL);
@@ -35,7 +33,7 @@ static const char *list(unsigned schema, const char *wiki, const char *bot)
     snprintf(caller, sizeof caller, WORKLOAD_HEAD("bot") "  {%s}\n", bot);
     desired = accepted(FILES(FILE_OF("cluster.yaml", CLUSTER), FILE_OF("apps/bot/bot.yaml", caller),
                              FILE_OF("apps/wiki/wiki.yaml", wiki)));
-    changes_list(&(struct cluster_facts){.desired = desired, .status = status}, schema, &lines);
+    connections_list_refused(desired, status, desired_workload(desired, "bot"), &lines);
     snprintf(said, sizeof said, "%s", lines.size > 0 ? lines.data : "");
     text_free(&lines);
     desired_free(desired);
@@ -45,11 +43,10 @@ static const char *list(unsigned schema, const char *wiki, const char *bot)
 
 static void expect(const char *wiki, const char *bot, const char *words)
 {
-    const char *said = list(SCHEMA_0_4, wiki, bot), *found = strstr(said, words);
+    const char *said = list(wiki, bot), *found = strstr(said, words);
 
     if (found == NULL || strstr(found + 1, words) != NULL)
         fail_msg("%s: expected \"%s\" once in: %s", bot, words, said);
-    assert_string_equal(list(SCHEMA_0_5, wiki, bot), "");
 }
 
 static void refused_connections_are_named(void **state)
@@ -70,7 +67,7 @@ static void refused_connections_are_named(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         expect(CLOSED, cases[i][0], cases[i][1]);
-        assert_string_equal(list(SCHEMA_0_4, SERVER ROUTE(""), cases[i][0]), "");
+        assert_string_equal(list(SERVER ROUTE(""), cases[i][0]), "");
     }
 }
 
@@ -89,43 +86,9 @@ static void other_connections_are_not(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-        if (strstr(list(SCHEMA_0_4, CLOSED, cases[i]), "can no longer") != NULL)
+        if (strstr(list(CLOSED, cases[i]), "can no longer") != NULL)
             fail_msg("%s is said to be refused", cases[i]);
-    assert_string_equal(list(SCHEMA_0_4, CLOSED, cases[0]), "");
-}
-
-static void each_change_names_its_workloads(void **state)
-{
-    (void)state;
-    expect(CLOSED, IDLE, "wiki: a Route with auth or allow");
-    expect(WORKLOAD_HEAD("late") "  " IDLE, IDLE, "late: what is held back");
-    expect(SERVER "  data: auto", IDLE ", data: keep", "bot, wiki: kept data without a backup");
-    assert_string_equal(list(SCHEMA_0_4, SERVER "  backup: {}", IDLE ", data: auto"), "");
-    expect(SERVER "  readinessProbe: {httpGet: {path: /, port: http}}\n" ROUTE(""), IDLE,
-           "wiki: HTTP probes");
-    expect(SERVER, "command: [ls, /var/lib/covey/instances/wiki.0]", "bot: from its next start");
-    expect(SERVER "  replicas: 0\n  backup: {exec: {" IDLE "}, restore: {exec: {" IDLE "}}}",
-           "command: [x, 'localhost:9510']", "bot: a database server");
-    expect("apiVersion: covey.dev/v1\nkind: SealedSecret\nmetadata: {name: key}\n"
-           "spec: {recipients: [{node: pi1, key: QUJD}], encryptedData: {a: QUJD}}",
-           IDLE, "only pi1 can open the secret key");
-}
-
-static void a_release_is_quiet_about_its_own_changes(void **state)
-{
-    static const char *const cases[][2] = {
-        {IDLE ", securityContext: {seccompProfile: {type: Unconfined}}", "bot: once agentd"},
-        {IDLE ", files: [{path: a, content: 'a | \"$scripts/rabbitmqctl\" --quiet "
-              "import_definitions'}]",
-         "bot: on Debian 13"},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_non_null(strstr(list(SCHEMA_0_4, CLOSED, cases[i][0]), cases[i][1]));
-        assert_true(text_starts_with(list(SCHEMA_0_5, CLOSED, cases[i][0]), cases[i][1]));
-        assert_string_equal(list(SCHEMA_0_6, CLOSED, cases[i][0]), "");
-    }
+    assert_string_equal(list(CLOSED, cases[0]), "");
 }
 
 int main(void)
@@ -133,8 +96,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refused_connections_are_named),
         cmocka_unit_test(other_connections_are_not),
-        cmocka_unit_test(each_change_names_its_workloads),
-        cmocka_unit_test(a_release_is_quiet_about_its_own_changes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
