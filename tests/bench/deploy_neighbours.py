@@ -81,22 +81,36 @@ def time_push(app, word):
     return seconds
 
 
+def time_setting(app, word):
+    began = time.monotonic()
+    done = app.inside("pi1", *app.agentctl, "config", "set", "shop", f"WORD={word}")
+    if done.returncode != 0:
+        raise Failed(f"the setting {word}: {done.stderr}")
+    return time.monotonic() - began
+
+
 def measure_delay(report, app, count):
     alone, beside = [], {verb: [] for verb in NEIGHBOURS}
+    settings_alone, settings_beside = [], []
     for n in range(count):
         push_copy(app, "blog", {})
         settle(app.flock)
         alone.append(time_push(app, f"alone{n}"))
+        settings_alone.append(time_setting(app, f"alone{n}"))
         for verb, files in NEIGHBOURS.items():
             push_copy(app, "blog", files, "-o", "no-wait")
             state = "building" if verb == "builds" else "checking"
             await_true(120, f"blog to be {state}",
                        lambda state=state: find_candidate(app, "blog").get("state") == state)
             beside[verb].append(time_push(app, f"{verb}{n}"))
+            if verb == "builds":
+                settings_beside.append(time_setting(app, f"{verb}{n}"))
     push_copy(app, "blog", {})
     for verb, times in beside.items():
         report.add(f"a push while another app {verb} (peer: alone)", median(times), "s",
                    1.2 * median(alone), median(alone), times)
+    report.add("a setting while another app builds (peer: alone)", median(settings_beside), "s",
+               1.2 * median(settings_alone), median(settings_alone), settings_beside)
 
 
 def measure(report, app, count):

@@ -16,6 +16,7 @@ from whole_commits import ROLLBACK, SET, push_site
 from whole_lab import COMMITTED, LONG_S, Lab, Point
 
 GIT_DEFAULT_SLEEPS = 10  # their lengths grow, so that fewer of them fit into its 100 ms
+WAITS = "another change came first; this one waits for its turn"
 HAS_TURN = Point("its turn", lambda lab: lab.relay.posts[-1:] == [{}])
 
 
@@ -106,16 +107,27 @@ class Faults(Lab):
         self.assertIn("it is not known whether", said)
         self.assertNotRegex(said, "committed as|with the password")
 
-    def test_6_an_overtaken_setting_says_that_it_waits(self) -> None:
+    def test_6_a_setting_is_overtaken_only_once(self) -> None:
+        def overtake_and_find_lock(lab: Lab) -> bool:
+            if HAS_TURN.is_reached(lab) and self.count_commits() == 0:
+                self.push("first", {"index.html": "first"})
+            return flock.run("flock", "--nonblock", self.pi1.repository, "true",
+                             check=False).returncode != 0
+
         self.need(push_site)
-        with self.open_relay(SET, HAS_TURN) as relay:
+        self.head_before = self.head()
+        folder = self.commit("later", {"index.html": "later"})
+        with self.open_relay(SET, Point("its precedence", overtake_and_find_lock)) as relay:
             command = self.start(SET, "settings site set resources.limits.pids=99", relay)
-            eventually(relay.check, "the setting asks for no turn", LONG_S)
-            self.push("first", {"index.html": "first"})
-            relay.released.set()
+            eventually(relay.reached.is_set, "the setting gets no precedence", LONG_S)
+            with subprocess.Popen(["git", "-C", folder, "push", "covey@pi1:later.git", "main"],
+                                  stderr=subprocess.PIPE, text=True) as push:
+                self.assertTrue(any(WAITS in line for line in push.stderr))
+                relay.released.set()
+                push.communicate(timeout=LONG_S)
             status, said = self.finish(command)
-        self.assertEqual(status, 0, said)
-        self.assertIn("another change came first; this one waits for its turn", said)
+        self.assertEqual((status, push.returncode, said.count(WAITS)), (0, 0, 1), said)
+        self.assertIn("later", self.in_cluster("log", "-1", "--format=%s", "main"))
 
     def test_6_git_waits_for_the_lock_of_a_push_that_is_being_synced(self) -> None:
         lock = self.pi1.repository / "refs/waiting.lock"

@@ -20,6 +20,7 @@
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/apps/summary.h"
 #include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/branch/os_precedence.h"
 #include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
@@ -237,55 +238,79 @@ static void print_conflicts(const struct context *context, const char *app, int6
     json_decref(events);
 }
 
-/* Errors: ERR_DEGRADED (the reason has been printed), and others with a message. */
-static int deploy(const struct context *context, const struct git_repo *cluster,
-                  struct import *import, struct text *leftovers, struct err *err)
+struct accepted {
+    char commit[COMMIT_TEXT];
+    bool is_first;   /* the app is new */
+    bool is_running; /* it runs these files already, so no commit was made */
+};
+
+/* Makes the commit anew until the cluster's repository takes it. Errors: as deploy. */
+static int submit(const struct context *context, const struct git_repo *cluster,
+                  struct import *import, struct precedence *precedence, bool follows,
+                  struct text *leftovers, struct accepted *accepted, struct err *err)
 {
-    char head[COMMIT_TEXT], before[COMMIT_TEXT] = "", commit[COMMIT_TEXT];
+    char head[COMMIT_TEXT], before[COMMIT_TEXT];
     char refspec[COMMIT_TEXT + GIT_BRANCH_MAX + 16];
-    enum verdict verdict = VERDICT_PENDING;
-    int64_t began_ms = os_clock_wall_ms();
-    long seconds;
-    bool follows = os_push_read_options(&seconds), is_accepted = false, is_first = false;
 
-    for (int tries = 0; !is_accepted; tries++) {
-        int rc = git_head(cluster, head, err);
+    for (int tries = 0; tries < APP_COMMIT_TRIES_MAX; tries++) {
+        int rc;
 
+        precedence_begin_attempt(context, precedence);
+        rc = git_head(cluster, head, err);
         if (rc == ERR_NOTFOUND)
             return err_set(err, rc,
                            "the cluster has no commit yet, and so no virtual IP. Run agentctl "
                            "bootstrap on a Pi, and push again");
-        if (rc == ERR_NONE && strcmp(head, before) == 0)
-            return ERR_DEGRADED;
-        if (tries == APP_COMMIT_TRIES_MAX)
-            return err_set(err, ERR_CONFLICT, "too many pushes have arrived at once: push again");
         if (rc == ERR_NONE)
-            rc = make_commit(context, cluster, head, import, commit, &is_first, err);
+            rc = make_commit(context, cluster, head, import, accepted->commit, &accepted->is_first,
+                             err);
         if (rc != ERR_NONE)
             return rc;
-        if (is_first)
+        if (accepted->is_first)
             find_leftovers(context, import->name, leftovers);
         import->is_repeated = true;
+        accepted->is_running = strcmp(accepted->commit, head) == 0;
+        snprintf(refspec, sizeof refspec, "%s:refs/heads/%s", accepted->commit, cluster->branch);
+        if (accepted->is_running || os_push_relay(cluster->path, refspec, follows))
+            return ERR_NONE;
+        /* If the branch has not moved, the commit itself was refused. */
         memcpy(before, head, COMMIT_TEXT);
-        snprintf(refspec, sizeof refspec, "%s:refs/heads/%s", commit, cluster->branch);
-        if (strcmp(commit, head) != 0) {
-            is_accepted = os_push_relay(cluster->path, refspec, follows);
-        } else {
-            fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "%s runs these files already\n",
-                    import->name);
-            is_accepted = true;
-            verdict = VERDICT_GOOD;
-        }
+        if (git_head(cluster, head, NULL) == ERR_NONE && strcmp(head, before) == 0)
+            return ERR_DEGRADED;
     }
-    if (follows && verdict == VERDICT_PENDING)
-        verdict = progress_follow_push(context, commit, import->name, is_first, seconds);
+    return err_set(err, ERR_CONFLICT, "too many pushes have arrived at once: push again");
+}
+
+/* Errors: ERR_DEGRADED (the reason has been printed), and others with a message. */
+static int deploy(const struct context *context, const struct git_repo *cluster,
+                  struct import *import, struct text *leftovers, struct err *err)
+{
+    struct precedence precedence = {0};
+    struct accepted accepted = {0};
+    enum verdict verdict = VERDICT_PENDING;
+    int64_t began_ms = os_clock_wall_ms();
+    long seconds;
+    bool follows = os_push_read_options(&seconds);
+    int rc = submit(context, cluster, import, &precedence, follows, leftovers, &accepted, err);
+
+    precedence_end(&precedence);
+    if (rc != ERR_NONE)
+        return rc;
+    if (accepted.is_running) {
+        fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "%s runs these files already\n",
+                import->name);
+        verdict = VERDICT_GOOD;
+    } else if (follows) {
+        verdict = progress_follow_push(context, accepted.commit, import->name, accepted.is_first,
+                                       seconds);
+    }
     print_prefixed(VERDICT_PREFIX, leftovers->data);
     print_conflicts(context, import->name, began_ms);
     if (verdict == VERDICT_GOOD) {
-        struct desired *desired = git_load_desired(cluster, commit);
+        struct desired *desired = git_load_desired(cluster, accepted.commit);
 
         print_summary(context, desired, import->name);
-        apps_print_urls(context, desired, import->name, is_first);
+        apps_print_urls(context, desired, import->name, accepted.is_first);
         desired_free(desired);
     }
     return verdict_has_failed(verdict) ? ERR_DEGRADED : ERR_NONE;

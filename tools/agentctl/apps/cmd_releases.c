@@ -9,6 +9,7 @@
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/apps/rollback_manifest.h"
 #include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/branch/os_precedence.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
@@ -189,11 +190,13 @@ static int commit_rollback(const struct context *context, const struct release_c
                            const struct rollback_manifest *manifest, const char *newest,
                            json_t **done, struct err *err)
 {
+    struct precedence precedence = {0};
     int rc = BRANCH_MOVED;
 
     for (int tries = 0; rc == BRANCH_MOVED && tries < APP_COMMIT_TRIES_MAX; tries++) {
         json_t *proposal = NULL;
 
+        precedence_begin_attempt(context, &precedence);
         rc = propose_rollback(context, choice, manifest, &proposal, err);
         if (rc == ERR_NONE)
             rc = check_newest(context, manifest->app, newest, err);
@@ -203,6 +206,7 @@ static int commit_rollback(const struct context *context, const struct release_c
             print_prefixed(VERDICT_PREFIX, member_string(proposal, "note"));
         json_decref(proposal);
     }
+    precedence_end(&precedence);
     return rc;
 }
 

@@ -6,6 +6,7 @@
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/file_sets.h"
+#include "tools/agentctl/branch/os_precedence.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/commit_files.h"
@@ -256,28 +257,35 @@ static int prepare(const struct context *context, const struct file_change *chan
     return rc;
 }
 
+static int attempt_commit(const struct context *context, struct file_change *change, bool is_first,
+                          bool warns, struct attempt *attempt, struct err *err)
+{
+    int rc;
+
+    if (is_first)
+        attempt->head = json_incref(change->before);
+    else if (fetch_files(context, "branch", &attempt->head, err) != ERR_NONE)
+        return err_wrap(err, "nothing was changed");
+    else /* whether a push is pending depends on the new head */
+        (void)branch_await_load(context, NULL);
+    rc = prepare(context, change, warns && is_first, attempt, err);
+    return rc == ERR_NONE ? branch_move(context, attempt->proposal, &attempt->done, err) : rc;
+}
+
 /* Leaves the last @attempt to the caller. */
 static int make_commit(const struct context *context, struct file_change *change, bool warns,
                        struct attempt *attempt, struct err *err)
 {
     const struct context patient = branch_extend_timeout(context);
+    struct precedence precedence = {0};
     int rc = BRANCH_MOVED;
 
     for (int tries = 0; rc == BRANCH_MOVED && tries < APP_COMMIT_TRIES_MAX; tries++) {
         free_attempt(attempt);
-        if (warns && tries == 1)
-            fputs(VERDICT_PREFIX "another change came first; this one waits for its turn\n",
-                  stderr);
-        if (tries == 0)
-            attempt->head = json_incref(change->before);
-        else if (fetch_files(&patient, "branch", &attempt->head, err) != ERR_NONE)
-            return err_wrap(err, "nothing was changed");
-        else /* whether a push is pending depends on the new head */
-            (void)branch_await_load(&patient, NULL);
-        rc = prepare(&patient, change, warns && tries == 0, attempt, err);
-        if (rc == ERR_NONE)
-            rc = branch_move(&patient, attempt->proposal, &attempt->done, err);
+        precedence_begin_attempt(context, &precedence);
+        rc = attempt_commit(&patient, change, tries == 0, warns, attempt, err);
     }
+    precedence_end(&precedence);
     change->is_committed = rc == ERR_NONE;
     return rc;
 }
