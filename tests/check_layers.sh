@@ -238,8 +238,8 @@ check_sleeps() {
 check_failures() {
     sources | { grep -E '^agent/(core/health|web|daemon)/' || true; } |
         { grep -v '^agent/web/status_json\.c$' || true; } |
-        refuse 'status->(failure|culprit)\b' \
-            "only the JSON has the failure of earlier releases: read status->failed_push"
+        refuse 'status->(failure|culprit)\b|VALUE_HEALTH_|(commit\.|commit->)(health|bad|next)\b' \
+            "only the JSON judges a whole commit: read status->pushes or status->failed_push"
 }
 
 check_folder_sizes() {
@@ -348,6 +348,7 @@ self_test() {
     breaks tools/agentctl/data/x.c '        os_clock_sleep(POLL_MS);'
     breaks tools/agentctl/x.c '    sleep(1);'
     breaks agent/web/page_x.c '    put(status->failure->cause);'
+    breaks agent/core/health/x.c '    return node->commit.next[0] != 0;'
     mapfile -t long < <(seq $((LINES_MAX + 1)))
     breaks agent/sys/os_x.c "${long[@]}"
     holds agent/core/x.c '/* time(NULL) is not called, nor' ' * rand() */' 'x = "open(";' 'node->write(1);' \

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "agent/core/data/systems.h"
-#include "agent/core/commit/failure.h"
 #include "agent/core/flock/waits.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
@@ -50,6 +49,7 @@ void status_free(struct status *status)
     free(status->data);
     free(status->pairs);
     free(status->revisions);
+    free(status->pushes);
     free(status);
 }
 
@@ -91,6 +91,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .keys = peer->keys};
         memcpy(out->public_key, peer->head.public_key, sizeof out->public_key);
         (void)commits_read_holdup(work->commits, peer, &out->holdup);
+        commits_find_unhealthy(work->commits, peer, out->unhealthy);
         out->has_door = front_door_state(work->flock, peer, &out->door_open);
         flock_load_of(work->flock, peer, &out->load);
         flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
@@ -233,6 +234,7 @@ static void fill_apps(const struct work *work, struct status *status)
         struct status_app *out = &status->apps[status->app_count++];
         const struct suspension *suspended = commits_suspended(work->commits, w->app);
         const struct desired *before = state_desired(work->commits->baseline);
+        const struct group *trial = commits_find_trial(work->commits, w);
         bool is_new = before != NULL && desired_workload(before, w->name) == NULL;
 
         *out = (struct status_app){.name = w->name,
@@ -247,7 +249,7 @@ static void fill_apps(const struct work *work, struct status *status)
         out->pending = work_pending(work, w->name);
         out->waived = w->cron && w->apart_from == NULL && !w->schedule.suspend && is_new;
         out->untried = commits_is_untried(work->commits, w);
-        out->changed = commits_find_trial(work->commits, w) != NULL && !out->untried;
+        out->changed_by = trial != NULL && !out->untried ? trial->commit : NULL;
         if (w->cron && work_runs(work, w, &out->runs, &out->run_count) != ERR_NONE)
             out->run_count = 0;
         if (suspended != NULL)
@@ -263,24 +265,10 @@ static void fill_apps(const struct work *work, struct status *status)
     }
 }
 
-static void fill_commits(const struct commits *commits, struct status *status)
-{
-    const struct group *next = commits_next(commits);
-
-    status->failure = failure_current(commits);
-    if (status->failure == NULL || !failure_read_culprit(commits, &status->culprit))
-        status->culprit = (struct value_culprit){0};
-    if (next == NULL)
-        return;
-    memcpy(status->held.subject, next->gate.wanted->subject, sizeof status->held.subject);
-    status->held.since = commits->core->wall - mono_diff(commits->core->now, next->since) / 1000;
-}
-
 int status_make(const struct work *work, mono_t now, int64_t wall, struct status **out)
 {
     struct status *status = calloc(1, sizeof *status);
     const struct desired *desired = work->core->desired;
-    mono_t rollback_at = MONO_NEVER;
     size_t instances = records_count(work->flock->records, NODE_NONE, "instance/");
     size_t objects = desired != NULL ? status_count_k3s(work) : 0;
 
@@ -304,15 +292,10 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
     if (status->nodes == NULL || status->vips == NULL || status->apps == NULL ||
         status->instances == NULL || status->paths == NULL || status->objects == NULL ||
         status_fill_reports(work, status) != ERR_NONE ||
-        status_fill_revisions(work->commits, status) != ERR_NONE) {
+        status_fill_revisions(work->commits, now, status) != ERR_NONE) {
         status_free(status);
         return ERR_NOMEM;
     }
-    fill_commits(work->commits, status);
-    for (const struct group *group = work->commits->groups; group != NULL; group = group->next)
-        rollback_at = mono_min(rollback_at, rollout_estimate_rollback(&group->rollout, now));
-    if (!mono_is_never(rollback_at))
-        status->rollback_at = wall + mono_diff(rollback_at, now) / 1000;
     fill_nodes(work, now, status);
     fill_paths(work, status, work->flock->peer_count * VALUE_PATHS_MAX);
     if (desired != NULL) {

@@ -53,7 +53,10 @@ struct status_node {
     const char *version; /* "": unknown */
     unsigned schema;     /* the documents that it understands: agent/desired/versions.h */
     struct value_facts facts;
+    /* The commit that it has applied, and why it refuses or delays another. Only status_json.c
+     * reads how that commit has fared: status->pushes and the revisions say that for each push. */
     struct value_commit commit;
+    char unhealthy[COMMIT_TEXT]; /* a commit that is not ready there and stays applied, or "" */
     struct value_keys keys;
     bool has_door; /* it has something to serve by a front door, */
     bool door_open;
@@ -132,6 +135,7 @@ struct status_failed_push { /* the newest push, as the record of the app at faul
     const char *runs;       /* the revision of that app that runs in its place; "": none */
     struct release_cause cause;
     bool was_applied;
+    char undone[VALUE_REASON_MAX]; /* what else its rollback has taken away, or "" */
 };
 
 static inline const char *status_failed_push_outcome(const struct status_failed_push *push)
@@ -144,9 +148,16 @@ struct status_install { /* a commit at a gate, which waits for packages on a nod
     char step[VALUE_STEP_MAX];
 };
 
-struct status_held { /* the commit that waits at a gate on this node */
-    char subject[VALUE_REASON_MAX];
-    int64_t since; /* Unix seconds */
+enum status_push_state { PUSH_WAITING, PUSH_CHECKING, PUSH_UNHEALTHY };
+
+struct status_push { /* a commit without a verdict, as the records of its releases have it */
+    const char *commit;
+    uint32_t place;      /* in the history */
+    const char *subject; /* "": only the history has it */
+    enum status_push_state state;
+    char wait[VALUE_REASON_MAX]; /* why it waits at a gate, or "" */
+    int64_t since;               /* Unix seconds: when it began to wait, or was applied */
+    int64_t rollback_at;         /* unless it becomes ready; 0: never */
 };
 
 struct status_instance {
@@ -181,7 +192,7 @@ struct status_app {
     uint32_t desired; /* replicas; for cron 0 */
     uint32_t ready;
     bool off; /* nothing of it shall run (replicas: 0; suspend: true), and nothing does */
-    bool changed;                  /* by the commit that is on probation on this node */
+    const char *changed_by;        /* the commit that has it on trial on this node, or NULL */
     bool waived;                   /* a CronWorkload that this commit adds, and does not try */
     bool untried;                  /* this version has not passed a health check yet */
     const char *const *depends_on; /* NULL-terminated names of workloads; or NULL */
@@ -333,13 +344,19 @@ struct status {
     struct value_culprit culprit;        /* of .failure; without a commit, it is not known */
     struct status_revision *revisions;
     size_t revision_count;
-    struct status_held held;
+    struct status_push *pushes; /* the newest first */
+    size_t push_count;
+    /* A present node that has yet to come to a verdict of this one, or to fetch a commit; or NULL.
+     */
+    const char *behind;
     struct status_install *installs;
     size_t install_count;
-    int64_t
-        rollback_at; /* Unix seconds: when a commit that stays unready is rolled back; 0: never */
     struct problem secret_problem; /* a node cannot open a secret */
 };
+
+/* The newest push in @state, or NULL. */
+const struct status_push *status_find_push(const struct status *status,
+                                           enum status_push_state state);
 
 /* What is left changed about @subject, where it is on @node; NULL: nothing. */
 const struct status_drift *status_drift_of(const struct status *status, const char *subject,

@@ -35,7 +35,7 @@ size_t status_count_k3s(const struct work *work);
 void status_fill_k3s(const struct work *work, struct status *status);
 
 /* status_revisions.c. Errors: ERR_NOMEM. */
-int status_fill_revisions(const struct commits *commits, struct status *status);
+int status_fill_revisions(const struct commits *commits, mono_t now, struct status *status);
 
 /* Whether @peer may have copies of which this node knows nothing: after a restart, it has no
  * records of a member that is off. */

@@ -1,15 +1,10 @@
-/* The Deployments view: the commit that is on its way, and the results of the recent ones. */
+/* The Deployments view: the commits that are on their way, and the results of the recent ones. */
 #include "agent/web/page_parts.h"
 
 #include <string.h>
 
 #include "agent/core/revision/changes.h"
 #include "proto/base/rfc3339.h"
-
-static bool is_checking(const struct value_commit *commit)
-{
-    return commit->health == VALUE_HEALTH_TRYING || commit->health == VALUE_HEALTH_READY;
-}
 
 static void put_step(struct html *html, const char *name, const char *node, struct page_look look,
                      const char *detail)
@@ -20,34 +15,49 @@ static void put_step(struct html *html, const char *name, const char *node, stru
     html_put(html, " <span class=\"quiet\">%s</span></li>\n", detail);
 }
 
-static void begin_progress(struct html *html, const char *id, const char *title, const char *commit,
-                           const char *subject)
+static const char *find_subject(const struct page *page, const struct status_push *push)
 {
+    for (size_t i = 0; push->subject[0] == '\0' && i < json_array_size(page->deployments); i++) {
+        const json_t *entry = json_array_get(page->deployments, i);
+
+        if (strcmp(page_json_text(entry, "commit"), push->commit) == 0)
+            return page_json_text(entry, "subject");
+    }
+    return push->subject;
+}
+
+static void begin_progress(struct html *html, const struct page *page,
+                           const struct status_push *push, const char *title)
+{
+    unsigned at = (unsigned)(push - page->status->pushes);
+
     html_put(html,
-             "<section class=\"card\" data-key=\"%s\" aria-labelledby=\"%s\"><h2 id=\"%s\">%s</h2>"
-             "<p class=\"big\"><bdi>%s</bdi></p><p class=\"facts\"><span>commit <code>%.10s</code>"
-             "</span> ",
-             id, id, id, title, subject, commit);
+             "<section class=\"card\" data-key=\"push-%u\" aria-labelledby=\"push-%u\"><h2 "
+             "id=\"push-%u\">%s</h2><p class=\"big\"><bdi>%s</bdi></p><p class=\"facts\"><span>"
+             "commit <code>%.10s</code></span> ",
+             at, at, at, title, find_subject(page, push), push->commit);
 }
 
 /* ---- a commit that waits for its builds or a canary ---- */
 
-static void put_held(struct html *html, const struct page *page, const struct value_commit *own)
+/* A peer tells only about the newest commit that waits there. */
+static void put_held(struct html *html, const struct page *page, const struct status_push *push)
 {
     const struct status *status = page->status;
 
-    begin_progress(html, "held", "Not applied yet", own->next, status->held.subject);
+    begin_progress(html, page, push, "Not applied yet");
     html_raw(html,
              "<span>The previous commit keeps running.</span></p><ul class=\"plain rollout\">\n");
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *n = &status->nodes[i];
-        const char *detail = n->holdup.progress;
-        bool builds = n->holdup.why == VALUE_HOLDUP_BUILDING;
+        bool has_holdup = strcmp(n->holdup.commit, push->commit) == 0;
+        bool has_progress = has_holdup && n->holdup.progress[0] != '\0';
+        bool builds = has_holdup && n->holdup.why == VALUE_HOLDUP_BUILDING;
 
-        if (status_is_present(n) && strcmp(n->commit.next, own->next) == 0)
+        if (status_is_present(n) && (has_holdup || n->self))
             put_step(html, n->name, "",
                      (struct page_look){"busy", "busy", builds ? "building" : "waiting"},
-                     detail[0] != '\0' ? detail : n->commit.reason);
+                     has_progress ? n->holdup.progress : push->wait);
     }
     html_raw(html, "</ul></section>\n");
 }
@@ -60,13 +70,16 @@ static bool is_old_version(const struct status_instance *instance)
 }
 
 static void put_instance(struct html *html, const struct status *status,
-                         const struct status_instance *instance, const char *commit)
+                         const struct status_instance *instance)
 {
+    const struct status_node *self = page_find_node(status, status->self);
     const struct status_node *node = page_find_node(status, instance->node);
     const char *reason = instance->value.reason;
     struct page_look look = page_look_instance(instance);
+    bool has_other_commit =
+        node != NULL && self != NULL && strcmp(node->commit.commit, self->commit.commit) != 0;
 
-    if (instance->node_alive && node != NULL && strcmp(node->commit.commit, commit) != 0) {
+    if (instance->node_alive && has_other_commit) {
         look = (struct page_look){"idle", "busy", "waiting"};
         reason = "its node has not applied the commit yet";
     } else if (is_old_version(instance)) {
@@ -89,32 +102,34 @@ static bool is_done(const struct status *status, const struct status_app *a)
 static void put_workload(struct html *html, const struct status *status, const struct status_app *a,
                          const char *commit)
 {
-    if (a->off || (a->object != NULL ? a->ready >= a->desired : !a->changed))
+    bool is_changed = a->changed_by != NULL && strcmp(a->changed_by, commit) == 0;
+
+    if (a->off || (a->object != NULL ? a->ready >= a->desired : !is_changed))
         return;
     if (a->pending != NULL || a->count == 0)
         put_step(html, a->name, "", (struct page_look){"idle", "busy", "waiting"}, a->pending);
     for (size_t i = a->first; i < a->first + a->count; i++)
-        put_instance(html, status, &status->instances[i], commit);
+        put_instance(html, status, &status->instances[i]);
 }
 
-static void put_trial(struct html *html, const struct status *status,
-                      const struct value_commit *own)
+static void put_trial(struct html *html, const struct page *page, const struct status_push *push)
 {
-    begin_progress(html, "trial", is_checking(own) ? "Health check" : "Not ready", own->commit,
-                   own->subject);
+    const struct status *status = page->status;
+
+    begin_progress(html, page, push, push->state == PUSH_CHECKING ? "Health check" : "Not ready");
     html_raw(html, "<span>applied ");
-    html_time(html, status->now, own->applied, "");
+    html_time(html, status->now, push->since, "");
     html_raw(html, "</span>");
-    if (status->rollback_at > status->now) {
+    if (push->rollback_at > status->now) {
         html_raw(html, " <b>unless it becomes ready, it is rolled back ");
-        html_time(html, status->now, status->rollback_at, "");
+        html_time(html, status->now, push->rollback_at, "");
         html_raw(html, "</b>");
     }
     html_raw(html, "</p><ul class=\"plain rollout\">\n");
     for (int done = 0; done < 2; done++) /* what is not ready comes first */
         for (size_t i = 0; i < status->app_count; i++)
             if (is_done(status, &status->apps[i]) == (done == 1))
-                put_workload(html, status, &status->apps[i], own->commit);
+                put_workload(html, status, &status->apps[i], push->commit);
     html_raw(html, "</ul></section>\n");
 }
 
@@ -244,15 +259,19 @@ static void put_candidates(struct html *html, const struct status *status)
 
 void page_deployments(struct html *html, const struct page *page)
 {
-    const struct status_node *self = page_find_node(page->status, page->status->self);
+    const struct status *status = page->status;
+    bool has_trial = false;
 
-    if (self != NULL && self->commit.next[0] != '\0')
-        put_held(html, page, &self->commit);
-    if (self != NULL &&
-        (is_checking(&self->commit) || self->commit.health == VALUE_HEALTH_UNHEALTHY))
-        put_trial(html, page->status, &self->commit);
-    else
-        page_commit(html, page->status);
+    for (size_t i = 0; i < status->push_count; i++) {
+        if (status->pushes[i].state == PUSH_WAITING) {
+            put_held(html, page, &status->pushes[i]);
+        } else {
+            put_trial(html, page, &status->pushes[i]);
+            has_trial = true;
+        }
+    }
+    if (!has_trial)
+        page_commit(html, status);
     put_candidates(html, page->status);
     put_recent(html, page);
 }

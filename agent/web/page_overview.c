@@ -340,10 +340,9 @@ static void put_commit(struct html *html, const struct status *status)
              self->commit.commit, self->commit.subject, applied, agents, agents == 1 ? "" : "s");
     html_time(html, status->now, self->commit.applied, "never");
     html_raw(html, "</span> ");
-    if (self->commit.next[0] != '\0')
+    if (status_find_push(status, PUSH_WAITING) != NULL)
         html_badge(html, "busy", "busy", "a newer commit is on its way");
-    else if (self->commit.health == VALUE_HEALTH_TRYING ||
-             self->commit.health == VALUE_HEALTH_READY)
+    else if (status_find_push(status, PUSH_CHECKING) != NULL)
         html_badge(html, "busy", "busy", "checking");
     html_raw(html, "</p>\n");
 }

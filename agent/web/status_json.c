@@ -94,6 +94,17 @@ static json_t *commit(const struct value_commit *value)
                      text(value->subject), "reason", text(value->reason));
 }
 
+bool status_json_is_commit_ready(const struct status_node *n)
+{
+    return n->commit.health != VALUE_HEALTH_TRYING && n->commit.health != VALUE_HEALTH_UNHEALTHY;
+}
+
+bool status_json_is_commit_refused(const struct status_node *n)
+{
+    return n->commit.state == VALUE_COMMIT_FAILED || n->commit.state == VALUE_COMMIT_DIVERGED ||
+           n->commit.health == VALUE_HEALTH_BACK;
+}
+
 static json_t *node_commit(const struct status_node *n)
 {
     static const char *const whys[] = {[VALUE_HOLDUP_REFUSED] = "Refused",
@@ -318,7 +329,7 @@ bool status_json_owns(const char *kind, const char *space, const char *name, con
 
 static bool has_news(const struct status_app *a)
 {
-    bool is_in_rollout = a->changed || a->waived || a->untried;
+    bool is_in_rollout = a->changed_by != NULL || a->waived || a->untried;
     bool is_held_up = a->suspended != NULL || a->pending != NULL || a->ready < a->desired;
 
     return is_in_rollout || is_held_up || a->object != NULL; /* k3s' changes are not marked */
@@ -345,7 +356,7 @@ json_t *status_json_apps(const struct status *status)
             status_json_time(a->next_run), "suspended", suspended(a->suspended), "pending",
             a->pending != NULL ? text(a->pending) : json_null(), "instances", instances);
         status_json_add_app(status, a, item);
-        if (a->changed)
+        if (a->changed_by != NULL)
             json_object_set_new(item, "changed", json_true());
         if (a->challenged)
             json_object_set_new(item, a->defended ? "defended" : "challenged", json_true());

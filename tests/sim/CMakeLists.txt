@@ -67,7 +67,7 @@ add_executable(covey-sim covey_sim.c scenario_table.c scenarios.c faults.c clust
   cluster_data_io.c cluster_copies.c cluster_operator.c cluster_current.c scenarios_current.c
   cluster_pair.c scenarios_pair.c scenarios_applier.c scenarios_growth.c scenarios_restore.c scenarios_everything.c cluster_headline.c
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
-  scenarios_revisions.c cluster_revisions.c cluster_manifests.c scenarios_house.c cluster_house.c
+  scenarios_revisions.c cluster_revisions.c cluster_verdicts.c cluster_manifests.c scenarios_house.c cluster_house.c
   scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/git/merge.c
   scenarios_revision_rules.c cluster_turn.c cluster_disk.c scenarios_disk.c scenarios_takeover.c
   scenarios_pauses.c figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c

@@ -199,6 +199,7 @@ void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on);
 unsigned cluster_app_serves(const struct cluster *c, size_t app);
 unsigned cluster_app_applied(const struct cluster *c, size_t app); /* the lowest of any node */
 unsigned cluster_app_runs_on(const struct cluster *cluster, size_t node, size_t app); /* revision */
+unsigned cluster_app_stays_on(const struct cluster *c, size_t node, size_t app); /* not stopping */
 /* Whether @revision is the last good one of @app for every running agent. */
 bool cluster_app_is_good(const struct cluster *c, size_t app, unsigned revision);
 enum cluster_release { RELEASE_THIS, RELEASE_PREVIOUS = '6' };

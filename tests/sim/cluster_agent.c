@@ -438,6 +438,7 @@ static void begin_effects(struct machine *m, int rc)
 
 static void step(struct machine *m, struct node_event *event)
 {
+    verdicts_check(m);
     event->wall = world_wall(m->cluster);
     m->cluster->stats.steps++;
     begin_effects(m, node_take(m->node, world_local(m), event, &m->out));

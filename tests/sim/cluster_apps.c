@@ -146,3 +146,13 @@ void apps_note_working(struct cluster *c)
             if (process_healthy(m, p) && p->crash_ms == 0 && p->revision < COMMITS_MAX)
                 c->has_worked[p->revision] = true;
 }
+
+unsigned cluster_app_stays_on(const struct cluster *c, size_t node, size_t app)
+{
+    const struct machine *m = &c->machines[node];
+
+    for (const struct program *p = m->processes; p < m->processes + PROCESSES_MAX; p++)
+        if (is_of_app(p, app) && !p->stop_wanted && !p->stopping)
+            return p->revision;
+    return 0;
+}

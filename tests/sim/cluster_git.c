@@ -232,6 +232,13 @@ static void mix(struct machine *m, const struct recipe *recipe)
         next(m);
 }
 
+static void git_store(struct machine *m, const char *commit)
+{
+    m->sync.to_store = git_find(m->cluster, commit);
+    if (!m->sync.busy)
+        next(m);
+}
+
 void git_take_effect(struct machine *m, const struct effect *effect)
 {
     if (effect->type == EFFECT_REVISIONS)
@@ -246,13 +253,6 @@ void git_take_effect(struct machine *m, const struct effect *effect)
         mix(m, effect->recipe);
     else if (effect->type == EFFECT_LOAD)
         load_commit(m, &effect->load);
-}
-
-void git_store(struct machine *m, const char *commit)
-{
-    m->sync.to_store = git_find(m->cluster, commit);
-    if (!m->sync.busy)
-        next(m);
 }
 
 static void finish(struct machine *m, enum node_commit_result result)

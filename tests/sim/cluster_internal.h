@@ -287,9 +287,10 @@ struct machine {
     struct sync sync;
     struct sim_data data;
     bool drained;
-    int64_t undrained_at; /* true time when its agent could learn that; 0: never */
-    int64_t truthful_at;  /* true time when its first line was last seen not to be untrue */
-    char shop_hook;       /* the first letter of the running hook; 0: none */
+    int64_t undrained_at;      /* true time when its agent could learn that; 0: never */
+    int64_t truthful_at;       /* true time when its first line was last seen not to be untrue */
+    uint64_t checked_verdicts; /* identifies what verdicts_check has seen last */
+    char shop_hook;            /* the first letter of the running hook; 0: none */
     int64_t shop_hook_ends;
     bool k3s_reported;              /* by this agent */
     int64_t timer_ms, timer_second; /* when timer steps were counted last, and how many */
@@ -542,7 +543,6 @@ void git_branch(struct machine *m);
 void git_take_effect(struct machine *m, const struct effect *effect); /* about loads or revisions */
 void git_discard(const struct node_event *event);                     /* frees what it owns */
 void git_marked(struct machine *m);
-void git_store(struct machine *m, const char *commit);
 void git_task(struct machine *m);
 int git_find(const struct cluster *c, const char *id);            /* -1: none */
 bool git_descends(const struct cluster *c, int commit, int from); /* or is the same */
@@ -581,8 +581,8 @@ void applier_set_deadline(struct machine *m, mono_t until); /* EFFECT_APPLIER */
 void canary_name(const struct cluster *c, struct commit *commit); /* writes its trailer */
 void canary_look(struct machine *m);                              /* after each step */
 
-/* cluster_headline.c */
-void headline_task(struct cluster *c);
+void headline_task(struct cluster *c);  /* cluster_headline.c */
+void verdicts_check(struct machine *m); /* cluster_verdicts.c; after the effects of a step */
 
 /* cluster_thief.c */
 void thief_crypto(struct machine *m, struct node_crypto *crypto);

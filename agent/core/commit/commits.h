@@ -131,6 +131,10 @@ const char *commits_find_failed(const struct commits *commits);
 bool commits_runs_on_peer(const struct commits *commits, const struct group *group);
 /* A present node that has yet to come to this node's last verdict on @app, or NULL. */
 const char *commits_find_behind(const struct commits *commits, const struct app *app);
+/* Sets @commit if one is not ready on @peer, which may be this node, and stays applied there. */
+void commits_find_unhealthy(const struct commits *commits, const struct peer *peer,
+                            char commit[COMMIT_TEXT]);
+void commits_describe_undone(const struct commits *commits, char text[VALUE_REASON_MAX]);
 /* The newest group that has had to wait at a gate, or NULL. */
 const struct group *commits_next(const struct commits *commits);
 void commits_describe_gate(const struct group *group, char text[VALUE_REASON_MAX]);

@@ -244,6 +244,30 @@ uint64_t exchange_untried(const struct commits *commits, const struct app *app,
     return untried;
 }
 
+static void note_unhealthy(const struct app *theirs, char commit[COMMIT_TEXT])
+{
+    const struct candidate *c = app_running(theirs);
+
+    if (c != NULL && c->state == CANDIDATE_UNHEALTHY)
+        memcpy(commit, c->commit, COMMIT_TEXT);
+}
+
+void exchange_find_unhealthy(const struct commits *commits, const struct peer *peer,
+                             char commit[COMMIT_TEXT])
+{
+    struct records_walk walk = records_walk(commits->flock->records, peer->id, VALUE_REVISION_KEY);
+    struct app theirs;
+
+    for (size_t i = 0; i < peer->open_count; i++) {
+        theirs = exchange_read_app(commits, peer, peer->open_apps[i].name);
+        note_unhealthy(&theirs, commit);
+    }
+    while (records_next(&walk)) {
+        theirs = exchange_read_app(commits, peer, walk.record.key + strlen(VALUE_REVISION_KEY));
+        note_unhealthy(&theirs, commit);
+    }
+}
+
 bool exchange_is_behind(const struct commits *commits, const struct peer *peer,
                         const struct app *app)
 {

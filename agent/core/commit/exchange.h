@@ -49,6 +49,9 @@ bool exchange_runs_elsewhere(const struct commits *commits, const struct app *ap
 /* The workloads of that candidate that any peer calls untried, as bits. */
 uint64_t exchange_untried(const struct commits *commits, const struct app *app,
                           const struct candidate *c);
+/* Sets @commit if a candidate of @peer is unhealthy. */
+void exchange_find_unhealthy(const struct commits *commits, const struct peer *peer,
+                             char commit[COMMIT_TEXT]);
 /* Whether @peer has yet to come to this node's last verdict on @app. */
 bool exchange_is_behind(const struct commits *commits, const struct peer *peer,
                         const struct app *app);

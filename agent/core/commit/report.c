@@ -57,6 +57,18 @@ const char *commits_find_behind(const struct commits *commits, const struct app 
     return NULL;
 }
 
+void commits_find_unhealthy(const struct commits *commits, const struct peer *peer,
+                            char commit[COMMIT_TEXT])
+{
+    if (!peer->self) {
+        exchange_find_unhealthy(commits, peer, commit);
+        return;
+    }
+    for (const struct group *group = commits->groups; group != NULL; group = group->next)
+        if (group->rollout.state == ROLLOUT_UNHEALTHY)
+            memcpy(commit, group->commit, COMMIT_TEXT);
+}
+
 const struct group *commits_next(const struct commits *commits)
 {
     const struct group *next = NULL;
@@ -80,23 +92,28 @@ void commits_describe_gate(const struct group *group, char text[VALUE_REASON_MAX
                  UNBUILT_PROGRESS_MAX, gate->holdup.progress);
 }
 
+void commits_describe_undone(const struct commits *commits, char text[VALUE_REASON_MAX])
+{
+    const struct desired *desired = commits->core->desired;
+
+    if (desired != NULL && desired->sync.applier == DESIRED_APPLIER_FLUX)
+        snprintf(text, VALUE_REASON_MAX, "%.*s%s" FLUX_NOTE,
+                 (int)(VALUE_REASON_MAX - sizeof ". " FLUX_NOTE), commits->undone,
+                 commits->undone[0] != '\0' ? ". " : "");
+    else
+        memcpy(text, commits->undone, VALUE_REASON_MAX);
+}
+
 static void write_reason(const struct commits *commits, const struct group *next,
                          struct value_commit *value)
 {
-    const struct desired *desired = commits->core->desired;
-    bool flux = desired != NULL && desired->sync.applier == DESIRED_APPLIER_FLUX;
-
     value->reason[0] = '\0';
     if (commits->refusal.state != 0)
         memcpy(value->reason, commits->refusal.reason, sizeof value->reason);
     else if (next != NULL)
         commits_describe_gate(next, value->reason);
-    else if (value->health == VALUE_HEALTH_BACK && flux)
-        snprintf(value->reason, sizeof value->reason, "%.*s%s" FLUX_NOTE,
-                 (int)(sizeof value->reason - sizeof ". " FLUX_NOTE), commits->undone,
-                 commits->undone[0] != '\0' ? ". " : "");
     else if (value->health == VALUE_HEALTH_BACK)
-        memcpy(value->reason, commits->undone, sizeof value->reason);
+        commits_describe_undone(commits, value->reason);
 }
 
 /* The least healthy of the trials; VALUE_HEALTH_NONE: there is none. */

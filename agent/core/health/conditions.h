@@ -86,7 +86,4 @@ bool conditions_check(const struct status *status, const struct condition *condi
 /* Whether the trouble @subject is one for @condition. */
 bool conditions_match_trouble(const struct condition *condition, const char *subject);
 
-/* Whether a node has refused the newest commit or has rolled it back. */
-bool conditions_is_commit_refused(const struct value_commit *commit);
-
 #endif

@@ -12,11 +12,6 @@ static bool has_commit_failed(const struct value_commit *commit)
     return commit->state == VALUE_COMMIT_FAILED || commit->state == VALUE_COMMIT_DIVERGED;
 }
 
-bool conditions_is_commit_refused(const struct value_commit *commit)
-{
-    return has_commit_failed(commit) || commit->health == VALUE_HEALTH_BACK;
-}
-
 /* ---- the newest push has failed ---- */
 
 static const char *describe_cause(const struct status_failed_push *push)
@@ -75,8 +70,7 @@ static bool describe_failed_push(const struct status *status, const struct statu
 {
     const struct status_failed_push *push = &status->failed_push;
     const char *cause = describe_cause(push), *outcome = status_failed_push_outcome(push);
-    /* The reason says what the rollback took away, unless it is about the next commit. */
-    const char *undone = n->commit.next[0] == '\0' ? n->commit.reason : "";
+    const char *undone = push->undone;
     char kept[FINDING_SUMMARY_MAX];
 
     out->is_failed_push = true;
@@ -137,20 +131,19 @@ bool check_commit_unhealthy(const struct status *status, size_t i, struct findin
     const struct status_node *n = &status->nodes[i];
     const char *cause;
 
-    if (!status_is_present(n) || n->commit.health != VALUE_HEALTH_UNHEALTHY)
+    if (!status_is_present(n) || n->unhealthy[0] == '\0')
         return false;
-    cause = find_cause(status, n->commit.commit);
-    return describe_finding(out, n->commit.commit,
-                            "%s: the changes of commit %.10s are not ready%s%s", n->name,
-                            n->commit.commit, cause[0] != '\0' ? ": " : "", cause);
+    cause = find_cause(status, n->unhealthy);
+    return describe_finding(out, n->unhealthy, "%s: the changes of commit %.10s are not ready%s%s",
+                            n->name, n->unhealthy, cause[0] != '\0' ? ": " : "", cause);
 }
 
 bool check_commit_held(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_node *n = &status->nodes[i];
+    bool is_at_gate = n->holdup.why != VALUE_HOLDUP_NONE && n->holdup.why != VALUE_HOLDUP_REFUSED;
 
-    if (!status_is_present(n) ||
-        (n->commit.health != VALUE_HEALTH_HELD && n->commit.next[0] == '\0'))
+    if (!status_is_present(n) || !is_at_gate)
         return false;
     advice_set(&out->next, "To see why it waits, run: {}");
     advice_add_command(&out->next, "agentctl events");

@@ -24,7 +24,9 @@ bool deploying_replaces_failures(const struct status *status)
 
 static bool is_stuck(const struct status *status)
 {
-    return status->held.since != 0 && status->now - status->held.since > COMMIT_HELD_S;
+    const struct status_push *push = status_find_push(status, PUSH_WAITING);
+
+    return push != NULL && status->now - push->since > COMMIT_HELD_S;
 }
 
 /* Until its new version is applied, a workload that is down is down for another reason. */

@@ -129,23 +129,10 @@ static void describe_healthy(struct status *status, bool noted)
              status->vip_count == 1 ? "" : "s");
 }
 
-/* The commit that a node has on probation, or NULL. That is no problem, so it changes neither the
- * health nor the exit status. */
-static const char *find_probation(const struct status *status)
-{
-    for (size_t i = 0; i < status->node_count; i++) {
-        const struct value_commit *commit = &status->nodes[i].commit;
-
-        if (status_is_present(&status->nodes[i]) &&
-            (commit->health == VALUE_HEALTH_TRYING || commit->health == VALUE_HEALTH_READY))
-            return commit->commit;
-    }
-    return NULL;
-}
-
 void headline_evaluate(struct status *status)
 {
-    const char *probation = find_probation(status);
+    /* That is no problem, so it changes neither the health nor the exit status. */
+    const struct status_push *probation = status_find_push(status, PUSH_CHECKING);
     struct findings findings;
     bool has_note;
 
@@ -162,7 +149,7 @@ void headline_evaluate(struct status *status)
         describe_healthy(status, has_note || probation != NULL);
     if (probation != NULL && status->health == STATUS_OK)
         text_join(status->headline, sizeof status->headline, "; ",
-                  "but commit %.10s has not passed its health check yet", probation);
+                  "but commit %.10s has not passed its health check yet", probation->commit);
     if (!has_cause(&findings))
         append_notes(&findings, status->headline);
 }

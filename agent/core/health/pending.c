@@ -21,27 +21,14 @@ const char *pending_code_name(enum pending_code code)
 }
 
 /* Whether a commit is on its way to @node, or has no verdict there yet. */
-/* The record "commit" does not show a candidate that has not had to wait yet. */
-static bool has_new_candidate(const struct status *status)
-{
-    for (size_t i = 0; i < status->revision_count; i++) {
-        const struct status_revision *app = &status->revisions[i];
-
-        if (app->count > 0 && strcmp(app->candidates[0].state, "waiting") == 0)
-            return true;
-    }
-    return false;
-}
-
 static bool is_deploying(const struct status *status, const struct status_node *node)
 {
-    const struct value_commit *commit = &node->commit;
-    bool is_on_trial =
-        commit->health == VALUE_HEALTH_TRYING || commit->health == VALUE_HEALTH_READY;
-    bool is_at_gate = commit->next[0] != '\0' || (node->self && has_new_candidate(status));
+    bool has_open_push = status_find_push(status, PUSH_WAITING) != NULL ||
+                         status_find_push(status, PUSH_CHECKING) != NULL;
+    bool is_behind = status->behind != NULL && strcmp(status->behind, node->name) == 0;
     bool is_in_transit = node->self && (status->loading || !status->agreed);
 
-    return is_on_trial || is_at_gate || is_in_transit;
+    return (has_open_push && node->role != VALUE_ROLE_WITNESS) || is_behind || is_in_transit;
 }
 
 /* One that waits or has crashed is a matter of health, because it may need its owner. */

@@ -9,6 +9,7 @@
 #include "agent/core/machine/pair.h"
 #include "agent/sys/os_host.h"
 #include "agent/web/exposition.h"
+#include "agent/web/status_json.h"
 
 enum { ALWAYS = -1, UNLESS_0 = -2 };
 
@@ -59,7 +60,7 @@ static void write_agent(struct exposition *e, const struct api *api, const struc
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *n = &status->nodes[i];
         alive += n->state == STATUS_ALIVE;
-        refused = refused || (n->self && conditions_is_commit_refused(&n->commit));
+        refused = refused || (n->self && status_json_is_commit_refused(n));
     }
     for (size_t i = 0; i < status->vip_count; i++)
         held += status->vips[i].here;

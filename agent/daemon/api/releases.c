@@ -103,8 +103,7 @@ static void read_earlier_results(void *value, struct store *store)
         store_history(store, STORE_HISTORY_MAX, &steps, &count, &task->err) != ERR_NONE)
         return;
     task->err.code = ERR_NONE; /* the app may have had no good revision */
-    task->earlier =
-        deployments_list(steps, count, &(struct value_commit){0}, &(struct status_held){0}, count);
+    task->earlier = deployments_list(steps, count, "", count);
     for (size_t i = 0; i < good.count; i++)
         json_array_insert_new(
             task->earlier, 0,

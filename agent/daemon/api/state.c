@@ -183,8 +183,8 @@ void api_get_objects(struct api *api, struct http_request *request)
 
 struct history_query {
     size_t limit;
-    struct value_commit own; /* this node's record */
-    struct status_held held;
+    char running[COMMIT_TEXT];
+    bool is_ready;               /* that commit */
     json_t *deployments;         /* borrowed from the answer */
     char app[NODE_NAME_MAX + 1]; /* whose good revisions are wanted too, or "" */
 };
@@ -192,13 +192,14 @@ struct history_query {
 static struct history_query make_query(struct api *api, size_t limit)
 {
     struct status *status = api->self->node != NULL ? self_status(api->self) : NULL;
-    struct history_query query = {.limit = limit < STORE_HISTORY_MAX ? limit : STORE_HISTORY_MAX};
+    struct history_query query = {.limit = limit < STORE_HISTORY_MAX ? limit : STORE_HISTORY_MAX,
+                                  .is_ready = true};
 
     for (size_t i = 0; status != NULL && i < status->node_count; i++)
-        if (status->nodes[i].self)
-            query.own = status->nodes[i].commit;
-    if (status != NULL)
-        query.held = status->held;
+        if (status->nodes[i].self) {
+            memcpy(query.running, status->nodes[i].commit.commit, COMMIT_TEXT);
+            query.is_ready = status_json_is_commit_ready(&status->nodes[i]);
+        }
     status_free(status);
     return query;
 }
@@ -215,8 +216,6 @@ static json_t *list_good_revisions(const struct good_revisions *good)
 static json_t *run_history(struct api *api, void *value, struct store *store, struct err *err)
 {
     struct history_query *query = value;
-    bool ready =
-        query->own.health != VALUE_HEALTH_TRYING && query->own.health != VALUE_HEALTH_UNHEALTHY;
     struct store_commit applied = {0};
     struct good_revisions good = {0};
     struct store_history *list;
@@ -232,9 +231,9 @@ static json_t *run_history(struct api *api, void *value, struct store *store, st
     (void)store_applied(store, &applied, NULL);
     document = status_json_list(
         "HistoryList", state_json_history(list, count < query->limit ? count : query->limit,
-                                          applied.commit, ready));
+                                          applied.commit, query->is_ready));
     json_object_set_new(document, "deployments",
-                        deployments_list(list, count, &query->own, &query->held, query->limit));
+                        deployments_list(list, count, query->running, query->limit));
     query->deployments = json_object_get(document, "deployments");
     if (query->app[0] != '\0')
         json_object_set_new(document, "goodRevisions", list_good_revisions(&good));
@@ -245,9 +244,14 @@ static json_t *run_history(struct api *api, void *value, struct store *store, st
 static void add_verdicts(struct api *api, void *value)
 {
     const struct history_query *query = value;
+    bool has_node = api->self->node != NULL && !api->self->stopping;
+    struct status *status = has_node ? self_status(api->self) : NULL;
 
-    if (api->self->node != NULL && !api->self->stopping)
-        release_json_set_results(node_commits(api->self->node), query->deployments);
+    if (status == NULL)
+        return;
+    deployments_add_waiting(query->deployments, status, query->limit);
+    release_json_set_results(node_commits(api->self->node), query->deployments);
+    status_free(status);
 }
 
 void api_get_history(struct api *api, struct http_request *request)

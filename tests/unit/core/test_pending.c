@@ -13,6 +13,7 @@ static struct status_node nodes[2];
 static struct status_instance instance;
 static struct status_app app;
 static struct status_vip vip;
+static struct status_push push;
 static struct status status;
 
 static void put_item(void *text, enum pending_code code, const char *subject)
@@ -38,6 +39,7 @@ static int set_up(void **state)
     app = (struct status_app){.count = 1};
     vip = (struct status_vip){.name = "front", .address.family = 4, .owner = {1}};
     status = (struct status){.nodes = nodes, .vips = &vip, .apps = &app, .instances = &instance};
+    status.pushes = &push;
     status.node_count = 2;
     status.vip_count = status.app_count = status.instance_count = 1;
     status.agreed = true;
@@ -50,18 +52,22 @@ static void a_commit_is_pending_until_any_verdict(void **state)
     status.agreed = false;
     expect_pending("commit pi1;");
     status.agreed = true;
-    nodes[1].commit = (struct value_commit){.health = VALUE_HEALTH_GOOD, .next = "abc"};
+    status.push_count = 1;
+    push.state = PUSH_WAITING;
+    expect_pending("commit pi1;commit pi2;");
+    push.state = PUSH_CHECKING;
+    expect_pending("commit pi1;commit pi2;");
+    push.state = PUSH_UNHEALTHY;
+    status.behind = "pi2";
     expect_pending("commit pi2;");
-    nodes[1].commit = (struct value_commit){.health = VALUE_HEALTH_READY};
-    expect_pending("commit pi2;");
-    nodes[1].commit.health = VALUE_HEALTH_BACK;
+    status.behind = NULL;
     expect_pending("");
 }
 
 static void the_work_of_a_dead_node_is_not_pending(void **state)
 {
     (void)state;
-    nodes[1].commit.health = VALUE_HEALTH_TRYING;
+    status.behind = "pi2";
     instance.value.state = VALUE_STARTING;
     nodes[1].state = STATUS_SUSPECT;
     expect_pending("member pi2;commit pi2;instance web.0;");

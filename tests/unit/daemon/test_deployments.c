@@ -14,9 +14,11 @@
 
 /* @story has two characters for each step, oldest first, ten seconds apart: a commit, and whether
  * it was applied (.), became ready 3 s later (+), was replaced (~) or failed (!). */
-static void expect(const char *story, struct value_commit own, const char *wanted)
+static void expect(const char *story, const char *running, const char *waiting, const char *wanted)
 {
     static struct store_history steps[STEPS_MAX];
+    struct status_push push = {.commit = waiting, .subject = "new", .state = PUSH_WAITING};
+    const struct status status = {.pushes = &push, .push_count = waiting != NULL};
     size_t count = strlen(story) / 2, i;
     char text[256] = "";
     json_t *list, *entry;
@@ -31,7 +33,8 @@ static void expect(const char *story, struct value_commit own, const char *wante
                                    .reason = {kind == '!' || kind == '~' ? 'r' : '\0'},
                                    .ready_at = kind == '+' ? time + 3 : 0};
     }
-    list = deployments_list(steps, count, &own, &(struct status_held){"new", 2000}, STEPS_MAX);
+    list = deployments_list(steps, count, running, STEPS_MAX);
+    deployments_add_waiting(list, &status, STEPS_MAX);
     json_array_foreach(list, i, entry)
     {
         snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s %s %d; ",
@@ -46,45 +49,36 @@ static void expect(const char *story, struct value_commit own, const char *wante
 
 static void a_rollback_adds_no_entry(void **state)
 {
-    const struct value_commit back = {.commit = "a", .bad = "c", .health = VALUE_HEALTH_BACK};
-
     (void)state;
-    expect("a+c.c!a.", back, "c failed 10; *a ready 3; ");
-    expect("a+b~c.c!a.", back, "c failed 10; b undone 0; *a ready 3; ");
-    expect("a+c!", back, "c failed 0; *a ready 3; ");
-    expect("a+b+b!a.c.c!a.", back, "c failed 10; b failed 10; *a ready 3; ");
-    expect("a+c.c!", (struct value_commit){.commit = "c", .bad = "c", .health = VALUE_HEALTH_BACK},
-           "*c failed 10; a ready 3; ");
+    expect("a+c.c!a.", "a", NULL, "c failed 10; *a ready 3; ");
+    expect("a+b~c.c!a.", "a", NULL, "c failed 10; b undone 0; *a ready 3; ");
+    expect("a+c!", "a", NULL, "c failed 0; *a ready 3; ");
+    expect("a+b+b!a.c.c!a.", "a", NULL, "c failed 10; b failed 10; *a ready 3; ");
+    expect("a+c.c!", "c", NULL, "*c failed 10; a ready 3; ");
 }
 
-static void the_running_commit_has_its_health(void **state)
+static void the_steps_alone_give_no_verdict_on_a_trial(void **state)
 {
     (void)state;
-    expect("a.b~c.", (struct value_commit){.commit = "c", .health = VALUE_HEALTH_READY},
-           "*c checking 0; b replaced 0; a applied 0; ");
-    expect("a+b.", (struct value_commit){.commit = "b", .health = VALUE_HEALTH_UNHEALTHY},
-           "*b not ready 0; a ready 3; ");
-    expect("", (struct value_commit){0}, "");
+    expect("a.b~c.", "c", NULL, "*c applied 0; b replaced 0; a applied 0; ");
+    expect("a+b.b!a.b.", "b", NULL, "*b applied 0; a ready 3; ");
+    expect("", "", NULL, "");
 }
 
 static void a_build_counts_for_the_duration(void **state)
 {
     (void)state;
-    expect("a+b.a.", (struct value_commit){.commit = "a", .next = "b", .health = VALUE_HEALTH_GOOD},
-           "b waiting 0; *a ready 3; ");
-    expect("a+", (struct value_commit){.commit = "a", .next = "b", .health = VALUE_HEALTH_HELD},
-           "b waiting 0; *a ready 3; ");
-    expect("a+b.a.b+", (struct value_commit){.commit = "b", .health = VALUE_HEALTH_GOOD},
-           "*b ready 23; a ready 3; ");
-    expect("a+b!b+c+", (struct value_commit){.commit = "c", .health = VALUE_HEALTH_GOOD},
-           "*c ready 3; b ready 13; a ready 3; ");
+    expect("a+", "a", "b", "b waiting 0; *a ready 3; ");
+    expect("a+b.a.", "a", "b", "b applied 0; *a ready 3; "); /* its record says that it waits */
+    expect("a+b.a.b+", "b", NULL, "*b ready 23; a ready 3; ");
+    expect("a+b!b+c+", "c", NULL, "*c ready 3; b ready 13; a ready 3; ");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rollback_adds_no_entry),
-        cmocka_unit_test(the_running_commit_has_its_health),
+        cmocka_unit_test(the_steps_alone_give_no_verdict_on_a_trial),
         cmocka_unit_test(a_build_counts_for_the_duration),
     };
 

@@ -127,7 +127,7 @@ static void a_rollback_names_its_cause_and_nodes_that_differ(void **state)
 {
     (void)state;
     w->status.failed_push = (struct status_failed_push){
-        "cccc", "cluster.yaml", "", {.detail.cause = "web.0 on pi2 failed"}, true};
+        "cccc", "cluster.yaml", "", {.detail.cause = "web.0 on pi2 failed"}, .was_applied = true};
     w->nodes[0].commit = (struct value_commit){.commit = "bbbb"};
     w->nodes[1].commit = w->nodes[0].commit;
     expect_status(STATUS_DEGRADED, "cccc was rolled back: web.0 on pi2 failed. bbbb runs again");
@@ -138,13 +138,16 @@ static void a_rollback_names_its_cause_and_nodes_that_differ(void **state)
 
 static void a_commit_on_probation_gets_a_note(void **state)
 {
+    struct status_push push = {.commit = "1234", .state = PUSH_CHECKING};
+
     (void)state;
-    strcpy(w->nodes[0].commit.commit, "1234");
-    strcpy(w->nodes[1].commit.commit, "1234");
-    w->nodes[1].commit.health = VALUE_HEALTH_READY;
+    strcpy(w->nodes[0].commit.commit, "5678"); /* a later push of another app, which has passed */
+    strcpy(w->nodes[1].commit.commit, "5678");
+    w->status.pushes = &push;
+    w->status.push_count = 1;
     expect_status(STATUS_OK, "; but commit 1234 has not passed its health check yet");
     assert_null(strstr(w->status.headline, "All good"));
-    w->nodes[1].commit.health = VALUE_HEALTH_GOOD;
+    w->status.push_count = 0;
     expect_status(STATUS_OK, "All good");
     assert_null(strstr(w->status.headline, "but"));
 }

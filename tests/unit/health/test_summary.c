@@ -401,10 +401,13 @@ static void a_deployment_hides_no_failure(void **state)
 
 static void a_deployment_that_waits_for_long_is_a_problem(void **state)
 {
+    struct status_push waiting = {.state = PUSH_WAITING, .since = NOON - COMMIT_HELD_S};
+
     (void)state;
     push();
-    w.nodes[0].commit.health = VALUE_HEALTH_HELD;
-    w.status.held.since = NOON - COMMIT_HELD_S;
+    w.nodes[0].holdup.why = VALUE_HOLDUP_BUILDING;
+    w.status.pushes = &waiting;
+    w.status.push_count = 1;
     expect(SUMMARY_DEPLOYING, "Deploying notes", "No app is down.", "Wait");
     w.status.now++;
     expect(SUMMARY_DEGRADED, "pi1: commit", "No app is down.", "why it waits");
@@ -415,8 +418,12 @@ static void a_failed_build_lasts_until_its_fix_is_pushed(void **state)
     (void)state;
     w.revision.count = 1;
     w.revision.candidates[0].has_failed = true;
-    w.status.failed_push = (struct status_failed_push){
-        "bbbb", "notes", "aaaa", {CAUSE_BUILD, "notes", {.cause = "make has failed"}}, false};
+    w.status.failed_push =
+        (struct status_failed_push){"bbbb",
+                                    "notes",
+                                    "aaaa",
+                                    {CAUSE_BUILD, "notes", {.cause = "make has failed"}},
+                                    .was_applied = false};
     expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "agentctl builds notes");
     w.status.failed_push.cause.workload[0] = '\0'; /* as in a record from before 0.6 */
     expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "Push a fix");

@@ -78,16 +78,23 @@ static void commits_have_a_result_a_duration_and_a_cause(void **state)
 
 static void a_commit_on_trial_shows_each_step(void **state)
 {
+    struct status_push pushes[] = {
+        {.commit = NEXT, .subject = "", .state = PUSH_WAITING},
+        {.commit = "55", .subject = "", .state = PUSH_WAITING, .wait = "it waits for blog"},
+        {.commit = "33", .subject = "", .state = PUSH_CHECKING, .rollback_at = f.status.now + 42}};
+
     (void)state;
-    f.nodes[0].commit.health = VALUE_HEALTH_TRYING;
-    f.status.rollback_at = f.status.now + 42;
+    f.status.pushes = pushes;
+    f.status.push_count = 3;
+    page.deployments = json_pack("[{s:s, s:s}]", "commit", "33", "subject", "an earlier push");
     for (size_t i = 0; i < f.status.app_count; i++)
-        f.apps[i].changed = strcmp(f.apps[i].name, "rest-api") == 0;
+        f.apps[i].changed_by = strcmp(f.apps[i].name, "rest-api") == 0 ? "33" : "22";
     find_instance("rest-api.0")->value.state = VALUE_RUNNING;
     find_instance("rest-api.1")->outdated = true;
-    strcpy(f.nodes[0].commit.next, NEXT);
     f.nodes[0].holdup = (struct value_holdup){VALUE_HOLDUP_BUILDING, NEXT, "building hello"};
     render("/deployments");
+    expect("Health check</h2><p class=\"big\"><bdi>an earlier push<");
+    expect("it waits for blog");
     expect(">in 42 s</time>");
     expect("starting</span>");
     expect("old version serves</span>");

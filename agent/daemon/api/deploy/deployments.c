@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/daemon/api/deploy/release_json.h"
 #include "agent/web/status_json.h"
 
 struct deployment { /* the steps of one commit; NULL: it has no such step */
@@ -41,23 +42,13 @@ static bool is_undone(const struct store_history *steps, size_t count, const str
     return false;
 }
 
-static const char *judge_running(const struct value_commit *own)
+static const char *judge(const struct store_history *steps, size_t count, bool is_running,
+                         const struct deployment *d)
 {
-    if (own->health == VALUE_HEALTH_TRYING || own->health == VALUE_HEALTH_READY)
-        return "checking";
-    return own->health == VALUE_HEALTH_UNHEALTHY ? "not ready" : "ready";
-}
+    bool runs_again =
+        is_running && d->applied != NULL && d->failed != NULL && d->applied < d->failed;
 
-static const char *judge(const struct store_history *steps, size_t count,
-                         const struct value_commit *own, const struct deployment *d)
-{
-    const char *commit = d->first->commit.commit;
-
-    if (strcmp(commit, own->next) == 0)
-        return "waiting";
-    if (strcmp(commit, own->commit) == 0 && strcmp(commit, own->bad) != 0)
-        return judge_running(own);
-    if (d->failed != NULL && (d->ready == NULL || d->failed < d->ready))
+    if (!runs_again && d->failed != NULL && (d->ready == NULL || d->failed < d->ready))
         return "failed";
     if (d->ready != NULL) /* a later failure takes back only its own apps */
         return "ready";
@@ -85,25 +76,36 @@ static json_t *make_entry(const struct deployment *d, const char *result, bool r
                      "reason", failed ? d->failed->reason : "", "running", (int)running);
 }
 
-json_t *deployments_list(const struct store_history *steps, size_t count,
-                         const struct value_commit *own, const struct status_held *held,
+json_t *deployments_list(const struct store_history *steps, size_t count, const char *running,
                          size_t limit)
 {
-    struct store_history waiting = {.commit.applied_at = held->since};
     json_t *list = json_array();
 
-    snprintf(waiting.commit.commit, sizeof waiting.commit.commit, "%s", own->next);
-    snprintf(waiting.commit.subject, sizeof waiting.commit.subject, "%s", held->subject);
-    if (own->next[0] != '\0' && limit > 0 && collect(steps, count, own->next).first == NULL)
-        json_array_append_new(
-            list, make_entry(&(struct deployment){.first = &waiting}, "waiting", false));
     for (size_t i = 0; i < count && json_array_size(list) < limit; i++) {
         const char *commit = steps[i].commit.commit;
         struct deployment d = collect(steps, count, commit);
+        bool is_running = strcmp(commit, running) == 0;
 
         if (d.first == &steps[i])
-            json_array_append_new(list, make_entry(&d, judge(steps, count, own, &d),
-                                                   strcmp(commit, own->commit) == 0));
+            json_array_append_new(list,
+                                  make_entry(&d, judge(steps, count, is_running, &d), is_running));
     }
     return list;
+}
+
+void deployments_add_waiting(json_t *list, const struct status *status, size_t limit)
+{
+    for (size_t i = status->push_count; i-- > 0;) {
+        const struct status_push *push = &status->pushes[i];
+        struct store_history step = {.commit.applied_at = push->since};
+
+        if (push->state != PUSH_WAITING || release_json_find_commit(list, push->commit) != NULL)
+            continue;
+        snprintf(step.commit.commit, sizeof step.commit.commit, "%s", push->commit);
+        snprintf(step.commit.subject, sizeof step.commit.subject, "%s", push->subject);
+        json_array_insert_new(list, 0,
+                              make_entry(&(struct deployment){.first = &step}, "waiting", false));
+    }
+    while (json_array_size(list) > limit)
+        json_array_remove(list, limit);
 }

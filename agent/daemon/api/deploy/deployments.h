@@ -11,16 +11,17 @@
 #define DEPLOYMENTS_STEPS 4 /* entries of the store to read for each commit that is wanted */
 
 /* The newest @limit commits of @steps, in the order of their arrival, newest first: [{commit,
- * subject, time, result, seconds, reason, running}]. @own is this node's commit record, and @held
- * its next commit, which the store lacks. NULL: out of memory. "seconds" is the time until the
- * verdict, or null. The results:
+ * subject, time, result, seconds, reason, running}]. NULL: out of memory. "seconds" is the time
+ * until the verdict, or null. release_json_set_results overrides these results, which hold for
+ * commits without records:
  *
- *   waiting    for its builds or a canary       not ready  it has failed, and stays applied
- *   checking   its health check runs            undone     by the rollback of a later commit
- *   ready      it has passed                    replaced   by a later commit before it was ready
- *   failed     rolled back, or never applied    applied    no verdict is known */
-json_t *deployments_list(const struct store_history *steps, size_t count,
-                         const struct value_commit *own, const struct status_held *held,
+ *   ready      it has passed                    undone     by the rollback of a later commit
+ *   failed     rolled back, or never applied    replaced   by a later commit before it was ready
+ *   applied    no verdict is known */
+json_t *deployments_list(const struct store_history *steps, size_t count, const char *running,
                          size_t limit);
+
+/* Adds the commits that wait at a gate, which the store lacks, and cuts @list to @limit. */
+void deployments_add_waiting(json_t *list, const struct status *status, size_t limit);
 
 #endif

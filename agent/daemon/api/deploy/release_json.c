@@ -134,6 +134,8 @@ void release_json_set_results(const struct commits *commits, json_t *deployments
         if (results[view.state] == NULL || keeps_failure)
             continue;
         json_object_set_new(entry, "result", json_string(results[view.state]));
+        if (view.state >= RELEASE_STATE_CHECKING && view.state != RELEASE_STATE_FAILED)
+            json_object_set_new(entry, "seconds", json_null());
         json_object_set_new(
             entry, "reason",
             status_json_text(view.state == RELEASE_STATE_FAILED ? view.cause.detail.cause : ""));

@@ -4,6 +4,7 @@
 #define COVEY_DAEMON_RELEASE_JSON_H
 
 #include <jansson.h>
+#include <string.h>
 
 #include "agent/core/commit/release_view.h"
 
@@ -19,6 +20,15 @@ static inline const char *release_json_string(const json_t *object, const char *
     const char *text = json_string_value(json_object_get(object, member));
 
     return text != NULL ? text : "";
+}
+
+/* The item of @list with that member "commit", or NULL. */
+static inline json_t *release_json_find_commit(const json_t *list, const char *commit)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (strcmp(release_json_string(json_array_get(list, i), "commit"), commit) == 0)
+            return json_array_get(list, i);
+    return NULL;
 }
 
 #endif

@@ -14,14 +14,6 @@ static bool has_flag(const json_t *object, const char *member)
     return json_is_true(json_object_get(object, member));
 }
 
-static json_t *find_commit(const json_t *list, const char *commit)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (has_text(json_array_get(list, i), "commit", commit))
-            return json_array_get(list, i);
-    return NULL;
-}
-
 static bool has_verdict(const json_t *release)
 {
     return has_text(release, "result", "ready") || has_text(release, "result", "failed");
@@ -61,11 +53,12 @@ static void add_result(json_t *release, json_t *record, const json_t *earlier)
 /* A revision from before 0.5 is a commit of the whole repository, and need not be a release. */
 static json_t *find_record(const json_t *records, const json_t *release)
 {
-    json_t *record = find_commit(records, release_json_string(release, "commit"));
+    json_t *record = release_json_find_commit(records, release_json_string(release, "commit"));
 
     if (is_conclusive(record) || !has_flag(release, "running"))
         return record;
-    return find_commit(records, release_json_string(json_array_get(records, 0), "runs"));
+    return release_json_find_commit(records,
+                                    release_json_string(json_array_get(records, 0), "runs"));
 }
 
 void release_results_add(json_t *releases, const json_t *records, const json_t *earlier)
@@ -75,7 +68,8 @@ void release_results_add(json_t *releases, const json_t *records, const json_t *
     for (size_t i = 0; i < json_array_size(releases); i++) {
         json_t *release = json_array_get(releases, i), *record = find_record(records, release);
 
-        add_result(release, record, find_commit(earlier, release_json_string(release, "commit")));
+        add_result(release, record,
+                   release_json_find_commit(earlier, release_json_string(release, "commit")));
         if (merge != NULL && has_text(release, "code", release_json_string(merge, "code")) &&
             !has_flag(release, "setAside")) {
             if (has_verdict(merge) && !has_verdict(release) && !has_flag(record, "current"))
@@ -95,7 +89,7 @@ static enum server find_server(const struct status *status, const char *app)
     bool has_old = false, is_waiting = false;
 
     for (const struct status_app *w = status->apps; w < status->apps + status->app_count; w++) {
-        if (!w->changed || strcmp(w->app, app) != 0)
+        if (w->changed_by == NULL || strcmp(w->app, app) != 0)
             continue;
         for (size_t i = w->first; i < w->first + w->count; i++) {
             const struct status_instance *instance = &status->instances[i];
@@ -134,7 +128,7 @@ const char *release_results_find_wait(const struct status *status, const char *a
                                       const char *node)
 {
     for (const struct status_app *w = status->apps; w < status->apps + status->app_count; w++) {
-        if (!w->changed || strcmp(w->app, app) != 0)
+        if (w->changed_by == NULL || strcmp(w->app, app) != 0)
             continue;
         for (size_t i = w->first; i < w->first + w->count; i++) {
             const struct status_instance *instance = &status->instances[i];
