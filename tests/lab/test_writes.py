@@ -49,7 +49,10 @@ class Writes(LinkTest):
         def control(words: str) -> None:
             node = self.pi1.app("rabbitmq")["instances"][0]["node"]
             pi = self.pi1 if node == "pi1" else self.pi2
-            pi.text("exec", "rabbitmq", "--", "sh", "-c", f"sh $CONFIG_DIR/rabbitmq.sh ctl {words}")
+            # Its tool connects to 127.0.0.1, so it must run in the network of that Pi.
+            flock.run(*pi.inside(flock.programs / "agentctl", "--socket", pi.run / "agent.sock",
+                                 "exec", "rabbitmq", "--", "sh", "-c",
+                                 f"sh $CONFIG_DIR/rabbitmq.sh ctl {words}"))
 
         self.link("rabbitmq", "mail", "rabbitmq")
         before = self.pids("rabbitmq", "mail")
