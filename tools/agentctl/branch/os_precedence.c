@@ -1,5 +1,6 @@
 #include "tools/agentctl/branch/os_precedence.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -14,11 +15,17 @@ struct lock_request {
     const char *folder;
 };
 
+/* The command has all its input, so it must get to its commit also if its connection is lost. */
 static void announce(struct precedence *precedence)
 {
-    if (!precedence->has_announced)
-        fputs("covey: another change came first; this one waits for its turn\n", stderr);
+    sighandler_t before;
+
+    if (precedence->has_announced)
+        return;
     precedence->has_announced = true;
+    before = signal(SIGPIPE, SIG_IGN);
+    fputs("covey: another change came first; this one waits for its turn\n", stderr);
+    (void)signal(SIGPIPE, before);
 }
 
 static enum wait_state check_lock(struct wait *wait, struct err *err)
