@@ -70,7 +70,8 @@ class Writes(LinkTest):
             primary = self.pi1.status()["pairs"][0]["primary"]
             pi = self.pi1 if primary == "pi1" else self.pi2
             pi.text("exec", "postgres", "--", "sh", "-c",
-                    f'{PSQL} -h /tmp -p $PORT postgres -c "{statement}" -c "SELECT pg_reload_conf()"')
+                    f'{PSQL} -h /tmp -p $PORT postgres -c "{statement}" '
+                    '-c "SELECT pg_reload_conf()"')
 
         self.link("postgres", "shop", "postgres")
         self.await_pair()
