@@ -227,7 +227,7 @@ static void put_revision(struct html *html, const char *label, const char *commi
 static void put_candidates(struct html *html, const struct status *status)
 {
     static const struct html_column columns[] = {
-        {"App", ""}, {"Runs", ""}, {"Last good", ""}, {"Candidate", ""}, {"State", ""}, {0}};
+        {"App", ""}, {"Applied", ""}, {"Last good", ""}, {"Candidate", ""}, {"State", ""}, {0}};
     size_t shown = 0;
 
     for (size_t i = 0; i < status->revision_count; i++) {
@@ -248,7 +248,7 @@ static void put_candidates(struct html *html, const struct status *status)
         if (c->cause[0] != '\0')
             html_put(html, "<p class=\"reason\">%s</p>", c->cause);
         html_raw(html, "</th>");
-        put_revision(html, "Runs", app->revision);
+        put_revision(html, "Applied", app->revision);
         put_revision(html, "Last good", app->good);
         put_revision(html, "Candidate", c->revision);
         html_put(html, "<td role=\"cell\" data-label=\"State\">%s</td></tr>\n", c->state);

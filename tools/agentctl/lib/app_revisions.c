@@ -35,7 +35,8 @@ static void put_commit(struct table *table, const json_t *object, const char *me
 
 void app_revisions_print(const struct context *context, const json_t *status)
 {
-    static const char *const columns[] = {"APP", "RUNS", "LAST GOOD", "CANDIDATE", "STATE", NULL};
+    static const char *const columns[] = {"APP",       "APPLIED", "LAST GOOD",
+                                          "CANDIDATE", "STATE",   NULL};
     const json_t *apps = json_object_get(status, "revisions");
     struct table *table = NULL;
 
