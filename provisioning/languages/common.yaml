@@ -58,7 +58,7 @@ rules:
     note: '\p lists its variables. To set them, fill in a copy and run: cat .env | ssh covey@PI config APP import'
   - all: [example-configuration]
     unless: [{when: front-end}]
-    note: '\p is an example. If the app needs such a file, run after this push: ssh covey@PI files APP put PATH < FILE'
+    note: '\p is an example. If the app needs such a file, run after this push: ssh covey@PI files APP put PATH < FILE (in PowerShell, inside cmd /c "...")'
   - all: [crontab]
     unless: [{when: front-end}]
     note: |

@@ -21,7 +21,7 @@ failures:
       pattern: '(pg_config|mysql_config|pkg-config)[^.]* not found|command .[a-z0-9_/-]*(gcc|g\+\+). failed: No such|Python\.h: No such|not found: make'
       note: |
         It needs a compiler:
-          ssh covey@PI settings APP set build.packages=build-essential,pkg-config,python3-dev,libffi-dev,libpq-dev
+          ssh covey@PI settings APP set "build.packages=build-essential,pkg-config,python3-dev,libffi-dev,libpq-dev"
     - files: [build.log]
       pattern: 'Requires-Python >= ?(3\.1[2-9])'
       all: [{files: [build.log], pattern: 'No matching distribution'}]
@@ -48,7 +48,7 @@ failures:
       note: |
         The module \1 is missing. If the app's list of packages lacks it, add the package that has it:
           ssh covey@PI settings APP set "source.build='pip install PACKAGE'"
-        If it is a file of settings that you are to write: ssh covey@PI files APP put PATH < FILE
+        If it is a file of settings that you are to write: ssh covey@PI files APP put PATH < FILE (in PowerShell, inside cmd /c "...")
     - files: [build.log, process.log]
       pattern: 'ERR_REQUIRE_ESM|ERR_UNKNOWN_BUILTIN_MODULE|code EBADENGINE|engine "node" is incompatible|ERR_PNPM_UNSUPPORTED_ENGINE|node: bad option|(File|crypto) is not defined'
       note: 'It may need a newer Node.js: ssh covey@PI settings APP set source.version=22'

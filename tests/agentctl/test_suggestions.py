@@ -15,6 +15,8 @@ import sys
 import unittest
 from pathlib import Path
 
+import yaml
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import c_strings
 from older_verbs import OLDER_COMMAND
@@ -29,17 +31,28 @@ NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
 WITH_OLDER_COMMANDS = tuple(f"tools/agentctl/{name}.c" for name in (
     "points/cmd_points", "offsite/cmd_file", "db/restore", "lib/failed_data"))
 ANY = "ANY"  # what a format fills in
-FORMAT = re.compile(r"(%[-\d.*]*(?:s|[zl]*[du])|\{name\}|\{\{.*?\}\}|\$\(.*?\)|\.\.\.)+")
+FORMAT = re.compile(r"(%[-\d.*]*(?:s|[zl]*[du])|\{name\}|\{node\}|\{\{.*?\}\}|\$\(.*?\)|\.\.\.)+")
 COMMAND = re.compile(
     r"(?<![\w/-])(sudo agentctl|agentctl|ssh covey@[\w.-]*\w) "
     r"(?=([\w-].*?)(?:(?<![ .])[.,;:](?:[\s\\]|$)|[()\n<>`|#\[]|  |$))"
 )
+PC_COMMAND = re.compile(r"(ssh|git \w+) covey@.*?(?=[.,;:]? \(|[.,;:] [A-Za-z]+ |\)?[.,;:]?$)", re.M)
 INSTRUCTION = re.compile(r"(^|\n +|^ +|: |\b([Rr]un|[Ss]ee|then) )\Z")
 # A command ends before one of these, or before a verb such as "shows". Add what a message needs.
 PROSE = re.compile(
     r"afterwards|again|and|at|first|for|gave|here|if|in|instead|of|on|or|request|say|then|there|to"
     r"|until|when|with|[a-z]+s"
 )
+
+
+def find_notes(value):
+    """The notes of a recipe, which a push prints."""
+    if isinstance(value, list):
+        return [note for item in value for note in find_notes(item)]
+    if not isinstance(value, dict):
+        return []
+    own = [value["note"]] if isinstance(value.get("note"), str) else []
+    return own + find_notes(list(value.values()))
 
 
 def expand(tokens):
@@ -159,6 +172,19 @@ class Suggestions(unittest.TestCase):
         faults = [f"{place}: {command}: {fault}" for place, command, fault in results if fault]
         if faults:
             self.fail("\n" + "\n".join(faults))
+
+    def test_commands_for_the_pc_work_in_powershell(self):
+        """It has no "<", so a message with one also names cmd /c."""
+        texts = [c_strings.value(match[0]) for path, code in c_strings.sources()
+                 for match in re.finditer(c_strings.STRING, code) if path not in NO_MESSAGES]
+        for path in (c_strings.ROOT / "provisioning/languages").glob("*.yaml"):
+            texts += find_notes(yaml.safe_load(path.read_text()))
+        commands = [(text, FORMAT.sub(ANY, re.sub(r"\\\w", ANY, match[0]))) for text in texts
+                    for match in PC_COMMAND.finditer(text)]
+        self.assertGreater(len(commands), 80, "the search has missed most commands")
+        self.assertEqual([(command, problem) for text, command in commands
+                          for problem in powershell.find_problems(command)
+                          if "redirection" not in problem or "cmd /c" not in text], [])
 
     def test_no_message_teaches_an_older_command_about_data(self):
         """A string that is only such a command is a stored label."""

@@ -67,7 +67,7 @@ static int cmd_files(const struct context *context, int argc, char **argv)
         return usage("files", "takes --force only with put");
     if (isatty(is_put ? STDIN_FILENO : STDOUT_FILENO))
         return usage("files", "%s",
-                     is_put ? "put reads standard input: add < FILE"
+                     is_put ? "put reads standard input: add < FILE, in PowerShell inside cmd /c"
                             : "get writes to standard output: add > FILE");
     return run_transfer(context, argv[0], argv[1], argv[2]);
 }

@@ -386,7 +386,9 @@ static int receive(struct job *job, char *upload, struct err *err)
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     rc = copy_stream(transfer->stream, fd, "the input", err);
     if (rc == ERR_NONE && lseek(fd, 0, SEEK_CUR) == 0) /* as when the command before a pipe fails */
-        rc = err_set(err, ERR_INVALID, "the input is empty, so nothing was changed. Add < FILE");
+        rc = err_set(
+            err, ERR_INVALID,
+            "the input is empty, so nothing was changed. Add < FILE, in PowerShell inside cmd /c");
     if (rc == ERR_NONE)
         rc = open_stage(job, err);
     if (rc == ERR_NONE)
