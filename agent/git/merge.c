@@ -43,3 +43,14 @@ struct merge_choice merge_choose(const struct merge_part *part)
         return (struct merge_choice){MERGE_REFUSED, 0};
     return (struct merge_choice){MERGE_SETS_ASIDE, is_preferred(first, second) ? 0 : 1};
 }
+
+bool merge_may_combine(const struct merge_part *part)
+{
+    const struct merge_version *first = &part->sides[0], *second = &part->sides[1];
+    bool are_two_pushes = first->has_pushed_code && second->has_pushed_code;
+
+    assert(merge_choose(part).verdict == MERGE_SETS_ASIDE);
+    if (!first->exists || !second->exists || first->has_failed || second->has_failed)
+        return false;
+    return !are_two_pushes && !part->differs_in_steps;
+}

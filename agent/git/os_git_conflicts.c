@@ -3,24 +3,61 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/settings/settings.h"
 #include "agent/git/os_git_merge.h"
 #include "agent/git/os_git_run.h"
 
 #define MERGES_MAX "64" /* the newest merges with conflicts that are read after a start */
 #define TRAILERS_MAX ((size_t)256 << 10)
 
+static int find_trailer(const struct git_repo *repo, const char *head,
+                        const struct git_conflict *conflict, const char *trailer, bool *is_found,
+                        struct err *err)
+{
+    char pattern[NODE_NAME_MAX + 32];
+    const struct git_call call = {.args = {"rev-list", "-1", "--ancestry-path", pattern, head,
+                                           "--not", conflict->merge, "--"}};
+
+    snprintf(pattern, sizeof pattern, "--grep=^%s: %s$", trailer, conflict->app);
+    return git_finds_any(repo, &call, is_found, err);
+}
+
+/* A conflict without a kind is from 0.6, where any change of the app has settled it. */
+static int find_newer_code(const struct git_repo *repo, const char *head,
+                           const struct git_conflict *conflict, bool *is_found, struct err *err)
+{
+    char code[DESIRED_PATH_MAX], manifest[DESIRED_PATH_MAX];
+    const struct git_call call = {.args = {"rev-list", "-1", "--ancestry-path", "--full-history",
+                                           "--no-merges", head, "--not", conflict->set_aside, "--",
+                                           code, manifest},
+                                  .commits = {conflict->set_aside}};
+
+    snprintf(code, sizeof code, "apps/%s%s", conflict->app,
+             conflict->kind[0] != '\0' ? "/src" : "");
+    generated_path(conflict->app, manifest);
+    return git_finds_any(repo, &call, is_found, err);
+}
+
+static int find_answer(const struct git_repo *repo, const char *head,
+                       const struct git_conflict *conflict, bool *is_settled, struct err *err)
+{
+    int rc = find_newer_code(repo, head, conflict, is_settled, err);
+
+    if (rc == ERR_NONE && !*is_settled)
+        rc = find_trailer(repo, head, conflict, "Retry", is_settled, err);
+    if (strcmp(conflict->kind, GIT_SET_ASIDE_SETTINGS) == 0) /* no push brings a setting back */
+        *is_settled = false;
+    if (rc == ERR_NONE && !*is_settled)
+        rc = find_trailer(repo, head, conflict, GIT_DISMISSES_TRAILER, is_settled, err);
+    return rc;
+}
+
 /* Adds @conflict to @list, unless it is there already, is settled in list->head, or does not fit.
  */
 static int add_if_open(const struct git_repo *repo, struct git_conflict conflict,
                        struct git_conflicts *list, struct err *err)
 {
-    char folder[NODE_NAME_MAX + sizeof "apps/"], retry[NODE_NAME_MAX + 32];
-    const struct git_call changes = {.args = {"rev-list", "-1", "--ancestry-path", "--full-history",
-                                              "--no-merges", list->head, "--not",
-                                              conflict.set_aside, "--", folder},
-                                     .commits = {conflict.set_aside}};
-    const struct git_call retries = {.args = {"rev-list", "-1", "--ancestry-path", retry,
-                                              list->head, "--not", conflict.merge, "--"}};
+    char folder[NODE_NAME_MAX + sizeof "apps/"];
     struct merge_version taken = {0};
     bool is_settled = false;
     int rc;
@@ -32,12 +69,9 @@ static int add_if_open(const struct git_repo *repo, struct git_conflict conflict
     if (list->count == GIT_CONFLICTS_MAX)
         return ERR_NONE;
     snprintf(folder, sizeof folder, "apps/%s", conflict.app);
-    snprintf(retry, sizeof retry, "--grep=^Retry: %s$", conflict.app);
-    rc = git_finds_any(repo, &changes, &is_settled, err);
+    rc = find_answer(repo, list->head, &conflict, &is_settled, err);
     if (rc == ERR_NOTFOUND || rc == ERR_INVALID) /* a person has written the trailer */
         return ERR_NONE;
-    if (rc == ERR_NONE && !is_settled)
-        rc = git_finds_any(repo, &retries, &is_settled, err);
     if (rc != ERR_NONE || is_settled)
         return rc;
     rc = git_find_version(repo, list->head, folder, &taken, err);
@@ -69,8 +103,9 @@ static int add_new(const struct git_repo *repo, const char *since, struct git_co
 
         if (sscanf(line, "commit %40s", conflict.merge) == 1)
             continue;
-        if (sscanf(line, GIT_SET_ASIDE_TRAILER ": %63s %40s", conflict.app, conflict.set_aside) ==
-                2 &&
+        conflict.kind[0] = '\0';
+        if (sscanf(line, GIT_SET_ASIDE_TRAILER ": %63s %40s %8s", conflict.app, conflict.set_aside,
+                   conflict.kind) >= 2 &&
             name_valid(conflict.app))
             rc = add_if_open(repo, conflict, list, err);
     }

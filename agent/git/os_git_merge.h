@@ -6,8 +6,12 @@
 #include "agent/git/merge.h"
 #include "agent/git/os_git.h"
 
-#define GIT_SET_ASIDE_TRAILER "Set-Aside" /* of a merge; its value is "APP COMMIT" */
+#define GIT_SET_ASIDE_TRAILER "Set-Aside" /* of a merge; its value is "APP COMMIT KIND" */
+#define GIT_SET_ASIDE_CODE "code"         /* the kinds; 0.6 writes none */
+#define GIT_SET_ASIDE_SETTINGS "settings"
+#define GIT_DISMISSES_TRAILER "Dismisses" /* the app whose set-aside versions are not wanted */
 #define GIT_FAILED_TRAILER "Failed"       /* of a merge: the app whose taken version has failed */
+#define GIT_CONFLICT_TROUBLE "conflict/"  /* and the app: the subject of its report */
 #define GIT_CONFLICTS_MAX 16              /* set-aside versions that are reported at a time */
 
 struct git_failed_versions {
@@ -30,6 +34,7 @@ int git_find_version(const struct git_repo *repo, const char *head, const char *
 struct git_conflict {
     char app[NODE_NAME_MAX + 1];
     char set_aside[COMMIT_TEXT];
+    char kind[sizeof GIT_SET_ASIDE_SETTINGS];
     char merge[COMMIT_TEXT]; /* that has set it aside */
     char taken[COMMIT_TEXT]; /* the app's version in the head */
 };
@@ -41,8 +46,8 @@ struct git_conflicts {      /* starts as {0} */
 };
 
 /* Brings @conflicts up to @head, reading only the commits since the last call. A conflict is
- * settled when a commit on top of the set-aside version changes the app, or one on top of the merge
- * deploys it again unchanged. */
+ * settled by a commit on top of the merge that dismisses it. Set-aside code is also settled by
+ * newer code, and by a commit that deploys the app again unchanged. */
 int git_update_conflicts(const struct git_repo *repo, const char *head,
                          struct git_conflicts *conflicts, struct err *err);
 

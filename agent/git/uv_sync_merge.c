@@ -71,7 +71,7 @@ static void report_app(const struct uv_sync *sync, const char *app)
     struct node_event event = {.type = NODE_TROUBLE};
     struct problem problem = {0};
 
-    snprintf(subject, sizeof subject, "conflict/%.63s", app);
+    snprintf(subject, sizeof subject, GIT_CONFLICT_TROUBLE "%.63s", app);
     for (size_t i = 0; i < sync->conflicts.count; i++) {
         const struct git_conflict *conflict = &sync->conflicts.items[i];
 
@@ -81,8 +81,9 @@ static void report_app(const struct uv_sync *sync, const char *app)
         problem_describe(&problem,
                          "%.63s was changed in two places: %.10s was taken, and %s set aside", app,
                          conflict->taken, set_aside);
-        advice_set(&problem.next, "If you miss that change, make it again; see {}");
-        advice_add_command(&problem.next, "agentctl releases %s", app);
+        advice_set(&problem.next,
+                   "Its releases name that change. Make it again if you miss it, then run: {}");
+        advice_add_command(&problem.next, "agentctl dismiss %s", app);
     }
     event.trouble = trouble_of(subject, &problem);
     sync->config.post.event(sync->config.post.context, &event);

@@ -210,6 +210,7 @@ ROWS = [
 ]
 
 EXCLUDED = {
+    "dismiss": "it needs a conflict, as lab.connected_edits has; its commit changes no file",
     "remote connect": "it needs a Git server, as lab.connected has; its change is one commit",
     "remote disconnect": "likewise",
     "remote sync": "it only does at once what the agent's next poll does",

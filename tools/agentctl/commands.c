@@ -18,7 +18,7 @@ extern const struct command status_command, members_command, net_command, apps_c
 extern const struct command points_command, system_command, remote_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
-extern const struct command job_work_command, page_command, timeout_command;
+extern const struct command job_work_command, page_command, timeout_command, dismiss_command;
 extern const struct command bootstrap_command, import_command, config_command, shell_command,
     app_hook_command;
 
@@ -47,7 +47,7 @@ static const struct {
         &run_command, &validate_command, &diff_command, &push_command, &sync_command,
         &builds_command, &history_command, &get_command, &explain_command, &secret_command,
         &bootstrap_command, &import_command, &rebuild_command, &pool_command, &remote_command,
-        &timeout_command}},
+        &timeout_command, &dismiss_command}},
     {"Operate workloads and data", {
         &exec_command, &suspend_command, &resume_command, &points_command, &file_command, &offsite_command}},
     {"Manage nodes", {

@@ -1,5 +1,5 @@
 /* POST /v1/turn: lets the nodes that hear each other commit one after the other, since a merge
- * keeps only one of two changes to an app. A node that does not answer holds up nobody. */
+ * may keep only one of two changes to an app. A node that does not answer holds up nobody. */
 #include <stdio.h>
 #include <string.h>
 

@@ -6,6 +6,7 @@
 #include "agent/desired/results.h"
 #include "agent/desired/settings/settings.h"
 #include "agent/git/releases/os_git_releases.h"
+#include "agent/git/os_git_merge.h"
 #include "agent/git/os_git_run.h"
 #include "agent/git/releases/os_git_steps.h"
 
@@ -177,7 +178,7 @@ int git_rollback_text(const struct git_repo *repo, const struct git_releases *re
 {
     const struct git_release *to = rollback->to;
     const char *source = find_source(releases, to);
-    char message[2 * NODE_NAME_MAX + COMMIT_TEXT + 64];
+    char message[3 * NODE_NAME_MAX + COMMIT_TEXT + 96];
     struct restored restored = {0};
     struct git_addition addition = {.changes = restored.changes, .subject = message};
     int rc;
@@ -190,6 +191,8 @@ int git_rollback_text(const struct git_repo *repo, const struct git_releases *re
              to->commit, releases->app);
     if (source != NULL)
         text_join(message, sizeof message, "\n", "Source-Commit: %s", source);
+    if (to->is_set_aside && (rollback->with_settings || !releases->is_pushed))
+        text_join(message, sizeof message, "\n", GIT_DISMISSES_TRAILER ": %s", releases->app);
     rc = list_restored(repo, releases, rollback, &restored, err);
     addition.count = restored.count;
     if (rc == ERR_NONE)

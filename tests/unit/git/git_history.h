@@ -4,8 +4,8 @@
 
 #include "tests/unit/git/git_bench.h"
 
-/* "app NAME VERSION [WORKLOAD]" writes a manifest, "limit NAME NETWORK" gives it a Route, and
- * "at SECOND [MESSAGE]" commits. */
+/* "app NAME VERSION [WORKLOAD]" writes a manifest, "limit NAME NETWORK" gives it a Route,
+ * "code FILE" adds a source file to shop, and "at SECOND [MESSAGE]" commits. */
 #define FUNCTIONS                                                                                  \
     "doc() { printf 'apiVersion: covey.dev/v1\\nkind: %s\\nmetadata: {name: %s}\\nspec: {%s}\\n'"  \
     " \"$@\"; }\n"                                                                                 \
@@ -13,6 +13,7 @@
     " \"command: [$2], ports: [{name: http}]\" >apps/$1/w.yaml; }\n"                               \
     "limit() { doc Route $1 \"hosts: [$1.local], service: {name: $1}, allow: [$2]\" "              \
     ">apps/$1/r.yaml; }\n"                                                                         \
+    "code() { mkdir -p apps/shop/src; touch apps/shop/src/$1; }\n"                                 \
     "at() { git add -A; GIT_COMMITTER_DATE=\"170000000$1 +0000\""                                  \
     " git commit -q --allow-empty -m change -m \"${2:-}\"; }\n"                                    \
     "has() { grep -q $2 apps/$1/w.yaml; }\n"

@@ -31,7 +31,7 @@ static int merge_changes(const struct bench *bench, const char *left, const char
     return merge(bench, "left", "right");
 }
 
-static void each_part_comes_whole_from_one_side(void **state)
+static void parts_are_taken_or_combined(void **state)
 {
     static const struct {
         const char *left, *right, *check;
@@ -48,7 +48,20 @@ static void each_part_comes_whole_from_one_side(void **state)
         {"app shop v2; touch apps/shop/x; app blog v2; at 1", "app shop v3; at 2",
          "has shop v3; test ! -e apps/shop/x; has blog v2", true},
         {"app shop v2; at 1", "rm -r apps/shop; at 2", "has shop v2", true},
-        {"limit shop 10.0.0.0/8; at 1", "app shop v3; at 2", "ls apps/shop/r.yaml", true},
+        {"limit shop 10.0.0.0/8; at 1", "app shop v3; at 2", "ls apps/shop/r.yaml; has shop v3",
+         false},
+        {"limit shop 10.0.0.0/8; app shop v2; at 1", "app shop v3; at 2", "ls apps/shop/r.yaml",
+         true},
+        {"code a; at 1 'Source-Commit: 1'", "code b; at 2", "ls apps/shop/src/a apps/shop/src/b",
+         false},
+        {"code a; at 1 'Source-Commit: 1'", "code b; at 2 'Source-Commit: 2'",
+         "test ! -e apps/shop/src/a", true},
+        /* The two Routes have one name, so they are not valid together. */
+        {"limit shop 10.0.0.0/8; at 1",
+         "limit shop 10.0.0.0/8; mv apps/shop/r.yaml apps/shop/s.yaml; at 2",
+         "test ! -e apps/shop/r.yaml", true},
+        {"mkdir apps/shop/files; touch apps/shop/files/covey-release-steps; at 1",
+         "app shop v3; at 2", "test ! -e apps/shop/files", true},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -87,27 +100,50 @@ static size_t count_conflicts(struct git_conflicts *conflicts)
     return conflicts->count;
 }
 
-static void only_a_push_on_top_of_both_versions_settles(void **state)
+static void only_an_answer_on_top_of_both_versions_settles(void **state)
 {
-    static const char *const pushes[] = {"app shop v9; at 5", "at 5 'Retry: shop'"};
+    static const struct {
+        const char *left, *later;
+        bool settles;
+    } cases[] = {
+        {"code a", "code z; at 5", true},
+        {"code a", "at 5 'Retry: shop'", true},
+        {"code a", "app shop v9; at 5", false},
+        {"code a", "at 5 'Dismisses: shop'", true},
+        {"code a; app shop v2", "code z; app shop v9; at 5 'Retry: shop'", false},
+        {"code a; app shop v2", "at 5 'Dismisses: blog'", false},
+        {"code a; app shop v2", "at 5 'Dismisses: shop'", true},
+    };
 
-    for (size_t i = 0; i < sizeof pushes / sizeof pushes[0]; i++) {
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct git_conflicts conflicts = {0};
-        char id[COMMIT_TEXT];
+        char id[COMMIT_TEXT], left[128];
 
-        OK(merge_changes(*state, "app shop v2; at 1", "app shop v3; at 2"));
+        snprintf(left, sizeof left, "%s; at 1 'Source-Commit: 1'", cases[i].left);
+        OK(merge_changes(*state, left, "code b; at 2 'Source-Commit: 2'"));
         assert_int_equal(count_conflicts(&conflicts), 1);
         on(*state, "main", "app blog v2; at 3 'Retry: blog'");
-        on(*state, "right", "app shop v4; at 4");
+        on(*state, "right", "code c; at 4");
         OK(merge(*state, "main", "right"));
         assert_int_equal(count_conflicts(&conflicts), 1);
         OK(git_resolve(&repo, "left", id, &err));
         assert_string_equal(conflicts.items[0].set_aside, id);
         OK(git_resolve(&repo, "right", id, &err));
         assert_string_equal(conflicts.items[0].taken, id);
-        on(*state, "main", pushes[i]);
-        assert_int_equal(count_conflicts(&conflicts), 0);
+        on(*state, "main", cases[i].later);
+        assert_int_equal(count_conflicts(&conflicts), cases[i].settles ? 0 : 1);
     }
+}
+
+static void any_change_settles_a_conflict_of_0_6(void **state)
+{
+    on(*state, "-B left base", "app shop v2; at 1");
+    on(*state, "-B main base",
+       "app shop v3; at 2; git merge -q -s ours left -m merge -m \"Set-Aside: shop $(git rev-parse "
+       "left)\"");
+    assert_true(git_has_conflict(&repo, "shop"));
+    on(*state, "main", "app shop v4; at 3");
+    assert_false(git_has_conflict(&repo, "shop"));
 }
 
 /* Git follows the merge's first parent, and so names the base as the version of shop. */
@@ -133,10 +169,11 @@ static void a_change_that_was_undone_sets_nothing_aside(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_part_comes_whole_from_one_side, set_up_base,
-                                        tear_down),
+        cmocka_unit_test_setup_teardown(parts_are_taken_or_combined, set_up_base, tear_down),
         cmocka_unit_test_setup_teardown(some_merges_need_a_person, set_up_base, tear_down),
-        cmocka_unit_test_setup_teardown(only_a_push_on_top_of_both_versions_settles, set_up_base,
+        cmocka_unit_test_setup_teardown(any_change_settles_a_conflict_of_0_6, set_up_base,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(only_an_answer_on_top_of_both_versions_settles, set_up_base,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_third_pi_does_not_revive_an_undone_change, set_up_base,
                                         tear_down),

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/git/os_git_merge.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/text.h"
@@ -287,7 +288,7 @@ static void print_set_aside(const struct progress *p, const json_t *status)
     char subject[LINE_SIZE];
     const json_t *conflict;
 
-    snprintf(subject, sizeof subject, "conflict/%s", app);
+    snprintf(subject, sizeof subject, GIT_CONFLICT_TROUBLE "%s", app);
     conflict = member_find(json_object_get(status, "troubles"), "subject", subject);
     if (conflict != NULL)
         fprintf(stderr, VERDICT_PREFIX VERDICT_PENDING_TEXT "%s\n",
