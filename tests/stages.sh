@@ -51,6 +51,7 @@ fetch_programs() {
         (($(getconf LONG_BIT) == 32)) || tests/e2e/playwright.sh || true
         tests/lab/victorialogs.sh || true
         tests/lab/lego5.sh || true
+        tests/lab/gitea.sh || true
     fi
 }
 

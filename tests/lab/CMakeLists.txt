@@ -30,7 +30,7 @@ set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RU
 # conda-forge or built with Go, or an earlier release, which they build first.
 set_tests_properties(
   lab.recipes lab.languages lab.offsite_faults lab.offsite_servers lab.oauth2_proxy lab.victorialogs
-  lab.lego5 lab.previous_release lab.app_upgrade lab.skipped_version
+  lab.lego5 lab.gitea lab.previous_release lab.app_upgrade lab.skipped_version
   lab.going_back lab.links_older lab.log_archive_update lab.offsite_older lab.older_cluster
   lab.restore_points_older lab.revisions_upgrade
   PROPERTIES LABELS "lab;long" TIMEOUT 1800)

@@ -61,14 +61,13 @@ class Connected(AppTest):
         self.expect("todo", "/WORD", "v2 one")
 
     def test_3_then_a_secrets_file_waits_for_consent(self):
-        before = self.host.await_same_commit()
-        self.push("todo", {".env": "TOKEN=1\n", **server("v2")})
-        for pi in self.flock.pis:
-            self.assertIn("apps/todo/src/.env", pi.text("remote", "sync"))
-        self.assertIn("--with-secrets", self.shell("status", check=False).stdout)
-        self.assertEqual(self.shell("remote", "connect", "--yes", check=False).returncode, 2)
-        self.assertEqual(self.host.head(), before)
-        self.shell("remote", "connect", "--yes", "--with-secrets", pi="pi2")
+        self.host.await_same_commit()
+        said = self.push("todo", {".env": "TOKEN=1\n", **server("v2")}, succeeds=False)
+        self.assertIn("remote connect --yes --with-secrets", said)
+        self.shell("remote", "connect", "--yes", "--with-secrets")
+        self.push("todo", None)
+        self.host.await_same_commit()
+        self.assertEqual(self.host.git("show", "main:apps/todo/src/.env"), "TOKEN=1")
 
     def test_4_an_outage_stops_nothing(self):
         self.flock.settle(self.host.await_same_commit())

@@ -93,17 +93,19 @@ void api_post_trust(struct api *api, struct http_request *request)
 void api_get_repository(struct api *api, struct http_request *request)
 {
     const struct git_repo *repo = &api->repository->repo;
+    const struct remotes *remotes = &api->repository->remotes;
     struct status *status = api->self->node != NULL ? self_status(api->self) : NULL;
     bool has_failed =
         status != NULL && problem_is_disk_failure(status_disk_problem(status, status->self));
 
     status_free(status);
     api_reply_json(request,
-                   json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:b, s:s}", "apiVersion", API_VERSION,
-                             "kind", "Repository", "path", repo->path, "branch", repo->branch,
-                             "mustBeSigned", (int)git_is_strict(repo), "pulls",
-                             (int)remotes_are_read_only(&api->repository->remotes), "diskFailed",
-                             (int)has_failed, "node", api->self->name));
+                   json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:b, s:s, s:b}", "apiVersion",
+                             API_VERSION, "kind", "Repository", "path", repo->path, "branch",
+                             repo->branch, "mustBeSigned", (int)git_is_strict(repo), "pulls",
+                             (int)remotes_are_read_only(remotes), "diskFailed", (int)has_failed,
+                             "node", api->self->name, "remoteAnswers",
+                             (int)(remotes_is_connected(remotes) && !remotes->is_silent)));
 }
 
 /* Builds the commit that reverts the branch to a revision. agentctl signs it and posts it back. */
@@ -279,10 +281,12 @@ void api_post_remote_survey(struct api *api, struct http_request *request)
     struct remotes *remotes = &api->repository->remotes;
     const char *url = json_string_value(json_object_get(api->body, "url"));
     const char *branch = json_string_value(json_object_get(api->body, "branch"));
+    bool is_without_history = json_is_true(json_object_get(api->body, "withoutHistory"));
     struct survey_task task = {0};
     struct err err;
 
-    if (remote_json_plan_survey(remotes, url, branch, &task, &err) == ERR_NONE &&
+    if (remote_json_plan_survey(remotes, url, branch, is_without_history, &task, &err) ==
+            ERR_NONE &&
         remotes_need_worker(remotes, &err) == ERR_NONE)
         api_run(api, request, remotes->worker, run_survey, NULL, &task, sizeof task);
     else

@@ -54,6 +54,17 @@ static int open_value(const struct self *self, const char *name, char *value, si
     return rc;
 }
 
+static int open_branch(const struct self *self, struct connection *connection, struct err *err)
+{
+    char *branch = connection->branch;
+
+    connection->is_without_history =
+        open_value(self, CONNECTION_SNAPSHOT_BRANCH, branch, GIT_BRANCH_MAX, err) == ERR_NONE;
+    return connection->is_without_history
+               ? ERR_NONE
+               : open_value(self, CONNECTION_BRANCH, branch, GIT_BRANCH_MAX, err);
+}
+
 int remotes_read_connection(const struct remotes *remotes, struct connection *connection,
                             struct err *err)
 {
@@ -63,7 +74,6 @@ int remotes_read_connection(const struct remotes *remotes, struct connection *co
         char *value;
         size_t size;
     } values[] = {{"url", connection->url, sizeof connection->url},
-                  {"branch", connection->branch, sizeof connection->branch},
                   {"key", connection->key, sizeof connection->key},
                   {"hostKey", connection->host_key, sizeof connection->host_key},
                   {"cluster", connection->cluster, sizeof connection->cluster},
@@ -80,6 +90,8 @@ int remotes_read_connection(const struct remotes *remotes, struct connection *co
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
         if (open_value(self, values[i].name, values[i].value, values[i].size, err) != ERR_NONE)
             return err->code = ERR_DENIED;
+    if (open_branch(self, connection, err) != ERR_NONE)
+        return err->code = ERR_DENIED;
     return remote_check_url(connection->url, web_url, err);
 }
 
@@ -265,11 +277,11 @@ static void run_exchange(void *value, struct store *store)
 }
 
 /* The node that merges for the peers merges for the remote too, and any other at its second try. */
-static void offer_commit(struct remotes *remotes)
+static void offer_commit(struct remotes *remotes, const char commit[COMMIT_TEXT])
 {
     struct effect_load offer = {0};
 
-    memcpy(offer.commit, remotes->commit, sizeof offer.commit);
+    memcpy(offer.commit, commit, sizeof offer.commit);
     merger_plan(node_commits(remotes->self->node), remotes->has_left_merge ? MERGER_PATIENCE_MS : 0,
                 &offer);
     uv_sync_offer(remotes->sync, &offer);
@@ -324,7 +336,7 @@ static void on_exchanged(void *value)
     if (exchange->state == REMOTE_AHEAD) {
         note_answer(remotes, NULL);
         remotes->polls_until_push = 0;
-        offer_commit(remotes);
+        offer_commit(remotes, exchange->local);
         return;
     }
     take_exchange(remotes, exchange);

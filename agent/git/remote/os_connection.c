@@ -91,18 +91,21 @@ static int find_in_history(const struct git_repo *repo, const char *wanted, cons
     return git_is_ancestor(repo, wanted, commit, is_found, err);
 }
 
-static int compare(const struct git_repo *repo, struct shared *shared, struct exchange *exchange,
-                   struct err *err)
+static int compare(const struct git_repo *repo, const struct connection *connection,
+                   struct shared *shared, struct exchange *exchange, struct err *err)
 {
-    struct remote_facts facts = {.is_equal = strcmp(exchange->commit, exchange->head) == 0,
-                                 .is_rewritten_elsewhere = exchange->is_rewritten_elsewhere};
+    struct remote_facts facts = {.is_rewritten_elsewhere = exchange->is_rewritten_elsewhere};
     bool has_shared;
     int rc = find_in_history(repo, shared->commit, exchange->commit, &has_shared, err);
 
+    memcpy(exchange->local, exchange->commit, COMMIT_TEXT);
+    if (rc == ERR_NONE && connection->is_without_history)
+        rc = snapshot_translate(repo, exchange->head, exchange->commit, exchange->local, err);
     if (rc == ERR_NONE)
-        rc = find_in_history(repo, exchange->commit, exchange->head, &facts.is_contained, err);
+        rc = find_in_history(repo, exchange->local, exchange->head, &facts.is_contained, err);
     if (rc != ERR_NONE)
         return rc;
+    facts.is_equal = strcmp(exchange->local, exchange->head) == 0;
     facts.has_lost_shared = !has_shared;
     exchange->state = remote_compare(&facts);
     return has_shared && facts.is_contained ? write_shared(repo, shared, exchange->commit, err)
@@ -129,16 +132,20 @@ static bool fetch(const struct git_repo *repo, const struct git_remote *remote,
     return false;
 }
 
-/* An app that is pushed a year after the consent may bring its .env along. */
-static int check_consent(const struct connection_site *site, const struct connection *connection,
-                         struct exchange *exchange, struct err *err)
+/* Sets @commit to what the remote is to get. The hook refuses files that look like secrets, but a
+ * Pi may have taken one while it did not know of the connection. */
+static int prepare_push(const struct connection_site *site, const struct connection *connection,
+                        struct exchange *exchange, char commit[COMMIT_TEXT], struct err *err)
 {
-    struct secret_files files;
-    int rc;
+    const char *const known[] = {exchange->commit, ""};
+    struct secret_files files = {0};
+    int rc = ERR_NONE;
 
-    if (strcmp(connection->with_secrets, "yes") == 0)
-        return ERR_NONE;
-    rc = connection_find_secret_files(site, exchange->head, exchange->commit, &files, err);
+    memcpy(commit, exchange->head, COMMIT_TEXT);
+    if (connection->is_without_history)
+        rc = snapshot_write(site->repo, exchange->head, exchange->commit, commit, err);
+    if (rc == ERR_NONE && strcmp(connection->with_secrets, "yes") != 0)
+        rc = connection_find_secret_files(site, commit, known, &files, err);
     if (rc == ERR_NONE && files.count > 0) {
         exchange->state = REMOTE_NEEDS_CONSENT;
         snprintf(exchange->said, sizeof exchange->said, "%s", files.names);
@@ -153,7 +160,7 @@ static int converge(const struct connection_site *site, const struct connection 
 {
     const struct git_repo *repo = site->repo;
     struct shared shared;
-    char before[COMMIT_TEXT] = "";
+    char before[COMMIT_TEXT] = "", sent[COMMIT_TEXT] = "";
     int rc = read_shared(repo, connection->id, &shared, err);
 
     for (int pushes = 0; rc == ERR_NONE && fetch(repo, remote, exchange); pushes++) {
@@ -162,9 +169,9 @@ static int converge(const struct connection_site *site, const struct connection 
             break;
         }
         exchange->said[0] = '\0';
-        rc = compare(repo, &shared, exchange, err);
+        rc = compare(repo, connection, &shared, exchange, err);
         if (rc == ERR_NONE && exchange->state == REMOTE_BEHIND && exchange->may_push)
-            rc = check_consent(site, connection, exchange, err);
+            rc = prepare_push(site, connection, exchange, sent, err);
         if (rc != ERR_NONE || exchange->state != REMOTE_BEHIND || !exchange->may_push)
             break;
         if (pushes == PUSHES_MAX) {
@@ -172,10 +179,10 @@ static int converge(const struct connection_site *site, const struct connection 
             break;
         }
         memcpy(before, exchange->commit, sizeof before);
-        if (git_push_remote(repo, remote, exchange->head, exchange->said, err) == ERR_NONE) {
+        if (git_push_remote(repo, remote, sent, exchange->said, err) == ERR_NONE) {
             exchange->has_pushed = true;
-            memcpy(exchange->commit, exchange->head, COMMIT_TEXT);
-            return compare(repo, &shared, exchange, err);
+            memcpy(exchange->commit, sent, COMMIT_TEXT);
+            return compare(repo, connection, &shared, exchange, err);
         }
     }
     return rc;

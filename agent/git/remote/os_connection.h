@@ -21,7 +21,13 @@ struct connection { /* the values of the SealedSecret; wipe it after use */
     char cluster[CONNECTION_ID_MAX]; /* the only one that may use it */
     char id[CONNECTION_ID_MAX];      /* new with each consent, which so forgets the shared commit */
     char with_secrets[sizeof "yes"]; /* "yes": the consent covers files that look like secrets */
+    bool is_without_history;         /* R5 */
 };
+
+/* The name of the value .branch. Covey 0.6 would send the history, and cannot use a connection that
+ * has the second name. */
+#define CONNECTION_BRANCH "branch"
+#define CONNECTION_SNAPSHOT_BRANCH "snapshotBranch"
 
 struct connection_site { /* all borrowed */
     const struct git_repo *repo;
@@ -47,6 +53,7 @@ struct exchange {
 
     enum remote_state state;  /* the result; REMOTE_BEHIND only without .may_push */
     char commit[COMMIT_TEXT]; /* of the remote's branch; "": it has none, or that is unknown */
+    char local[COMMIT_TEXT];  /* the same, or what stands for it in the cluster's history */
     bool has_answered;
     bool has_pushed;
     char said[REMOTE_SAID_MAX];
@@ -63,10 +70,20 @@ struct secret_files {
     size_t count;                 /* also those that did not fit */
 };
 
-/* Searches the history of @head, without that of the commit @published, which may be "". */
+/* Searches the history of @head, without those of @known: two commits or references, or "". */
 int connection_find_secret_files(const struct connection_site *site, const char *head,
-                                 const char *published, struct secret_files *files,
+                                 const char *const known[2], struct secret_files *files,
                                  struct err *err);
+
+/* ---- os_snapshots.c: @published is the commit of the remote's branch, or "" ---- */
+
+/* Writes the commit that gives the remote the files of @head. */
+int snapshot_write(const struct git_repo *repo, const char *head, const char *published,
+                   char snapshot[COMMIT_TEXT], struct err *err);
+
+/* Finds or writes the commit that stands for @published in the history of @head. */
+int snapshot_translate(const struct git_repo *repo, const char *head, const char *published,
+                       char local[COMMIT_TEXT], struct err *err);
 
 /* ---- os_survey.c ---- */
 

@@ -6,7 +6,6 @@
 
 #include "agent/git/os_git_run.h"
 
-#define FETCHED_REF "refs/covey/remote"
 #define HEADS "refs/heads/"
 #define REFSPEC_MAX (GIT_BRANCH_MAX + 64)
 #define REFS_MAX ((size_t)1 << 20) /* bytes that list a remote's branches */
@@ -134,11 +133,11 @@ int git_fetch_remote(const struct git_repo *repo, const struct git_remote *remot
         remote->url, refspec,   NULL};
     int rc;
 
-    snprintf(refspec, sizeof refspec, "+" HEADS "%s:" FETCHED_REF, remote->branch);
+    snprintf(refspec, sizeof refspec, "+" HEADS "%s:" GIT_FETCHED_REF, remote->branch);
     rc = do_remote(repo, remote, words, said, err);
     if (rc != ERR_NONE)
         return rc;
-    if (git_resolve(repo, FETCHED_REF, commit, err) == ERR_NONE)
+    if (git_resolve(repo, GIT_FETCHED_REF, commit, err) == ERR_NONE)
         return ERR_NONE;
     if (said != NULL)
         snprintf(said, REMOTE_SAID_MAX, "%s", err->text);

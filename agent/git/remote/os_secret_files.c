@@ -1,6 +1,5 @@
 /* Finds files that look like secrets in plain text: by their names, and by the kind of a Kubernetes
  * manifest. It searches commits, because a file that was deleted again is published too. */
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/git/os_git_run.h"
@@ -8,6 +7,13 @@
 
 #define PATHS_MAX ((size_t)256 << 10) /* bytes that Git may list */
 #define SEARCH_TIMEOUT_MS (5 * 60 * 1000)
+#define LIST_FILES                                                                                 \
+    "log", "--format=", "--name-only", "-z", "--full-history", "--no-renames", "--diff-filter=AM", \
+        "--ignore-missing"
+#define SECRET_NAMES                                                                               \
+    ":(glob)**/.env", ":(glob)**/.env.*", "*.env", "*.pem", "*.key", "*.p12", "*.pfx",             \
+        ":(glob)**/id_rsa", ":(glob)**/id_ecdsa", ":(glob)**/id_ed25519", ":(glob)**/.netrc",      \
+        ":(glob)**/.pgpass", ":(glob)**/credentials.json", ":(glob)**/secrets.json"
 
 static void list_file(struct secret_files *files, const char *path)
 {
@@ -35,45 +41,24 @@ static bool is_template(const char *path)
 }
 
 int connection_find_secret_files(const struct connection_site *site, const char *head,
-                                 const char *published, struct secret_files *files, struct err *err)
+                                 const char *const known[2], struct secret_files *files,
+                                 struct err *err)
 {
-    char range[2 * COMMIT_TEXT + 1];
+    const char *first = known[0][0] != '\0' ? known[0] : GIT_ZERO_ID;
+    const char *second = known[1][0] != '\0' ? known[1] : GIT_ZERO_ID;
     const struct git_call calls[] = {
-        {.args = {"log",
-                  "--format=",
-                  "--name-only",
-                  "-z",
-                  "--full-history",
-                  "--no-renames",
-                  "--diff-filter=AM",
-                  range,
-                  "--",
-                  ":(glob)**/.env",
-                  ":(glob)**/.env.*",
-                  "*.env",
-                  "*.pem",
-                  "*.key",
-                  "*.p12",
-                  "*.pfx",
-                  ":(glob)**/id_rsa",
-                  ":(glob)**/id_ecdsa",
-                  ":(glob)**/id_ed25519",
-                  ":(glob)**/.netrc",
-                  ":(glob)**/.pgpass",
-                  ":(glob)**/credentials.json",
-                  ":(glob)**/secrets.json"}},
-        {.args = {"log", "--format=", "--name-only", "-z", "--full-history", "--no-renames",
-                  "--diff-filter=AM", "-G^kind: *Secret[[:space:]]*$", range, "--", "*.yaml",
-                  "*.yml"}},
+        {.args = {LIST_FILES, head, "--not", first, second, "--", SECRET_NAMES}},
+        {.args = {LIST_FILES, "-G^kind: *Secret[[:space:]]*$", head, "--not", first, second, "--",
+                  "*.yaml", "*.yml"}},
     };
 
     *files = (struct secret_files){0};
-    snprintf(range, sizeof range, "%s%s%s", published, published[0] != '\0' ? ".." : "", head);
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
         struct git_call call = calls[i];
         struct child_result list;
         int rc;
 
+        call.commits[0] = head;
         call.output_max = PATHS_MAX;
         call.timeout_ms = SEARCH_TIMEOUT_MS;
         call.cancel = site->cancel;

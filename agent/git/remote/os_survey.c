@@ -128,10 +128,31 @@ static int try_remote(const struct git_repo *repo, const struct git_remote *remo
     survey->said[0] = '\0';
     if (git_try_push(repo, remote, head, survey->said, err) != ERR_NONE)
         survey->state = remote_judge_push(survey->said);
-    if (commit[0] != '\0')
-        return compare_histories(repo, head, commit, survey, err);
-    survey->history = survey->other_branch[0] != '\0' ? SURVEY_OTHER_BRANCH : SURVEY_EMPTY;
+    if (commit[0] == '\0')
+        survey->history = survey->other_branch[0] != '\0' ? SURVEY_OTHER_BRANCH : SURVEY_EMPTY;
     return ERR_NONE;
+}
+
+/* What the remote would deploy and get. @published is the commit of its branch, or "". */
+static int compare_commits(const struct connection_site *site, const struct connection *connection,
+                           const char *head, const char published[COMMIT_TEXT],
+                           struct survey *survey, struct err *err)
+{
+    const char *const known[] = {published, ""};
+    char local[COMMIT_TEXT], sent[COMMIT_TEXT];
+    int rc = ERR_NONE;
+
+    memcpy(local, published, COMMIT_TEXT);
+    memcpy(sent, head, COMMIT_TEXT);
+    if (connection->is_without_history)
+        rc = snapshot_translate(site->repo, head, published, local, err);
+    if (rc == ERR_NONE && connection->is_without_history)
+        rc = snapshot_write(site->repo, head, published, sent, err);
+    if (rc == ERR_NONE && local[0] != '\0')
+        rc = compare_histories(site->repo, head, local, survey, err);
+    if (rc == ERR_NONE)
+        rc = connection_find_secret_files(site, sent, known, &survey->secret_files, err);
+    return rc;
 }
 
 /* Reads the public key and the known fingerprint, and then forgets the host key. */
@@ -178,5 +199,5 @@ int connection_survey(const struct connection_site *site, struct connection *con
     if (rc != ERR_NONE || survey->fingerprint[0] == '\0')
         return rc;
     survey->visibility = git_find_visibility(site->repo, web_url, site->cancel);
-    return connection_find_secret_files(site, head, commit, &survey->secret_files, err);
+    return compare_commits(site, connection, head, commit, survey, err);
 }

@@ -7,7 +7,8 @@
  * R2. A remote that has lost the shared commit was rewritten. Nothing is sent or taken then: a push
  *     would publish again what somebody has removed.
  * R3. A node that has not seen the lost commit there believes a node that has.
- * R4. A file that looks like a secret is sent only with the owner's consent to such files. */
+ * R4. A file that looks like a secret is sent only with the owner's consent to such files.
+ * R5. A connection without history sends the files of a head, and none of the cluster's commits. */
 #ifndef COVEY_GIT_REMOTE_REMOTE_H
 #define COVEY_GIT_REMOTE_REMOTE_H
 
@@ -30,10 +31,11 @@ enum remote_state {
     REMOTE_REWRITTEN,
     REMOTE_HELD, /* R3 */
 
-    REMOTE_UNREACHABLE, /* these four: a fetch fails */
+    REMOTE_UNREACHABLE, /* these five: a fetch fails */
     REMOTE_HOST_KEY_CHANGED,
     REMOTE_KEY_REFUSED,
     REMOTE_NO_REPOSITORY,
+    REMOTE_FETCH_REFUSED, /* for a reason that is not the network */
 
     REMOTE_NEEDS_CONSENT, /* these six: a push is withheld, or fails */
     REMOTE_READ_ONLY,

@@ -6,6 +6,7 @@
 #include "proto/base/text.h"
 
 #define PREFIX "remote:"
+#define LABEL "error:"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 struct sign {
@@ -19,8 +20,21 @@ static const struct sign fetch_signs[] = {
     {"Repository not found", REMOTE_NO_REPOSITORY},
     {"you were looking for could not be found", REMOTE_NO_REPOSITORY}, /* GitLab */
     {"does not appear to be a git repository", REMOTE_NO_REPOSITORY},
-    {NULL, REMOTE_UNREACHABLE},
+    {"Cannot find repository", REMOTE_NO_REPOSITORY}, /* Gitea, as the next */
+    {"not authorized to read", REMOTE_NO_REPOSITORY},
+    {NULL, REMOTE_FETCH_REFUSED},
 };
+
+/* Only these say that the host has not answered. They count after the other signs. */
+static const char *const network_signs[] = {"ssh: ",
+                                            "timed out",
+                                            "not responding",
+                                            "closed by remote host",
+                                            "Broken pipe",
+                                            "Connection closed",
+                                            "Connection reset",
+                                            "did not end within",
+                                            "unexpected disconnect"};
 
 /* The first that is found counts. GitHub's GH013 stands for any rule, and it also prints GH001 as a
  * mere warning beside another refusal. */
@@ -32,18 +46,15 @@ static const struct sign push_signs[] = {
     {"GH013", REMOTE_PROTECTED},
     {"protected branch", REMOTE_PROTECTED},
     {"GH001", REMOTE_FILE_REFUSED},
+    {"GH008", REMOTE_FILE_REFUSED}, /* a pointer of Git LFS */
+    {"LFS objects are missing", REMOTE_FILE_REFUSED},
+    {"not authorized to write", REMOTE_READ_ONLY},
     {"marked as read only", REMOTE_READ_ONLY},
     {"denied to deploy key", REMOTE_READ_ONLY},
     {"not have write access", REMOTE_READ_ONLY},
     {"not allowed to write", REMOTE_READ_ONLY},
     {"unable to create temporary object directory", REMOTE_READ_ONLY}, /* Git on a plain server */
     {"[remote rejected]", REMOTE_DECLINED},
-    {"ssh: ", REMOTE_UNREACHABLE},
-    {"timed out", REMOTE_UNREACHABLE},
-    {"not responding", REMOTE_UNREACHABLE},
-    {"Connection closed", REMOTE_UNREACHABLE},
-    {"Connection reset", REMOTE_UNREACHABLE},
-    {"closed by remote host", REMOTE_UNREACHABLE},
     {NULL, REMOTE_DECLINED},
 };
 
@@ -51,6 +62,9 @@ static enum remote_state find_sign(const struct sign *sign, const char *said)
 {
     while (sign->words != NULL && strcasestr(said, sign->words) == NULL)
         sign++;
+    for (size_t i = 0; sign->words == NULL && i < sizeof network_signs / sizeof *network_signs; i++)
+        if (strcasestr(said, network_signs[i]) != NULL)
+            return REMOTE_UNREACHABLE;
     return sign->state;
 }
 
@@ -74,6 +88,8 @@ static bool is_noise(const char *line)
     for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
         if (text_starts_with(line, starts[i]))
             return true;
+    if (text_starts_with(line, LABEL)) /* Gitea frames its message with lines that have only this */
+        line += strlen(LABEL);
     return strcspn(line, LETTERS) >= strcspn(line, "\r\n");
 }
 

@@ -7,6 +7,7 @@
 #define SHOW "agentctl remote" /* for the details, after a step without a command */
 #define SYNC "agentctl remote sync"
 #define CONNECT "agentctl remote connect"
+#define WITHOUT_HISTORY CONNECT " --yes --without-history"
 
 /* clang-format off */
 static const struct description {
@@ -35,12 +36,15 @@ static const struct description {
         "Add the key to the repository, with write access. To print it, run: {}", CONNECT},
     [REMOTE_NO_REPOSITORY] = {"NoRepository", REMOTE_TROUBLE_REFUSED,
         .what = "the Git remote has no such repository, or the deploy key belongs to another one",
-        "Check the URL. If the repository has moved, disconnect, and connect the new one."},
+        "Check the URL. If the repository has moved, disconnect, and connect the new one.", NULL,
+        true},
+    [REMOTE_FETCH_REFUSED] = {"FetchRefused", REMOTE_TROUBLE_REFUSED,
+        .what = "the commits of the Git remote cannot be fetched",
+        "Correct that, and run: {}", SYNC, true},
 
     [REMOTE_NEEDS_CONSENT] = {"NeedsConsent", REMOTE_TROUBLE_REFUSED,
         .what = "the Git remote gets no commits, as a file may hold secrets",
-        "Change those. To publish it then, run: {}",
-        CONNECT " --yes --with-secrets", true},
+        "Remove it, and run: {}", WITHOUT_HISTORY, true},
     [REMOTE_READ_ONLY] = {"ReadOnly", REMOTE_TROUBLE_REFUSED,
         .what = "the Git remote lacks the newest commits, because the deploy key may only read",
         "Delete the key there, and add it again with write access. To print it, run: {}", CONNECT},
@@ -49,10 +53,10 @@ static const struct description {
         "Let deploy keys bypass its rules, or remove those. Then run: {}", SYNC},
     [REMOTE_FILE_REFUSED] = {"FileRefused", REMOTE_TROUBLE_REFUSED,
         .what = "the Git remote refuses a file",
-        "The file stays in the history. Raise the host's limit, or use another host.", NULL, true},
+        "Remove it, and run: {}", WITHOUT_HISTORY, true},
     [REMOTE_SECRET_REFUSED] = {"SecretRefused", REMOTE_TROUBLE_REFUSED,
         .what = "the Git remote refuses a commit that has a secret in plain text",
-        "Revoke that secret, seal a new one, and then allow the old one at the server's link."},
+        "Remove that secret, and run: {}", WITHOUT_HISTORY},
     [REMOTE_DECLINED] = {"Declined", REMOTE_TROUBLE_REFUSED,
         .what = "the Git remote refuses the push",
         "Check its rules, and that the deploy key may write. Then run: {}", SYNC, true},

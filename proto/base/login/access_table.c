@@ -49,6 +49,8 @@ static const struct access_row rows[] = {
     {"rollback", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
      .implied = "--app", .options = "--app --again --settings",
      .usage = "APP [RELEASE]", .summary = "go back to an earlier release"},
+    {"dismiss", .right = RIGHT_ADMIN,
+     .usage = "APP", .summary = "end the report of a set-aside change"},
     {"domain", .right = RIGHT_ADMIN, .options = "--email --no-wait",
      .usage = "APP [add|remove|set HOST]", .summary = "show or change an app's host names"},
     {"password", .right = RIGHT_ADMIN, .options = "--stdin --no-wait",
@@ -127,7 +129,7 @@ static const struct access_row rows[] = {
     {"remote", .verb = "sync", .right = RIGHT_ADMIN},
     /* It publishes every app, and lets the remote deploy any program. */
     {"remote", .verb = "connect", .is_like_root = true, .follows = true,
-     .options = "--yes --public --with-secrets --branch --fingerprint",
+     .options = "--yes --public --with-secrets --without-history --branch --fingerprint",
      .usage = "URL", .summary = "keep the cluster's repository on GitHub"},
     {"remote", .verb = "disconnect", .is_like_root = true},
 

@@ -72,6 +72,7 @@ static void refusals_are_told_apart(void **state)
         {REMOTE_SECRET_REFUSED, "remote: error: GH013: Repository rule violations found for main.\n"
                                 "remote:     - Push cannot contain secrets"},
         {REMOTE_FILE_REFUSED, "remote: error: GH001: Large files detected."},
+        {REMOTE_FILE_REFUSED, "remote: error: GH008: Your push referenced an unknown LFS object"},
         {REMOTE_DECLINED, "remote: the build timed out\n ! [remote rejected] main -> main"},
         {REMOTE_UNREACHABLE, "ssh: connect to host github.com port 22: Network is unreachable"},
         {REMOTE_DECLINED, ""},
@@ -83,7 +84,9 @@ static void refusals_are_told_apart(void **state)
     assert_int_equal(remote_judge_fetch("git@host: Permission denied (publickey)."),
                      REMOTE_KEY_REFUSED);
     assert_int_equal(remote_judge_fetch("ERROR: Repository not found."), REMOTE_NO_REPOSITORY);
-    assert_int_equal(remote_judge_fetch("something new"), REMOTE_UNREACHABLE);
+    assert_int_equal(remote_judge_fetch("something new"), REMOTE_FETCH_REFUSED);
+    assert_int_equal(remote_judge_fetch("ssh: Could not resolve hostname x"), REMOTE_UNREACHABLE);
+    assert_int_equal(remote_judge_fetch("git did not end within 9 ms"), REMOTE_UNREACHABLE);
 }
 
 static void a_message_is_plain_text(void **state)
@@ -91,7 +94,7 @@ static void a_message_is_plain_text(void **state)
     char text[32];
 
     (void)state;
-    remote_clean_message("Warning: Permanently added 'x'\r\nremote: \nremote: ---\n"
+    remote_clean_message("Warning: Permanently added 'x'\r\nremote: \nremote: ---\nerror: \n"
                          "remote:  no\033[1m\xff  \nnever",
                          text, sizeof text);
     assert_string_equal(text, "no[1m\nnever");

@@ -69,6 +69,7 @@ json_t *apps_list_variables(const json_t *before, const struct desired *desired,
 static int read_settings(const struct context *context, struct settings *s, bool may_begin,
                          struct err *err)
 {
+    branch_take_remote_commits(context);
     s->desired = fetch_desired(context, "/v1/files?rev=branch", &s->before, err);
     if (s->desired == NULL && err->code != ERR_NOTFOUND)
         return err->code;

@@ -6,6 +6,7 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/manifest/manifest_build.h"
 #include "tools/agentctl/manifest/settings_file.h"
 
@@ -84,6 +85,7 @@ static int cmd_rebuild(const struct context *context, int argc, char **argv)
 
     if (argc != 1)
         return usage("rebuild", "needs the name of one workload");
+    branch_take_remote_commits(context);
     if (apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err) ==
         ERR_NONE)
         desired = fetch_desired(context, "/v1/files?rev=branch", &before, &err);

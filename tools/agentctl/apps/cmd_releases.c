@@ -343,6 +343,7 @@ int apps_rollback(const struct context *context, int argc, char **argv)
             ERR_DENIED,
             "this key is limited to %s, so it cannot take back settings, which may be the owner's",
             argv[0]);
+    branch_take_remote_commits(context);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)
         rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, with_settings,

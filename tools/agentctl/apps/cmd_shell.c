@@ -122,6 +122,10 @@ static int serve_git(const struct context *context, const char *line, int count,
     json_t *repository = NULL;
     int rc;
 
+    if (count > 0 && text_starts_with(words[0], "git-lfs-"))
+        return err_set(err, ERR_DENIED,
+                       "the Pis store no files of Git LFS. Remove filter=lfs from .gitattributes, "
+                       "run git add --renormalize . and commit. Then push with --no-verify");
     if (only != NULL && (!is_push || app == NULL || strcmp(app, only) != 0))
         return err_set(err, ERR_DENIED, "this key may only push to %.63s.git", only);
     if (is_push && push_limit_watch(err) != ERR_NONE)
@@ -135,6 +139,7 @@ static int serve_git(const struct context *context, const char *line, int count,
                        "an app's repository only takes pushes. Its deployed files are in "
                        "apps/%.63s/src of flock.git",
                        app);
+    branch_take_remote_commits(context);
     rc = manifest_check_name(app, err);
     if (rc == ERR_NONE)
         rc = apps_get_repository(context, false,

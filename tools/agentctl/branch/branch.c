@@ -25,6 +25,17 @@ int branch_report_moved(struct err *err)
                    "another commit has just arrived, so nothing was changed: try again");
 }
 
+void branch_take_remote_commits(const struct context *context)
+{
+    struct context brief = *context;
+    json_t *repository = client_get(context, "/v1/repository", NULL);
+
+    brief.timeout_s = BRANCH_REMOTE_S;
+    if (member_true(repository, "remoteAnswers"))
+        (void)client_post(&brief, "/v1/sync?remotes=1", NULL, NULL, NULL);
+    json_decref(repository);
+}
+
 void branch_read_parent(const json_t *proposal, char parent[COMMIT_TEXT])
 {
     if (sscanf(member_string(proposal, "text"), "tree %*40s parent %40s", parent) != 1)

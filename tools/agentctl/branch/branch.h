@@ -9,6 +9,7 @@
     120                  /* for an answer, unless --timeout is given: an SD card can be slow       \
                           */
 #define BRANCH_TURN_S 60 /* for the commit of another Pi to arrive, likewise */
+#define BRANCH_REMOTE_S 5
 
 /* How agentctl shell tells the hooks which app is pushed. */
 #define APP_VARIABLE "COVEY_APP"
@@ -19,6 +20,10 @@
 
 struct context branch_extend_timeout(const struct context *context);
 int branch_report_moved(struct err *err); /* returns BRANCH_MOVED */
+
+/* Call it before reading the branch for a change. If a connected Git remote answers within
+ * BRANCH_REMOTE_S, the branch then has its commits. Otherwise they are merged later. */
+void branch_take_remote_commits(const struct context *context);
 
 /* A @proposal is the agent's answer with the "text" of a commit. "": it has no parent. */
 void branch_read_parent(const json_t *proposal, char parent[COMMIT_TEXT]);

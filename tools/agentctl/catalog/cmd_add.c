@@ -7,6 +7,7 @@
 #include "agent/desired/yaml/formats.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/catalog/add_for.h"
 #include "tools/agentctl/catalog/deliver.h"
 #include "tools/agentctl/deploy/secret_file.h"
@@ -201,6 +202,7 @@ static int check_may_commit(const struct context *context, struct err *err)
 
     if (is_in_clone() || option_given(context, "--dry-run"))
         return ERR_NONE;
+    branch_take_remote_commits(context);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, err);
     json_decref(repository);
     return rc;

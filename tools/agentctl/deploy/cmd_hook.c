@@ -13,6 +13,7 @@
 #include "agent/desired/desired.h"
 #include "agent/git/os_git.h"
 #include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/branch/os_publishable.h"
 #include "tools/agentctl/deploy/kube_check.h"
 #include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/deploy/verdict.h"
@@ -171,6 +172,8 @@ static int check_commit(const struct context *context, const struct git_repo *re
         rc = git_admit(repo, old, commit, desired, found ? &network : NULL, &outdated, &warnings,
                        report, err);
     }
+    if (rc == ERR_NONE)
+        rc = publishable_check(context, repo, old, commit, desired, err);
     if (rc == ERR_NONE && where != NULL)
         rc = downloads_check(context, repo, old, desired, err);
     if (rc == ERR_NONE && where != NULL)

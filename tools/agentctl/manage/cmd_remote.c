@@ -34,11 +34,14 @@ static void print_connection(const json_t *remote)
     const char *next = login_choose_next(remote, member_string(remote, "next"));
 
     if (member_string(remote, "url")[0] != '\0')
-        printf("Remote:  %s, branch %s\n", member_string(remote, "url"),
-               member_string(remote, "branch"));
+        printf("Remote:  %s, branch %s%s\n", member_string(remote, "url"),
+               member_string(remote, "branch"),
+               member_true(remote, "withoutHistory") ? ", without the history" : "");
     if (member_is(remote, "state", "InSync"))
-        printf("State:   connected. The remote and %s have commit %.10s\n",
-               member_string(remote, "node"), member_string(remote, "commit"));
+        printf("State:   connected. The remote and %s have %scommit %.10s\n",
+               member_string(remote, "node"),
+               member_true(remote, "withoutHistory") ? "the files of " : "",
+               member_string(remote, "commit"));
     else
         printf("State:   %s\n", member_string(remote, "summary"));
     for (const char *line = member_string(remote, "message"); *line != '\0';) {
@@ -177,6 +180,8 @@ static const struct command_option remote_options[] = {
     {"--yes", .verb = "connect", .help = "consent to publishing the cluster's repository there"},
     {"--public", .verb = "connect", .help = "also if anybody can read the remote"},
     {"--with-secrets", .verb = "connect", .help = "also if files look like unsealed secrets"},
+    {"--without-history", .verb = "connect",
+     .help = "publish today's files, but no earlier commit"},
     {"--branch", "NAME", .verb = "connect", .help = "the remote's branch (default: main)"},
     {"--fingerprint", "SHA256:...", .verb = "connect", .help = "accept only this host key"},
     {"--key", "FILE", .verb = "disconnect",

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/git/remote/os_connection.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/lib/wait/wait.h"
@@ -25,11 +26,23 @@ static const char *read_value(const struct connecting *c, const char *name)
     return member_string(json_object_get(c->survey, "values"), name);
 }
 
+static bool is_without_history(const struct connecting *c)
+{
+    return read_value(c, CONNECTION_SNAPSHOT_BRANCH)[0] != '\0';
+}
+
+static const char *read_branch(const struct connecting *c)
+{
+    return read_value(c, is_without_history(c) ? CONNECTION_SNAPSHOT_BRANCH : CONNECTION_BRANCH);
+}
+
 static int take_survey(struct connecting *c, struct err *err)
 {
     const struct context patient = remote_extend_timeout(c->context);
+    bool wants_no_history = option_given(c->context, "--without-history");
     json_t *body =
-        json_pack("{s:s*, s:s*}", "url", c->url, "branch", option_value(c->context, "--branch"));
+        json_pack("{s:s*, s:s*, s:b}", "url", c->url, "branch",
+                  option_value(c->context, "--branch"), "withoutHistory", wants_no_history);
     json_t *survey = NULL;
     int rc;
 
@@ -42,6 +55,8 @@ static int take_survey(struct connecting *c, struct err *err)
         return rc;
     json_decref(c->survey);
     c->survey = survey;
+    if (wants_no_history && !is_without_history(c))
+        return err_set(err, ERR_VERSION, "this Pi's agent is older than 0.7: upgrade it first");
     return ERR_NONE;
 }
 
@@ -146,7 +161,7 @@ static int await_access(struct connecting *c, struct err *err)
 
 static int check_history(const struct connecting *c, struct err *err)
 {
-    const char *branch = read_value(c, "branch"), *other = member_string(c->survey, "otherBranch");
+    const char *branch = read_branch(c), *other = member_string(c->survey, "otherBranch");
     bool has_chosen = option_given(c->context, "--branch") || member_true(c->remote, "connected");
 
     if (member_is(c->survey, "history", "OtherBranch") && !has_chosen)
@@ -173,12 +188,16 @@ static int check_history(const struct connecting *c, struct err *err)
 
 static void print_notice(const struct connecting *c)
 {
+    bool was_rewritten =
+        member_is(c->remote, "state", "Rewritten") || member_is(c->remote, "state", "Held");
+
     fprintf(c->out,
-            "\nConnecting publishes the cluster's repository there, with its whole history and\n"
+            "\nConnecting publishes the cluster's repository there, %s and\n"
             "every later commit: the source of all apps, their plain variables, and the\n"
             "manifests. Sealed secrets stay encrypted, and the apps' data stays on the Pis.\n"
-            "Whoever can push to the remote can run any program as root on every Pi.\n");
-    if (member_is(c->remote, "state", "Rewritten") || member_is(c->remote, "state", "Held"))
+            "Whoever can push to the remote can run any program as root on every Pi.\n",
+            is_without_history(c) ? "with today's files" : "with its whole history");
+    if (was_rewritten && !is_without_history(c))
         fprintf(c->out, "The commits that were removed from the remote are published again.\n");
     if (member_integer(c->remote, "readOnlyRemotes") > 0)
         fprintf(c->out, "While it is connected, the remotes of agent.yaml are not used.\n");
@@ -198,8 +217,11 @@ static const char *print_warnings(const struct connecting *c)
         fprintf(c->out, "Covey could not find out who can read the remote. Check that yourself.\n");
     if (secrets > 0)
         fprintf(c->out,
-                "\nWARNING: the history has %lld file%s that may hold secrets in plain text:\n%s\n",
-                secrets, secrets == 1 ? "" : "s", member_string(c->survey, "secretFiles"));
+                "\nWARNING: the %s has %lld file%s that may hold secrets in plain text:\n%s\n"
+                "To keep such a file off the remote, remove it%s.\n",
+                is_without_history(c) ? "newest commit" : "history", secrets,
+                secrets == 1 ? "" : "s", member_string(c->survey, "secretFiles"),
+                is_without_history(c) ? "" : ", and add --without-history");
     fprintf(c->out, "\n");
     (void)fflush(c->out);
     if (is_public)
@@ -243,9 +265,12 @@ static int obtain_consent(struct connecting *c, struct err *err)
 static bool needs_commit(const struct connecting *c)
 {
     static const char *const states[] = {"Rewritten", "Held", "OtherCluster", "NeedsConsent", NULL};
+    bool changes_consent =
+        is_without_history(c) != member_true(c->remote, "withoutHistory") ||
+        (option_given(c->context, "--with-secrets") && !member_true(c->remote, "withSecrets"));
 
-    return !member_is(c->remote, "branch", read_value(c, "branch")) || has_new_host_key(c) ||
-           text_list_has(states, member_string(c->remote, "state"));
+    return !member_is(c->remote, "branch", read_branch(c)) || has_new_host_key(c) ||
+           changes_consent || text_list_has(states, member_string(c->remote, "state"));
 }
 
 static int commit_connection(const struct connecting *c, struct err *err)

@@ -39,6 +39,10 @@ json_t *remote_json_describe(const struct remotes *remotes)
     if (remotes_read_connection(remotes, &connection, &err) == ERR_NONE) {
         json_object_set_new(document, "url", json_string(connection.url));
         json_object_set_new(document, "branch", json_string(connection.branch));
+        json_object_set_new(document, "withSecrets",
+                            json_boolean(strcmp(connection.with_secrets, "yes") == 0));
+        json_object_set_new(document, "withoutHistory",
+                            json_boolean(connection.is_without_history));
     }
     keys_wipe(&connection, sizeof connection);
     if (remotes->head_digest != 0) {
@@ -73,15 +77,16 @@ json_t *remote_json_survey(struct survey_task *task, struct err *err)
         histories[survey.history], "otherBranch", survey.other_branch, "visibility",
         visibilities[survey.visibility], "secretFiles", survey.secret_files.names,
         "secretFileCount", (json_int_t)survey.secret_files.count, "values", "url", connection->url,
-        "branch", connection->branch, "key", connection->key, "hostKey", connection->host_key,
-        "cluster", connection->cluster, "id", connection->id);
+        connection->is_without_history ? CONNECTION_SNAPSHOT_BRANCH : CONNECTION_BRANCH,
+        connection->branch, "key", connection->key, "hostKey", connection->host_key, "cluster",
+        connection->cluster, "id", connection->id);
     remote_clean_message(survey.said, message, sizeof message);
     add_state(task->node, document, survey.state, message);
     return document;
 }
 
 int remote_json_plan_survey(const struct remotes *remotes, const char *url, const char *branch,
-                            struct survey_task *task, struct err *err)
+                            bool is_without_history, struct survey_task *task, struct err *err)
 {
     struct connection *connection = &task->connection;
     char web_url[REMOTE_WEB_URL_MAX];
@@ -113,6 +118,7 @@ int remote_json_plan_survey(const struct remotes *remotes, const char *url, cons
     }
     if (branch != NULL)
         snprintf(connection->branch, sizeof connection->branch, "%s", branch);
+    connection->is_without_history = connection->is_without_history || is_without_history;
     remotes_name_cluster(remotes, connection->cluster);
     keys_random(&random, sizeof random);
     snprintf(connection->id, sizeof connection->id, "%016" PRIx64, random);

@@ -17,7 +17,7 @@ struct survey_task { /* wipe it after use */
 /* Keeps the keys of a connection to the same repository. @url and @branch may be NULL. Errors:
  * ERR_INVALID, ERR_CONFLICT (another one is connected), ERR_DENIED (commits must be signed). */
 int remote_json_plan_survey(const struct remotes *remotes, const char *url, const char *branch,
-                            struct survey_task *task, struct err *err);
+                            bool is_without_history, struct survey_task *task, struct err *err);
 
 /* On the remotes' worker. The answer has the private key, for agentctl to seal. Without signatures,
  * whoever can use the socket can commit a program that reads it. NULL: @err says why. */
