@@ -221,6 +221,23 @@ static void say_part(struct plan *plan, size_t index)
     }
 }
 
+/* An app that was removed or unlinked lacks parts that the filled app has. */
+static void say_other_parts(const struct plan *plan)
+{
+    const struct timeline *own = &plan->job->survey.timeline;
+
+    for (size_t i = 0; i < own->part_count; i++) {
+        const struct part *part = &own->parts[i];
+        bool has_source = false;
+
+        for (size_t k = 0; k < plan->from->timeline.part_count; k++)
+            has_source = has_source || find_target(plan, k) == part;
+        if (!has_source)
+            job_say(ROW "left as it is now: %s has no such part now",
+                    part_is_folder(part) && i == 0 ? "files" : part->name, plan->from->app);
+    }
+}
+
 static int choose_sources(struct plan *plan, struct err *err)
 {
     struct timeline *timeline = &plan->from->timeline;
@@ -523,6 +540,8 @@ static int make_plan(struct plan *plan, struct err *err)
         say_part(plan, i);
         has_target = has_target || plan->targets[i] != NULL;
     }
+    if (fills_other(plan))
+        say_other_parts(plan);
     if (!has_target)
         return err_set(err, ERR_NOTFOUND, "that leaves no data to restore");
     rc = choose_code(plan, err);

@@ -210,7 +210,13 @@ static int restore_renamed(const struct call *call, const char *former)
         status = restore_databases_of(call->context, call->desired, former, call->name, &databases);
     if (status != 0 || (databases > 0 && !has_folder(call, former)))
         return status;
-    return delegate(call, "data", "restore", call->name);
+    status = delegate(call, "data", "restore", call->name);
+    if (status == 0 && databases > 0 && !call->context->quiet)
+        fprintf(stderr,
+                "The files came last, so restore %s --undo now takes back only those. The backups "
+                "from before the rename stay under the name %s.\n",
+                call->name, former);
+    return status;
 }
 
 /* A pair would take the empty folder for its newest data, and set both good ones aside. */
