@@ -61,6 +61,12 @@ failures:
     - files: [build.log, process.log]
       pattern: '(sh|line [0-9]+|: [0-9]+): (git|make|curl|ffmpeg|npm|unzip|sqlite3): (command )?not found'
       note: 'It needs \2: ssh covey@PI settings APP set packages=\2'
+    - files: [process.log]
+      pattern: '(KeyError|UndefinedValueError|[Ss]et the|[Mm]issing):? .?DATABASE_URL'
+      note: 'It seems to need a database: ssh covey@PI add postgres --for APP'
+    - files: [process.log]
+      pattern: '(KeyError|UndefinedValueError|[Ss]et the|[Mm]issing):? .?REDIS_URL'
+      note: 'It seems to need Redis: ssh covey@PI add redis --for APP'
     - all: [misses-variable]
       note: 'It seems to need the variable \2: echo VALUE | ssh covey@PI config APP seal \2'
     - files: [process.log]

@@ -446,6 +446,18 @@ class Golden(unittest.TestCase):
             self.assertEqual(said.returncode, status, name)
             self.assertRegex(said.stdout + said.stderr, f"^{headline}")
 
+    def test_an_app_whose_worker_keeps_crashing_is_degraded(self):
+        self.describe_three_apps()
+        status = documents["/v1/status"]
+        worker = {"name": "shop-2-worker", "app": "shop-2", "desired": 1, "ready": 1}
+        status["apps"].append(worker)
+        status["troubles"] = [{"subject": "failing/crashes/shop-2-worker.0"}]
+        self.assertRegex(self.run_program("status", "shop-2").stdout,
+                         "^shop-2 is degraded: shop-2-worker.0 keeps crashing")
+        worker["problem"] = {"state": "down", "message": "0 of 1 ready"}
+        self.assertRegex(self.run_program("status", "shop-2").stdout,
+                         "^shop-2 is degraded: its workload shop-2-worker has 0 of 1")
+
     def test_the_events_of_one_app(self):
         self.describe_three_apps()
         own = [("app/api.0", "is ready"), ("shop", "has a point"), ("builds", "built ui in 1 s"),

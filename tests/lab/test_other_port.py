@@ -10,7 +10,7 @@ from app_lab import AppTest
 class Advised(AppTest):
     def is_told(self, app: str, command: str) -> str:
         said = self.push(app, {"Procfile": f"web: {command}\n", "page": "up"})
-        self.assertIn("no verdict yet: it has opened", said)
+        self.assertRegex(said, r"no verdict yet: \S+ has opened")
         return said
 
     def obey(self, said: str) -> str:

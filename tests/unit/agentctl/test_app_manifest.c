@@ -231,6 +231,7 @@ static void test_a_failure_gets_its_command(void **state)
          "are: ./bin/a ./bin/b\n"},
         {"build.log", "sh: 1: git: not found", "set packages=git"},
         {"process.log", "KeyError: 'SECRET_KEY$(a)'", "seal SECRET_KEY\n"},
+        {"process.log", "KeyError: 'DATABASE_URL'", "add postgres --for APP\n"},
         {"process.log", "connect ECONNREFUSED 127.0.0.1:6379", "add redis --for APP\n"},
         {"process.log", "OperationalError: no such table: user", "has no tables"},
         {"process.log", "define the environment variable SHOP_API_KEY", "seal SHOP_API_KEY"},

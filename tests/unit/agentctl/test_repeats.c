@@ -40,11 +40,24 @@ static void different_lines_stay(void **state)
     expect("[\"line 3: no key\",\"line 7: no key\"]", "[\"line 3: no key\",\"line 7: no key\"]");
 }
 
+static void a_stack_trace_keeps_its_first_frame(void **state)
+{
+    json_t *lines = json_pack("[s, s, s, s, s]", "Error", "  at a", "  at b", "\tat c", "at last");
+    json_t *wanted = json_pack("[s, s, s]", "Error", "  at a", "at last");
+
+    (void)state;
+    repeats_remove_frames(lines);
+    assert_true(json_equal(lines, wanted));
+    json_decref(lines);
+    json_decref(wanted);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_last_copy_stays),
         cmocka_unit_test(different_lines_stay),
+        cmocka_unit_test(a_stack_trace_keeps_its_first_frame),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -350,6 +350,11 @@ int apps_rollback(const struct context *context, int argc, char **argv)
                        &done, &err);
     status = rc == ERR_NONE ? apps_await_commit(context, member_string(done, "commit"), argv[0])
                             : fail(&err);
+    if (rc == ERR_NONE && status == err_exit_status(ERR_DEGRADED))
+        fprintf(stderr,
+                VERDICT_PREFIX "older code may not fit data that a migration has changed. To take "
+                               "both back, choose a point: restore %s --list\n",
+                argv[0]);
     is_reported =
         status != err_exit_status(ERR_TIMEOUT) && rc != ERR_UNREACHABLE && !ferror(stderr);
     if (is_reported)

@@ -137,7 +137,7 @@ static int serve_git(const struct context *context, const char *line, int count,
     if (!is_push)
         return err_set(err, ERR_NOTFOUND,
                        "an app's repository only takes pushes. Its deployed files are in "
-                       "apps/%.63s/src of flock.git",
+                       "apps/%.63s/src of the cluster's repository: clone flock.git instead",
                        app);
     branch_take_remote_commits(context);
     rc = manifest_check_name(app, err);

@@ -176,6 +176,8 @@ static json_t *select_lines(char *page, int64_t until, struct text *output)
     repeats_remove(texts);
     for (size_t i = 0; i < json_array_size(texts); i++)
         text_put(output, "%s\n", json_string_value(json_array_get(texts, i)));
+    if (json_array_size(texts) > LOG_LINES)
+        repeats_remove_frames(texts);
     while (json_array_size(texts) > LOG_LINES)
         json_array_remove(texts, 0);
     return texts;
@@ -296,7 +298,7 @@ static void print_outcome(const struct context *context, const json_t *status, c
     /* While a commit waits at a gate, the reason is about that one. */
     bool has_note = was_applied && verdict_names(own, "givenUp", commit) &&
                     member_is(own, "next", "") && !member_is(own, "reason", "");
-    static const char *const advising[] = {"add", "config", "settings", "start", NULL};
+    static const char *const advising[] = {"add", "config", "rollback", "settings", "start", NULL};
     /* These commands push nothing, and say themselves what to do next. */
     bool has_advice = context->line != NULL && context->line->name != NULL &&
                       text_list_has(advising, context->line->name);

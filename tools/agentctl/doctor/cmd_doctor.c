@@ -10,7 +10,6 @@
 #include "agent/sys/os_backup_age.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
-#include "proto/base/unicode.h"
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/doctor/os_doctor.h"
 #include "tools/agentctl/lib/agentctl.h"
@@ -141,7 +140,7 @@ static bool is_problem(const json_t *finding)
 static void add_findings(json_t *items, const json_t *findings, const json_t *first)
 {
     const struct named_check check = find_check(first);
-    char evidence[DOCTOR_TEXT_MAX] = "";
+    struct text evidence = {0};
     const json_t *finding, *advisor = first;
     const char *fix;
     size_t i;
@@ -152,7 +151,8 @@ static void add_findings(json_t *items, const json_t *findings, const json_t *fi
     {
         if (!member_is(finding, "code", check.code) || !is_problem(finding))
             continue;
-        text_join(evidence, sizeof evidence, "; ", "%s", member_string(finding, "message"));
+        text_put(&evidence, "%s%s", evidence.size > 0 ? "; " : "",
+                 member_string(finding, "message"));
         if (json_object_get(advisor, "commands") == NULL &&
             json_object_get(finding, "commands") != NULL)
             advisor = finding;
@@ -165,7 +165,8 @@ static void add_findings(json_t *items, const json_t *findings, const json_t *fi
     json_array_append_new(items, json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", check.name,
                                            "result", doctor_result_name(check.result), "cause",
                                            member_string(first, "message"), "evidence",
-                                           utf8_repair(evidence), "fix", fix));
+                                           evidence.data != NULL ? evidence.data : "", "fix", fix));
+    text_free(&evidence);
 }
 
 static void look_at_findings(json_t *items, const json_t *status)

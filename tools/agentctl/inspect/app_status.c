@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/status.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/app_revisions.h"
 
@@ -32,6 +33,8 @@ static bool has_subject(const json_t *app_status, const char *subject)
 {
     const json_t *workloads = json_object_get(app_status, "apps");
 
+    if (text_starts_with(subject, TROUBLE_CRASHES))
+        subject += strlen(TROUBLE_CRASHES);
     for (size_t i = 0; i < json_array_size(workloads); i++)
         if (is_part_of(subject, member_string(json_array_get(workloads, i), "name")))
             return true;
@@ -90,22 +93,53 @@ static const json_t *find_problem(const json_t *workloads, const char *state)
     return NULL;
 }
 
+/* Whether the app's first workload runs, which has its name. It does not need a worker for that. */
+static bool still_serves(const json_t *selected)
+{
+    const json_t *first =
+        member_find(json_object_get(selected, "apps"), "name", member_string(selected, "app"));
+
+    return first != NULL && !member_true(first, "off") &&
+           !member_is(json_object_get(first, "problem"), "state", "down");
+}
+
+static const char *find_crashing(const json_t *selected)
+{
+    const json_t *troubles = json_object_get(selected, "troubles");
+
+    for (size_t i = 0; i < json_array_size(troubles); i++) {
+        const char *subject = member_string(json_array_get(troubles, i), "subject");
+
+        if (text_starts_with(subject, TROUBLE_CRASHES))
+            return subject + strlen(TROUBLE_CRASHES);
+    }
+    return NULL;
+}
+
 /* Returns the state of the app, and sets *@detail to a new string that follows its name. */
 static const char *judge(const json_t *selected, json_t **detail)
 {
     static const char *const states[] = {"down", "degraded", "deploying", NULL};
     const json_t *workloads = json_object_get(selected, "apps"), *workload;
+    const char *crashing = find_crashing(selected);
     bool runs = false;
     size_t i;
 
     for (const char *const *state = states; *state != NULL; state++) {
+        bool is_partial = strcmp(*state, "down") == 0 && still_serves(selected);
+        const char *own = is_partial ? "degraded" : *state;
+
         workload = find_problem(workloads, *state);
         if (workload == NULL)
             continue;
         *detail =
-            json_sprintf("is %s: its workload %s has %s", *state, member_string(workload, "name"),
+            json_sprintf("is %s: its workload %s has %s", own, member_string(workload, "name"),
                          member_string(json_object_get(workload, "problem"), "message"));
-        return *state;
+        return own;
+    }
+    if (crashing != NULL) {
+        *detail = json_sprintf("is degraded: %s keeps crashing", crashing);
+        return "degraded";
     }
     json_array_foreach(workloads, i, workload) runs = runs || !member_true(workload, "off");
     if (app_revisions_find_state(selected, "failed") != NULL) {

@@ -1,8 +1,10 @@
 #include "tools/agentctl/lib/repeats.h"
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 
 static uint64_t hash_line(const char *line, bool with_digits)
 {
@@ -50,4 +52,19 @@ void repeats_remove(json_t *lines)
     }
     for (size_t i = 0; i < most; i++)
         json_array_remove(lines, count - best - most);
+}
+
+static bool is_frame(const json_t *lines, size_t index)
+{
+    const char *line = json_string_value(json_array_get(lines, index));
+    size_t indent = strspn(line, " \t");
+
+    return indent > 0 && text_starts_with(line + indent, "at ");
+}
+
+void repeats_remove_frames(json_t *lines)
+{
+    for (size_t i = json_array_size(lines); i > 1; i--)
+        if (is_frame(lines, i - 1) && is_frame(lines, i - 2))
+            json_array_remove(lines, i - 1);
 }

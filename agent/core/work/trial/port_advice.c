@@ -47,19 +47,20 @@ static void describe(const struct work *work, const struct instance *instance,
     unsigned port = missed->other_port;
 
     if (port == 0) {
-        problem_describe(problem, "it has opened no port");
-        advice_set(&problem->next, "If it is no web server, run: {}");
+        problem_describe(problem, "%s has opened no port yet", app);
+        advice_set(&problem->next, "It may still be starting. If it is no web server, run: {}");
         advice_add_command(&problem->next,
                            "ssh covey@%s.local settings %s set ports=null readinessProbe=null "
                            "routes.%s=null",
                            node, app, app);
     } else if (missed->is_other_local) {
-        problem_describe(problem, "it has opened localhost:%u, which no visitor can reach", port);
+        problem_describe(problem, "%s has opened localhost:%u, which no visitor can reach", app,
+                         port);
         advice_set(&problem->next, "Give it $HOST and $PORT, or run: {}");
         advice_add_command(&problem->next, "ssh covey@%s.local settings %s set source.proxy=true",
                            node, app);
     } else {
-        problem_describe(problem, "it has opened port %u instead of $PORT", port);
+        problem_describe(problem, "%s has opened port %u instead of $PORT", app, port);
         advice_set(&problem->next, "Run: {}");
         advice_add_command(
             &problem->next,

@@ -165,14 +165,33 @@ static bool describe_trouble(const struct work *work, const struct instance *ins
         problem_describe(problem, "%s", item.text);
         return true;
     }
-    if (probes_describe_trouble(work, instance, problem))
-        return true;
-    if (!keeps_crashing(work, instance))
-        return false;
-    problem_describe(problem, "%.45s keeps crashing", instance->name);
-    advice_set(&problem->next, "; see {}");
-    advice_add_command(&problem->next, "agentctl logs -p %s", instance->name);
-    return true;
+    return probes_describe_trouble(work, instance, problem);
+}
+
+/* Only the first such instance is reported. */
+static void report_crashes(struct work *work)
+{
+    char subject[sizeof work->trials->crash_subject] = "", *reported = work->trials->crash_subject;
+    struct problem problem = {0};
+
+    for (size_t i = 0; subject[0] == '\0' && i < work->instance_count; i++) {
+        const struct instance *instance = work->instances[i];
+
+        if (!keeps_crashing(work, instance))
+            continue;
+        snprintf(subject, sizeof subject, TROUBLE_CRASHES "%.*s",
+                 (int)(sizeof subject - sizeof TROUBLE_CRASHES), instance->name);
+        problem_describe(&problem, "%.45s keeps crashing", instance->name);
+        advice_set(&problem.next, "; see {}");
+        advice_add_command(&problem.next, "agentctl logs -p %s", instance->name);
+    }
+    if (strcmp(subject, reported) == 0)
+        return;
+    if (reported[0] != '\0')
+        flock_problem(work->flock, reported, &(struct problem){0});
+    if (subject[0] != '\0')
+        flock_problem(work->flock, subject, &problem);
+    memcpy(reported, subject, sizeof subject);
 }
 
 void serving_report_trouble(struct work *work)
@@ -180,6 +199,7 @@ void serving_report_trouble(struct work *work)
     struct problem problem = {0};
     bool found = false;
 
+    report_crashes(work);
     for (size_t i = 0; !found && i < work->instance_count; i++)
         found = describe_trouble(work, work->instances[i], &problem);
     if (!found && !work->trials->reports_trouble)

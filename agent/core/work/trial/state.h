@@ -67,8 +67,9 @@ struct instance_trial {
 };
 
 struct trials {
-    bool reports_trouble;    /* serving.c */
-    struct traffic *traffic; /* requests.c */
+    bool reports_trouble;               /* serving.c */
+    char crash_subject[RECORD_KEY_MAX]; /* that it reports, or "" */
+    struct traffic *traffic;            /* requests.c */
     size_t traffic_count;
     char advised[PORT_ADVICE_MAX][NODE_NAME_MAX + 1]; /* the apps; "": free (port_advice.c) */
 };
