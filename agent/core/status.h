@@ -239,8 +239,7 @@ struct status_drift {
     struct value_drift value;
 };
 
-#define TROUBLE_CRASHES "failing/crashes/" /* and an instance that is ready between its crashes */
-#define TROUBLE_WRITES "writes/"           /* and an instance whose writeProbe fails */
+#define TROUBLE_WRITES "writes/" /* and an instance whose writeProbe fails */
 
 /* What is wrong with a node itself. */
 struct status_trouble {

@@ -7,6 +7,7 @@
 
 #define GIT_ARGS_MAX 30
 #define GIT_SMALL_OUTPUT 4096 /* bytes that a command which answers in a line may print */
+#define GIT_FETCHED_REF "refs/covey/remote" /* the commit that a remote had at the last fetch */
 #define GIT_ZERO_ID "0000000000000000000000000000000000000000"
 
 struct git_call {

@@ -4,7 +4,7 @@ other."""
 
 import flock
 from app_lab import AppTest, server
-from flock import eventually
+from flock import eventually, run
 from remote_lab import URL, Host
 from test_secret import Flock
 
@@ -112,7 +112,7 @@ class Edits(AppTest):
     def test_6_the_remote_never_got_the_secret(self):
         self.assertIn("Deploy shop", self.host.git("log", "main"))
         self.assertNotIn(".env", self.host.git("log", "--name-only", "main"))
-        secret = self.flock.git("hash-object", "--stdin", input="TOKEN=made-up\n").stdout.strip()
+        secret = run("git", "hash-object", "--stdin", input="TOKEN=made-up\n").stdout.strip()
         self.assertEqual(self.in_cluster("cat-file", "-t", secret), "blob\n")
         self.assertEqual(self.host.git("cat-file", "-t", secret), "")
 

@@ -36,7 +36,11 @@ class Restore(PointsTest):
         self.shell("destroy", "shop", "--yes")
         self.shell("add", "postgres", "--for", "store")
         self.push("store", FIRST)
-        self.assertNotIn("leaves out", self.restore("store", "shop"))
+        said = self.restore("store", "shop")
+        self.assertNotIn("leaves out", said)
+        self.assertIn("--undo now takes back only those", said)
+        self.assertRegex(self.restore("shop", "--at=0 minutes ago", "--into=store", "--dry-run"),
+                         "postgres +left as it is now: shop has no such part")
         self.assertEqual(self.state("store"), ["b"] * 3)
         self.inside("store", write("c"))
         self.refused("name the one to take", "restore", "store", "shop", "--yes")

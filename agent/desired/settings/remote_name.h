@@ -5,4 +5,9 @@
 #define REMOTE_NAME "covey-git-remote" /* of the connection's SealedSecret, and of its app */
 #define REMOTE_FOLDER "apps/" REMOTE_NAME
 
+/* The secret has the remote's branch under one of these keys; the second is for a connection
+ * without history. Covey 0.6 would send the history, and cannot use a secret without the first. */
+#define CONNECTION_BRANCH "branch"
+#define CONNECTION_SNAPSHOT_BRANCH "snapshotBranch"
+
 #endif

@@ -145,7 +145,7 @@ static int prepare_push(const struct connection_site *site, const struct connect
     if (connection->is_without_history)
         rc = snapshot_write(site->repo, exchange->head, exchange->commit, commit, err);
     if (rc == ERR_NONE && strcmp(connection->with_secrets, "yes") != 0)
-        rc = connection_find_secret_files(site, commit, known, &files, err);
+        rc = git_find_secret_files(site->repo, commit, known, site->cancel, &files, err);
     if (rc == ERR_NONE && files.count > 0) {
         exchange->state = REMOTE_NEEDS_CONSENT;
         snprintf(exchange->said, sizeof exchange->said, "%s", files.names);

@@ -5,13 +5,13 @@
 
 #include <limits.h>
 
+#include "agent/git/os_git_secrets.h"
 #include "agent/git/remote/os_git_remote.h"
 
 #define CONNECTION_KEY_MAX 1024      /* bytes of an Ed25519 key in OpenSSH's format */
 #define CONNECTION_HOST_KEY_MAX 2048 /* bytes of a line of known_hosts */
 #define CONNECTION_ID_MAX 32
 #define SURVEY_FINGERPRINT_MAX 64
-#define SECRET_NAMES_MAX 1024 /* bytes that name the files which look like secrets */
 
 struct connection { /* the values of the SealedSecret; wipe it after use */
     char url[REMOTE_URL_MAX];
@@ -23,11 +23,6 @@ struct connection { /* the values of the SealedSecret; wipe it after use */
     char with_secrets[sizeof "yes"]; /* "yes": the consent covers files that look like secrets */
     bool is_without_history;         /* R5 */
 };
-
-/* The name of the value .branch. Covey 0.6 would send the history, and cannot use a connection that
- * has the second name. */
-#define CONNECTION_BRANCH "branch"
-#define CONNECTION_SNAPSHOT_BRANCH "snapshotBranch"
 
 struct connection_site { /* all borrowed */
     const struct git_repo *repo;
@@ -62,18 +57,6 @@ struct exchange {
 /* Fetches, and pushes if the remote is behind. */
 void connection_exchange(const struct connection_site *site, const struct connection *connection,
                          struct exchange *exchange);
-
-/* ---- os_secret_files.c ---- */
-
-struct secret_files {
-    char names[SECRET_NAMES_MAX]; /* one a line */
-    size_t count;                 /* also those that did not fit */
-};
-
-/* Searches the history of @head, without those of @known: two commits or references, or "". */
-int connection_find_secret_files(const struct connection_site *site, const char *head,
-                                 const char *const known[2], struct secret_files *files,
-                                 struct err *err);
 
 /* ---- os_snapshots.c: @published is the commit of the remote's branch, or "" ---- */
 

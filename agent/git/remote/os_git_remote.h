@@ -8,7 +8,6 @@
 #include "agent/git/os_git.h"
 #include "agent/git/remote/remote.h"
 
-#define GIT_FETCHED_REF "refs/covey/remote" /* the commit that a remote had at the last fetch */
 #define GIT_TRANSFER_TIMEOUT_MS (10 * 60 * 1000) /* a silent server times out much earlier */
 
 struct git_remote {

@@ -151,7 +151,8 @@ static int compare_commits(const struct connection_site *site, const struct conn
     if (rc == ERR_NONE && local[0] != '\0')
         rc = compare_histories(site->repo, head, local, survey, err);
     if (rc == ERR_NONE)
-        rc = connection_find_secret_files(site, sent, known, &survey->secret_files, err);
+        rc = git_find_secret_files(site->repo, sent, known, site->cancel, &survey->secret_files,
+                                   err);
     return rc;
 }
 

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/settings/remote_name.h"
 #include "agent/git/os_git_run.h"
-#include "agent/git/remote/os_connection.h"
+#include "agent/git/os_git_secrets.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/branch/branch.h"
 
 #define LISTING_MAX ((size_t)64 << 20) /* bytes that list the objects of a push */
@@ -125,14 +127,12 @@ static int check_files(const struct git_repo *repo, const char *old, const char 
 static int check_secrets(const struct context *context, const struct git_repo *repo,
                          const char *old, const char *commit, struct err *err)
 {
-    const struct connection_site site = {.repo = repo};
     const char *const known[] = {old, GIT_FETCHED_REF};
     json_t *remote = client_get(context, "/v1/remote", NULL);
     bool has_consent = member_true(remote, "withSecrets");
     struct secret_files files = {0};
     char name[NAME_SHOWN];
-    int rc =
-        has_consent ? ERR_NONE : connection_find_secret_files(&site, commit, known, &files, err);
+    int rc = has_consent ? ERR_NONE : git_find_secret_files(repo, commit, known, NULL, &files, err);
 
     json_decref(remote);
     if (rc != ERR_NONE || files.count == 0)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/git/remote/os_connection.h"
+#include "agent/desired/settings/remote_name.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/lib/wait/wait.h"

@@ -1,9 +1,12 @@
-/* Finds files that look like secrets in plain text: by their names, and by the kind of a Kubernetes
- * manifest. It searches commits, because a file that was deleted again is published too. */
+/* The search goes by the files' names, and by the kind of a Kubernetes manifest. It reads commits,
+ * because a file that was deleted again is published too. */
+#include "agent/git/os_git_secrets.h"
+
 #include <string.h>
 
 #include "agent/git/os_git_run.h"
-#include "agent/git/remote/os_connection.h"
+#include "proto/base/text.h"
+#include "proto/base/unicode.h"
 
 #define PATHS_MAX ((size_t)256 << 10) /* bytes that Git may list */
 #define SEARCH_TIMEOUT_MS (5 * 60 * 1000)
@@ -19,7 +22,8 @@ static void list_file(struct secret_files *files, const char *path)
 {
     char name[DESIRED_PATH_MAX];
 
-    remote_clean_message(path, name, sizeof name);
+    (void)git_take_line(path, name, sizeof name);
+    (void)utf8_repair(name);
     files->count++;
     if (strlen(files->names) + strlen(name) + 2 < sizeof files->names)
         text_join(files->names, sizeof files->names, "\n", "%s", name);
@@ -40,9 +44,8 @@ static bool is_template(const char *path)
            text_ends_with(path, ".dist");
 }
 
-int connection_find_secret_files(const struct connection_site *site, const char *head,
-                                 const char *const known[2], struct secret_files *files,
-                                 struct err *err)
+int git_find_secret_files(const struct git_repo *repo, const char *head, const char *const known[2],
+                          const _Atomic bool *cancel, struct secret_files *files, struct err *err)
 {
     const char *first = known[0][0] != '\0' ? known[0] : GIT_ZERO_ID;
     const char *second = known[1][0] != '\0' ? known[1] : GIT_ZERO_ID;
@@ -61,8 +64,8 @@ int connection_find_secret_files(const struct connection_site *site, const char 
         call.commits[0] = head;
         call.output_max = PATHS_MAX;
         call.timeout_ms = SEARCH_TIMEOUT_MS;
-        call.cancel = site->cancel;
-        rc = git_read(site->repo, &call, &list, err, "search the history for secrets");
+        call.cancel = cancel;
+        rc = git_read(repo, &call, &list, err, "search the history for secrets");
         if (rc != ERR_NONE)
             return rc;
         for (const char *path = list.output; path < list.output + list.output_size;
