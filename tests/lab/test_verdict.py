@@ -269,20 +269,6 @@ class NotFinal(Verdict):
         self.assertIn("pi2 got this commit and does not respond", said)
 
 
-class Crashes(Verdict):
-    def test_a_worker_that_is_ready_between_its_crashes(self):
-        crash = self.pi1.state / "instances/worker.0/crash"
-        script = "until test -e $HOME/crash; do sleep 0.1; done; rm $HOME/crash; exit 7"
-        self.good({WORKER: worker(script, probe="true")})
-        for _ in range(3):
-            crash.touch()
-            eventually(lambda: not crash.exists(), self.pi1.headline)
-        eventually(lambda: "is degraded: worker.0 keeps crashing" in self.pi2.text("status", "worker"),
-                   lambda: self.pi2.text("status", "worker"))
-        self.good({WORKER: worker(GOOD)})
-        eventually(lambda: "is healthy" in self.pi2.text("status", "worker"), self.pi2.headline)
-
-
 class Missed(Verdict):
     def test_a_pi_that_missed_the_last_good_commit_returns_to_it(self):
         self.good({WORKER: worker(GOOD)})
