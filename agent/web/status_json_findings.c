@@ -53,7 +53,7 @@ static const char *name_severity(const struct finding_entry *entry)
 {
     if (entry->rank == RANK_ALERT)
         return "info";
-    if (entry->rank == RANK_DEPLOYING)
+    if (entry->rank == RANK_REPLACED || entry->rank == RANK_DEPLOYING)
         return "deploying";
     return entry->health == STATUS_OK ? "warning" : status_health_name(entry->health);
 }

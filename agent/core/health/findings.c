@@ -12,7 +12,7 @@ static enum finding_rank find_rank(const struct finding *finding)
     if (finding->health == STATUS_OK)
         return finding->effect[0] != '\0' ? RANK_RISK : RANK_NOTE;
     if (finding->is_deploying)
-        return RANK_DEPLOYING;
+        return finding->is_failed_push ? RANK_REPLACED : RANK_DEPLOYING;
     if (condition->is_cause)
         return condition->stops_app ? RANK_STOPPED_APP : RANK_CAUSE;
     if (finding->is_failed_disk)

@@ -11,6 +11,7 @@ enum finding_rank {
     RANK_ALERT, /* it only raises an alert, and leaves the status at "All good" */
     RANK_NOTE,
     RANK_RISK,      /* a note with an effect, from which other notes may follow */
+    RANK_REPLACED,  /* a failed push whose successor is being deployed */
     RANK_DEPLOYING, /* a deployment in progress explains it */
     RANK_DEGRADED,
     RANK_FAILED,

@@ -277,7 +277,7 @@ static void take_survey(const struct status *status, struct survey *survey)
     for (size_t at = 0; at < findings.count; at++) {
         enum finding_rank rank = findings.entries[at].rank;
 
-        if (rank == RANK_ALERT || rank == RANK_DEPLOYING)
+        if (rank == RANK_ALERT || rank == RANK_REPLACED || rank == RANK_DEPLOYING)
             continue;
         findings_get(&findings, at, &finding);
         add_to_survey(survey, &finding, rank);
