@@ -15,9 +15,6 @@
 #define ADVICE_MAX 1024     /* bytes of a written advice */
 #define PROBLEM_WHAT_MAX 256
 
-/* With an instance that is ready between its crashes, the subject of that problem. */
-#define TROUBLE_CRASHES "failing/crashes/"
-
 struct advice { /* all zero: there is none */
     /* Sentences, "Run {} to see why.", or a clause that begins with ':' or ';', "; see {}". */
     char words[ADVICE_PART_MAX];

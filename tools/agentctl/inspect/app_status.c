@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/base/advice.h"
+#include "proto/base/crashes.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/app_revisions.h"
 
