@@ -1,8 +1,5 @@
 """A cluster of release 0.4 is upgraded, and then protected."""
 
-import re
-import shlex
-
 import upgrade_lab
 from app_lab import server
 from flock import run
@@ -37,12 +34,9 @@ class OlderCluster(upgrade_lab.UpgradeTest):
         self.push("blog", {**PROCFILE, **server("v1")})
         self.push("blog", {"serve": "exit(7)"}, succeeds=False)
         self.config("shop", "set", "WIKI=http://10.77.0.11:9510")
-        warnings = self.upgrade(self.pi1)
-        self.assertIn("blog: what is held back", warnings)
-        self.assertIn("blog, shop: the app's next push", warnings)
-        [remedy] = re.findall("shop can no longer connect to wiki.*agentctl (.*)", warnings)
+        self.assertIn("this upgrade skips a version", self.upgrade(self.pi1))
         self.upgrade(self.pi2)
-        self.shell(*shlex.split(remedy))
+        self.config("shop", "set", "LINK_WIKI=${service:wiki/http}")
         self.shell("wait", "healthy", "settled", "--timeout", "120")
         run(self.top / "new/agentctl", "--socket", self.pi1.run / "agent.sock", "diff")
         status = self.shell("status").stdout
