@@ -36,7 +36,9 @@ COMMAND = re.compile(
     r"(?<![\w/-])(sudo agentctl|agentctl|ssh covey@[\w.-]*\w) "
     r"(?=([\w-].*?)(?:(?<![ .])[.,;:](?:[\s\\]|$)|[()\n<>`|#\[]|  |$))"
 )
-PC_COMMAND = re.compile(r"(ssh|git \w+) covey@.*?(?=[.,;:]? \(|[.,;:] [A-Za-z]+ |\)?[.,;:]?$)", re.M)
+PC_COMMAND = re.compile(
+    r"(ssh|git \w+) covey@.*?(?=[.,;:]? \(|[.,;:] [A-Za-z]+ |\)?[.,;:]?$)", re.M
+)
 INSTRUCTION = re.compile(r"(^|\n +|^ +|: |\b([Rr]un|[Ss]ee|then) )\Z")
 # A command ends before one of these, or before a verb such as "shows". Add what a message needs.
 PROSE = re.compile(

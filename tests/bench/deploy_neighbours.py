@@ -83,7 +83,7 @@ def time_push(app, word):
 
 def time_setting(app, word):
     began = time.monotonic()
-    done = app.inside("pi1", *app.agentctl, "config", "set", "shop", f"WORD={word}")
+    done = app.inside("pi1", *app.agentctl, "config", "shop", "set", f"WORD={word}")
     if done.returncode != 0:
         raise Failed(f"the setting {word}: {done.stderr}")
     return time.monotonic() - began

@@ -57,7 +57,8 @@ class Edits(AppTest):
                            ".env": "TOKEN=made-up\n"})
         self.assertIn("img/logo.png is only a pointer of Git LFS",
                       self.refuse({"img/logo.png": POINTER}))
-        self.assertIn("dump.sql has more than 100 MiB", self.refuse({"dump.sql": "-" * (101 << 20)}))
+        self.assertIn("dump.sql has more than 100 MiB",
+                      self.refuse({"dump.sql": "-" * (101 << 20)}))
         self.assertIn("store no files of Git LFS",
                       self.shell("git-lfs-authenticate", "shop.git", "upload", check=False).stderr)
 
