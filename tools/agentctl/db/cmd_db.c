@@ -72,7 +72,9 @@ static int run_undoably(const struct call *call, const char *by,
 static int run_import(const struct call *call)
 {
     if (isatty(STDIN_FILENO))
-        return usage("db", "import reads the dump from standard input: add < FILE");
+        return usage(
+            "db",
+            "import reads the dump from standard input: add < FILE, in PowerShell inside cmd /c");
     return run_undoably(call, "db import", import_input);
 }
 
@@ -166,7 +168,8 @@ static int cmd_db(const struct context *context, int argc, char **argv)
     int status, rc;
 
     if (argc == 3 && (strcmp(argv[0], "import") == 0 || strcmp(argv[0], "export") == 0))
-        return usage("db", "takes no file's name: write import APP < FILE, or export APP > FILE");
+        return usage("db", "takes no file's name: write import APP < FILE, or export APP > FILE, "
+                           "in PowerShell inside cmd /c");
     if (!lists && (verb == NULL || argc - 2 > verb->arguments_max))
         return usage("db",
                      "needs list, or else open, export, import, unlink or remove, and then an app");
