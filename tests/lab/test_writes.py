@@ -1,5 +1,8 @@
 """The write probes of docs/reference/updates.md, with the catalogue's servers."""
 
+import shlex
+import subprocess
+
 import flock
 from flock import eventually
 from link_lab import PLAIN, PSQL, LinkTest
@@ -83,9 +86,15 @@ class Writes(LinkTest):
         self.await_end()
 
         alter("ALTER ROLE app_shop CONNECTION LIMIT -1")
-        self.inside("shop", f"for i in $(seq 110); do {PSQL} $DATABASE_URL "
-                            "-c 'SELECT pg_sleep(900)' >/dev/null 2>&1 & done")
-        self.check_reported("postgres", "shop", "all its 97 connections are in use")
+        # The clients end with their command, so it runs until the report is there. The probe takes
+        # a connection too, and a client that is refused meanwhile must ask again.
+        clients = (f"for i in $(seq 100); do until {PSQL} $DATABASE_URL -c 'SELECT pg_sleep(900)'; "
+                   "do sleep 1; done >/dev/null 2>&1 & done; read -r line")
+        with subprocess.Popen([self.ssh, "covey@pi1", f"run shop sh -c {shlex.quote(clients)}"],
+                              stdin=subprocess.PIPE):
+            eventually(lambda: any("all its 97" in message for message in self.findings()),
+                       self.pi2.headline, 3 * flock.WAIT_S)
+            self.check_reported("postgres", "shop", "all its 97 connections are in use")
         alter("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app_shop'")
         self.await_end()
         self.assertEqual(self.pids("postgres", "shop"), before)
