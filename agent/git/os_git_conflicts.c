@@ -41,12 +41,13 @@ static int find_newer_code(const struct git_repo *repo, const char *head,
 static int find_answer(const struct git_repo *repo, const char *head,
                        const struct git_conflict *conflict, bool *is_settled, struct err *err)
 {
-    int rc = find_newer_code(repo, head, conflict, is_settled, err);
+    /* No push brings a setting back, so only its dismissal counts. */
+    bool is_setting = strcmp(conflict->kind, GIT_SET_ASIDE_SETTINGS) == 0;
+    int rc = is_setting ? git_commit_exists(repo, conflict->set_aside, err)
+                        : find_newer_code(repo, head, conflict, is_settled, err);
 
-    if (rc == ERR_NONE && !*is_settled)
+    if (rc == ERR_NONE && !*is_settled && !is_setting)
         rc = find_trailer(repo, head, conflict, "Retry", is_settled, err);
-    if (strcmp(conflict->kind, GIT_SET_ASIDE_SETTINGS) == 0) /* no push brings a setting back */
-        *is_settled = false;
     if (rc == ERR_NONE && !*is_settled)
         rc = find_trailer(repo, head, conflict, GIT_DISMISSES_TRAILER, is_settled, err);
     return rc;
