@@ -332,9 +332,9 @@ static void print_merge(const json_t *status, const char *other, const char *pre
     if (strcmp(self, other) != 0)
         fprintf(stderr,
                 "%s%s and %s have each accepted another push, and run different commits until you "
-                "merge them:\n%s  git clone covey@%s.local:flock.git; cd flock\n"
-                "%s  git pull --no-rebase --no-edit covey@%s.local:flock.git; git push\n",
-                prefix, self, other, prefix, self, prefix, other);
+                "merge them:\n%s  git clone covey@%s.local:flock.git\n%s  cd flock\n"
+                "%s  git pull --no-rebase --no-edit covey@%s.local:flock.git\n%s  git push\n",
+                prefix, self, other, prefix, self, prefix, prefix, other, prefix);
 }
 
 /* A revision that is good on one node cannot fail on another, because it may have changed data. */
