@@ -43,6 +43,7 @@ endfunction()
 # What talks to PostgreSQL.
 pkg_check_modules(LIBPQ REQUIRED IMPORTED_TARGET libpq)
 covey_layer(workload_pg FOLDERS lib/pg LINKS covey_workload PkgConfig::LIBPQ)
+covey_layer(ledger SOURCES orders/ledger.c LINKS covey_orders_app covey_workload_pg)
 
 covey_workload(metrics-app metrics-app/main.c)
 covey_workload(rest-api rest-api/main.c rest-api/users.c rest-api/users_http.c rest-api/process.c)
@@ -60,6 +61,8 @@ foreach(program IN ITEMS payment-service fulfillment-service notification-servic
                          orderctl)
   target_link_libraries(${program} PRIVATE covey_orders_app)
 endforeach()
+target_link_libraries(order-generator PRIVATE covey_ledger)
+target_link_libraries(fulfillment-service PRIVATE covey_ledger)
 covey_layer(mail FOLDERS lib/mail LINKS covey_workload PkgConfig::CURL)
 covey_workload(notify-smtp notify-smtp/main.c)
 target_link_libraries(notify-smtp PRIVATE covey_mail)

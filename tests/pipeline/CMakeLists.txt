@@ -10,7 +10,7 @@ set_tests_properties(pipeline.broker.start PROPERTIES FIXTURES_SETUP pipeline_br
 set_tests_properties(pipeline.broker.stop PROPERTIES FIXTURES_CLEANUP pipeline_broker)
 
 # They share the queues, so one runs after the other.
-foreach(test IN ITEMS topology flow bad_input broker_faults dead_letters mail)
+foreach(test IN ITEMS topology flow bad_input broker_faults dead_letters mail ledger)
   add_test(NAME pipeline.${test}
            COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${test}.py
                    $<TARGET_FILE_DIR:payment-service> ${pipeline_folder})
@@ -23,7 +23,7 @@ add_test(NAME pipeline.chaos
                  --bin $<TARGET_FILE_DIR:payment-service> --short)
 set_tests_properties(
   pipeline.broker.start pipeline.broker.stop pipeline.topology pipeline.flow pipeline.bad_input
-  pipeline.broker_faults pipeline.dead_letters pipeline.mail pipeline.chaos
+  pipeline.broker_faults pipeline.dead_letters pipeline.mail pipeline.ledger pipeline.chaos
   PROPERTIES LABELS pipeline TIMEOUT ${COVEY_TEST_TIMEOUT})
 set_property(TEST pipeline.chaos APPEND PROPERTY LABELS seeded)
 

@@ -2,7 +2,7 @@
 # is staged in bin/workloads-dev, where the demo and the tests use it without installing it.
 
 # One static library, so that a program that was built on a Pi survives an upgrade of Covey.
-set(layers base sys http workload workload_pg amqp mail orders orders_app)
+set(layers base sys http workload workload_pg amqp mail orders orders_app ledger)
 list(TRANSFORM layers REPLACE ".+" "$<TARGET_OBJECTS:covey_\\0>")
 add_library(covey-workloads STATIC ${layers})
 set_target_properties(covey-workloads PROPERTIES LINKER_LANGUAGE C)

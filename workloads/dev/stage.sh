@@ -61,8 +61,9 @@ stage_programs() {
     local sheets='SOURCES = $(wildcard *.c sheets/*.c)'
     for name in metrics-app batch-job log-generator; do program "$name" ''; done
     for name in alert-sender notify-smtp; do program "$name" libcurl4-openssl-dev 'LIBRARIES = libcurl'; done
-    for name in order-generator payment-service fulfillment-service orderctl; do
-        program "$name" librabbitmq-dev 'LIBRARIES = librabbitmq'
+    for name in payment-service orderctl; do program "$name" librabbitmq-dev 'LIBRARIES = librabbitmq'; done
+    for name in order-generator fulfillment-service; do
+        program "$name" 'librabbitmq-dev libpq-dev' 'LIBRARIES = librabbitmq libpq'
     done
     program rest-api cmake 'EMBED_rest_api_openapi = bytes openapi.json'
     program smartbiz-ui 'cmake brotli' 'HEADER = files.h' 'EMBED_web = compressed web/*'

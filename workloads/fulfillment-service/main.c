@@ -1,17 +1,19 @@
 /* fulfillment-service: takes payments, ships what was paid, publishes it on the exchange
  * `shipments`.
  *
- * It reads the variables of workloads/orders/app.h; DELAY_MIN and DELAY_MAX are 1 and 3, PORT is
- * 8002. */
+ * It reads the variables of workloads/orders/ledger.h and app.h; DELAY_MIN and DELAY_MAX are 1 and
+ * 3, PORT is 8002. */
 #include <stdio.h>
 #include <string.h>
 
 #include "workloads/lib/emit.h"
 #include "workloads/orders/app.h"
+#include "workloads/orders/ledger.h"
 #include "workloads/orders/outcome.h"
 
 struct fulfillment {
     struct app app;
+    struct ledger *ledger; /* or NULL */
     struct metric *created;
     struct metric *skipped;
     struct metric *duration;
@@ -23,6 +25,7 @@ struct note {
     char tracking_number[TRACKING_TEXT];
     char carrier[ORDER_WORD_TEXT];
     char failure_reason[ORDER_WORD_TEXT]; /* of a payment that failed; else empty */
+    int64_t ordered_us;
 };
 
 static int begin(void *context, const struct delivery *in, struct job *job, struct err *err)
@@ -40,6 +43,7 @@ static int begin(void *context, const struct delivery *in, struct job *job, stru
         trace_begin(&job->trace, payment.order_id);
     memcpy(note->order_id, payment.order_id, sizeof note->order_id);
     memcpy(note->failure_reason, payment.failure_reason, sizeof note->failure_reason);
+    note->ordered_us = payment.ordered_us;
     if (!payment.success)
         return ERR_NONE;
     outcome_shipment(fulfillment->app.seed, &payment, &shipment, &unit);
@@ -52,15 +56,13 @@ static int begin(void *context, const struct delivery *in, struct job *job, stru
     return ERR_NONE;
 }
 
-static enum job_end finish(void *context, struct job *job, struct err *err)
+static void report_outcome(struct fulfillment *fulfillment, const struct job *job)
 {
-    struct fulfillment *fulfillment = context;
     const struct note *note = job->note;
     bool skip = note->failure_reason[0] != '\0';
     struct out *o = app_log(&fulfillment->app, LEVEL_INFO,
                             skip ? "skipped: the payment failed" : "shipment created",
                             note->order_id, &job->trace);
-    (void)err;
 
     if (o != NULL) {
         if (skip) {
@@ -75,10 +77,39 @@ static enum job_end finish(void *context, struct job *job, struct err *err)
     }
     if (skip) {
         metric_add(fulfillment->skipped, 1);
-        return JOB_DONE;
+        return;
     }
     metric_add(fulfillment->created, 1);
     metric_observe(fulfillment->duration, app_seconds_since(job->started_us));
+}
+
+static enum job_end finish(void *context, struct job *job, struct err *err)
+{
+    struct fulfillment *fulfillment = context;
+    const struct note *note = job->note;
+    const struct ledger_outcome outcome = {note->order_id, note->ordered_us, note->tracking_number,
+                                           note->failure_reason};
+    enum ledger_answer answer = LEDGER_RECORDED;
+
+    if (fulfillment->ledger != NULL && !ledger_finish(fulfillment->ledger, &outcome, &answer)) {
+        err_set(err, ERR_UNREACHABLE, "the program stops before the ledger has answered");
+        return JOB_LATER;
+    }
+    if (answer == LEDGER_TOO_OLD) {
+        err_set(err, ERR_CONFLICT,
+                "the order is older than LEDGER_DAYS, so it may have been shipped already");
+        return JOB_REFUSE;
+    }
+    if (answer == LEDGER_RECORDED) {
+        report_outcome(fulfillment, job);
+        return JOB_DONE;
+    }
+    /* The message of an earlier shipment is published again, because it may never have left. */
+    if (answer == LEDGER_FAILED_BEFORE)
+        out_reset(&job->body);
+    if (app_log(&fulfillment->app, LEVEL_INFO, "skipped: the ledger has its outcome already",
+                note->order_id, &job->trace) != NULL)
+        log_end(fulfillment->app.service.log);
     return JOB_DONE;
 }
 
@@ -120,13 +151,17 @@ int main(void)
     if (status == 0)
         status = declare_metrics(&fulfillment);
     if (status == 0)
-        status = app_start(&fulfillment.app);
+        status = ledger_new(&fulfillment.app, &fulfillment.ledger);
     if (status == 0)
+        status = app_start(&fulfillment.app);
+    config.may_refuse_late = fulfillment.ledger != NULL;
+    if (status == 0 && (fulfillment.ledger == NULL || ledger_open(fulfillment.ledger)))
         status = app_consume(&fulfillment.app, QUEUE_FULFILLMENT, &config);
     if (status == 0) {
         app_wait(&fulfillment.app);
         status = app_finish(&fulfillment.app);
     }
+    ledger_free(fulfillment.ledger);
     app_free(&fulfillment.app);
     return status;
 }

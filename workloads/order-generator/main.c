@@ -5,9 +5,9 @@
  *     ORDER_COUNT                 ends after so many; 0: never (0)
  *     SEED                        of the orders; without it they differ each time
  *     OUTBOX                      a file that keeps orders until the broker has them, and how many
- *                                 there were; without it orders on their way end with the program
+ *                                 there were. It is lost with its card, unlike the ledger
  *
- * and the variables of workloads/orders/app.h, without its delays; PORT is 8000. */
+ * and the variables of workloads/orders/ledger.h and app.h, without its delays; PORT is 8000. */
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -21,12 +21,14 @@
 #include "workloads/lib/random.h"
 #include "workloads/order-generator/outbox.h"
 #include "workloads/orders/app.h"
+#include "workloads/orders/ledger.h"
 #include "workloads/orders/outcome.h"
 
 #define FLAT_OUT_BATCH 100 /* orders on their way at once, where there is no interval */
 #define ITEMS_MAX 3
 #define QUANTITY_MAX 3
 #define ITEMS_TEXT 1024
+#define REST_STEP_MS 1000 /* after which a resting generator notices a new connection */
 
 struct generator {
     struct app app;
@@ -34,6 +36,10 @@ struct generator {
     struct publisher *publisher;
     struct topology topology;
     struct outbox outbox;
+    struct ledger *ledger;        /* or NULL */
+    struct outbox repeats;        /* unfinished orders that were read from the ledger */
+    const struct outbox *sending; /* one of those two */
+    bool has_new_connection;      /* to a broker that may lack unfinished orders */
     struct metric *generated;
     int64_t interval_min_us;
     int64_t interval_max_us;
@@ -114,7 +120,7 @@ static int make_batch(struct generator *generator, struct err *err)
 static void fill(void *context, size_t index, struct message *message)
 {
     struct generator *generator = context;
-    const char *order_id = generator->outbox.orders[index].id;
+    const char *order_id = generator->sending->orders[index].id;
     struct trace trace;
     int len;
 
@@ -126,7 +132,7 @@ static void fill(void *context, size_t index, struct message *message)
         .routing_key = "",
         .id = {generator->id, (size_t)len},
         .traceparent = {generator->traceparent, TRACE_PARENT_TEXT - 1},
-        .body = outbox_body(&generator->outbox, index),
+        .body = outbox_body(generator->sending, index),
     };
 }
 
@@ -146,21 +152,90 @@ static void log_published(struct generator *generator)
     metric_add(generator->generated, (double)generator->outbox.count);
 }
 
+/* ---- these return false if the generator must end ---- */
+
+static bool send_orders(struct generator *generator, const struct outbox *outbox)
+{
+    generator->sending = outbox;
+    return outbox->count == 0 ||
+           publisher_send(generator->publisher, outbox->count, fill, generator);
+}
+
+static bool accept_orders(struct generator *generator)
+{
+    const struct outbox *outbox = &generator->outbox;
+
+    for (size_t i = 0; generator->ledger != NULL && i < outbox->count; i++)
+        if (!ledger_accept(generator->ledger, outbox->orders[i].id, outbox_body(outbox, i).at))
+            return false;
+    return true;
+}
+
+static void add_repeat(void *context, const char *order_id, struct span body)
+{
+    struct generator *generator = context;
+
+    if (outbox_add_body(&generator->repeats, order_id, body, 0) == ERR_NONE)
+        return;
+    log_text(generator->app.service.log, LEVEL_CRITICAL, "no memory for an unfinished order",
+             "order_id", order_id);
+    generator->failed = true;
+}
+
+/* A broker loses confirmed messages only when it starts from a copy or empty, which ends every
+ * connection. At any other time, repeats would only make a long queue longer. */
+static bool repeat_unfinished(struct generator *generator)
+{
+    struct outbox *repeats = &generator->repeats;
+    int64_t position = 0;
+
+    if (generator->ledger == NULL || !generator->has_new_connection)
+        return true;
+    generator->has_new_connection = false;
+    do {
+        outbox_clear(repeats);
+        if (!ledger_read_unfinished(generator->ledger, &position, add_repeat, generator) ||
+            generator->failed || !send_orders(generator, repeats))
+            return false;
+        for (size_t i = 0; i < repeats->count; i++)
+            log_text(generator->app.service.log, LEVEL_INFO, "unfinished order published again",
+                     "order_id", repeats->orders[i].id);
+    } while (repeats->count == LEDGER_PAGE);
+    return true;
+}
+
+static bool rest(struct generator *generator, int64_t ms)
+{
+    int64_t end_ms = now_us() / 1000 + ms;
+
+    do {
+        if (publisher_rest(generator->publisher, ms < REST_STEP_MS ? ms : REST_STEP_MS) ||
+            !repeat_unfinished(generator))
+            return false;
+        ms = end_ms - now_us() / 1000;
+    } while (ms > 0);
+    return true;
+}
+
+/* ---- the thread ---- */
+
 /* True: it is done, by request or by number. */
 static bool generate(struct generator *generator)
 {
     struct outbox *outbox = &generator->outbox;
     struct err err;
 
-    if (outbox->count > 0 && !publisher_send(generator->publisher, outbox->count, fill, generator))
+    if (!accept_orders(generator) || !send_orders(generator, outbox))
         return true;
     log_published(generator);
+    if (!repeat_unfinished(generator))
+        return true;
     if (generator->order_count > 0 && outbox->generated >= generator->order_count)
         return true;
     if (generator->interval_max_us > 0 &&
-        publisher_rest(
-            generator->publisher,
-            rng_range(&outbox->rng, generator->interval_min_us, generator->interval_max_us) / 1000))
+        !rest(generator,
+              rng_range(&outbox->rng, generator->interval_min_us, generator->interval_max_us) /
+                  1000))
         return true;
     if (make_batch(generator, &err) == ERR_NONE)
         return false;
@@ -173,15 +248,19 @@ static void *run(void *arg)
 {
     struct generator *generator = arg;
 
-    while (!generate(generator))
-        ;
+    if (generator->ledger == NULL || ledger_open(generator->ledger))
+        while (!generate(generator))
+            ;
     kill(getpid(), SIGTERM); /* the main thread waits for it */
     return NULL;
 }
 
 static int declare(void *context, struct link *link, struct err *err)
 {
-    return topology_declare(context, link, err);
+    struct generator *generator = context;
+
+    generator->has_new_connection = true;
+    return topology_declare(&generator->topology, link, err);
 }
 
 static bool connected(void *context)
@@ -210,6 +289,7 @@ static int configure(struct generator *generator)
                     (long long)generator->batch_min);
     generator->order_count = (uint64_t)env_int(env, "ORDER_COUNT", 0, 0, INT64_C(1000000000000));
     outbox_init(&generator->outbox, env_string(env, "OUTBOX", NULL));
+    outbox_init(&generator->repeats, NULL);
     if (env_string(env, "SEED", NULL) != NULL)
         rng_seed(&generator->outbox.rng, generator->app.seed);
     else
@@ -217,7 +297,7 @@ static int configure(struct generator *generator)
     if (app_family(&generator->app, &spec, &family) != 0)
         return 1;
     generator->generated = metric_of(family);
-    return 0;
+    return ledger_new(&generator->app, &generator->ledger);
 }
 
 static int start(struct generator *generator)
@@ -236,7 +316,7 @@ static int start(struct generator *generator)
     if (status != 0)
         return status;
     generator->dial.prepare = declare;
-    generator->dial.context = &generator->topology;
+    generator->dial.context = generator;
     app_dial(&generator->app, "order-generator", &generator->dial);
     if (pthread_create(&generator->thread, NULL, run, generator) == 0)
         return 0;
@@ -262,7 +342,9 @@ int main(void)
     if (generator.failed)
         status = 1;
     publisher_free(generator.publisher);
+    ledger_free(generator.ledger);
     outbox_free(&generator.outbox);
+    outbox_free(&generator.repeats);
     app_free(&generator.app);
     return status;
 }

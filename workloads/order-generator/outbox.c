@@ -34,6 +34,21 @@ struct span outbox_body(const struct outbox *outbox, size_t index)
     return (struct span){outbox->text.data + outbox->orders[index].from, outbox->orders[index].len};
 }
 
+/* Its body is the text that has been appended since @from. */
+static int end_entry(struct outbox *outbox, size_t from, const char *id, int64_t total_cents)
+{
+    size_t len = outbox->text.len - from;
+
+    out_char(&outbox->text, '\0');
+    if (outbox->text.failed)
+        return ERR_NOMEM;
+    outbox->orders[outbox->count].from = from;
+    outbox->orders[outbox->count].len = len;
+    outbox->orders[outbox->count].total_cents = total_cents;
+    snprintf(outbox->orders[outbox->count++].id, ORDER_ID_TEXT, "%s", id);
+    return ERR_NONE;
+}
+
 int outbox_add(struct outbox *outbox, const struct order *order, struct err *err)
 {
     size_t from = outbox->text.len;
@@ -42,13 +57,19 @@ int outbox_add(struct outbox *outbox, const struct order *order, struct err *err
         return err_set(err, ERR_FULL, "more than %d orders wait for the broker", OUTBOX_MAX);
     outbox->text.comma = false;
     order_write(order, &outbox->text);
-    if (outbox->text.failed)
+    if (end_entry(outbox, from, order->order_id, order->total_cents) != ERR_NONE)
         return err_set(err, ERR_NOMEM, "make an order");
-    outbox->orders[outbox->count].from = from;
-    outbox->orders[outbox->count].len = outbox->text.len - from;
-    outbox->orders[outbox->count].total_cents = order->total_cents;
-    memcpy(outbox->orders[outbox->count++].id, order->order_id, ORDER_ID_TEXT);
     return ERR_NONE;
+}
+
+int outbox_add_body(struct outbox *outbox, const char *id, struct span body, int64_t total_cents)
+{
+    size_t from = outbox->text.len;
+
+    if (outbox->count == OUTBOX_MAX)
+        return ERR_FULL;
+    out_bytes(&outbox->text, body.at, body.len);
+    return end_entry(outbox, from, id, total_cents);
 }
 
 /* The first line: {"version":1,"generated":17,"rng":"..."} */
@@ -93,12 +114,7 @@ static int keep_line(struct outbox *outbox, const char *line, size_t len, struct
     if (outbox->count == OUTBOX_MAX ||
         order_read((struct span){line, len}, &order, err) != ERR_NONE)
         return ERR_CORRUPT;
-    outbox->orders[outbox->count].from = outbox->text.len;
-    outbox->orders[outbox->count].len = len;
-    outbox->orders[outbox->count].total_cents = order.total_cents;
-    memcpy(outbox->orders[outbox->count++].id, order.order_id, ORDER_ID_TEXT);
-    out_bytes(&outbox->text, line, len);
-    return outbox->text.failed ? ERR_NOMEM : ERR_NONE;
+    return outbox_add_body(outbox, order.order_id, (struct span){line, len}, order.total_cents);
 }
 
 int outbox_load(struct outbox *outbox, struct err *err)

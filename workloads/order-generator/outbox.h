@@ -42,9 +42,13 @@ void outbox_clear(struct outbox *outbox);
 /* Adds an order. ERR_FULL, ERR_NOMEM. */
 int outbox_add(struct outbox *outbox, const struct order *order, struct err *err);
 
+/* The same for an order that is written already. */
+int outbox_add_body(struct outbox *outbox, const char *id, struct span body, int64_t total_cents);
+
 /* Makes it durable, as a whole or not at all. ERR_IO, ERR_NOSPACE. */
 int outbox_save(struct outbox *outbox, struct err *err);
 
+/* A zero follows it. */
 struct span outbox_body(const struct outbox *outbox, size_t index);
 
 #endif

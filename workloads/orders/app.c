@@ -76,8 +76,11 @@ static void show_ready(struct request *request, void *context)
 {
     struct app *app = context;
     bool ready = app->ready != NULL ? app->ready(app->ready_context) : all_consume(app);
+    const char *obstacle = atomic_load(&app->obstacle);
 
-    if (ready)
+    if (obstacle != NULL)
+        reply_problem(request, 503, NULL, "%s", obstacle);
+    else if (ready)
         handle_ready(request, context);
     else
         reply_problem(request, 503, NULL, "there is no connection to RabbitMQ");

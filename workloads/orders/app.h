@@ -33,6 +33,7 @@ struct app {
     /* Says whether the program can work, for /ready; NULL: when all workers consume. */
     bool (*ready)(void *context);
     void *ready_context;
+    _Atomic(const char *) obstacle; /* NULL, or another reason why it cannot work */
     int stop_fd;
     bool joined; /* the workers have ended */
     uint16_t prefetch;
