@@ -59,7 +59,7 @@ agent/policy
 agent/daemon
 agent/main.+agent/no_tls.
 tools/agentctl/lib tools/agentctl/manifest
-tools/agentctl/branch
+tools/agentctl/branch tools/agentctl/catalog/catalog.
 tools/agentctl/data tools/agentctl/deploy tools/agentctl/shell
 tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin

@@ -20,11 +20,17 @@ variants:
     spec:
       workloads:
         rabbitmq:
+          # It syncs a message before it confirms it, so its folder is consistent at any instant.
+          # Old backups serve only its users and queues, so it keeps few.
+          backup: {suspend: null, currentCopy: always, schedule: "30 2 * * *", keep: 2}
           writeProbe:
             exec: {command: [/bin/sh, "${file:rabbitmq.sh}", writable]}
             periodSeconds: 20
             timeoutSeconds: 20
             failureThreshold: 2
+warnings:
+  restore: rabbitmq is about to start from a copy. Later messages will be missing, and those that apps have taken since will come again
+  new: rabbitmq is about to start without its queues and their messages
 link:
   variable: AMQP_URL
   url: "amqp://@USER@:@PASSWORD@@${service:rabbitmq/amqp}/@USER@"
@@ -32,5 +38,5 @@ link:
   refuses:
     export: RabbitMQ has no dumps, because an old one would deliver finished messages again
     import: RabbitMQ has no dumps to import
-    restore: RabbitMQ has no dumps to restore
+    restore: "RabbitMQ has no dumps. To start the whole broker from a copy: restore rabbitmq"
     undo: RabbitMQ has no dumps, so there is no import to undo

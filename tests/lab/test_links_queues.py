@@ -8,7 +8,7 @@ PUBLISH = """import pika, sys
 channel = pika.BlockingConnection(pika.URLParameters(sys.argv[1])).channel()
 channel.confirm_delivery()
 channel.queue_declare("jobs", durable=True)
-channel.basic_publish("", "jobs", "job")
+channel.basic_publish("", "jobs", "job", pika.BasicProperties(delivery_mode=2))
 print(channel.queue_declare("jobs", passive=True).method.message_count)
 """
 

@@ -8,6 +8,7 @@
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
 #include "proto/base/text.h"
+#include "tools/agentctl/catalog/catalog.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/lib/wait/wait.h"
@@ -105,6 +106,24 @@ static int cancel_operation(struct job_call *call, struct err *err)
     return data_cancel(call->context, call->state, err);
 }
 
+/* An entry of the catalogue may say what it means for its server to get another folder. */
+static void print_warning(const json_t *request)
+{
+    const char *instance = member_string(request, "name"), *warning;
+    char workload[NODE_NAME_MAX + 1];
+    struct catalog catalog = {0};
+
+    if (!member_is(request, "type", "restore") && !member_is(request, "type", "new"))
+        return;
+    snprintf(workload, sizeof workload, "%.*s", (int)strcspn(instance, "."), instance);
+    (void)catalog_load(&catalog, NULL); /* a restore must not fail for lack of a warning */
+    warning = tree_text(tree_get(catalog_find(&catalog, workload), "warnings"),
+                        member_string(request, "type"));
+    if (warning[0] != '\0')
+        fprintf(stderr, "warning: %s\n", warning);
+    catalog_free(&catalog);
+}
+
 int data_perform(const struct context *context, json_t *request, json_t **operation,
                  struct err *err)
 {
@@ -113,8 +132,10 @@ int data_perform(const struct context *context, json_t *request, json_t **operat
                                            SILENCE_MS};
     struct progress progress = {0};
     struct job_call call = {context, &route, request, .own = &progress};
-    int rc = job_call_run(&call, err);
+    int rc;
 
+    print_warning(request);
+    rc = job_call_run(&call, err);
     end_line(&progress);
     json_decref(request);
     *operation = call.state;

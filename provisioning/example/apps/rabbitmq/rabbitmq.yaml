@@ -9,8 +9,8 @@ metadata:
   labels: {tier: data}
 spec:
   replicas: 0 # on: 1
-  # Queued messages wait for their Pi and are lost with its card. There is no copy, because an old one
-  # would deliver finished orders again. After a dead card: agentctl data new rabbitmq
+  # Queued messages wait for their Pi and are lost with its card: agentctl restore rabbitmq --empty.
+  # The broker of "agentctl add rabbitmq" has a copy on the other Pi.
   data: keep
   backup: {suspend: true}
   nodeSelector: {data: "true"}

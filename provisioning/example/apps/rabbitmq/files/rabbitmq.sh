@@ -147,6 +147,7 @@ configure() (
     # The password lies in the workload's own /tmp, which is in memory. RabbitMQ stores only its hash.
     private=$(mktemp -d)
     rm -f "$HOME/definitions.json" # of earlier versions
+    rm -f "$HOME/.covey-problem"
     [ -z "${RABBITMQ_PASSWORD:-}" ] || definitions >"$private/definitions.json"
     settings >"$RABBITMQ_CONFIG_FILE.conf"
     echo "$PORT_DIST $PORT_EPMD" >"$HOME/ports" # for db.sh
@@ -160,11 +161,37 @@ note_system() {
     grep -qsxF "$system" "$HOME/.covey-debian" || echo "$system" >"$HOME/.covey-debian" || :
 }
 
+# Reads the broker's metrics, and prints the first queue that has only grown. The file /tmp/queues has a line for each
+# queue: its length, the time and the length at which it last shrank or was empty, and its labels.
+find_growing_queue() {
+    touch /tmp/queues
+    awk -v now="$(cut -d. -f1 /proc/uptime)" -v seconds="${QUEUE_GROWTH_SECONDS:-600}" -v more="${QUEUE_GROWTH_MESSAGES:-100}" '
+        FILENAME == "/tmp/queues" { last[$4] = $1; since[$4] = $2; least[$4] = $3; next }
+        /^rabbitmq_queue_messages[{]/ {
+            match($0, /[{].*[}]/)
+            queue = substr($0, RSTART + 1, RLENGTH - 2)
+            count = substr($0, RSTART + RLENGTH) + 0
+            if (!(queue in last) || count < last[queue] || count == 0) { since[queue] = now; least[queue] = count }
+            printf "%d\t%d\t%d\t%s\n", count, since[queue], least[queue], queue >"/tmp/queues.new"
+            if (now - since[queue] >= seconds && count - least[queue] >= more && (found == "" || queue < found)) found = queue
+        }
+        END { printf "" >"/tmp/queues.new"; print found }' FS='\t' /tmp/queues -
+    mv /tmp/queues.new /tmp/queues
+}
+
+# Covey shows the first line of this file in its status.
+report_growth() { # METRICS
+    queue=$(printf '%s\n' "$1" | find_growing_queue | sed 's/^vhost="\(.*\)",queue="\(.*\)"$/\2 in \1/')
+    line=${queue:+"a queue only grows, so its consumers are off or too slow: $queue"}
+    [ "$line" = "$(cat "$HOME/.covey-problem" 2>/dev/null)" ] || printf '%s\n' "$line" >"$HOME/.covey-problem"
+}
+
 # With an alarm, the broker blocks all publishers. Its own tools would start an Erlang machine to say so.
 writable() {
     address=$HOST
     [ "$address" != 0.0.0.0 ] || address=127.0.0.1
     metrics=$(curl --silent --show-error --fail --noproxy '*' "http://$address:$PORT_PROMETHEUS/metrics")
+    report_growth "$metrics" || :
     case $(echo "$metrics" | sed -n 's/^rabbitmq_alarms_\([a-z_]*\) 1$/\1/p') in
     "") return ;;
     *disk*) echo "it has an alarm for its disk, and blocks all publishers. Make room on the card" ;;
