@@ -1,12 +1,13 @@
 summary: the order pipeline on RabbitMQ, with payments, fulfillment and notifications
 from: example/apps/orders
 needs: [rabbitmq]
+links: [postgres] # for the ledger
 spec:
   env: [{name: RABBITMQ_PASSWORD, value: "${secret:rabbitmq/password}"}]
   workloads:
     order-generator:
       replicas: 1
-      backup: {suspend: true} # an old copy of its unsent orders would send them again
+      backup: {suspend: true} # no restore points, because an earlier ledger would ship orders again
       ports: [{name: http, port: 8004}] # metrics-app has 8000
     payment-service: {replicas: 2}
     fulfillment-service: {replicas: 1}

@@ -113,6 +113,33 @@ class Catalog(unittest.TestCase):
         self.assertEqual(self.call("git", "diff", "--name-only", "HEAD~"),
                          "apps/smartbiz/secret-smartbiz-login.yaml\n")
 
+    def test_a_new_entry_is_linked_and_an_older_one_is_told_how(self):
+        self.add("orders")
+        self.assertIn("postgres-for-orders", self.read("postgres/files/links/orders"))
+        self.assertIn("postgres/postgres}/app_orders", self.read("orders/settings.yaml"))
+        self.assertIn("nothing was changed", self.add("postgres --for orders"))
+        self.call("git", "rm", "-rq", "apps/postgres", "apps/orders/settings.yaml")
+        self.commit({})
+        self.assertIn("add postgres --for orders", self.add("orders --update"))
+        self.assertFalse((self.clone / "apps/postgres").exists())
+
+    def test_a_server_of_the_owner_that_is_off_is_not_linked(self):
+        shutil.copytree(PROVISIONING / "example/apps/postgres", self.clone / "apps/postgres")
+        self.commit({})
+        self.assertIn("add postgres --for orders", self.add("orders"))
+        self.assertNotIn("DATABASE_URL", self.read("orders/settings.yaml"))
+
+    def test_kubernetes_manifests_do_not_take_a_name(self):
+        kubernetes = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s}\n"
+        self.commit({"apps/rabbitmq/kustomization.yaml": "resources: [map.yaml]\n",
+                     "apps/rabbitmq/map.yaml": kubernetes % "a",
+                     "apps/grafana/map.yaml": kubernetes % "b",
+                     "apps/redis/redis.yaml": kubernetes % "c"})
+        self.assertIn("apps/rabbitmq keeps its Kubernetes", self.add("rabbitmq monitoring"))
+        self.assertEqual(self.call("git", "diff", "--name-only", "--diff-filter=MD", "HEAD~"), "")
+        self.assertIn("3 documents for k3s", self.call(PROGRAM, "validate", "."))
+        self.assertIn("your file apps/redis/redis.yaml", self.add("redis", succeeds=False))
+
     def test_a_single_server_stays_one(self):
         self.set_pis("pi1")
         self.add("postgres")

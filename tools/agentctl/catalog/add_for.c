@@ -91,45 +91,7 @@ static int check_app(const struct addition *a, const char *app, struct err *err)
     return ERR_NONE;
 }
 
-static int check_takes_links(const struct addition *a, const struct app_link *link, struct err *err)
-{
-    const struct desired_workload *server = desired_workload(a->desired, link->server);
-
-    if (server == NULL)
-        return ERR_NONE; /* this commit adds it */
-    for (size_t i = 0; strcmp(server->app, link->server) == 0 && i < server->file_count; i++)
-        if (text_starts_with(server->files[i].path, "links/"))
-            return ERR_NONE;
-    return err_set(err, ERR_CONFLICT,
-                   "%s does not read apps/%s/files/links, so it would make no login for %s. See "
-                   "\"A server from an older example\" in docs/reference/upgrading.md",
-                   server->file, link->server, link->app);
-}
-
 /* ---- the server's side ---- */
-
-static int add_login(struct addition *a, const struct app_link *link, struct err *err)
-{
-    char password[ADDITION_PASSWORD_SIZE], line[sizeof link->password + 1];
-    bool has_password = desired_secret(a->desired, link->secret) != NULL;
-    bool renews = option_given(a->context, "--new-password");
-    int rc = link->has_own_server ? ERR_NONE : check_takes_links(a, link, err);
-
-    if (renews && !has_password)
-        return err_set(err, ERR_NOTFOUND, "%s is not linked to %s", link->app, link->entry);
-    if (rc == ERR_NONE && (renews || !has_password)) {
-        json_t *values;
-
-        addition_make_password(password);
-        values = json_pack("{s:s}", "password", password);
-        rc = addition_seal(a, link->server, link->secret, values, err);
-        json_decref(values);
-    }
-    if (rc != ERR_NONE || link->has_own_server)
-        return rc;
-    snprintf(line, sizeof line, "%s\n", link->password);
-    return addition_write(a, link->file, line, err);
-}
 
 static int add_server(struct addition *a, const struct app_link *link, struct err *err)
 {
@@ -138,14 +100,14 @@ static int add_server(struct addition *a, const struct app_link *link, struct er
     if (rc != ERR_NONE)
         return rc;
     if (option_given(a->context, "--new-password")) /* the app's, and none of the server's own */
-        return add_login(a, link, err);
+        return addition_add_login(a, link, err);
     /* addition_add accepts a server that the owner maintains only if it is not named. */
     json_object_del(a->named, link->entry);
     if (link->has_own_server ||
         addition_state_of(a, catalog_find(&a->catalog, link->server)) != ADDITION_OWN)
         json_object_set_new(a->named, link->server, json_true());
     rc = addition_add(a, link->server, err);
-    return rc == ERR_NONE && !link->has_own_server ? add_login(a, link, err) : rc;
+    return rc == ERR_NONE && !link->has_own_server ? addition_add_login(a, link, err) : rc;
 }
 
 static int plan_servers(struct linking *l, struct err *err)

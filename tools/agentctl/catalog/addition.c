@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/versions.h"
+#include "tools/agentctl/apps/apps.h"
 
 const char *addition_read(const struct addition *a, const char *path)
 {
@@ -59,6 +60,19 @@ static bool has_folder(const struct addition *a, const char *name)
         if (desired_app_of_path(path, app) && strcmp(app, name) == 0)
             return true;
     }
+    return false;
+}
+
+/* A repository from Flux often has such a folder, and the entry's files can lie beside its own. */
+static bool is_only_for_k3s(const struct addition *a, const char *name)
+{
+    char app[NODE_NAME_MAX + 1];
+
+    if (apps_has_workloads(a->desired, name))
+        return false;
+    for (size_t i = 0; i < a->desired->foreign_count; i++)
+        if (desired_app_of_path(a->desired->foreign[i].file, app) && strcmp(app, name) == 0)
+            return true;
     return false;
 }
 
@@ -119,7 +133,8 @@ enum addition_state addition_state_of(struct addition *a, const struct tree_node
     bool is_current;
 
     if (added == NULL) {
-        bool is_taken = has_folder(a, entry->key) || desired_workload(a->desired, entry->key);
+        bool is_taken = desired_workload(a->desired, entry->key) != NULL ||
+                        (has_folder(a, entry->key) && !is_only_for_k3s(a, entry->key));
 
         return is_taken ? ADDITION_OWN : ADDITION_ABSENT;
     }
@@ -192,10 +207,36 @@ static int check_own(const struct addition *a, const char *name, struct err *err
                    name, own != NULL ? own->app : name);
 }
 
+/* Refuses a new app that would replace one of the Kubernetes files in its folder. */
+static int check_shared_folder(struct addition *a, const char *name, struct err *err)
+{
+    const json_t *before = json_object_get(a->before, "files");
+    char app[NODE_NAME_MAX + 1];
+    const char *path;
+    json_t *text;
+
+    json_object_foreach(a->files, path, text)
+    {
+        if (json_object_get(before, path) != NULL && desired_app_of_path(path, app) &&
+            strcmp(app, name) == 0)
+            return err_set(err, ERR_EXISTS,
+                           "%s needs the name of your file %.200s. Rename that file or its folder, "
+                           "and push",
+                           name, path);
+    }
+    text_put(&a->notes,
+             "apps/%s keeps its Kubernetes manifests. They are a separate program, whose data %s "
+             "does not get\n",
+             name, name);
+    return ERR_NONE;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as addition_add */
 static int add_app(struct addition *a, const struct tree_node *entry, struct err *err)
 {
     const struct catalog_parts parts = choose_parts(a, entry);
     enum addition_state state = addition_state_of(a, entry);
+    const struct tree_node *server = patch_first(tree_get(entry, "links"));
     const char *name = entry->key;
     bool is_new = state == ADDITION_ABSENT;
     bool writes = is_new || (is_named(a, name) && option_given(a->context, "--update"));
@@ -213,8 +254,12 @@ static int add_app(struct addition *a, const struct tree_node *entry, struct err
                  name);
     if (rc == ERR_NONE)
         rc = addition_configure(a, entry, is_new, err);
+    for (; server != NULL && rc == ERR_NONE; server = server->next)
+        rc = addition_link(a, name, is_new, server->text, err);
     if (rc == ERR_NONE && (writes || renews))
         rc = addition_generate_secrets(a, &parts, renews, err);
+    if (rc == ERR_NONE && is_new && has_folder(a, name))
+        rc = check_shared_folder(a, name, err);
     if (is_new || is_named(a, name))
         add_notes(a, entry);
     return rc;

@@ -3,7 +3,7 @@
 #define COVEY_AGENTCTL_CATALOG_ADDITION_H
 
 #include "agent/desired/desired.h"
-#include "tools/agentctl/catalog/catalog.h"
+#include "tools/agentctl/catalog/link.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define ADDITION_PASSWORD_SIZE 25 /* with the zero. 24 bytes are also a key for AES */
@@ -59,9 +59,23 @@ const char *addition_option(const struct addition *a, const struct tree_node *en
 int addition_set(struct addition *a, const char *app, const char *const *keys, const char *value,
                  struct err *err);
 
+/* Gives all workloads of @app the variable @name. */
+int addition_set_variable(struct addition *a, const char *app, const char *name, const char *value,
+                          struct err *err);
+
 /* Writes what the owner has chosen for @entry, whose manifest is written. Errors: ERR_INVALID. */
 int addition_configure(struct addition *a, const struct tree_node *entry, bool is_new,
                        struct err *err);
+
+/* ---- addition_links.c ---- */
+
+/* Writes the server's side of @link, or with --new-password only a new password. Errors:
+ * ERR_CONFLICT (the server makes no logins), ERR_NOTFOUND. */
+int addition_add_login(struct addition *a, const struct app_link *link, struct err *err);
+
+/* Adds the entry @server, and links the new @app to it. An older app is left as it is. */
+int addition_link(struct addition *a, const char *app, bool is_new, const char *server,
+                  struct err *err);
 
 /* ---- addition_secrets.c ---- */
 

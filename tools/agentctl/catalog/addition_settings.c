@@ -119,8 +119,8 @@ static int write_first_settings(struct addition *a, const struct tree_node *entr
     return rc;
 }
 
-static int set_variable(struct addition *a, const char *app, const char *name, const char *value,
-                        struct err *err)
+int addition_set_variable(struct addition *a, const char *app, const char *name, const char *value,
+                          struct err *err)
 {
     static const char *const keys[] = {"spec", "env", NULL};
     struct text list = {0};
@@ -145,7 +145,7 @@ static int seal_variable(struct addition *a, const char *app, const char *name, 
     snprintf(reference, sizeof reference, "${secret:%s/value}", secret);
     rc = addition_seal(a, app, secret, values, err);
     json_decref(values);
-    return rc == ERR_NONE ? set_variable(a, app, name, reference, err) : rc;
+    return rc == ERR_NONE ? addition_set_variable(a, app, name, reference, err) : rc;
 }
 
 static int set_variables(struct addition *a, const char *app, struct err *err)
@@ -157,7 +157,7 @@ static int set_variables(struct addition *a, const char *app, struct err *err)
     json_object_foreach(a->variables, name, value)
     {
         if (rc == ERR_NONE)
-            rc = set_variable(a, app, name, json_string_value(value), err);
+            rc = addition_set_variable(a, app, name, json_string_value(value), err);
     }
     return rc == ERR_NONE && sealed != NULL ? seal_variable(a, app, sealed, err) : rc;
 }
