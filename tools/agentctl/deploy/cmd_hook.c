@@ -302,6 +302,18 @@ static void sync_branch(void)
         fprintf(stderr, "covey: warning: a power cut may undo this push: %s\n", err.text);
 }
 
+/* A verdict leaves out the manifests that nothing applies. */
+static void warn_of_waiting(const struct context *context)
+{
+    struct context brief = *context;
+    json_t *status;
+
+    brief.timeout_s = NETWORK_S;
+    status = client_get(&brief, "/v1/status", NULL);
+    kube_check_print_waiting(status, VERDICT_PREFIX);
+    json_decref(status);
+}
+
 /* Each commit of a push gets a verdict of its own, unless there are too many to tell apart. */
 static void follow_push(const struct context *context, const char *before, const char *commit,
                         long seconds)
@@ -318,6 +330,8 @@ static void follow_push(const struct context *context, const char *before, const
     progress_follow_all(context, commit, is_listed ? earlier.output : "", seconds);
     if (is_listed)
         child_result_free(&earlier);
+    if (getenv(APP_VARIABLE) == NULL)
+        warn_of_waiting(context);
 }
 
 static int post_receive(const struct context *context)

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/desired.h"
 #include "agent/sys/os_child.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define OUTPUT_MAX ((size_t)1 << 20)
@@ -64,4 +66,31 @@ void kube_check_format_count(size_t count, char text[KUBE_CHECK_COUNT_TEXT])
     if (count > 0)
         snprintf(text, KUBE_CHECK_COUNT_TEXT, "%zu %s of Flux %s not supported", count,
                  count == 1 ? "feature" : "features", count == 1 ? "is" : "are");
+}
+
+void kube_check_print_waiting(const json_t *status, const char *prefix)
+{
+    json_t *seen = json_object();
+    struct text names = {0};
+    const json_t *item;
+    size_t at;
+
+    json_array_foreach(json_object_get(status, "waitingForK3s"), at, item)
+    {
+        char app[NODE_NAME_MAX + 1];
+
+        if (!desired_app_of_path(member_string(item, "file"), app) || json_object_get(seen, app))
+            continue;
+        json_object_set_new(seen, app, json_true());
+        text_put(&names, "%s%s", names.size > 0 ? ", " : "", app);
+    }
+    if (names.size > 0)
+        fprintf(stderr,
+                "%swarning: the Kubernetes manifests of these apps do not run, because no Pi runs "
+                "k3s: %s\n"
+                "%snote: docs/reference/k3s/running.md says how to install k3s. The command add "
+                "lists the servers that run without it\n",
+                prefix, names.data, prefix);
+    text_free(&names);
+    json_decref(seen);
 }

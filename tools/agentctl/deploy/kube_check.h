@@ -23,4 +23,7 @@ void kube_check_print_unsupported(const json_t *result, const char *prefix);
 /* Writes "3 features of Flux are not supported", or "" for none. */
 void kube_check_format_count(size_t count, char text[KUBE_CHECK_COUNT_TEXT]);
 
+/* Names the apps whose manifests do not run for lack of k3s, according to the agent's @status. */
+void kube_check_print_waiting(const json_t *status, const char *prefix);
+
 #endif
