@@ -57,6 +57,23 @@ class Releases(AppTest):
                       self.shell("rollback", "shop", check=False, env=limited).stderr)
         self.assertEqual(self.in_cluster("rev-parse", "main"), head)
 
+    def test_the_history_of_a_pi_that_was_off_has_the_pushes_that_it_missed(self) -> None:
+        def history(pi: flock.Pi) -> list[tuple[str, str]]:
+            """Without the newest push, which each Pi checks itself."""
+            return [(one["subject"], one["result"])
+                    for one in pi.json("history", "-n", "4")["deployments"][1:]]
+
+        self.push("missed", {**server("v1"), "Procfile": "web: python3 serve\n"})
+        self.flock.await_votes()
+        self.flock.power_off(self.pi2)
+        self.push("missed", server("v2"))
+        self.push("missed", {"serve": "exit(1)"}, succeeds=False)
+        self.push("missed", server("v3"))
+        self.flock.power_on(self.pi2)
+        expected = history(self.pi1)
+        self.assertEqual([result for _, result in expected], ["failed", "ready", "ready"])
+        eventually(lambda: history(self.pi2) == expected, lambda: history(self.pi2))
+
     def test_a_release_that_has_passed_with_a_later_commit_comes_back(self) -> None:
         web = "web: touch ~/hangs; until [ -e ~/go ]; do sleep 0.1; done; python3 serve\n"
         self.push("late", {**server("v1"), "Procfile": web}, "-o", "no-wait", "main")

@@ -213,16 +213,14 @@ static json_t *list_good_revisions(const struct good_revisions *good)
     return list;
 }
 
-static json_t *run_history(struct api *api, void *value, struct store *store, struct err *err)
+static json_t *run_history(struct history_query *query, struct store *store, struct err *err)
 {
-    struct history_query *query = value;
     struct store_commit applied = {0};
     struct good_revisions good = {0};
     struct store_history *list;
     json_t *document;
     size_t count;
 
-    (void)api;
     if (query->app[0] != '\0' && good_revisions_read(store, query->app, &good, err) != ERR_NONE)
         return NULL;
     if (store_history(store, (query->limit + HISTORY_DEFAULT) * DEPLOYMENTS_STEPS, &list, &count,
@@ -241,55 +239,121 @@ static json_t *run_history(struct api *api, void *value, struct store *store, st
     return document;
 }
 
-static void add_verdicts(struct api *api, void *value)
-{
-    const struct history_query *query = value;
-    bool has_node = api->self->node != NULL && !api->self->stopping;
-    struct status *status = has_node ? self_status(api->self) : NULL;
+/* The store, the release records and Git each add to the answer, on their own threads. */
+struct history_task {
+    struct api *api;
+    struct http_request *request; /* NULL: only the page's cache is refreshed */
+    struct history_query query;
+    void (*done)(void *value);
+    json_t *history; /* NULL: see .err */
+    struct err err;
+};
 
-    if (status == NULL)
-        return;
-    deployments_add_waiting(query->deployments, status, query->limit);
-    release_json_set_results(node_commits(api->self->node), query->deployments);
-    status_free(status);
+static void read_steps(void *value, struct store *store)
+{
+    struct history_task *task = value;
+
+    task->history = run_history(&task->query, store, &task->err);
+}
+
+static void describe_missed(void *value, struct store *store)
+{
+    struct history_task *task = value;
+    json_t *entry;
+    size_t i;
+
+    (void)store;
+    json_array_foreach(task->query.deployments, i, entry)
+    {
+        struct git_commit info = {0};
+
+        if (json_object_get(entry, "subject") != NULL)
+            continue;
+        (void)git_describe(&task->api->repository->repo, release_json_string(entry, "commit"),
+                           &info, NULL);
+        json_object_set_new(entry, "subject", status_json_text(info.subject));
+        json_object_set_new(entry, "time", status_json_time(info.time));
+    }
+}
+
+/* Takes what the page's cache knows about missed commits. Returns whether Git must tell more. */
+static bool recall_missed(const struct api *api, json_t *deployments)
+{
+    bool needs_git = false;
+    json_t *entry;
+    size_t i;
+
+    json_array_foreach(deployments, i, entry)
+    {
+        json_t *known = json_deep_copy(
+            release_json_find_commit(api->deployments, release_json_string(entry, "commit")));
+
+        json_object_update_missing(entry, known);
+        json_decref(known);
+        needs_git = needs_git || json_object_get(entry, "subject") == NULL;
+    }
+    return needs_git;
+}
+
+static void add_records(void *value)
+{
+    struct history_task *task = value;
+    const struct history_query *query = &task->query;
+    struct api *api = task->api;
+    bool has_node = api->self->node != NULL && !api->self->stopping;
+    struct status *status = has_node && task->history != NULL ? self_status(api->self) : NULL;
+
+    if (status != NULL) {
+        deployments_add_waiting(query->deployments, status, query->limit);
+        release_json_add_missed(node_commits(api->self->node), query->deployments, query->limit);
+        release_json_set_results(node_commits(api->self->node), query->deployments);
+        status_free(status);
+    }
+    if (!recall_missed(api, query->deployments) ||
+        task_start(api->repository->git, describe_missed, task->done, task, sizeof *task,
+                   &task->err) != ERR_NONE)
+        task->done(task);
+}
+
+static int start_history(struct history_task *task)
+{
+    return task_start(task->api->persist->store, read_steps, add_records, task, sizeof *task,
+                      &task->err);
+}
+
+static void reply_history(void *value)
+{
+    struct history_task *task = value;
+
+    if (task->history == NULL && task->err.code != ERR_NONE)
+        api_reply_error(task->request, &task->err);
+    else
+        api_reply_json(task->request, task->history);
 }
 
 void api_get_history(struct api *api, struct http_request *request)
 {
     long requested = api_query_number(request, "limit", 0);
-    struct history_query query =
-        make_query(api, requested > 0 ? (size_t)requested : HISTORY_DEFAULT);
+    struct history_task task = {
+        .api = api,
+        .request = request,
+        .query = make_query(api, requested > 0 ? (size_t)requested : HISTORY_DEFAULT),
+        .done = reply_history};
     const char *app = http_query(request, "app");
 
     if (app != NULL && name_valid(app))
-        snprintf(query.app, sizeof query.app, "%s", app);
-    api_run(api, request, api->persist->store, run_history, add_verdicts, &query, sizeof query);
-}
-
-struct deployments_task { /* for the status page */
-    struct api *api;
-    struct http_request *request; /* answered afterwards; or NULL */
-    struct history_query query;
-    json_t *history;
-};
-
-static void run_deployments(void *value, struct store *store)
-{
-    struct deployments_task *task = value;
-    struct err err;
-
-    task->history = run_history(task->api, &task->query, store, &err);
+        snprintf(task.query.app, sizeof task.query.app, "%s", app);
+    if (start_history(&task) != ERR_NONE)
+        reply_history(&task);
 }
 
 static void cache_deployments(void *value)
 {
-    struct deployments_task *task = value;
+    struct history_task *task = value;
     struct api *api = task->api;
 
-    add_verdicts(api, &task->query);
     json_decref(api->deployments);
-    api->deployments =
-        api->self->stopping ? NULL : json_incref(json_object_get(task->history, "deployments"));
+    api->deployments = api->self->stopping ? NULL : json_incref(task->query.deployments);
     json_decref(task->history);
     api_refreshed(api, task->request);
     api->reading_deployments = false;
@@ -298,13 +362,11 @@ static void cache_deployments(void *value)
 /* One read at a time, so that visitors of the page cannot fill the store's queue. */
 bool api_refresh_deployments(struct api *api, struct http_request *request)
 {
-    struct deployments_task task = {.api = api, .request = request};
-    struct err err;
+    struct history_task task = {.api = api, .request = request, .done = cache_deployments};
 
     if (api->reading_deployments || api->self->node == NULL || api->self->stopping)
         return false;
     task.query = make_query(api, HISTORY_DEFAULT);
-    api->reading_deployments = task_start(api->persist->store, run_deployments, cache_deployments,
-                                          &task, sizeof task, &err) == ERR_NONE;
+    api->reading_deployments = start_history(&task) == ERR_NONE;
     return api->reading_deployments;
 }

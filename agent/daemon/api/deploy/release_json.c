@@ -114,6 +114,47 @@ json_t *release_json_verdict(const struct commits *commits, const struct release
     return verdict;
 }
 
+/* The index of the first entry that is known to be older than the commit at @place. */
+static size_t find_older(const json_t *deployments, const json_t *places, uint32_t place)
+{
+    size_t at = 0;
+
+    for (; at < json_array_size(deployments); at++) {
+        const char *commit = release_json_string(json_array_get(deployments, at), "commit");
+        const json_t *known = json_object_get(places, commit);
+
+        if (known != NULL && json_integer_value(known) < place)
+            break;
+    }
+    return at;
+}
+
+void release_json_add_missed(const struct commits *commits, json_t *deployments, size_t limit)
+{
+    const struct release_log *log = release_view_log(commits);
+    json_t *places = json_object();
+
+    for (size_t i = 0; i < log->count; i++)
+        json_object_set_new(places, log->items[i]->value.commit,
+                            json_integer(log->items[i]->value.place));
+    for (size_t i = 0; i < log->count; i++) {
+        const struct value_app_release *value = &log->items[i]->value;
+        bool is_ready = value->result == APP_RELEASE_READY;
+
+        if ((!is_ready && value->result != APP_RELEASE_FAILED) ||
+            release_json_find_commit(deployments, value->commit) != NULL)
+            continue;
+        json_array_insert_new(deployments, find_older(deployments, places, value->place),
+                              json_pack("{s:s, s:s, s:n, s:o, s:b}", "commit", value->commit,
+                                        "result", is_ready ? "ready" : "failed", "seconds",
+                                        "reason", status_json_text(value->cause.detail.cause),
+                                        "running", 0));
+        if (json_array_size(deployments) > limit)
+            json_array_remove(deployments, limit);
+    }
+    json_decref(places);
+}
+
 void release_json_set_results(const struct commits *commits, json_t *deployments)
 {
     static const char *const results[] = {

@@ -12,6 +12,9 @@ json_t *release_json_list(const struct commits *commits, const char *app); /* th
 /* The record of @view, which decides the commit @prefix, with what its other releases add. */
 json_t *release_json_verdict(const struct commits *commits, const struct release_view *view,
                              const char *prefix);
+/* Adds to @deployments the commits that have passed or failed without this node, as while it was
+ * off. They lack a "subject" and a "time". The list is then cut to @limit. */
+void release_json_add_missed(const struct commits *commits, json_t *deployments, size_t limit);
 /* Gives each entry of deployments_list the result of its commit's records, if they have one. */
 void release_json_set_results(const struct commits *commits, json_t *deployments);
 
