@@ -244,6 +244,11 @@ bool node_has_trouble(const struct node *node, const char *subject)
     return flock_troubled(&node->flock, flock_self(&node->flock), subject);
 }
 
+struct records_walk node_walk_troubles(const struct node *node, const char *key)
+{
+    return records_walk(node->flock.records, flock_self(&node->flock)->id, key);
+}
+
 unsigned node_obstacles(const struct node *node)
 {
     return obstacles_measure(&node->flock);

@@ -8,6 +8,10 @@
 bool node_has_trouble(const struct node *node, const char *subject); /* this node */
 uint8_t node_disk_problem(const struct node *node);                  /* its enum problem_code */
 
+/* Goes through this node's records that begin with @key, which is VALUE_TROUBLE_KEY and the
+ * start of a subject. */
+struct records_walk node_walk_troubles(const struct node *node, const char *key);
+
 unsigned node_obstacles(const struct node *node); /* see flock/obstacles.h */
 
 /* Goes through the databases that other present nodes report as fillers (proto/base/filler.h).

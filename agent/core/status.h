@@ -239,7 +239,8 @@ struct status_drift {
     struct value_drift value;
 };
 
-#define TROUBLE_WRITES "writes/" /* and an instance whose writeProbe fails */
+#define TROUBLE_READ_ONLY "read-only/" /* and an app whose own database is so */
+#define TROUBLE_WRITES "writes/"       /* and an instance whose writeProbe fails */
 
 /* What is wrong with a node itself. */
 struct status_trouble {

@@ -10,7 +10,6 @@
 #include "proto/record/value_finding.h"
 
 #define DRIFT_KEY "drift/"
-#define TROUBLE_KEY "trouble/"
 
 static void add_drift(struct status *status, const struct peer *peer,
                       const struct record_view *view)
@@ -53,7 +52,7 @@ static void add_last_disk_failure(const struct flock *flock, struct status *stat
     struct record_view view;
 
     if (problem_is_disk_failure(flock_disk_problem(flock, peer)) &&
-        records_get(flock->records, peer->id, TROUBLE_KEY FLOCK_DISK, &view) == ERR_NONE)
+        records_get(flock->records, peer->id, VALUE_TROUBLE_KEY FLOCK_DISK, &view) == ERR_NONE)
         add_trouble(flock, status, peer, &view);
 }
 
@@ -95,7 +94,7 @@ static int compare_troubles(const void *a, const void *b)
 int status_fill_reports(const struct work *work, struct status *status)
 {
     const struct records *records = work->flock->records;
-    size_t trouble_count = records_count(records, NODE_NONE, TROUBLE_KEY) +
+    size_t trouble_count = records_count(records, NODE_NONE, VALUE_TROUBLE_KEY) +
                            records_count(records, NODE_NONE, VALUE_NOTICE_KEY);
 
     status->drifts =
@@ -106,7 +105,7 @@ int status_fill_reports(const struct work *work, struct status *status)
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
         struct records_walk drifts = records_walk(records, peer->id, DRIFT_KEY);
-        struct records_walk troubles = records_walk(records, peer->id, TROUBLE_KEY);
+        struct records_walk troubles = records_walk(records, peer->id, VALUE_TROUBLE_KEY);
         struct records_walk notices = records_walk(records, peer->id, VALUE_NOTICE_KEY);
 
         if (!peer->self && !flock_present(peer)) {

@@ -2,11 +2,14 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "agent/core/node_troubles.h"
-#include "agent/sys/os_file.h"
+#include "agent/core/status.h"
 #include "agent/query_limits/server_files.h"
+#include "agent/sys/os_file.h"
+#include "proto/record/value_finding.h"
 
 #define SUBJECT "unloaded"
 
@@ -62,6 +65,43 @@ static void report_unloaded(struct queue *queue, const struct app_report_list *r
         queue_problem(queue, SUBJECT, &problem);
 }
 
+static bool has_report(const struct app_report_list *reports, const char *app)
+{
+    for (size_t i = 0; i < reports->count; i++)
+        if (strcmp(reports->list[i].app, app) == 0)
+            return true;
+    return false;
+}
+
+static void end_read_only(struct queue *queue, const struct app_report_list *reports)
+{
+    struct records_walk walk = node_walk_troubles(queue->node, VALUE_TROUBLE_KEY TROUBLE_READ_ONLY);
+    char subject[RECORD_KEY_MAX] = "";
+
+    /* The records must not change during a walk, so one report ends at each reading. */
+    while (subject[0] == '\0' && records_next(&walk))
+        if (!has_report(reports, walk.record.key + walk.prefix_len))
+            snprintf(subject, sizeof subject, "%s", walk.record.key + strlen(VALUE_TROUBLE_KEY));
+    if (subject[0] != '\0')
+        queue_trouble(queue, subject, "");
+}
+
+static void report_read_only(struct queue *queue, const struct app_report_list *reports)
+{
+    end_read_only(queue, reports);
+    for (const struct app_report *r = reports->list; r < reports->list + reports->count; r++) {
+        char subject[RECORD_KEY_MAX];
+        struct problem problem = {0};
+
+        snprintf(subject, sizeof subject, TROUBLE_READ_ONLY "%.*s", NODE_NAME_MAX, r->app);
+        problem_describe(&problem, "the database of %s is read-only", r->app);
+        advice_set(&problem.next, "In {}, SET default_transaction_read_only = off, and RESET it "
+                                  "for that database or user.");
+        advice_add_command(&problem.next, "agentctl db open %s", r->app);
+        queue_problem(queue, subject, &problem);
+    }
+}
+
 void app_reports_publish(const struct app_reports *reports, struct queue *queue,
                          struct journal *journal)
 {
@@ -70,4 +110,5 @@ void app_reports_publish(const struct app_reports *reports, struct queue *queue,
     report_refusals(journal, &reports->kinds[APP_REPORT_DISK], "space for temporary files",
                     "make room on the card");
     report_unloaded(queue, &reports->kinds[APP_REPORT_UNLOADED]);
+    report_read_only(queue, &reports->kinds[APP_REPORT_READ_ONLY]);
 }

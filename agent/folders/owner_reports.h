@@ -9,7 +9,8 @@
 /* Adds those in the data folder of the server @instance. It blocks, so a worker calls it. */
 void app_reports_read(struct app_reports *reports, const char *state_dir, const char *instance);
 
-/* Makes an event of each refused query, and a finding while a database is not restored. */
+/* Makes an event of each refused query, and a finding while a database is not restored or is
+ * read-only. */
 void app_reports_publish(const struct app_reports *reports, struct queue *queue,
                          struct journal *journal);
 

@@ -21,8 +21,8 @@ static void add_report(struct app_report_list *reports, const char *instance, co
 
 void app_reports_parse(struct app_reports *reports, const char *instance, char *lines)
 {
-    static const char *const words[APP_REPORT_KINDS] = {SERVER_MEMORY, SERVER_DISK,
-                                                        SERVER_UNLOADED};
+    static const char *const words[APP_REPORT_KINDS] = {SERVER_MEMORY, SERVER_DISK, SERVER_UNLOADED,
+                                                        SERVER_READ_ONLY};
 
     while (lines != NULL) {
         char *word = strsep(&lines, "\n");

@@ -8,7 +8,13 @@
 
 #define APP_REPORTS_MAX 16 /* of each kind in one reading; further ones are left out */
 
-enum app_report_kind { APP_REPORT_MEMORY, APP_REPORT_DISK, APP_REPORT_UNLOADED, APP_REPORT_KINDS };
+enum app_report_kind {
+    APP_REPORT_MEMORY,
+    APP_REPORT_DISK,
+    APP_REPORT_UNLOADED,
+    APP_REPORT_READ_ONLY,
+    APP_REPORT_KINDS
+};
 
 struct app_report {
     char server[NODE_NAME_MAX + 1];

@@ -5,6 +5,7 @@
 
 #define SERVER_DATABASES ".covey-databases" /* the word is the database's folder, or: */
 #define SERVER_UNLOADED "(unloaded)"        /* a restore could not load it */
+#define SERVER_READ_ONLY "(read-only)"      /* it takes no writes, although the server does */
 #define SERVER_FILE_MAX (256 << 10)         /* bytes */
 
 #define SERVER_REFUSALS ".covey-refusals" /* the word is what a query was refused */

@@ -5,6 +5,8 @@
 #include "proto/base/advice.h"
 #include "proto/record/fields.h"
 
+#define VALUE_TROUBLE_KEY "trouble/"
+
 /* "finding/SUBJECT", beside "trouble/SUBJECT". A trouble without a code or advice has none. */
 #define VALUE_FINDING_KEY "finding/"
 

@@ -6,6 +6,7 @@ import subprocess
 import flock
 from flock import eventually
 from link_lab import PLAIN, PSQL, LinkTest
+from test_links_queues import PUBLISH
 
 # The catalogue's periods would make each case a minute longer.
 OFTEN = ("apiVersion: covey.dev/v1\nkind: Settings\nspec:\n  workloads:\n"
@@ -34,6 +35,23 @@ class Writes(LinkTest):
 
     def await_end(self) -> None:
         eventually(lambda: not self.findings(), self.pi2.headline)
+
+    def check_one_read_only_database(self) -> None:
+        def alter(statement: str) -> None:
+            self.db("open", "shop", input=f"SET {setting} = off;\nALTER {statement};\n")
+
+        def expect(words: str) -> None:
+            eventually(lambda: words in self.pi2.ctl("status", "shop").stdout,
+                       lambda: self.pi2.ctl("status", "shop").stdout)
+
+        setting = "default_transaction_read_only"
+        alter(f"DATABASE app_shop SET {setting} = on")
+        expect("the database of shop is read-only")
+        said = self.shell("status", pi="pi2", check=False).stdout
+        self.assertIn("shop cannot write to its database or broker", said)
+        self.assertNotIn("postgres takes no writes", said)
+        alter(f"ROLE app_shop SET {setting} = off")  # the user's setting wins
+        expect("is healthy")
 
     def test_a_full_redis(self) -> None:
         self.link("redis", "cache", "redis-cache")
@@ -68,6 +86,18 @@ class Writes(LinkTest):
         self.await_end()
         self.assertEqual(self.pids("rabbitmq", "mail"), before)
 
+        self.config("rabbitmq", "set", "QUEUE_GROWTH_SECONDS=1", "QUEUE_GROWTH_MESSAGES=2")
+        self.push("mail", {"publish": PUBLISH})
+
+        def is_shown() -> bool:
+            self.inside("mail", "/usr/bin/python3 publish $AMQP_URL")
+            page = self.flock.inside("pi2", "curl", "-s", "http://127.0.0.1:8800/").stdout
+            return "too slow: jobs in app_mail" in page
+
+        eventually(is_shown, self.pi2.headline)
+        control("purge_queue --vhost app_mail jobs")
+        eventually(lambda: "only grows" not in self.pi2.headline(), self.pi2.headline)
+
     def test_a_pair_that_is_read_only_or_has_no_connection_left(self) -> None:
         def alter(statement: str) -> None:
             primary = self.pi1.status()["pairs"][0]["primary"]
@@ -84,6 +114,8 @@ class Writes(LinkTest):
         self.assertEqual(len(self.findings()), 1)  # the standby is not named
         alter("ALTER SYSTEM RESET default_transaction_read_only")
         self.await_end()
+
+        self.check_one_read_only_database()
 
         alter("ALTER ROLE app_shop CONNECTION LIMIT -1")
         # The clients end with their command, so it runs until the report is there. The probe takes

@@ -12,7 +12,8 @@ static void format_key(char key[RECORD_KEY_MAX], const char *subject)
 {
     bool is_notice = text_starts_with(subject, VALUE_NOTICE_SUBJECTS);
 
-    snprintf(key, RECORD_KEY_MAX, "%s%.100s", is_notice ? VALUE_NOTICE_KEY : "trouble/", subject);
+    snprintf(key, RECORD_KEY_MAX, "%s%.100s", is_notice ? VALUE_NOTICE_KEY : VALUE_TROUBLE_KEY,
+             subject);
 }
 
 static void publish_finding(struct flock *flock, const char *subject, const struct problem *problem)

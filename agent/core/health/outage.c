@@ -140,6 +140,18 @@ static bool refuses_writes(const struct status *status, const char *workload)
     return false;
 }
 
+static bool has_read_only_database(const struct status *status, const char *app)
+{
+    for (size_t i = 0; i < status->trouble_count; i++) {
+        const char *subject = status->troubles[i].subject;
+
+        if (text_starts_with(subject, TROUBLE_READ_ONLY) &&
+            text_equals(subject + strlen(TROUBLE_READ_ONLY), app))
+            return true;
+    }
+    return false;
+}
+
 static bool has_server_without_writes(const struct status *status,
                                       const struct status_app *workload)
 {
@@ -150,7 +162,7 @@ static bool has_server_without_writes(const struct status *status,
     for (const char *const *link = client->links->workloads; *link != NULL; link++)
         if (refuses_writes(status, *link))
             return true;
-    return false;
+    return has_read_only_database(status, client->app);
 }
 
 enum outage outage_find(const struct status *status, const struct status_app *workload)

@@ -13,7 +13,7 @@ enum outage {
     OUTAGE_NO_DATABASE,
     OUTAGE_NO_ROOM,          /* its data is on a full disk */
     OUTAGE_NO_WRITES,        /* its writeProbe fails */
-    OUTAGE_SERVER_NO_WRITES, /* that of a server to which its app is linked does */
+    OUTAGE_SERVER_NO_WRITES, /* that of a linked server does, or its database is read-only */
     OUTAGE_NONE,
 };
 

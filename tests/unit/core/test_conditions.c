@@ -113,6 +113,8 @@ static const struct example examples[] = {
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},
     {"ServerTakesNoWrites", STATUS_FAILED,
      .trouble = {"writes/db.0", "pi2", .value.what = "db takes no writes"}},
+    {"DatabaseReadOnly", STATUS_FAILED,
+     .trouble = {"read-only/shop", "pi2", .value.what = "is read-only"}},
     {"ServerReportsProblem", STATUS_OK, .trouble = {"server", "pi2", .value.what = "db: is bad"}},
     {"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "is bad"}},
     {"DatabaseNotRestored", STATUS_FAILED,

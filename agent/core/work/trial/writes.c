@@ -5,8 +5,6 @@
 
 #include "agent/core/status.h"
 
-#define TROUBLE_KEY "trouble/"
-
 void writes_take_probe(struct work *work, const struct process *process,
                        const struct node_event_probe *event)
 {
@@ -28,14 +26,14 @@ void writes_take_probe(struct work *work, const struct process *process,
 
 static bool find_ended(const struct work *work, char subject[RECORD_KEY_MAX])
 {
-    struct records_walk walk =
-        records_walk(work->flock->records, work->core->config.self, TROUBLE_KEY TROUBLE_WRITES);
+    struct records_walk walk = records_walk(work->flock->records, work->core->config.self,
+                                            VALUE_TROUBLE_KEY TROUBLE_WRITES);
 
     while (records_next(&walk)) {
         const struct instance *instance = instance_find(work, walk.record.key + walk.prefix_len);
 
         if (instance == NULL || !health_refuses_writes(&instance->process->health)) {
-            snprintf(subject, RECORD_KEY_MAX, "%s", walk.record.key + strlen(TROUBLE_KEY));
+            snprintf(subject, RECORD_KEY_MAX, "%s", walk.record.key + strlen(VALUE_TROUBLE_KEY));
             return true;
         }
     }
@@ -44,8 +42,8 @@ static bool find_ended(const struct work *work, char subject[RECORD_KEY_MAX])
 
 void writes_end_reports(struct work *work)
 {
-    size_t left =
-        records_count(work->flock->records, work->core->config.self, TROUBLE_KEY TROUBLE_WRITES);
+    size_t left = records_count(work->flock->records, work->core->config.self,
+                                VALUE_TROUBLE_KEY TROUBLE_WRITES);
     char subject[RECORD_KEY_MAX];
 
     /* The records must not change during a walk, so each one takes a new walk. */

@@ -172,7 +172,8 @@ SQL
 # pg_isready also passes if the server answers each login with an error, as it does on a full card.
 # The linked apps' databases are left out, because an app could close its own.
 # It sets $said to a line "APP FOLDER" for each of them, which saves the probe a second login.
-# A database that a restore could not load also has a line "APP (unloaded)", which Covey reports.
+# A database that a restore could not load also has a line "APP (unloaded)", which Covey reports. Likewise
+# "APP (read-only)": of the settings for its user and its database, the narrowest one counts.
 log_in() {
     said=$("$bin/psql" -qAtX -v ON_ERROR_STOP=1 -v main="${POSTGRES_DB:-}" -h /tmp -p "$PORT" postgres 2>&1 <<'SQL'
 SET statement_timeout = 0;
@@ -183,6 +184,12 @@ SELECT coalesce(string_agg(replace(substr(datname, 5), '_', '-') || ' data/base/
 SELECT replace(regexp_replace(datname, '^app_', ''), '_', '-') || ' (unloaded)'
     FROM pg_database JOIN pg_db_role_setting ON setdatabase = oid
     WHERE 'covey.unloaded=on' = ANY (setconfig) AND datname ~ '^[a-z0-9_-]+$' AND NOT pg_is_in_recovery() ORDER BY 1;
+SELECT replace(substr(datname, 5), '_', '-') || ' (read-only)'
+    FROM pg_database AS d JOIN pg_auth_members ON member = datdba AND roleid = to_regrole('covey_apps')
+    WHERE datname = pg_get_userbyid(datdba) AND NOT pg_is_in_recovery() AND (
+        SELECT setting ~* '=(on|t|y|1)' FROM pg_db_role_setting, unnest(setconfig) AS setting
+        WHERE setdatabase IN (0, d.oid) AND setrole IN (0, datdba) AND setting ~ '^default_transaction_read_only='
+        ORDER BY setrole = 0, setdatabase = 0 LIMIT 1) ORDER BY 1;
 \if :has_main
 \connect :"main"
 \endif
@@ -206,8 +213,8 @@ ready() {
     [ -z "${PAIR_ROLE:-}" ] || timeout 3 sh "$CONFIG_DIR/pair.sh" carry || :
 }
 
-# This user can still log in when the apps have taken all their connections. A standby is read-only by design,
-# and so may a linked app's database be, by its own wish.
+# This user can still log in when the apps have taken all their connections. A standby is read-only by design.
+# One linked app's database says nothing about the others, so log_in reports that.
 writable() {
     why=$("$bin/psql" -qAtX -v ON_ERROR_STOP=1 -v main="${POSTGRES_DB:-}" -h /tmp -p "$PORT" postgres <<'SQL'
 SET statement_timeout = 0;
