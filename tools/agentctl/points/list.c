@@ -152,18 +152,33 @@ static void print_table(const struct context *context, const struct timeline *ti
         printf("--all shows %zu more.\n", hidden);
 }
 
-static void print_spans(const struct part *part)
+/* The archive is the whole server's, so it may begin before the app. */
+static void print_spans(const struct timeline *timeline, const struct part *part)
 {
     char from[POINT_TIME_TEXT], to[POINT_TIME_TEXT];
 
-    for (size_t i = 0; i < part->span_count; i++)
-        printf("%s also goes back to any time from %s to %s.\n", part->name,
-               point_time_format(part->spans[i].from, from),
-               point_time_format(part->spans[i].to, to));
+    for (size_t i = 0; i < part->span_count; i++) {
+        int64_t first = part->spans[i].from;
+
+        if (first < timeline->began)
+            first = timeline->began;
+        if (first <= part->spans[i].to)
+            printf("%s also goes back to any time from %s to %s.\n", part->name,
+                   point_time_format(first, from), point_time_format(part->spans[i].to, to));
+    }
     if (part->span_count > 0 && part->item.standby == NULL)
         printf("Those times are only on the card of %s. To keep them on a second Pi too: agentctl "
                "add %s --update --pair\n",
                part->item.node, part->name);
+}
+
+/* Such a folder is in no point, and may have writes that the app lacks. */
+static void print_other_folders(const char *app, const struct part *part)
+{
+    for (const struct listing_entry *other = part->item.others; other; other = other->next)
+        if (part_is_folder(part) && other->kind == LISTING_FOLDER)
+            printf("%s has another folder of %s. To go back to it: agentctl restore %s %s\n",
+                   other->node, part->name, app, other->id);
 }
 
 static void print_restore(const struct context *context, const char *app)
@@ -210,8 +225,10 @@ static void print_list(const struct context *context, const struct survey *surve
     else
         printf("%s has no restore point yet. To make one: agentctl data backup %s --with-db\n",
                survey->app, survey->app);
-    for (size_t i = 0; i < timeline->part_count; i++)
-        print_spans(&timeline->parts[i]);
+    for (size_t i = 0; i < timeline->part_count; i++) {
+        print_spans(timeline, &timeline->parts[i]);
+        print_other_folders(survey->app, &timeline->parts[i]);
+    }
     print_restore(context, survey->app);
     json_decref(points);
 }
