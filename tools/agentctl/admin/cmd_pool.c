@@ -5,6 +5,7 @@
 #include "agent/desired/yaml/formats.h"
 #include "tools/agentctl/admin/pool_text.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/branch/branch.h"
 
 static bool is_manifest(const char *path)
 {
@@ -113,7 +114,7 @@ static int check_result(const struct context *context, json_t *document,
 static int read_pool(const struct context *context, json_t **document, struct pool_move *move,
                      struct err *err)
 {
-    struct desired *now = fetch_desired(context, "/v1/files?rev=branch", document, err);
+    struct desired *now = branch_read_for_change(context, document, err);
 
     if (now == NULL)
         return err->code;

@@ -69,8 +69,7 @@ json_t *apps_list_variables(const json_t *before, const struct desired *desired,
 static int read_settings(const struct context *context, struct settings *s, bool may_begin,
                          struct err *err)
 {
-    branch_take_remote_commits(context);
-    s->desired = fetch_desired(context, "/v1/files?rev=branch", &s->before, err);
+    s->desired = branch_read_for_change(context, &s->before, err);
     if (s->desired == NULL && err->code != ERR_NOTFOUND)
         return err->code;
     return first_push_check_app(s->before, s->desired, s->app, may_begin, err);

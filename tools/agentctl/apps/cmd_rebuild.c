@@ -85,10 +85,9 @@ static int cmd_rebuild(const struct context *context, int argc, char **argv)
 
     if (argc != 1)
         return usage("rebuild", "needs the name of one workload");
-    branch_take_remote_commits(context);
     if (apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err) ==
         ERR_NONE)
-        desired = fetch_desired(context, "/v1/files?rev=branch", &before, &err);
+        desired = branch_read_for_change(context, &before, &err);
     if (desired != NULL)
         owner = find_owner(desired, argv[0], &err);
     status = owner != NULL ? commit_revision(context, before, owner) : fail(&err);

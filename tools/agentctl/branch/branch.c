@@ -36,6 +36,13 @@ void branch_take_remote_commits(const struct context *context)
     json_decref(repository);
 }
 
+struct desired *branch_read_for_change(const struct context *context, json_t **files,
+                                       struct err *err)
+{
+    branch_take_remote_commits(context);
+    return fetch_desired(context, "/v1/files?rev=branch", files, err);
+}
+
 void branch_read_parent(const json_t *proposal, char parent[COMMIT_TEXT])
 {
     if (sscanf(member_string(proposal, "text"), "tree %*40s parent %40s", parent) != 1)

@@ -25,6 +25,10 @@ int branch_report_moved(struct err *err); /* returns BRANCH_MOVED */
  * BRANCH_REMOTE_S, the branch then has its commits. Otherwise they are merged later. */
 void branch_take_remote_commits(const struct context *context);
 
+/* Does that, and reads the branch as fetch_desired does. */
+struct desired *branch_read_for_change(const struct context *context, json_t **files,
+                                       struct err *err);
+
 /* A @proposal is the agent's answer with the "text" of a commit. "": it has no parent. */
 void branch_read_parent(const json_t *proposal, char parent[COMMIT_TEXT]);
 

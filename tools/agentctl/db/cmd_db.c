@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/points/undo.h"
@@ -173,6 +174,8 @@ static int cmd_db(const struct context *context, int argc, char **argv)
     if (!lists && (verb == NULL || argc - 2 > verb->arguments_max))
         return usage("db",
                      "needs list, or else open, export, import, unlink or remove, and then an app");
+    if (text_equals(argv[0], "unlink"))
+        branch_take_remote_commits(context);
     repository->files = json_object();
     repository->desired = fetch_desired(context, "/v1/files?rev=branch", &repository->before, &err);
     rc = repository->desired != NULL ? catalog_load(&call.catalog, &err) : err.code;

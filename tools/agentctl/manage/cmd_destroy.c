@@ -167,8 +167,7 @@ static int read_branch(const struct context *context, struct removal *r, struct 
     json_decref(repository);
     if (rc != ERR_NONE)
         return rc;
-    branch_take_remote_commits(context);
-    r->desired = fetch_desired(context, "/v1/files?rev=branch", &r->before, err);
+    r->desired = branch_read_for_change(context, &r->before, err);
     return r->desired != NULL ? ERR_NONE : err->code;
 }
 

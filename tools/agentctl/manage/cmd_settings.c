@@ -275,8 +275,7 @@ static int open_request(const struct context *context, const char *app, bool may
 {
     *r = (struct request){.context = context, .app = app, .files = json_object()};
     settings_path(app, r->path);
-    branch_take_remote_commits(context);
-    r->desired = fetch_desired(context, "/v1/files?rev=branch", &r->before, err);
+    r->desired = branch_read_for_change(context, &r->before, err);
     if (r->desired == NULL && err->code != ERR_NOTFOUND)
         return err->code;
     return first_push_check_app(r->before, r->desired, app, may_begin, err);

@@ -71,8 +71,7 @@ static int cmd_timeout(const struct context *context, int argc, char **argv)
 
     if (argc > 0 && (seconds < 1 || seconds > HEALTH_TIMEOUT_MAX_S))
         return usage("timeout", "takes one time of up to an hour, such as 600 or 10m");
-    branch_take_remote_commits(context);
-    desired = fetch_desired(context, "/v1/files?rev=branch", &before, &err);
+    desired = branch_read_for_change(context, &before, &err);
     present = desired != NULL ? desired->sync.health_timeout_s : 0;
     if (desired == NULL)
         status = fail(&err);

@@ -39,8 +39,7 @@ int route_edit_open(const struct context *context, const char *app, struct route
                     struct err *err)
 {
     *edit = (struct route_edit){.app = app, .files = json_object()};
-    branch_take_remote_commits(context);
-    edit->desired = fetch_desired(context, "/v1/files?rev=branch", &edit->before, err);
+    edit->desired = branch_read_for_change(context, &edit->before, err);
     if (edit->desired == NULL)
         return err->code;
     edit->first = route_edit_next(edit, NULL);

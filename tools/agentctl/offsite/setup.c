@@ -8,6 +8,7 @@
 #include "proto/wire/keys.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/manifest/yaml_add.h"
 #include "tools/agentctl/manifest/yaml_replace.h"
@@ -189,8 +190,7 @@ static int plan_commit(struct setup *setup, struct err *err)
     struct desired *next = NULL;
     int rc;
 
-    setup->desired =
-        fetch_desired(setup->offsite->context, "/v1/files?rev=branch", &change->before, err);
+    setup->desired = branch_read_for_change(setup->offsite->context, &change->before, err);
     if (setup->desired == NULL && err->code == ERR_NOTFOUND)
         err_set(err, err->code, "this cluster has no commit yet. Run agentctl bootstrap on a Pi");
     if (setup->desired == NULL)

@@ -6,6 +6,7 @@
 
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/catalog/add_for.h"
 #include "tools/agentctl/deploy/diff_lines.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -142,6 +143,7 @@ static int cmd_protect(const struct context *context, int argc, char **argv)
     (void)argc;
     if (only_shows && option_given(context, "--yes"))
         return usage("protect", "--yes commits, so it takes neither --dry-run nor --patch");
+    branch_take_remote_commits(context);
     rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, &plan.before, NULL, &err);
     if (rc == ERR_NOTFOUND)
         err_set(&err, rc, "this cluster has no commit yet. Run agentctl bootstrap on a Pi");
