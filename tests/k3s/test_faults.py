@@ -208,12 +208,14 @@ class Faults(FluxCases, unittest.TestCase):
         own = "apps/k/kustomization.yaml"
         self.agent.ready(self.agent.push({own: "resources: [k.yaml]\n",
                                           "apps/k/k.yaml": config("rendered")}))
+        read_uid = ("get", "configmap", "rendered", "-o", "jsonpath={.metadata.uid}")
+        uid = self.api.kubectl(*read_uid)
         commit = self.agent.push({own: "resources: [typo.yaml]\n",
                                   "apps/j/j.yaml": config("beside-it")})
         self.agent.wait(f"commit\t{commit}\tfailed", "apps/k: ", "typo.yaml")
         eventually(lambda: self.text("beside-it"), "beside-it")
         self.agent.ready(self.agent.push({own: "resources: [k.yaml]\n"}))
-        self.assertEqual(self.agent.has_said("ConfigMap default/rendered"), [])
+        self.assertEqual(self.api.kubectl(*read_uid), uid)
 
     def test_1_what_a_kustomization_says_counts(self) -> None:
         """And who begins anew with the same commit writes nothing."""
