@@ -123,6 +123,12 @@ class Catalog(unittest.TestCase):
         self.assertIn("add postgres --for orders", self.add("orders --update"))
         self.assertFalse((self.clone / "apps/postgres").exists())
 
+    def test_a_database_that_the_owner_names_stays(self):
+        for words in ("orders DATABASE_URL=postgresql://nas/orders", "orders --update"):
+            self.assertNotIn("add postgres", self.add(words))
+            self.assertIn("//nas/orders", self.read("orders/settings.yaml"))
+            self.assertFalse((self.clone / "apps/postgres").exists())
+
     def test_a_server_of_the_owner_that_is_off_is_not_linked(self):
         shutil.copytree(PROVISIONING / "example/apps/postgres", self.clone / "apps/postgres")
         self.commit({})

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/git/os_git_changes.h"
+#include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/catalog/addition.h"
 
 static int check_takes_links(const struct addition *a, const struct app_link *link, struct err *err)
@@ -53,6 +54,20 @@ static bool can_link(struct addition *a, const struct app_link *link)
     return own != NULL && own->replicas > 0 && check_takes_links(a, link, NULL) == ERR_NONE;
 }
 
+/* Whether the owner has given the link's variable a value, with this command or before. */
+static bool has_other_server(const struct addition *a, const struct app_link *link)
+{
+    const char *variable = tree_text(link->spec, "variable");
+    json_t *variables = apps_list_variables(a->before, a->desired, link->app);
+    const char *value = member_string(variables, variable);
+    bool is_set = value[0] != '\0' && strstr(value, link->password) == NULL;
+    bool is_given = json_object_get(a->variables, variable) != NULL ||
+                    text_equals(option_value(a->context, "--seal"), variable);
+
+    json_decref(variables);
+    return is_set || (is_given && text_equals(a->configured, link->app));
+}
+
 static int link_new_app(struct addition *a, const struct app_link *link, struct err *err)
 {
     struct text url = {0};
@@ -76,7 +91,7 @@ int addition_link(struct addition *a, const char *app, bool is_new, const char *
     struct app_link link;
     int rc = app_link_describe(catalog_find(&a->catalog, server), app, &link, err);
 
-    if (rc != ERR_NONE)
+    if (rc != ERR_NONE || has_other_server(a, &link))
         return rc;
     if (is_new && can_link(a, &link)) {
         rc = addition_add(a, server, err);
