@@ -25,6 +25,15 @@ signal.sigwait([signal.SIGTERM])
 with open(os.environ["HOME"] + "/saved", "wb") as file:
     file.write(os.urandom(20_000_000))
 """
+# Its file is never closed, and always looks as if it were being saved.
+EMPTIES_ITS_JOURNAL = """import itertools, os, time
+path = os.environ["HOME"] + "/journal"
+with open(path, "w"):
+    for size in itertools.cycle((100, 1)):
+        with open(path, "w") as journal:
+            journal.write("." * size)
+        time.sleep(0.1)
+"""
 
 
 class CurrentTest(SafeTest):
@@ -107,6 +116,17 @@ class Moves(CurrentTest):
         self.expect("notes", "/notes", " ".join([*rows, "last"]))
         eventually(lambda: "every write was copied" in home.ctl("status").stdout,
                    lambda: home.ctl("status").stdout)
+
+
+class AnyMoment(CurrentTest):
+    def test_no_open_file_is_waited_for_if_the_owner_says_so(self):
+        self.deploy("notes")
+        self.shell("settings", "notes", "set", "backup.currentCopy=always")
+        self.deploy("notes", worker=EMPTIES_ITS_JOURNAL)
+        journal = self.home("notes").state / "instances/notes.0/journal"
+        eventually(journal.exists, "the worker to open its journal")
+        self.shell("data", "backup", "notes")
+        self.assertTrue(list(self.flock.folder.glob("pi?/state/data/copies/notes.0/**/journal")))
 
 
 class InterruptedMove(CurrentTest):

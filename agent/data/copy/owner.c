@@ -155,6 +155,20 @@ static int write_release(const struct copy_job *job, const char *verb)
     return release[0] != '\0' ? uv_job_write(job->process, text, strlen(text)) : ERR_NONE;
 }
 
+static int write_any_moment(const struct copy_job *job)
+{
+    const struct node *node = job->copier->self->node;
+    const struct desired *desired = node != NULL ? node_desired(node) : NULL;
+    const struct desired_workload *w;
+    char name[NODE_NAME_MAX + 1];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(job->pauses, "."), job->pauses);
+    w = desired != NULL ? desired_workload(desired, name) : NULL;
+    if (w == NULL || !w->backup.starts_from_any_moment)
+        return ERR_NONE;
+    return uv_job_write(job->process, COPY_ANY_MOMENT_PREFIX, strlen(COPY_ANY_MOMENT_PREFIX));
+}
+
 static int spawn_process(struct copy_job *job, const char *verb, struct err *err)
 {
     const struct copier *copier = job->copier;
@@ -176,9 +190,10 @@ static int spawn_process(struct copy_job *job, const char *verb, struct err *err
         args[count++] = job->groups.data + at;
     rc = uv_job_start(copier->self->loop, &spec, &job->process, err);
 
-    if (rc == ERR_NONE && (write_release(job, verb) != ERR_NONE ||
-                           uv_job_write(job->process, job->input, strlen(job->input)) != ERR_NONE ||
-                           uv_job_write(job->process, "\n", 1) != ERR_NONE))
+    if (rc == ERR_NONE &&
+        (write_release(job, verb) != ERR_NONE || write_any_moment(job) != ERR_NONE ||
+         uv_job_write(job->process, job->input, strlen(job->input)) != ERR_NONE ||
+         uv_job_write(job->process, "\n", 1) != ERR_NONE))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return rc;
 }

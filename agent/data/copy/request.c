@@ -304,6 +304,10 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
         if (!copy_read_word(&line, order->release, sizeof order->release))
             return err_set(err, ERR_INVALID, "the request for a copy is malformed");
     }
+    order->takes_any_moment =
+        strncmp(line, COPY_ANY_MOMENT_PREFIX, strlen(COPY_ANY_MOMENT_PREFIX)) == 0;
+    if (order->takes_any_moment)
+        line += strlen(COPY_ANY_MOMENT_PREFIX);
     return read_order(line, order, err);
 }
 

@@ -17,6 +17,9 @@
 /* The receiving agent puts this and a commit before the order for its own agent-data, which stores
  * it with the copy as the release that has written the data. No peer sees it. */
 #define COPY_RELEASE_PREFIX "release "
+/* The sending agent puts this there, after that, if the program can start from its files as they
+ * are at any moment. */
+#define COPY_ANY_MOMENT_PREFIX "any-moment "
 #define COPY_KEY 32
 #define COPY_LINE_MAX 2048
 #define COPY_KEEP_MAX 1000
@@ -70,6 +73,7 @@ struct copy_order {
     char from[NODE_NAME_MAX + 1]; /* the name of the sending node */
     uint8_t key[COPY_KEY];        /* random, for this transfer alone */
     char release[COMMIT_TEXT];    /* see COPY_RELEASE_PREFIX; "": it is not known */
+    bool takes_any_moment;        /* see COPY_ANY_MOMENT_PREFIX */
 };
 
 /* Whether @name is safe as one part of a path: a-z, A-Z, 0-9, '.', '_' and '-', not starting with

@@ -30,6 +30,7 @@ struct desired_backup {
     bool verify_restores;             /* the verification of a dump runs .restore */
     bool before_update;               /* a new version waits for a fresh copy */
     bool current;                     /* another node keeps a current copy of the data folder */
+    bool starts_from_any_moment;      /* currentCopy: always promises that of the program */
     uint32_t failover_s; /* that node starts it after this time without its own; 0: it never does */
     bool suspend;        /* the manifest declines backups; all else is then zero */
 };

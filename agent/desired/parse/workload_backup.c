@@ -72,6 +72,7 @@ static int read_current_copy(const struct object *object, const struct kind_work
     enum desired_current_copy choice = spec->backup->current_copy;
     bool copies_live_files = w->backup.folder && !w->backup.stop;
 
+    w->backup.starts_from_any_moment = choice == DESIRED_CURRENT_ALWAYS;
     w->backup.current =
         choice == DESIRED_CURRENT_ALWAYS || (choice == DESIRED_CURRENT_AUTO && copies_live_files);
     if (w->backup.current && spec->pair != NULL)

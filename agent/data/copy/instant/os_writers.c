@@ -43,7 +43,7 @@ struct writers {
     char notes[PATH_MAX];
     int events; /* inotify; -1: there is none */
     struct hashes first_names;
-    bool has_looked;
+    bool has_looked, takes_any_moment;
     mono_t spin_until;
     struct file files[FILES_MAX];
     size_t count;
@@ -130,13 +130,15 @@ static void write_notes(const struct writers *w)
     text_free(&text);
 }
 
-struct writers *os_writers_open(const struct look_source *source, const char *notes)
+struct writers *os_writers_open(const struct look_source *source, const char *notes,
+                                bool takes_any_moment)
 {
     struct writers *w = calloc(1, sizeof *w);
 
     if (w == NULL)
         return NULL;
     w->source = source;
+    w->takes_any_moment = takes_any_moment;
     w->events = -1;
     snprintf(w->notes, sizeof w->notes, "%s", notes);
     read_notes(w);
@@ -179,6 +181,8 @@ static void note_size(struct file *file, const struct stat *st)
 static enum writers_verdict judge_open(struct writers *w, struct file *file, int fd,
                                        const struct look_entry *entry)
 {
+    if (w->takes_any_moment)
+        return WRITERS_GOOD;
     /* A new file replaces nothing, and uploads may follow each other without a pause. */
     if (!hashes_have(&w->first_names, look_hash_name(entry->path, S_IFREG)))
         return WRITERS_GOOD;

@@ -24,9 +24,10 @@ enum writers_verdict { /* on an instant, from the best to the worst */
 
 struct writers;
 
-/* The file @notes, which may be missing, tells what earlier copies have found out. NULL: no memory.
- */
-struct writers *os_writers_open(const struct look_source *source, const char *notes);
+/* The file @notes, which may be missing, tells what earlier copies have found out. With
+ * @takes_any_moment, no open file is waited for. NULL: no memory. */
+struct writers *os_writers_open(const struct look_source *source, const char *notes,
+                                bool takes_any_moment);
 /* Updates those notes with the last look that was checked. @writers may be NULL. */
 void os_writers_close(struct writers *writers);
 

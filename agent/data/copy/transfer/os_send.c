@@ -210,9 +210,12 @@ static int take_first_look(struct sender *s, struct err *err)
         return os_look_take(&s->look, &s->source, &s->rule, err);
     rc = os_path_format(notes, err, "%s/data/writers/%s", s->transfer->run_dir,
                         strrchr(s->path, '/') + 1);
-    if (rc == ERR_NONE && (s->writers = os_writers_open(&s->source, notes)) == NULL)
-        rc = err_errno(err, ERR_NOMEM, ENOMEM, "copy the folder");
-    return rc == ERR_NONE ? find_instant(s, &s->look, err) : rc;
+    if (rc != ERR_NONE)
+        return rc;
+    s->writers = os_writers_open(&s->source, notes, s->transfer->order->takes_any_moment);
+    if (s->writers == NULL)
+        return err_errno(err, ERR_NOMEM, ENOMEM, "copy the folder");
+    return find_instant(s, &s->look, err);
 }
 
 /* ---- the plan ---- */
