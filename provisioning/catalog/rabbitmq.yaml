@@ -29,7 +29,7 @@ variants:
             timeoutSeconds: 20
             failureThreshold: 2
 warnings:
-  restore: rabbitmq is about to start from a copy. Later messages will be missing, and those that apps have taken since will come again
+  restore: when rabbitmq starts from a copy, later messages will be missing, and those that apps have taken since will come again
   new: rabbitmq is about to start without its queues and their messages
 link:
   variable: AMQP_URL

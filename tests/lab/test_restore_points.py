@@ -130,6 +130,16 @@ class Points(PointsTest):
         self.assertEqual((self.inside("shop", "cat version"), self.state()), ("two", ["a"] * 3))
         self.push("shop", FIRST)
 
+    def test_4_the_code_goes_back_after_a_rollback_has_failed(self) -> None:
+        checks = f"web: {SQL} -c 'SELECT note FROM notes' && exec python3 serve\n"
+        self.push("shop", {"Procfile": checks + "release: sh migrate\n"})
+        point = self.create()
+        self.push("shop", {**FIRST, "migrate": DROPS, "version": "two"})
+        self.assertIn("restore shop --list", self.shell("rollback", "shop", check=False).stderr)
+        self.shell("restore", "shop", point)
+        self.assertEqual((self.inside("shop", "cat version"), self.state()), ("one", ["a"] * 3))
+        self.push("shop", FIRST)
+
     def test_4_the_step_of_a_push_that_failed_later_runs_again(self) -> None:
         crashes = {"migrate": DROPS, "Procfile": "web: false\nrelease: sh migrate\n"}
         for files in (crashes, None):

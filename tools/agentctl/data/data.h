@@ -118,6 +118,10 @@ bool confirm_instance_is_gone(const struct context *context, const struct listin
 
 /* ---- follow.c ---- */
 
+/* Sets @warning to what the catalogue says of an operation of @type, "restore" or "new", on the
+ * folder of @instance. False: it says nothing. */
+bool data_find_warning(const char *instance, const char *type, char warning[ERR_TEXT_MAX]);
+
 /* Starts the operation @request (taken over) and prints its progress until it ends, or until an
  * export is ready to be read. SIGINT cancels it. *@operation is its last state, which the caller
  * frees, also after a failure. */

@@ -106,22 +106,17 @@ static int cancel_operation(struct job_call *call, struct err *err)
     return data_cancel(call->context, call->state, err);
 }
 
-/* An entry of the catalogue may say what it means for its server to get another folder. */
-static void print_warning(const json_t *request)
+bool data_find_warning(const char *instance, const char *type, char warning[ERR_TEXT_MAX])
 {
-    const char *instance = member_string(request, "name"), *warning;
     char workload[NODE_NAME_MAX + 1];
     struct catalog catalog = {0};
 
-    if (!member_is(request, "type", "restore") && !member_is(request, "type", "new"))
-        return;
     snprintf(workload, sizeof workload, "%.*s", (int)strcspn(instance, "."), instance);
     (void)catalog_load(&catalog, NULL); /* a restore must not fail for lack of a warning */
-    warning = tree_text(tree_get(catalog_find(&catalog, workload), "warnings"),
-                        member_string(request, "type"));
-    if (warning[0] != '\0')
-        fprintf(stderr, "warning: %s\n", warning);
+    snprintf(warning, ERR_TEXT_MAX, "%s",
+             tree_text(tree_get(catalog_find(&catalog, workload), "warnings"), type));
     catalog_free(&catalog);
+    return warning[0] != '\0';
 }
 
 int data_perform(const struct context *context, json_t *request, json_t **operation,
@@ -132,9 +127,13 @@ int data_perform(const struct context *context, json_t *request, json_t **operat
                                            SILENCE_MS};
     struct progress progress = {0};
     struct job_call call = {context, &route, request, .own = &progress};
+    const char *type = member_string(request, "type");
+    bool replaces = strcmp(type, "restore") == 0 || strcmp(type, "new") == 0;
+    char warning[ERR_TEXT_MAX];
     int rc;
 
-    print_warning(request);
+    if (replaces && data_find_warning(member_string(request, "name"), type, warning))
+        fprintf(stderr, "warning: %s\n", warning);
     rc = job_call_run(&call, err);
     end_line(&progress);
     json_decref(request);

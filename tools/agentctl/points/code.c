@@ -146,6 +146,8 @@ int code_roll_back(struct job *job, const json_t *journal, struct err *err)
     const char *commit = member_string(journal, "release");
     const json_t *release = member_find(timeline->releases, "commit", commit);
     const json_t *head = timeline_flagged_release(timeline, "inBranch");
+    bool is_retried =
+        json_equal(json_object_get(head, "commit"), json_object_get(journal, "retried"));
     json_t *done = NULL;
     int rc;
 
@@ -153,7 +155,7 @@ int code_roll_back(struct job *job, const json_t *journal, struct err *err)
         return err_set(err, ERR_NOTFOUND, "the release %.10s is no longer listed", commit);
     job_say("Going back to the code of %.10s", commit);
     rc = set_steps(job, commit, true, err);
-    if (rc == ERR_NONE && !member_is(head, "code", member_string(release, "code")))
+    if (rc == ERR_NONE && (is_retried || !member_is(head, "code", member_string(release, "code"))))
         rc = apps_roll_back_to(job->context, job->app, commit, &done, err);
     json_object_set(job->result, "commit", json_object_get(done != NULL ? done : head, "commit"));
     json_decref(done);

@@ -186,6 +186,8 @@ static void say_source(const struct plan *plan, size_t index)
                 part_is_folder(part) ? "copy" : "dump", entry->node);
     if (source_format_warning(choice, warning))
         job_say(ROW "%s", "", warning);
+    if (part_is_folder(part) && data_find_warning(part->name, "restore", warning))
+        job_say(ROW "%s", "", warning);
     json_object_set_new(json_object_get(plan->job->result, "parts"), part->name,
                         listing_time(time));
 }
@@ -367,6 +369,16 @@ static const json_t *find_release(const struct plan *plan)
     return timeline_release(timeline, follows_data ? &saved : &plan->point);
 }
 
+/* A plain rollback to that code may have failed on the newer data. Its verdict says nothing about
+ * the restored data, so the restore makes a commit of its own. */
+static void plan_retry(const struct plan *plan)
+{
+    const json_t *head = timeline_flagged_release(&plan->from->timeline, "inBranch");
+
+    if (member_is(head, "result", "failed"))
+        json_object_set(plan->journal, "retried", json_object_get(head, "commit"));
+}
+
 static int choose_code(const struct plan *plan, struct err *err)
 {
     const struct timeline *timeline = &plan->from->timeline;
@@ -398,6 +410,7 @@ static int choose_code(const struct plan *plan, struct err *err)
         job_say(ROW "the release %.10s (%s), with the present settings", "code", commit, subject);
         json_object_set_new(plan->journal, "release", json_string(commit));
         json_object_set_new(plan->journal, "ran", json_string(commit));
+        plan_retry(plan);
         if (apps_roll_back_to(job->context, job->app, commit, NULL, err) != ERR_NONE)
             return err_wrap(err, "the code cannot go back, so this needs --keep-code. The cause");
     }
