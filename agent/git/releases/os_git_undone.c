@@ -14,15 +14,20 @@
 
 enum { OF_REVISION, OF_LATER, OF_EARLIER }; /* indexes of the versions of a path */
 
-/* Sets *@is_back if @later has an earlier version of @path, or has removed what is @required. */
+struct comparison {
+    const char *revision, *later;
+    char earlier[COMMIT_TEXT + 2]; /* names the commits in whose history earlier versions are */
+};
+
+/* Sets *@is_back if .later has an earlier version of @path, or has removed what is @required. */
 static int check_path(const struct git_repo *repo, const char *path, bool required,
-                      const char *revision, const char *later, bool *is_back, struct err *err)
+                      const struct comparison *c, bool *is_back, struct err *err)
 {
-    char limit[32], parents[COMMIT_TEXT + 2];
-    const struct git_call call = {
-        .args = {"rev-list", limit, "--full-history", parents, "--", path[0] != '\0' ? path : NULL},
-        .commits = {revision, later},
-        .output_max = (size_t)(GIT_RELEASES_MAX + 1) * COMMIT_TEXT};
+    char limit[32];
+    const struct git_call call = {.args = {"rev-list", limit, "--full-history", c->earlier, "--",
+                                           path[0] != '\0' ? path : NULL},
+                                  .commits = {c->revision, c->later},
+                                  .output_max = (size_t)(GIT_RELEASES_MAX + 1) * COMMIT_TEXT};
     uint64_t versions[OF_EARLIER + GIT_RELEASES_MAX];
     struct child_result earlier;
     struct text names = {0};
@@ -30,11 +35,10 @@ static int check_path(const struct git_repo *repo, const char *path, bool requir
     int rc;
 
     snprintf(limit, sizeof limit, "--max-count=%d", GIT_RELEASES_MAX);
-    snprintf(parents, sizeof parents, "%.40s^@", later);
     rc = git_read(repo, &call, &earlier, err, WHAT);
     if (rc != ERR_NONE)
         return rc;
-    text_put(&names, "%s:%s\n%s:%s\n", revision, path, later, path);
+    text_put(&names, "%s:%s\n%s:%s\n", c->revision, path, c->later, path);
     for (size_t i = 0; i < earlier.output_size / COMMIT_TEXT && i < GIT_RELEASES_MAX; i++, count++)
         text_put(&names, "%.40s:%s\n", earlier.output + i * COMMIT_TEXT, path);
     child_result_free(&earlier);
@@ -115,6 +119,7 @@ int git_is_undone(const struct git_repo *repo, const char *app, const char *revi
                   const char *later, bool *is_undone, struct err *err)
 {
     char folder[DESIRED_PATH_MAX], code[DESIRED_PATH_MAX], parent[COMMIT_TEXT + 1];
+    struct comparison of_files = {.revision = revision, .later = later}, of_code = of_files;
     int rc;
 
     *is_undone = false;
@@ -124,16 +129,22 @@ int git_is_undone(const struct git_repo *repo, const char *app, const char *revi
     snprintf(folder, sizeof folder, "apps/%s", app);
     snprintf(code, sizeof code, "apps/%s/src", app);
     snprintf(parent, sizeof parent, "%.40s^", revision);
+    snprintf(of_files.earlier, sizeof of_files.earlier, "%.40s^@", later);
+    /* New code from the other side of a merge takes back other code, but no setting. */
+    if (name_valid(app) && has_same_files(repo, app, code, parent, revision))
+        snprintf(of_code.earlier, sizeof of_code.earlier, "%.40s", revision);
+    else
+        of_code = of_files;
     if (name_valid(app) && builds_on(repo, folder, parent, revision, later))
-        return check_path(repo, code, false, revision, later, is_undone, err);
+        return check_path(repo, code, false, &of_code, is_undone, err);
     /* The whole tree stands for the objects of k3s, and for sources outside the app's folder. */
-    rc = check_path(repo, strcmp(app, PART_CLUSTER) == 0 ? PART_CLUSTER : "", false, revision,
-                    later, is_undone, err);
+    rc = check_path(repo, strcmp(app, PART_CLUSTER) == 0 ? PART_CLUSTER : "", false, &of_files,
+                    is_undone, err);
     if (rc != ERR_NONE || *is_undone || !name_valid(app))
         return rc;
-    rc = check_path(repo, folder, true, revision, later, is_undone, err);
+    rc = check_path(repo, folder, true, &of_files, is_undone, err);
     if (rc == ERR_NONE && !*is_undone)
-        rc = check_path(repo, code, false, revision, later, is_undone, err);
+        rc = check_path(repo, code, false, &of_code, is_undone, err);
     if (rc == ERR_NONE && !*is_undone)
         *is_undone = has_same_files(repo, app, folder, parent, later) &&
                      !has_same_files(repo, app, folder, revision, later);

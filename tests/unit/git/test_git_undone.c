@@ -4,6 +4,11 @@
 #include "agent/git/releases/os_git_undone.h"
 
 #define PUT "put() { printf 'a=%s\\nb=%s\\n' $1 $2 >apps/shop/values; at 1; }; "
+/* Another branch gets the source file @name. The merge takes all of its code from there. */
+#define BESIDE(name) "git checkout -qB side; code " name "; at 2; git checkout -q -; "
+#define MERGE                                                                                      \
+    "git merge -q --no-commit --no-ff side; rm -r apps/shop/src; "                                 \
+    "git checkout -q side -- apps/shop/src; at 4"
 
 static bool undoes_previous(const struct bench *bench, const char *script)
 {
@@ -26,11 +31,19 @@ static void earlier_files_may_still_contain_a_change(void **state)
     assert_true(undoes_previous(*state, PUT "put 4 0; rm -r apps/shop; at 2"));
 }
 
+static void a_merge_with_new_code_keeps_a_setting_but_not_other_code(void **state)
+{
+    assert_false(undoes_previous(*state, PUT "code a; put 5 5; " BESIDE("b") "put 6 5; " MERGE));
+    assert_true(undoes_previous(*state, BESIDE("c") "code d; at 3; " MERGE));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(earlier_files_may_still_contain_a_change, set_up_base,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_merge_with_new_code_keeps_a_setting_but_not_other_code,
+                                        set_up_base, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
