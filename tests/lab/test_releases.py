@@ -63,6 +63,9 @@ class Releases(AppTest):
             return [(one["subject"], one["result"])
                     for one in pi.json("history", "-n", "4")["deployments"][1:]]
 
+        def newest(pi: flock.Pi) -> list[str]:
+            return [pi.json("history")["deployments"][0][key] for key in ("commit", "subject")]
+
         self.push("missed", {**server("v1"), "Procfile": "web: python3 serve\n"})
         self.flock.await_votes()
         self.flock.power_off(self.pi2)
@@ -73,6 +76,13 @@ class Releases(AppTest):
         expected = history(self.pi1)
         self.assertEqual([result for _, result in expected], ["failed", "ready", "ready"])
         eventually(lambda: history(self.pi2) == expected, lambda: history(self.pi2))
+
+        self.flock.await_votes()
+        self.flock.power_off(self.pi2)
+        self.push("missed", {"serve": "exit(2)"}, succeeds=False)
+        self.flock.power_on(self.pi2)
+        eventually(lambda: newest(self.pi2) == newest(self.pi1), lambda: newest(self.pi2))
+        self.push("missed", server("v4"))
 
     def test_a_release_that_has_passed_with_a_later_commit_comes_back(self) -> None:
         web = "web: touch ~/hangs; until [ -e ~/go ]; do sleep 0.1; done; python3 serve\n"

@@ -256,6 +256,12 @@ static void read_steps(void *value, struct store *store)
     task->history = run_history(&task->query, store, &task->err);
 }
 
+/* The store has no subject for a commit that had failed before this node saw it. */
+static bool lacks_subject(const json_t *entry)
+{
+    return release_json_string(entry, "subject")[0] == '\0';
+}
+
 static void describe_missed(void *value, struct store *store)
 {
     struct history_task *task = value;
@@ -267,12 +273,13 @@ static void describe_missed(void *value, struct store *store)
     {
         struct git_commit info = {0};
 
-        if (json_object_get(entry, "subject") != NULL)
+        if (!lacks_subject(entry))
             continue;
         (void)git_describe(&task->api->repository->repo, release_json_string(entry, "commit"),
                            &info, NULL);
         json_object_set_new(entry, "subject", status_json_text(info.subject));
-        json_object_set_new(entry, "time", status_json_time(info.time));
+        if (info.time != 0 || json_object_get(entry, "time") == NULL)
+            json_object_set_new(entry, "time", status_json_time(info.time));
     }
 }
 
@@ -285,12 +292,14 @@ static bool recall_missed(const struct api *api, json_t *deployments)
 
     json_array_foreach(deployments, i, entry)
     {
-        json_t *known = json_deep_copy(
-            release_json_find_commit(api->deployments, release_json_string(entry, "commit")));
+        const json_t *known =
+            release_json_find_commit(api->deployments, release_json_string(entry, "commit"));
 
-        json_object_update_missing(entry, known);
-        json_decref(known);
-        needs_git = needs_git || json_object_get(entry, "subject") == NULL;
+        if (lacks_subject(entry) && !lacks_subject(known)) {
+            json_object_set_new(entry, "subject", json_copy(json_object_get(known, "subject")));
+            json_object_set_new(entry, "time", json_copy(json_object_get(known, "time")));
+        }
+        needs_git = needs_git || lacks_subject(entry);
     }
     return needs_git;
 }

@@ -172,6 +172,10 @@ void release_json_set_results(const struct commits *commits, json_t *deployments
             strcmp(release_json_string(entry, "result"), "failed") == 0 &&
             (view.state <= RELEASE_STATE_SUSPENDED || view.state == RELEASE_STATE_FAILED);
 
+        if (keeps_failure && view.state == RELEASE_STATE_READY)
+            json_object_set_new(entry, "reason",
+                                json_sprintf("%s. It was tried again later, and has passed",
+                                             release_json_string(entry, "reason")));
         if (results[view.state] == NULL || keeps_failure)
             continue;
         json_object_set_new(entry, "result", json_string(results[view.state]));
