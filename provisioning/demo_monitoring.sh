@@ -2,7 +2,7 @@
 # How this machine reaches what runs in the demo's network, and what --monitoring adds to it.
 
 MONITORING_APPS=(postgres smartbiz rabbitmq orders monitoring)
-MONITORING_PROGRAMS=(smartbiz-api smartbiz-ui order-generator payment-service fulfillment-service notification-service)
+MONITORING_PROGRAMS=(smartbiz-api smartbiz-ui order-generator payment-service fulfillment-service notification-service orderctl)
 
 # forward NAME PORT HOST PORT: what comes to a port of 127.0.0.1 goes to one of a Pi. The client's
 # network leads there, which no power cut takes away.

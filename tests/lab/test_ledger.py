@@ -97,6 +97,8 @@ class Ledger(LinkTest):
         eventually(lambda: home.has_event("rabbitmq.0", "has writes that the copy"), home.events)
         self.assertIn(f"restore rabbitmq folder-on-{home.name}",
                       self.shell("restore", "rabbitmq", "--list", pi=home.name).stdout)
+        point = json.loads(self.shell("points", "create", "rabbitmq", "-o", "json").stdout)["id"]
+        self.assertIn("will come again", self.shell("restore", "rabbitmq", point, "--dry-run").stdout)
         self.shell("data", "remove", "rabbitmq", f"folder-on-{home.name}", "--yes", pi=home.name)
 
     def test_3_with_the_setting_it_takes_no_command(self) -> None:
@@ -116,6 +118,9 @@ class Ledger(LinkTest):
         done = self.shell("restore", "rabbitmq", "--empty", pi=pi.name)
         self.assertIn("without its queues", done.stderr)
         self.check_ledger(pi)
+        letters = self.shell("run", "order-generator", "orderctl", "dead-letters", pi=pi.name,
+                             input="")
+        self.assertNotIn("order-", letters.stdout)
 
 
 if __name__ == "__main__":
