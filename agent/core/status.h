@@ -239,9 +239,6 @@ struct status_drift {
     struct value_drift value;
 };
 
-#define TROUBLE_READ_ONLY "read-only/" /* and an app whose own database is so */
-#define TROUBLE_WRITES "writes/"       /* and an instance whose writeProbe fails */
-
 /* What is wrong with a node itself. */
 struct status_trouble {
     char subject[RECORD_KEY_MAX]; /* "disk", "remote", "app/web.0" */

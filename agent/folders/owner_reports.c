@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "agent/core/node_troubles.h"
-#include "agent/core/status.h"
 #include "agent/query_limits/server_files.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/trouble_subjects.h"
 #include "proto/record/value_finding.h"
 
 #define SUBJECT "unloaded"
@@ -95,9 +95,6 @@ static void report_read_only(struct queue *queue, const struct app_report_list *
 
         snprintf(subject, sizeof subject, TROUBLE_READ_ONLY "%.*s", NODE_NAME_MAX, r->app);
         problem_describe(&problem, "the database of %s is read-only", r->app);
-        advice_set(&problem.next, "In {}, SET default_transaction_read_only = off, and RESET it "
-                                  "for that database or user.");
-        advice_add_command(&problem.next, "agentctl db open %s", r->app);
         queue_problem(queue, subject, &problem);
     }
 }

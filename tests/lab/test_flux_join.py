@@ -21,6 +21,7 @@ class Join(AppTest):
         self.flock.write(FROM_FLUX)
         said = self.flock.git("push", "covey@pi1:flock.git", "HEAD:main").stderr
         self.assertRegex(said, r"because no Pi runs k3s: (shop, web|web, shop) *\n")
+        self.assertRegex(self.shell("status").stdout, "They belong to (shop, web|web, shop)")
         self.assertNotIn("k3s", self.push("site", {"index.html": "hello"}))
         self.assertIn("apps/web keeps its Kubernetes", self.shell("add", "web").stderr)
         self.assertGreater(self.pi2.app("rest-api")["ready"], 0)

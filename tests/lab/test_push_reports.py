@@ -1,10 +1,11 @@
-"""What a push prints about a build on the other Pi, and about a start that a limit has ended."""
+"""What a push and the status say about the other Pi's build, and about what does not start."""
 
 import itertools
 import subprocess
 
 import flock
 from app_lab import AppTest, server
+from flock import eventually
 
 
 class PushReports(AppTest):
@@ -19,6 +20,26 @@ class PushReports(AppTest):
             self.push("far", {"hangs": None})
             push.communicate()
         self.assertIn("the build of far on pi2:", "".join(said))
+
+    def test_a_failed_start_leaves_the_app_stopped(self) -> None:
+        self.push("idle", {**server("v1"), "Procfile": "web: python3 serve\n"})
+        self.addCleanup(self.shell, "destroy", "idle", "--yes")
+        self.shell("stop", "idle")
+        self.push("idle", {"serve": "exit(1)"})
+        for command in ("start idle", "status", "doctor"):
+            done = self.shell(*command.split(), check=False)
+            said = " ".join((done.stdout + done.stderr).split())
+            self.assertIn("idle stays stopped", said)
+            self.assertNotRegex(said, "runs again|still runs")
+
+    def test_an_app_is_not_down_with_its_worker(self) -> None:
+        worker = "worker: until test -e $HOME/crash; do sleep 0.2; done; exit 1\n"
+        self.push("shop", {**server("v1"), "Procfile": "web: python3 serve\n" + worker})
+        self.addCleanup(self.shell, "destroy", "shop", "--yes")
+        for folder in self.flock.folder.glob("pi?/state/instances/shop*"):
+            (folder / "crash").touch()
+        eventually(lambda: "shop runs, but a part of it is down" in self.pi1.ctl("status").stdout,
+                   lambda: self.pi1.ctl("status").stdout)
 
     def test_a_limit_that_ends_a_start_names_the_command_that_raises_it(self) -> None:
         self.shell("timeout", "5")

@@ -1,5 +1,6 @@
 """The write probes of docs/reference/updates.md, with the catalogue's servers."""
 
+import re
 import shlex
 import subprocess
 
@@ -50,7 +51,12 @@ class Writes(LinkTest):
         said = self.shell("status", pi="pi2", check=False).stdout
         self.assertIn("shop cannot write to its database or broker", said)
         self.assertNotIn("postgres takes no writes", said)
-        alter(f"ROLE app_shop SET {setting} = off")  # the user's setting wins
+        self.assertIn("is read-only", self.shell("events", "shop").stdout)
+        self.db("open", "shop", input=re.search("BEGIN .*?COMMIT;", " ".join(said.split()))[0])
+        expect("is healthy")
+        alter(f"ROLE app_shop SET {setting} = on")
+        expect("the database of shop is read-only")
+        alter(f"ROLE app_shop IN DATABASE app_shop SET {setting} = off")  # the narrowest one wins
         expect("is healthy")
 
     def test_a_full_redis(self) -> None:
@@ -92,7 +98,7 @@ class Writes(LinkTest):
         def is_shown() -> bool:
             self.inside("mail", "/usr/bin/python3 publish $AMQP_URL")
             page = self.flock.inside("pi2", "curl", "-s", "http://127.0.0.1:8800/").stdout
-            return "too slow: jobs in app_mail" in page
+            return "the queue jobs in app_mail only grows" in page
 
         eventually(is_shown, self.pi2.headline)
         control("purge_queue --vhost app_mail jobs")

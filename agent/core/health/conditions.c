@@ -13,6 +13,7 @@
 #include "proto/base/encoding.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
+#include "proto/base/trouble_subjects.h"
 
 /* A format may cut a text, such as quoted output, within a character, which JSON does not allow. */
 static void drop_cut_characters(char *text)
@@ -334,10 +335,12 @@ static const struct condition conditions[] = {
      {"Remove that cause. To read the server's log, run: {}", {"agentctl logs {name}"}},
      CONDITION_TROUBLE, count_as_failed, .trouble = TROUBLE_WRITES, .delay_s = 60, .critical = true},
     {"DatabaseReadOnly", "node",
-     {"Run {}, and reset default_transaction_read_only.", {"agentctl db open {name}"}},
+     {"Type this into {}, and restart the app: BEGIN READ WRITE; ALTER DATABASE :DBNAME RESET "
+      "default_transaction_read_only; ALTER ROLE :USER RESET default_transaction_read_only; COMMIT;",
+      {"agentctl db open {name}"}},
      CONDITION_TROUBLE, count_as_failed, .trouble = TROUBLE_READ_ONLY, .delay_s = 60},
     {"ServerReportsProblem", "node",
-     {"Do what the server says. To see its log, run {}.", {"agentctl logs NAME"}},
+     {"Do what the server says. To see what came before, run {}.", {"agentctl events"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "server", .delay_s = 300, .is_note = true},
     {"RecoveryUnfinished", "node", {"Run {} to see how far it is.", {"agentctl events"}},
      CONDITION_TROUBLE, check_recovery, .trouble = "offsite/restore", .delay_s = 1800,

@@ -54,11 +54,18 @@ static void describe_kept(const struct status *status, const struct status_node 
     const struct status_failed_push *push = &status->failed_push;
     const char *verb = push->was_applied ? "runs again" : "keeps running";
     bool has_workload = false; /* the revision before an app's first push has only its settings */
+    bool is_on = false;
 
-    for (size_t i = 0; i < status->app_count; i++)
-        has_workload = has_workload || strcmp(status->apps[i].app, push->app) == 0;
+    for (size_t i = 0; i < status->app_count; i++) {
+        if (strcmp(status->apps[i].app, push->app) != 0)
+            continue;
+        has_workload = true;
+        is_on = is_on || !status->apps[i].off;
+    }
     if (!name_valid(push->app))
         snprintf(text, FINDING_SUMMARY_MAX, "%.10s %s", node->commit.commit, verb);
+    else if (has_workload && !is_on)
+        snprintf(text, FINDING_SUMMARY_MAX, "%s stays stopped", push->app);
     else if (has_workload && push->runs[0] != '\0')
         snprintf(text, FINDING_SUMMARY_MAX, "%.10s %s", push->runs, verb);
     else

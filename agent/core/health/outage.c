@@ -5,6 +5,7 @@
 #include "agent/desired/policy/policy.h"
 #include "proto/base/array.h"
 #include "proto/base/text.h"
+#include "proto/base/trouble_subjects.h"
 
 bool outage_is_down(const struct status *status, const struct status_app *workload)
 {

@@ -23,9 +23,11 @@ enum harm {
     HARM_NO_ROOM,
     HARM_NO_WRITES,
     HARM_SERVER_NO_WRITES,
+    HARM_PART_DOWN,
     HARM_PARTIAL,
     HARM_STARTING,
     HARM_OUTDATED,
+    HARM_STOPPED,
     HARM_ABSENT,
     HARM_NONE,
 };
@@ -73,11 +75,21 @@ static enum harm find_workload_harm(const struct status *status, const struct st
     return lacks_replicas ? HARM_PARTIAL : HARM_NONE;
 }
 
+/* Whether the app's first workload runs, which has its name. It does not need a worker for that. */
+static bool still_serves(const struct status *status, const char *app)
+{
+    for (const struct status_app *w = status->apps; w < status->apps + status->app_count; w++)
+        if (strcmp(w->name, app) == 0 && strcmp(w->app, app) == 0)
+            return w->desired > 0 && !outage_is_down(status, w);
+    return false;
+}
+
 static enum harm find_harm(const struct status *status, const struct status_revision *revision,
                            enum summary_state state)
 {
     bool has_failed = revision->count > 0 && revision->candidates[0].has_failed;
     bool has_workload = false; /* a revision without one has only settings */
+    bool is_on = false;
     enum harm harm = HARM_NONE;
 
     for (size_t i = 0; i < status->app_count; i++) {
@@ -86,13 +98,18 @@ static enum harm find_harm(const struct status *status, const struct status_revi
         if (strcmp(status->apps[i].app, revision->app) != 0)
             continue;
         has_workload = true;
+        is_on = is_on || !status->apps[i].off;
         own = find_workload_harm(status, &status->apps[i], state);
+        if (own == HARM_DOWN && still_serves(status, revision->app))
+            own = HARM_PART_DOWN;
         if (own < harm)
             harm = own;
     }
-    if (harm == HARM_NONE && has_failed && revision->is_app)
-        return has_workload && revision->revision[0] != '\0' ? HARM_OUTDATED : HARM_ABSENT;
-    return harm;
+    if (harm != HARM_NONE || !has_failed || !revision->is_app)
+        return harm;
+    if (!has_workload || revision->revision[0] == '\0')
+        return HARM_ABSENT;
+    return is_on ? HARM_OUTDATED : HARM_STOPPED;
 }
 
 struct names {
@@ -133,9 +150,11 @@ static void add_harmed(struct names *names, enum harm harm, struct summary *out)
         [HARM_NO_WRITES] = {"takes no writes", "take no writes"},
         [HARM_SERVER_NO_WRITES] = {"cannot write to its database or broker",
                                    "cannot write to their database or broker"},
+        [HARM_PART_DOWN] = {"runs, but a part of it is down", "run, but parts of them are down"},
         [HARM_PARTIAL] = {"runs with fewer replicas", "run with fewer replicas"},
         [HARM_STARTING] = {"is starting", "are starting"},
         [HARM_OUTDATED] = {"still runs its previous release", "still run their previous releases"},
+        [HARM_STOPPED] = {"stays stopped", "stay stopped"},
         [HARM_ABSENT] = {"is not deployed", "are not deployed"},
     };
 

@@ -1,4 +1,5 @@
 /* What follows when the writeProbe of a ready server fails. */
+#include "proto/base/trouble_subjects.h"
 #include "tests/unit/core/serving_node.h"
 
 #define SERVER PROBED("two") "  writeProbe: {exec: {command: [check]}, failureThreshold: 2}\n"

@@ -7,7 +7,6 @@
 
 #include "agent/desired/desired.h"
 #include "agent/sys/os_child.h"
-#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define OUTPUT_MAX ((size_t)1 << 20)
@@ -68,10 +67,9 @@ void kube_check_format_count(size_t count, char text[KUBE_CHECK_COUNT_TEXT])
                  count == 1 ? "feature" : "features", count == 1 ? "is" : "are");
 }
 
-void kube_check_print_waiting(const json_t *status, const char *prefix)
+void kube_check_list_waiting(const json_t *status, struct text *names)
 {
     json_t *seen = json_object();
-    struct text names = {0};
     const json_t *item;
     size_t at;
 
@@ -82,8 +80,16 @@ void kube_check_print_waiting(const json_t *status, const char *prefix)
         if (!desired_app_of_path(member_string(item, "file"), app) || json_object_get(seen, app))
             continue;
         json_object_set_new(seen, app, json_true());
-        text_put(&names, "%s%s", names.size > 0 ? ", " : "", app);
+        text_put(names, "%s%s", names->size > 0 ? ", " : "", app);
     }
+    json_decref(seen);
+}
+
+void kube_check_print_waiting(const json_t *status, const char *prefix)
+{
+    struct text names = {0};
+
+    kube_check_list_waiting(status, &names);
     if (names.size > 0)
         fprintf(stderr,
                 "%swarning: the Kubernetes manifests of these apps do not run, because no Pi runs "
@@ -92,5 +98,4 @@ void kube_check_print_waiting(const json_t *status, const char *prefix)
                 "lists the servers that run without it\n",
                 prefix, names.data, prefix);
     text_free(&names);
-    json_decref(seen);
 }

@@ -4,6 +4,8 @@
 
 #include <jansson.h>
 
+#include "proto/base/text.h"
+
 #define KUBE_CHECK_WORDS 5
 #define KUBE_CHECK_COUNT_TEXT 80
 #define KUBE_CHECK_FIX                                                                             \
@@ -23,7 +25,8 @@ void kube_check_print_unsupported(const json_t *result, const char *prefix);
 /* Writes "3 features of Flux are not supported", or "" for none. */
 void kube_check_format_count(size_t count, char text[KUBE_CHECK_COUNT_TEXT]);
 
-/* Names the apps whose manifests do not run for lack of k3s, according to the agent's @status. */
+/* Both name the apps whose manifests do not run for lack of k3s, by the agent's @status. */
+void kube_check_list_waiting(const json_t *status, struct text *names);
 void kube_check_print_waiting(const json_t *status, const char *prefix);
 
 #endif

@@ -285,6 +285,19 @@ static void print_earlier(const struct context *context, const json_t *record, c
     json_decref(history);
 }
 
+static bool is_stopped(const json_t *status, const char *app)
+{
+    const json_t *workloads = json_object_get(status, "apps"), *workload;
+    size_t i;
+
+    json_array_foreach(workloads, i, workload)
+    {
+        if (member_is(workload, "app", app) && !member_true(workload, "off"))
+            return false;
+    }
+    return member_find(workloads, "app", app) != NULL;
+}
+
 static void print_outcome(const struct context *context, const json_t *status, const json_t *record,
                           const char *prefix)
 {
@@ -311,11 +324,13 @@ static void print_outcome(const struct context *context, const json_t *status, c
     }
     if (runs[0] == '\0')
         snprintf(rest, sizeof rest, "%s does not run", name_valid(app) ? app : "it");
+    else if (is_stopped(status, app))
+        snprintf(rest, sizeof rest, "%s stays stopped", app);
     else if (member_is(own, "commit", runs))
         snprintf(rest, sizeof rest, "%.10s (%s)", runs, member_string(own, "subject"));
     else
         snprintf(rest, sizeof rest, "%.10s (the previous revision of %s)", runs, app);
-    if (runs[0] != '\0')
+    if (runs[0] != '\0' && !is_stopped(status, app))
         text_join(rest, sizeof rest, " ", "%s", was_applied ? "runs again" : "keeps running");
     if (has_note)
         text_join(rest, sizeof rest, ". ", "%s", member_string(own, "reason"));

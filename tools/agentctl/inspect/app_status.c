@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/base/crashes.h"
 #include "proto/base/text.h"
+#include "proto/base/trouble_subjects.h"
 #include "tools/agentctl/lib/app_revisions.h"
 
 #define SEPARATORS " ,:;()"
@@ -31,10 +31,13 @@ static bool is_part_of(const char *subject, const char *name)
 
 static bool has_subject(const json_t *app_status, const char *subject)
 {
+    static const char *const prefixes[] = {TROUBLE_CRASHES, TROUBLE_READ_ONLY, TROUBLE_WRITES,
+                                           NULL};
     const json_t *workloads = json_object_get(app_status, "apps");
 
-    if (text_starts_with(subject, TROUBLE_CRASHES))
-        subject += strlen(TROUBLE_CRASHES);
+    for (const char *const *prefix = prefixes; *prefix != NULL; prefix++)
+        if (text_starts_with(subject, *prefix))
+            subject += strlen(*prefix);
     for (size_t i = 0; i < json_array_size(workloads); i++)
         if (is_part_of(subject, member_string(json_array_get(workloads, i), "name")))
             return true;

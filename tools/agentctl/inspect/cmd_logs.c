@@ -398,7 +398,10 @@ static int read_arguments(struct logs *logs, int argc, char **argv)
     if (argc > 1)
         return usage("logs", "does not understand \"%s\"", argv[1]);
     if (tail != NULL && !read_lines(tail, &logs->lines))
-        return usage("logs", "-n expects a number up to %d, or all", LINES_MAX);
+        return usage(
+            "logs",
+            "-n and --tail expect a number up to %d, or all. To follow the lines: logs NAME -f",
+            LINES_MAX);
     if (since != NULL && !read_since(since, &logs->since_ms))
         return usage("logs", "--since expects a time such as 10m, 1h30m, 2d, 2026-01-31T13:37:00Z "
                              "or \"2026-01-31 13:37\"");

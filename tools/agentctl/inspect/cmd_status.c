@@ -7,6 +7,7 @@
 #include "proto/base/advice.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/deploy/kube_check.h"
 #include "tools/agentctl/inspect/app_status.h"
 #include "tools/agentctl/inspect/app_table.h"
 #include "tools/agentctl/lib/agentctl.h"
@@ -313,6 +314,20 @@ static void print_summary(const struct context *context, const json_t *document)
     print_summary_line("Also:", member_string(summary, "also"));
 }
 
+static void print_waiting(const json_t *document)
+{
+    size_t count = json_array_size(json_object_get(document, "waitingForK3s"));
+    struct text apps = {0};
+
+    if (count > 0)
+        printf("\n%zu documents wait for k3s.\n", count);
+    kube_check_list_waiting(document, &apps);
+    if (apps.size > 0)
+        print_paragraph("They belong to %s. To install k3s, see docs/reference/k3s/running.md.",
+                        apps.data);
+    text_free(&apps);
+}
+
 static void print_status(const struct context *context, const json_t *document)
 {
     print_summary(context, document);
@@ -330,9 +345,7 @@ static void print_status(const struct context *context, const json_t *document)
     print_troubles(json_object_get(document, "troubles"));
     print_data(json_object_get(document, "data"));
     print_drift(json_object_get(document, "drift"));
-    if (json_array_size(json_object_get(document, "waitingForK3s")) > 0)
-        printf("\n%zu documents wait for k3s.\n",
-               json_array_size(json_object_get(document, "waitingForK3s")));
+    print_waiting(document);
     print_protections(document);
 }
 

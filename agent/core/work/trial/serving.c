@@ -7,7 +7,7 @@
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/trial/state.h"
 #include "agent/core/work/trial/trial.h"
-#include "proto/base/crashes.h"
+#include "proto/base/trouble_subjects.h"
 
 #define TROUBLE "failing/replica"
 

@@ -3,7 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/status.h"
+#include "proto/base/trouble_subjects.h"
+#include "proto/record/value_finding.h"
 
 void writes_take_probe(struct work *work, const struct process *process,
                        const struct node_event_probe *event)

@@ -225,7 +225,7 @@ SELECT CASE
     WHEN current_setting('default_transaction_read_only')::bool OR EXISTS (
         SELECT FROM pg_db_role_setting JOIN pg_database ON oid = setdatabase, unnest(setconfig) AS setting
         WHERE datname = :'main' AND setrole = 0 AND setting ~* '^default_transaction_read_only=(on|t|y|1)')
-    THEN 'it is read-only. Switch its setting default_transaction_read_only off'
+    THEN 'it is read-only. To switch default_transaction_read_only off, see docs/reference/updates.md#write-probes'
     WHEN (SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend') >= :allowed
     THEN format('all its %s connections are in use. Close some, or raise max_connections in its settings.conf', :allowed)
     ELSE '' END;

@@ -182,7 +182,7 @@ find_growing_queue() {
 # Covey shows the first line of this file in its status.
 report_growth() { # METRICS
     queue=$(printf '%s\n' "$1" | find_growing_queue | sed 's/^vhost="\(.*\)",queue="\(.*\)"$/\2 in \1/')
-    line=${queue:+"a queue only grows, so its consumers are off or too slow: $queue"}
+    line=${queue:+"the queue $queue only grows. Start its consumers, or run more of them"}
     [ "$line" = "$(cat "$HOME/.covey-problem" 2>/dev/null)" ] || printf '%s\n' "$line" >"$HOME/.covey-problem"
 }
 
