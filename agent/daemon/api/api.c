@@ -98,6 +98,14 @@ struct status *api_take_status(struct api *api, struct http_request *request)
 
 /* ---- replies built by a worker ---- */
 
+void api_reply_outcome(struct http_request *request, json_t *document, const struct err *err)
+{
+    if (document == NULL && err->code != ERR_NONE)
+        api_reply_error(request, err);
+    else
+        api_reply_json(request, document);
+}
+
 struct answer {
     struct api *api;
     struct http_request *request;
@@ -121,10 +129,7 @@ static void answer_done(void *value)
 
     if (a->document != NULL && a->then != NULL)
         a->then(a->api, a->value);
-    if (a->document == NULL && a->err.code != ERR_NONE)
-        api_reply_error(a->request, &a->err);
-    else
-        api_reply_json(a->request, a->document);
+    api_reply_outcome(a->request, a->document, &a->err);
 }
 
 void api_run(struct api *api, struct http_request *request, struct worker *worker,

@@ -15,6 +15,8 @@
  * memory. */
 void api_reply_json(struct http_request *request, json_t *document);
 void api_reply_error(struct http_request *request, const struct err *err);
+/* With @document, or with @err if that says why there is none. */
+void api_reply_outcome(struct http_request *request, json_t *document, const struct err *err);
 void api_reply_nomem(struct http_request *request);
 
 /* Builds the reply to a change, with a message for the user. NULL: out of memory. */

@@ -144,10 +144,7 @@ static void reply_list(void *value)
 {
     struct list_task *task = value;
 
-    if (task->document == NULL && task->err.code != ERR_NONE)
-        api_reply_error(task->request, &task->err);
-    else
-        api_reply_json(task->request, task->document);
+    api_reply_outcome(task->request, task->document, &task->err);
     json_decref(task->records);
     json_decref(task->earlier);
 }

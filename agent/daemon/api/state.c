@@ -334,10 +334,7 @@ static void reply_history(void *value)
 {
     struct history_task *task = value;
 
-    if (task->history == NULL && task->err.code != ERR_NONE)
-        api_reply_error(task->request, &task->err);
-    else
-        api_reply_json(task->request, task->history);
+    api_reply_outcome(task->request, task->history, &task->err);
 }
 
 void api_get_history(struct api *api, struct http_request *request)
