@@ -158,12 +158,8 @@ static int write_release(const struct copy_job *job, const char *verb)
 static int write_any_moment(const struct copy_job *job)
 {
     const struct node *node = job->copier->self->node;
-    const struct desired *desired = node != NULL ? node_desired(node) : NULL;
-    const struct desired_workload *w;
-    char name[NODE_NAME_MAX + 1];
+    const struct desired_workload *w = node != NULL ? node_workload_of(node, job->pauses) : NULL;
 
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(job->pauses, "."), job->pauses);
-    w = desired != NULL ? desired_workload(desired, name) : NULL;
     if (w == NULL || !w->backup.starts_from_any_moment)
         return ERR_NONE;
     return uv_job_write(job->process, COPY_ANY_MOMENT_PREFIX, strlen(COPY_ANY_MOMENT_PREFIX));
