@@ -98,7 +98,8 @@ class Ledger(LinkTest):
         self.assertIn(f"restore rabbitmq folder-on-{home.name}",
                       self.shell("restore", "rabbitmq", "--list", pi=home.name).stdout)
         point = json.loads(self.shell("points", "create", "rabbitmq", "-o", "json").stdout)["id"]
-        self.assertIn("will come again", self.shell("restore", "rabbitmq", point, "--dry-run").stdout)
+        plan = self.shell("restore", "rabbitmq", point, "--dry-run").stdout
+        self.assertIn("will come again", plan)
         self.shell("data", "remove", "rabbitmq", f"folder-on-{home.name}", "--yes", pi=home.name)
 
     def test_3_with_the_setting_it_takes_no_command(self) -> None:
