@@ -51,8 +51,11 @@ class Ledger(LinkTest):
         self.await_flow(home)
         return home, other
 
-    def publish(self) -> int:
+    def publish(self, broker: flock.Pi) -> int:
         """Adds to a queue that nothing consumes, and returns its length."""
+        # A client gets the address of a broker that has moved by a restart, some seconds later.
+        eventually(lambda: f"@{broker.address}:" in self.inside("mail", "echo $AMQP_URL"),
+                   broker.headline, START_S)
         return int(self.inside("mail", "/usr/bin/python3 publish $AMQP_URL"))
 
     def check_ledger(self, pi: flock.Pi) -> None:
@@ -75,12 +78,12 @@ class Ledger(LinkTest):
         self.push("mail", {**PLAIN, "publish": PUBLISH})
         for _ in self.flock.pis:
             home, other = self.await_both_ready()
-            length = self.publish()
+            length = self.publish(home)
             home.process.send_signal(signal.SIGPWR)
             self.assertEqual(home.process.wait(START_S), 0)
             self.flock.power_off(home)
             self.await_flow(other)
-            self.assertEqual(self.publish(), length + 1)
+            self.assertEqual(self.publish(other), length + 1)
             self.flock.power_on(home)
 
     def test_2_the_brokers_pi_dies_and_one_command_brings_it_back(self) -> None:
