@@ -9,7 +9,7 @@
 # release has is taken.
 set -euo pipefail
 
-KNOWN="build run demo monitoring test recipes lint k3s bench fresh fuzz picture package download native release containers armhf arm64 emulator kernel card wifi"
+KNOWN="build run demo images monitoring test recipes lint k3s bench fresh fuzz picture package download native release containers armhf arm64 emulator kernel card wifi"
 
 packages_of() {
     case $1 in
@@ -22,6 +22,7 @@ packages_of() {
     run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
         dnsmasq-base python3-venv e2fsprogs ;; # demo.sh adds openssh-server, without starting its service
+    images) echo skopeo umoci crun docker-registry ;; # a Pi installs the first three for its first image
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && packages_of download && echo sudo
@@ -30,6 +31,7 @@ packages_of() {
             python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
             lego pebble busybox-static nginx redis-server util-linux-extra
+        packages_of images && echo gosu s6
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
     recipes) # what provisioning/recipes names, and the clients that its test uses

@@ -31,9 +31,9 @@ store agent/sys agent/http
 agent/overlay
 agent/net agent/query_limits agent/seccomp agent/shim
 agent/desired
-agent/desired/settings
+agent/desired/settings agent/image/interface.
 agent/desired/parse agent/config agent/process
-agent/builds/helper
+agent/builds/helper agent/image
 agent/core/machine agent/core/revision
 agent/core/core.+agent/core/event.+agent/core/effect.+agent/core/outbox.+agent/core/status.h+agent/core/status_disk.h
 agent/core/flock agent/core/health
@@ -65,7 +65,7 @@ tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin
 tools/agentctl/offsite
 tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s
-tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
+tools/agentctl/db tools/agentctl/image tools/agentctl/manage tools/agentctl/upgrade
 tools/agentctl/points
 tools/agentctl/data/cmd_data. tools/agentctl/db/cmd_db.
 tools/agentctl tools/schema workloads'
@@ -77,7 +77,7 @@ agent/shim/: proto/base/|agent/(overlay|shim|sys)/
 agent/web/: proto/base/|agent/desired/policy/policy\.h|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
-tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|k3s/(storage|install))/os_|tools/'
+tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/image/interface\.h|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|k3s/(storage|install))/os_|tools/'
 
 # "HEADER: FILES THAT MAY INCLUDE IT".
 export LIBRARIES='
@@ -89,7 +89,7 @@ msgpack\.h: proto/wire/codec
 sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/manage/os_database
 uv\.h: .*/(uv_|owner)|agent/(runtime|link|persist|trust|daemon)/[^o]|agent/main\.c
 yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/admin/kube_file
-jansson\.h: agent/(web|data|daemon/api|jobs|logs|k3s|one_off)/|tools/|workloads/
+jansson\.h: agent/(web|data|daemon/api|image|jobs|logs|k3s|one_off)/|tools/|workloads/
 microhttpd\.h: agent/http/
 libpq-fe\.h: workloads/(lib/pg|smartbiz-(api|move-in))/
 libmnl/.*: agent/(net|vip)/os_

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/builds/helper/os_results.h"
+#include "agent/core/node.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/process/os_platform.h"
 #include "agent/sys/os_clock.h"
@@ -83,8 +84,9 @@ static void start_job(void *context, struct queued_job *job)
     struct plan_item *item = (struct plan_item *)job;
     const struct config *config = builder->self->config;
     const struct text *words = &item->arguments;
+    const char *verb = job->kind == JOB_DOWNLOAD ? "download" : "build";
     const char *args[ARGS_MAX + 1] = {builder->program,
-                                      job->kind == JOB_DOWNLOAD ? "download" : "build",
+                                      item->is_image ? "pull" : verb,
                                       item->id,
                                       "--state",
                                       config->state_dir,
@@ -103,6 +105,10 @@ static void start_job(void *context, struct queued_job *job)
         builder->admit(builder->admit_context, item->app, &err) != ERR_NONE) {
         plan_refuse(&builder->plan, item, err.text);
         return;
+    }
+    if (item->is_image) {
+        args[count++] = "--program";
+        args[count++] = builder->image_program;
     }
     snprintf(folders, sizeof folders, "%s", config->workload_path);
     for (char *rest = folders, *folder; (folder = strsep(&rest, ":")) != NULL;)
@@ -136,21 +142,41 @@ static void keep_former(void *context, const char *id, const struct result_info 
             text_put(keeping->keep, "%s,", id);
 }
 
+/* A stopped app counts too. Pruning waits for each verdict, so no failed image is listed. */
+static void list_images(const struct builder *builder, struct text *images)
+{
+    const struct desired *desired = node_desired(builder->self->node);
+    char id[RESULT_ID_MAX];
+
+    text_put(images, "%s", "");
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (w->image == NULL)
+            continue;
+        result_format_id(w->image, &builder->platform, id);
+        text_put(images, ",%s=%s", w->name, id);
+    }
+}
+
 static void start_pruning(void *context, struct queued_job *job)
 {
     struct builder *builder = context;
     const char *state_dir = builder->self->config->state_dir;
-    struct text keep = {0};
+    struct text keep = {0}, images = {0};
 
+    list_images(builder, &images);
     results_list(state_dir, keep_former, &(struct keeping){&builder->plan, &keep});
     for (size_t i = 0; i < builder->plan.count; i++)
         text_put(&keep, "%s,", builder->plan.items[i].id);
-    if (!keep.failed)
+    if (!keep.failed && !images.failed)
         (void)uv_jobs_spawn(builder->jobs, job,
                             (const char *const[]){builder->program, "prune", "--state", state_dir,
-                                                  "--keep", keep.size > 0 ? keep.data : ",", NULL});
+                                                  "--keep", keep.size > 0 ? keep.data : ",",
+                                                  "--images", images.data, NULL});
     job->is_pending = builder->plan.untidy = false;
     text_free(&keep);
+    text_free(&images);
 }
 
 static void on_pruned(void *context, const struct job_report *report)
@@ -199,6 +225,14 @@ void builder_open(struct builder *builder)
     (void)results_path(builder->self->config->state_dir, "results", NULL, builder->results);
     builder->plan = (struct plan){&builder->jobs->queue, &builder->platform, builder->self->name,
                                   .results = builder->results};
+    builder->registries =
+        (struct registry_client){builder->self, builder->queue, .program = builder->image_program};
+}
+
+void builder_close(struct builder *builder)
+{
+    registry_client_close(&builder->registries);
+    plan_free(&builder->plan);
 }
 
 /* The desired state may be freed before the job starts. */
@@ -224,5 +258,6 @@ void builder_set(struct builder *builder, const struct effect_builds *needed)
     }
     for (size_t i = 0; i < needed->count; i++)
         open_secrets(builder, &builder->plan.items[i], &needed->items[i]);
+    registry_client_watch_tags(&builder->registries);
     uv_jobs_wake(builder->jobs);
 }

@@ -2,6 +2,7 @@
 #ifndef COVEY_BUILDS_OWNER_H
 #define COVEY_BUILDS_OWNER_H
 
+#include "agent/builds/owner_registry.h"
 #include "agent/builds/plan.h"
 #include "agent/git/os_git.h"
 #include "agent/jobs/uv_jobs.h"
@@ -19,14 +20,17 @@ struct builder {
     /* Called before a build of @app starts. An error fails the build. */
     int (*admit)(void *context, const char *app, struct err *err);
     void *admit_context;
+    const char *image_program; /* agent-image */
 
+    struct registry_client registries;
     struct platform platform;
     char results[PATH_MAX]; /* for the plan */
     struct plan plan;
 };
 
-/* Call after setting the first eight members of a zeroed @builder. Call plan_free at the end. */
+/* Call after setting the first nine members of a zeroed @builder. */
 void builder_open(struct builder *builder);
+void builder_close(struct builder *builder);
 void builder_set(struct builder *builder, const struct effect_builds *needed);
 
 /* The workload for which the result @id was last made; "": unknown. */

@@ -150,6 +150,7 @@ static void describe(struct plan_item *item, const struct plan *plan,
                                    .started = item->started};
     item->shown.key = result->key;
     item->may_start = needed->may_start;
+    item->is_image = result_is_image(result);
     item->job.kind = result->name != NULL ? JOB_DOWNLOAD : JOB_BUILD;
     item->job.app = hash64_string(find_app(needed));
     item->unsent = true;
@@ -163,6 +164,11 @@ static void describe(struct plan_item *item, const struct plan *plan,
     if (item->job.kind == JOB_BUILD) {
         put_basis(&item->arguments, plan, needed);
         put_build(&item->arguments, plan, result);
+    } else if (item->is_image) {
+        put_option(&item->arguments, "--image", result->files[0].url);
+        put_option(&item->arguments, "--architecture", plan->platform->architecture);
+        for (size_t i = 0; i < result->secret_count; i++)
+            put_option(&item->arguments, "--secret", result->secrets[i]);
     } else if (file != NULL) {
         put_option(&item->arguments, "--url", file->url);
         put_option(&item->arguments, "--sha256", file->sha256);
@@ -181,8 +187,8 @@ void plan_refuse(struct plan *plan, struct plan_item *item, const char *why)
     item->job.is_pending = plan->is_checked = false;
     plan->survey.is_pending = true;
     text_free(&item->arguments);
-    shorten_format(item->refusal, sizeof item->refusal, "%s failed to build on %s: %s", item->label,
-                   plan->node, why);
+    shorten_format(item->refusal, sizeof item->refusal, "%s failed to %s on %s: %s", item->label,
+                   verb_of(item), plan->node, why);
 }
 
 static const struct plan_item *find_item(const struct plan *plan, uint64_t key)

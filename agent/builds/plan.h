@@ -13,6 +13,7 @@ struct plan_item {
     struct prerequisite shown; /* for NODE_PREREQUISITE */
     bool unsent;               /* .shown has changed; the caller clears this */
     bool may_start;
+    bool is_image;
     char id[RESULT_ID_MAX];
     char app[NODE_NAME_MAX + 1];
     char workload[NODE_NAME_MAX + 1];

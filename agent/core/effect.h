@@ -154,8 +154,9 @@ struct effect_start {
         bool clean;
         struct addr primary;
     } pair;
-    const char *home;  /* HOME, if it is not the data folder itself; else NULL */
-    bool quotes_error; /* NODE_EXITED is to quote the error from its output */
+    const char *home;     /* HOME, if it is not the data folder itself; else NULL */
+    bool quotes_error;    /* NODE_EXITED is to quote the error from its output */
+    bool is_beside_image; /* it is a program of the Pi, which works on the files of the image */
 };
 
 struct effect_files { /* of a process that runs */

@@ -297,6 +297,7 @@ int executor_open(struct executor *executor, const struct node_saved *saved, str
                                                   .user = config->workload_user,
                                                   .platform = &executor->builder.platform,
                                                   .seccomp = executor->seccomp,
+                                                  .image_program = executor->builder.image_program,
                                                   .report_context = executor,
                                                   .report_conflict = report_conflict,
                                                   .find_desired = find_desired,
@@ -344,7 +345,7 @@ void executor_close(struct executor *executor, bool keep)
     point_runner_close(&executor->points);
     uv_instances_close(executor->instances, self_closed, NULL);
     provider_close(&executor->provider);
-    plan_free(&executor->builder.plan);
+    builder_close(&executor->builder);
     names_close(executor->names);
     ship_close(executor->ship);
     k3s_close(executor->k3s);

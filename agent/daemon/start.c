@@ -189,6 +189,7 @@ static int open_all(struct agent *agent, int fd_page, struct err *err)
     find_program("agent-packages", "/usr/libexec/covey/agent-packages", agent->packages_program);
     find_program("agent-system", "/usr/libexec/covey/agent-system", agent->system_program);
     find_program("agent-build", "/usr/libexec/covey/agent-build", agent->build_program);
+    find_program("agent-image", "/usr/libexec/covey/agent-image", agent->image_program);
     find_program("agent-cert", "/usr/libexec/covey/agent-cert", agent->cert_program);
     find_program("agent-kube", "/usr/libexec/covey/agent-kube", agent->applier);
     if (rc == ERR_NONE)
@@ -353,6 +354,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
         (struct builder){self, journal, queue, jobs, a->build_program, .repo = &a->repository.repo};
     a->executor.enforcer =
         (struct enforcer){self, queue, &a->door, .instances = &a->executor.instances};
+    a->executor.builder.image_program = a->image_program;
     a->executor.builder.admit = enforcer_admit_build;
     a->executor.builder.admit_context = &a->executor.enforcer;
     a->upgrade = (struct upgrade){self,           journal,        &a->persist,

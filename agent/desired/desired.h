@@ -102,7 +102,9 @@ enum desired_app_protocol {
 struct desired_port {
     const char *name; /* a DNS label of at most 15 bytes; "http" if the only port has none */
     uint16_t port;    /* wanted; 0: any free one */
-    bool proxy;       /* the front door begins with the client's address: PROXY protocol 2 */
+    uint16_t inside;  /* what an image binds, while @port is 0; else 0 */
+    uint16_t published; /* on the virtual IPs; 0: it is not */
+    bool proxy;         /* the front door begins with the client's address: PROXY protocol 2 */
     bool udp;
     enum desired_app_protocol app_protocol;
     struct addr stable; /* what ${service:...} gives (reference.h); family 0: it has none */
@@ -245,6 +247,7 @@ struct desired_workload {
     const char *const *mounts;   /* NULL-terminated mount points that it requires; or NULL */
     const struct desired_result *results; /* its build, then its downloads: results.h */
     size_t result_count;
+    const struct desired_result *image; /* its only result, if it has spec.image; else NULL */
     const char *data_from; /* the workload whose data folder, node and user it shares; or NULL */
     bool shares_lease;     /* it runs only while that workload has its lease on this node */
     const struct desired_content *files;

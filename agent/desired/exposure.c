@@ -215,6 +215,19 @@ static void visit_vip_ports(const struct walk *walk, const struct desired_vip *v
     }
 }
 
+static void visit_published_ports(const struct walk *walk, const struct desired_workload *w)
+{
+    for (size_t i = 0; is_running(w) && i < w->port_count; i++) {
+        struct exposure exposure = {.workload = w->name};
+
+        if (w->ports[i].published == 0)
+            continue;
+        snprintf(exposure.at, sizeof exposure.at, "*:%u%s", (unsigned)w->ports[i].published,
+                 w->ports[i].udp ? "/udp" : "");
+        report(walk, &exposure);
+    }
+}
+
 static void visit_tunnel(struct walk *walk)
 {
     struct exposure page = {.at = "*" PAGE_PORT, .workload = "agentd"};
@@ -242,6 +255,8 @@ void exposure_visit(const struct desired *desired, exposure_visitor *visit, void
     if (desired->vip_count > 0)
         visit_routes(&lan);
     visit_ports(&lan);
+    for (size_t i = 0; desired->vip_count > 0 && i < desired->workload_count; i++)
+        visit_published_ports(&lan, &desired->workloads[i]);
     for (size_t i = 0; i < desired->vip_count; i++)
         visit_vip_ports(&lan, &desired->vips[i]);
 }

@@ -88,7 +88,7 @@ extern const char *const kind_protocols[]; /* the names of enum desired_protocol
 
 struct kind_port {
     const char *name;
-    uint32_t port;
+    uint32_t port, published;
     bool proxy;
     uint32_t protocol;     /* enum desired_protocol */
     uint32_t app_protocol; /* enum desired_app_protocol */
@@ -216,6 +216,9 @@ struct kind_workload {
     const struct kind_build *build; /* kinds_build.h */
     const char *build_from;
     struct schema_list downloads; /* struct kind_download */
+    const char *image, *image_pull_secret, *image_user;
+    const char *const *volumes;
+    bool resets_image_files;
 
     uint32_t replicas;
     bool singleton;

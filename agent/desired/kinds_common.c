@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "agent/desired/image/fields.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/results.h"
@@ -130,11 +131,12 @@ const int kind_signals[] = {SIGHUP, SIGUSR1, SIGUSR2, SIGTERM, SIGINT, SIGWINCH}
 static const struct schema_field process_fields[] = {
     {.name = "command",
      .type = SCHEMA_TEXTS,
-     .required = true,
+     .optional_since = SCHEMA_0_7,
      .low = 1,
      .high = DESIRED_ARGS_MAX,
      .offset = offsetof(struct kind_workload, command),
-     .help = "the program, looked up in PATH, and its first arguments"},
+     .help = "the program, looked up in PATH, and its first arguments; required, unless an image's "
+             "entrypoint is to run"},
     {.name = "args",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_ARGS_MAX,
@@ -296,6 +298,42 @@ static const struct schema_field process_fields[] = {
      .since = SCHEMA_0_5,
      .offset = offsetof(struct kind_workload, network_policy),
      .help = "which apps may connect to it, and what it may connect to"},
+    /* Its digest enters the generation in parse/workload_results.c. */
+    {.name = "image",
+     .type = SCHEMA_TEXT,
+     .format = &format_image,
+     .no_restart = true,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, image),
+     .help = "the container image to run, with its digest; every node that may run it pulls it"},
+    {.name = "imagePullSecret",
+     .type = SCHEMA_TEXT,
+     .format = &format_name,
+     .no_restart = true,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, image_pull_secret),
+     .help = "a SealedSecret whose key \"login\" has USER:PASSWORD for the image's registry"},
+    {.name = "imageUser",
+     .type = SCHEMA_TEXT,
+     .format = &format_image_user,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, image_user),
+     .help = "USER or USER:GROUP inside the image; default: the image's own choice"},
+    {.name = "volumes",
+     .type = SCHEMA_TEXTS,
+     .high = IMAGE_VOLUMES_MAX,
+     .format = &format_volume,
+     .unordered = true,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, volumes),
+     .help = "folders that are filled from the image once, and that no later image changes; the "
+             "image's own volumes need no entry"},
+    {.name = "resetImageFiles",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, resets_image_files),
+     .help = "each start discards the program's changes to files that the image has, outside its "
+             "volumes; new files stay"},
     {.name = NULL},
 };
 

@@ -22,7 +22,16 @@ static const struct schema_field port_fields[] = {
      .type = SCHEMA_INTEGER,
      .high = 65535,
      .offset = offsetof(struct kind_port, port),
-     .help = "preferred port number; a free port is used if it is taken or 0"},
+     .help = "preferred port number; a free port is used if it is taken or 0. For an image: the "
+             "number on which it listens"},
+    {.name = "publishedPort",
+     .type = SCHEMA_INTEGER,
+     .high = 65535,
+     .no_restart = true,
+     .offset = offsetof(struct kind_port, published),
+     .since = SCHEMA_0_7,
+     .help = "serve it under this number on the virtual IPs, to the whole network and without a "
+             "Route's password"},
     {.name = "protocol",
      .type = SCHEMA_CHOICE,
      .choices = kind_protocols,

@@ -139,7 +139,8 @@ const struct desired_port *desired_port(const struct desired_workload *workload,
 
     for (size_t i = 0; i < workload->port_count; i++) {
         const struct desired_port *port = &workload->ports[i];
-        snprintf(number, sizeof number, "%u", (unsigned)port->port);
+        snprintf(number, sizeof number, "%u",
+                 (unsigned)(port->inside != 0 ? port->inside : port->port));
         if ((text[0] == '\0' || strcmp(port->name, text) == 0 || strcmp(number, text) == 0) &&
             (found == NULL || (found->udp != udp && port->udp == udp)))
             found = port;

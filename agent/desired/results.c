@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 
 const struct result_file *result_find_file(const struct desired_result *result,
                                            const char *architecture)
@@ -14,6 +15,11 @@ const struct result_file *result_find_file(const struct desired_result *result,
             strcmp(result->files[i].architecture, architecture) == 0)
             return &result->files[i];
     return NULL;
+}
+
+bool result_is_image(const struct desired_result *result)
+{
+    return text_equals(result->format, RESULT_FORMAT_IMAGE);
 }
 
 /* A download depends on its own checksum alone, so it outlives a Debian upgrade and a change of
@@ -26,6 +32,9 @@ void result_format_id(const struct desired_result *result, const struct platform
     if (result->name == NULL)
         snprintf(id, RESULT_ID_MAX, "%016" PRIx64 "-%s-%s", result->inputs, platform->architecture,
                  platform->release);
+    else if (result_is_image(result))
+        snprintf(id, RESULT_ID_MAX, "%.32s-" RESULT_FORMAT_IMAGE "-%s", result->files[0].sha256,
+                 platform->architecture);
     else
         snprintf(id, RESULT_ID_MAX, "%.16s-%s-%.63s", file != NULL ? file->sha256 : "none",
                  result->format, result->name);
@@ -47,6 +56,8 @@ const struct desired_result *result_find_writable(const struct desired_workload 
     const struct desired_result *build = result_find(workload, NULL);
     const char *folder = workload->data_from != NULL ? workload->data_from : workload->name;
 
+    if (workload->image != NULL)
+        return workload->image;
     if (build == NULL || build->writable == NULL)
         return NULL;
     return strcmp(build->owner, folder) == 0 ? build : NULL;

@@ -1,5 +1,5 @@
-/* A result is the read-only folder that a workload's spec.build, or one entry of its
- * spec.downloads, produces on each node (docs/design/builds.md). Pure. */
+/* A result is the read-only folder that a workload's spec.build or spec.image, or one entry of its
+ * spec.downloads, produces on each node (docs/design/builds.md). An image is a download. Pure. */
 #ifndef COVEY_DESIRED_RESULTS_H
 #define COVEY_DESIRED_RESULTS_H
 
@@ -10,6 +10,7 @@
 #define RESULT_ID_MAX 96                /* bytes of an id, terminating zero included */
 #define RESULT_TIMEOUT_S 3600           /* of a build whose manifest names none */
 #define RESULT_FORMAT_PROGRAM "program" /* a file that is decompressed if its URL ends so */
+#define RESULT_FORMAT_IMAGE "image"     /* a container image; its URL is its name */
 
 struct result_file {          /* what one architecture downloads */
     const char *architecture; /* Debian's name; NULL: every one */
@@ -21,7 +22,7 @@ struct desired_result {
     uint64_t key;    /* hash of that and of what only decides whether it can be made */
 
     const char *name;   /* of a download; NULL: it is a build */
-    const char *format; /* "file", "tar", "zip" or RESULT_FORMAT_PROGRAM */
+    const char *format; /* "file", "tar", "zip", or a RESULT_FORMAT_ above */
     const struct result_file *files;
     size_t file_count;
 
@@ -52,6 +53,8 @@ struct platform {
 const struct result_file *result_find_file(const struct desired_result *result,
                                            const char *architecture);
 
+bool result_is_image(const struct desired_result *result);
+
 /* The name of the folder of @result on @platform. */
 void result_format_id(const struct desired_result *result, const struct platform *platform,
                       char id[RESULT_ID_MAX]);
@@ -59,8 +62,8 @@ void result_format_id(const struct desired_result *result, const struct platform
 /* The download @name of @workload, or its build for NULL. NULL: it has none. */
 const struct desired_result *result_find(const struct desired_workload *workload, const char *name);
 
-/* The build in whose folder @workload may write, or NULL. It must use the data folder of the
- * workload that has the build. */
+/* The build or image in whose folder @workload may write, or NULL. It must use the data folder of
+ * the workload that has the build. */
 const struct desired_result *result_find_writable(const struct desired_workload *workload);
 
 /* The first download of @workload that has no file for the node @node, which has @architecture.

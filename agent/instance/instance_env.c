@@ -7,12 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/image/interface.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/instance/instance_spec.h"
 #include "agent/instance/placeholders.h"
 
 #define FIXED_MAX (15 + 2 * VALUE_PORTS_MAX) /* variables of the agent's own */
-#define NOTE_PROBE "@probe"                 /* no name of a port */
+#define NOTE_PROBE "@probe"                  /* no name of a port */
 #define NOTE_ENDPOINTS "@to"
 #define NOTE_HOSTS "@at=x" /* not a number, so that earlier releases do not take it for a port */
 #define NOTE_HOSTS_DIGITS 16
@@ -21,6 +22,7 @@ struct instance_env {
     size_t count;
     size_t room;
     bool failed;
+    const char *prefix; /* of the names that are set from now on */
     char **entries;
 };
 
@@ -30,7 +32,7 @@ static void set(struct instance_env *env, const char *name, const char *format, 
 /* Sets NAME; a later value replaces an earlier one. */
 static void set(struct instance_env *env, const char *name, const char *format, ...)
 {
-    size_t len = strlen(name);
+    size_t len = strlen(env->prefix) + strlen(name);
     char *value = NULL;
     char *entry = NULL;
     va_list args;
@@ -40,7 +42,7 @@ static void set(struct instance_env *env, const char *name, const char *format, 
     va_start(args, format);
     n = vasprintf(&value, format, args);
     va_end(args);
-    if (n < 0 || asprintf(&entry, "%s=%s", name, value) < 0) {
+    if (n < 0 || asprintf(&entry, "%s%s=%s", env->prefix, name, value) < 0) {
         env->failed = true;
         if (n >= 0)
             instance_secret_free(value);
@@ -48,7 +50,7 @@ static void set(struct instance_env *env, const char *name, const char *format, 
     }
     instance_secret_free(value); /* it may be a secret */
     for (i = 0; i < env->count; i++)
-        if (strncmp(env->entries[i], name, len) == 0 && env->entries[i][len] == '=')
+        if (strncmp(env->entries[i], entry, len + 1) == 0)
             break;
     if (i == env->count && env->count == env->room) {
         env->failed = true;
@@ -113,16 +115,31 @@ static void set_pair(struct instance_env *env, const struct effect_start *effect
     set(env, "PAIR_CLEAN", "%s", effect->pair.clean ? "yes" : "no");
 }
 
+/* An image has its own PATH and HOME, and its own uses for HOST and PORT. It learns only of a port
+ * for which its manifest has no number. */
+static void begin_image(struct instance_env *env, const struct effect_start *effect,
+                        const struct value_port *ports, uint8_t count, const char *folder)
+{
+    set(env, IMAGE_ROOT_VARIABLE, "%s/" OVERLAY_MAIN, folder);
+    env->prefix = IMAGE_VARIABLE_PREFIX;
+    if (count > 0 && effect->workload->ports[0].inside == 0)
+        set(env, "PORT", "%u", (unsigned)ports[0].port);
+    if (effect->file_count > 0)
+        set(env, "CONFIG_DIR", IMAGE_CONFIG_DIR);
+}
+
 int instance_env_build(const struct uv_instances_config *config, const struct effect_start *effect,
                        const struct value_port *ports, uint8_t port_count, bool sockets,
                        const char *folder, struct instance_env **out, struct err *err)
 {
     struct instance_env *env = calloc(1, sizeof *env);
+    bool is_image = effect->workload->image != NULL;
     char host[ADDR_TEXT];
     char base[INSTANCE_MAX];
 
     if (env == NULL)
         goto err_memory;
+    env->prefix = "";
     env->room = FIXED_MAX + effect->env.count;
     env->entries = calloc(env->room, sizeof *env->entries);
     if (env->entries == NULL)
@@ -131,15 +148,19 @@ int instance_env_build(const struct uv_instances_config *config, const struct ef
     set(env, "PATH", "%s" INSTANCE_PATH_END, config->path);
     set(env, "HOME", "%s", folder);
     set(env, "LANG", "C.UTF-8");
+    if (is_image)
+        begin_image(env, effect, ports, port_count, folder);
     set(env, "NODE_NAME", "%s", config->node_name);
     effect_base(effect->instance, base);
     set(env, "INSTANCE", "%s", base);
-    set(env, "HOST", "%s", host);
-    if (effect->file_count > 0)
+    if (!is_image)
+        set(env, "HOST", "%s", host);
+    if (!is_image && effect->file_count > 0)
         set(env, "CONFIG_DIR", "%s/files/%s", config->run_dir, effect->instance);
     if (instance_memory_limit(effect) != 0)
         set(env, "COVEY_MEMORY_LIMIT", "%" PRIu64, instance_memory_limit(effect));
-    set_ports(env, ports, port_count);
+    if (!is_image)
+        set_ports(env, ports, port_count);
     if (sockets)
         set_names(env, ports, port_count);
     for (size_t i = 0; i < effect->env.count; i++) {

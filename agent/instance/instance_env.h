@@ -14,8 +14,8 @@ struct instance_env;
 /* @sockets: its ports are passed as listening sockets, and one more for probes behind them.
  * PATH, HOME (@folder), LANG, NODE_NAME, INSTANCE, HOST, PORT (the first port), METRICS_PORT (the
  * port of that name), PORT_<NAME>, LISTEN_FDNAMES (with @sockets), then the effect's variables,
- * which win, with the secrets that they name. Freed by instance_env_free. Errors: ERR_NOMEM, those
- * of instance_secret_text. */
+ * which win, with the secrets that they name. An image gets fewer, with IMAGE_VARIABLE_PREFIX.
+ * Freed by instance_env_free. Errors: ERR_NOMEM, those of instance_secret_text. */
 int instance_env_build(const struct uv_instances_config *config, const struct effect_start *effect,
                        const struct value_port *ports, uint8_t port_count, bool sockets,
                        const char *folder, struct instance_env **env, struct err *err);

@@ -13,6 +13,7 @@
 
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/results.h"
+#include "agent/instance/os_image.h"
 #include "agent/sys/os_child.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_file.h"
@@ -34,29 +35,44 @@ static bool is_fresh(const char *filter, const char *program)
            made.st_mtime > maker.st_ctime;
 }
 
+/* @variant is a further argument for agent-seccomp, or NULL. */
+static int write_filter(const char *program, const char *path, const char *variant, struct err *err)
+{
+    const char *argv[] = {program, path, variant, NULL};
+    const struct child_spec spec = {.argv = argv, .output_max = 4096, .timeout_ms = SECCOMP_MS};
+    struct child_result result;
+    int rc;
+
+    if (is_fresh(path, program))
+        return ERR_NONE;
+    rc = child_run(&spec, &result, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (result.status != 0)
+        rc = child_failed(&result, ERR_IO, err, "agent-seccomp");
+    child_result_free(&result);
+    return rc;
+}
+
+int instance_make_image_filter(const struct instance_keeper *keeper, char path[INSTANCE_PATH_MAX],
+                               struct err *err)
+{
+    int rc = os_path_format(path, err, "%s/seccomp-images.bpf", keeper->config.run_dir);
+
+    return rc == ERR_NONE ? write_filter(keeper->config.seccomp, path, "images", err) : rc;
+}
+
 static void make_filter(struct instance_keeper *keeper)
 {
     const struct uv_instances_config *config = &keeper->config;
-    const char *argv[] = {config->seccomp, keeper->seccomp, NULL};
-    const struct child_spec spec = {.argv = argv, .output_max = 4096, .timeout_ms = SECCOMP_MS};
-    struct child_result result;
     struct err err;
     int n = snprintf(keeper->seccomp, sizeof keeper->seccomp, "%s/seccomp.bpf", config->run_dir);
-    int rc;
 
     if (n < 0 || (size_t)n >= sizeof keeper->seccomp || config->seccomp == NULL) {
         keeper->seccomp[0] = '\0';
         return;
     }
-    if (is_fresh(keeper->seccomp, config->seccomp))
-        return;
-    rc = child_run(&spec, &result, &err);
-    if (rc == ERR_NONE) {
-        if (result.status != 0)
-            rc = child_failed(&result, ERR_IO, &err, "agent-seccomp");
-        child_result_free(&result);
-    }
-    if (rc == ERR_NONE)
+    if (write_filter(config->seccomp, keeper->seccomp, NULL, &err) == ERR_NONE)
         return;
     keeper->seccomp[0] = '\0';
     shorten_format(keeper->lacks_filter, sizeof keeper->lacks_filter,
@@ -92,15 +108,15 @@ int instance_user(const struct instance_keeper *keeper, const struct desired_wor
 {
     const char *name = workload->user != NULL ? workload->user : keeper->config.user;
     const struct passwd *entry;
+    char own[OS_USERS_NAME_MAX];
     int rc;
 
     *owner = (struct os_files_owner){.set = keeper->root};
     if (!keeper->root)
         return ERR_NONE;
-    if (name == NULL) {
-        rc = os_users_get(keeper->config.state_dir,
-                          workload->data_from != NULL ? workload->data_from : workload->name,
-                          &owner->uid, err);
+    if (name == NULL || workload->image != NULL) {
+        os_users_name_workload(workload, own);
+        rc = os_users_get(keeper->config.state_dir, own, &owner->uid, err);
         owner->gid = owner->uid;
         return rc;
     }
@@ -250,7 +266,7 @@ static int set_privileges(const struct instance_keeper *keeper,
     name_user(workload, spec);
     sandbox->private_tmp = !security->shared_tmp;
     sandbox->read_only = !security->writable_root;
-    sandbox->bound = !security->may_escalate;
+    sandbox->bound = !security->may_escalate && workload->image == NULL; /* crun does that */
     sandbox->capability = security->capabilities;
     for (size_t i = 0; security->shared_tmp && i < sizeof shared / sizeof shared[0]; i++)
         add_path(sandbox, shared[i]);
@@ -437,11 +453,16 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
     rc = set_privileges(keeper, workload, spec, err);
     if (rc == ERR_NONE)
         rc = set_overlay(keeper, effect, spec, err);
-    return rc == ERR_NONE ? hide_neighbours(keeper, effect, spec, err) : rc;
+    if (rc == ERR_NONE)
+        rc = hide_neighbours(keeper, effect, spec, err);
+    if (rc == ERR_NONE && workload->image != NULL)
+        rc = os_image_complete_spec(keeper, effect, spec, err);
+    return rc;
 }
 
 void instance_spec_free(struct instance_spec *spec)
 {
     free(spec->tmp_paths);
+    text_free(&spec->image.volumes);
     os_neighbours_free(&spec->neighbours);
 }

@@ -28,6 +28,12 @@ struct instance_keeper {
     char lacks_limits[ERR_TEXT_MAX], lacks_filter[ERR_TEXT_MAX]; /* what is missing, or "" */
 };
 
+struct instance_image { /* the texts that the shim of an image borrows */
+    char root[INSTANCE_PATH_MAX], details[INSTANCE_PATH_MAX], filter[INSTANCE_PATH_MAX];
+    char loopback[ADDR_TEXT];
+    struct text volumes;
+};
+
 struct instance_spec {
     struct shim_spec shim; /* dir and log_dir are filled in by os_shim_start */
     char folder[INSTANCE_PATH_MAX];
@@ -38,6 +44,7 @@ struct instance_spec {
     char caches[OVERLAY_PATTERNS_MAX], code[OVERLAY_PATTERNS_MAX];
     char files[INSTANCE_PATH_MAX]; /* CONFIG_DIR */
     char passwd_line[INSTANCE_PATH_MAX], group_line[INSTANCE_MAX];
+    struct instance_image image;
     char *tmp_paths;               /* PATH, cut into what lies in a private /tmp */
 };
 
@@ -46,6 +53,10 @@ struct instance_spec {
 int instance_keeper_open(const struct uv_instances_config *config, struct instance_keeper *keeper,
                          struct err *err);
 void instance_keeper_close(struct instance_keeper *keeper);
+
+/* Makes the filter of system calls for images, unless that is done. Errors: ERR_IO, ERR_LIMIT. */
+int instance_make_image_filter(const struct instance_keeper *keeper, char path[INSTANCE_PATH_MAX],
+                               struct err *err);
 
 /* Whom an instance of @workload runs as, and its files belong to. Errors: ERR_NOTFOUND, ERR_IO. */
 int instance_user(const struct instance_keeper *keeper, const struct desired_workload *workload,

@@ -10,6 +10,7 @@
 
 /* The values of one process, and the memory of all texts that were filled in with them. */
 struct placeholders {
+    struct value_port image_ports[VALUE_PORTS_MAX];
     struct placeholder_values values;
     char host[ADDR_TEXT];
     char instance[INSTANCE_MAX];

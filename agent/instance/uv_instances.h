@@ -25,6 +25,7 @@ struct uv_instances_config { /* strings are borrowed for the life of the object 
                             its own (os_users.h) */
     const struct platform *platform; /* whose results the placeholders name */
     const char *seccomp; /* path of agent-seccomp; NULL: no filter of system calls */
+    const char *image_program; /* path of agent-image */
     void *report_context;
     /* Gets the report_context, and a sentence about the data @folder or its process.
      * May be NULL. */

@@ -40,6 +40,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     struct os_files_owner user;    /* of its process; not set for an earlier agent's */
     bool udp[VALUE_PORTS_MAX];     /* of known.ports; false for an earlier agent's */
     bool found;                    /* by a scan, while it had no main process yet */
+    bool is_image;                 /* false for an earlier agent's */
     bool follows;                  /* it is a pair's standby, whose hook "follow" runs first */
     bool shows_error;              /* a dump, a restore or a pair: its error is quoted */
     char *secrets;                 /* of a release step, whose commit is not applied; or NULL */
@@ -156,6 +157,9 @@ int uv_instances_ports(struct run *run, const struct desired_workload *workload,
                        struct shim_spec *spec, struct err *err);
 /* Lets a pushed app bind a declared port although it was given another. */
 void uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload);
+/* Redirects the ports and the localhost of an image that has the user @uid. Errors: ERR_IO. */
+int uv_instances_redirect_image(const struct run *run, const struct effect_start *effect,
+                                uint32_t uid, struct err *err);
 /* Calls the .admit of the configuration. */
 int uv_instances_admit(const struct run *run, const struct desired *desired,
                        const struct desired_workload *workload, struct err *err);

@@ -9,10 +9,12 @@
 #include "agent/instance/uv_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/id_block.h"
 
 #define SEARCH_MS 1000         /* between two looks at a program that fails its probe */
 #define IDLE_US_PER_MS 30      /* a program that uses less than 3 % of a core is not starting, */
 #define COMPUTES_US_PER_MS 200 /* and one that uses 20 % does more than answer its probes */
+#define FIRST_EPHEMERAL_PORT 32768
 
 static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason,
                        struct probe_refusal refusal)
@@ -71,6 +73,9 @@ static void examine_program(struct run *run, bool is_only_port, mono_t now)
         has_span && (used_us >= span_ms * COMPUTES_US_PER_MS || (found.is_busy && before.was_busy));
     if (!is_only_port || found.port == given || os_port_served(given))
         return;
+    /* The kernel has replaced a low port of IPv6, and its number is lost (os_port_redirect.c). */
+    if (run->is_image && found.port >= FIRST_EPHEMERAL_PORT)
+        return;
     run->search.other_port = found.port;
     run->search.is_other_local = found.is_loopback;
     run->search.is_idle =
@@ -81,7 +86,11 @@ static void explain_other_port(const struct run *run, char advice[PROBE_REASON_M
 {
     unsigned port = run->search.other_port;
 
-    if (run->search.is_other_local)
+    if (run->is_image)
+        snprintf(advice, PROBE_REASON_MAX,
+                 "it listens on port %u instead. Run: agentctl image set %.*s --port %u", port,
+                 (int)strcspn(run->name, "."), run->name, port);
+    else if (run->search.is_other_local)
         snprintf(advice, PROBE_REASON_MAX,
                  "it opened localhost:%u. Give it $HOST and $PORT in its command, Procfile or "
                  "variables",
@@ -143,6 +152,9 @@ int instance_enter(struct uv_instances *instances, const char *name, const char 
     if (run == NULL || run->pid == 0 || !find_owner(instances, name, &info))
         return err_set(err, ERR_NOTFOUND, "the instance is gone");
     os_cgroup_places(instances->keeper.cgroup, run->name, place);
+    if (id_block_has(info.st_uid))
+        return os_enter_image(run->pid, instances->config.image_program, place->cgroups, command,
+                              enter, err);
     return os_enter(run->pid, info.st_uid, info.st_gid, place->cgroups, command, enter, err);
 }
 

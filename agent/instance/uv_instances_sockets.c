@@ -6,6 +6,7 @@
 
 #include "agent/core/event.h"
 #include "agent/desired/results.h"
+#include "agent/instance/os_image.h"
 #include "agent/process/os_port.h"
 #include "agent/instance/uv_instances_inside.h"
 
@@ -27,7 +28,7 @@ static struct addr listen_address(const struct uv_instances *instances,
 {
     struct addr address = instances->config.address;
 
-    if (workload->listen == DESIRED_LISTEN_ALL)
+    if (workload->listen == DESIRED_LISTEN_ALL || workload->image != NULL)
         address = (struct addr){.family = 4};
     else if (workload->listen == DESIRED_LISTEN_LOCAL)
         address = (struct addr){.family = 4, .ip = {127, 0, 0, 1}};
@@ -160,26 +161,50 @@ void uv_instances_redirect_ports(const struct run *run, const struct desired_wor
     const struct uv_instances_config *config = &run->owner->config;
     /* Another manifest may rely on its port to keep a second process away from its files. */
     bool is_pushed = result_find_writable(workload) != NULL;
-    struct os_port_redirect redirects[VALUE_PORTS_MAX] = {0};
+    struct os_port_redirects redirects = {0};
     char warning[2 * ERR_TEXT_MAX];
-    size_t count = 0;
     struct err err;
 
     for (size_t i = 0; is_pushed && i < run->known.port_count; i++) {
-        struct os_port_redirect port = {workload->ports[i].port, run->known.ports[i].port};
+        struct os_port_redirect port = {workload->ports[i].port, .given = run->known.ports[i].port};
 
         if (port.declared != 0 && port.declared != port.given)
-            redirects[count++] = port;
+            redirects.items[redirects.count++] = port;
     }
     /* A program that reads $PORT runs all the same. */
-    if (os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, redirects, count, &err) !=
+    if (os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, &redirects, &err) !=
             ERR_NONE &&
         config->report_conflict != NULL) {
         snprintf(warning, sizeof warning,
                  "port %u is in use, and cannot be redirected: %s. Make the app listen on $PORT",
-                 (unsigned)redirects[0].declared, err.text);
+                 (unsigned)redirects.items[0].declared, err.text);
         config->report_conflict(config->report_context, run->name, warning);
     }
+}
+
+int uv_instances_redirect_image(const struct run *run, const struct effect_start *effect,
+                                uint32_t uid, struct err *err)
+{
+    struct os_port_redirects redirects = {.loopback = os_image_find_loopback(uid, run->folder)};
+    const struct desired_workload *server = effect->workload;
+    const struct run *serving = run;
+
+    /* A job or a one-off command finds the app's ports at localhost, as with "docker exec". */
+    if (server->data_from != NULL && server->port_count == 0) {
+        server = desired_workload(effect->desired, server->data_from);
+        serving = uv_instances_run(run->owner, run->folder);
+    }
+    for (uint8_t i = 0; server != NULL && serving != NULL && i < serving->known.port_count; i++) {
+        const struct value_port *given = &serving->known.ports[i];
+        const struct desired_port *port = desired_port(server, given->name, false);
+
+        if (port != NULL)
+            redirects.items[redirects.count++] = (struct os_port_redirect){
+                port->inside != 0 ? port->inside : given->port, given->port, port->udp};
+    }
+    if (os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, &redirects, err) != ERR_NONE)
+        return err_wrap(err, "redirect the ports of its image");
+    return ERR_NONE;
 }
 
 int uv_instances_admit(const struct run *run, const struct desired *desired,

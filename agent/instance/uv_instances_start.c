@@ -5,11 +5,29 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/image/interface.h"
 #include "agent/instance/instance_env.h"
 #include "agent/instance/uv_instances_quote.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/process/os_files.h"
 #include "agent/instance/uv_instances_inside.h"
+
+/* An image has its own files, and sees its ports under their own numbers. */
+static void set_image_placeholders(const struct run *run, const struct desired_workload *workload,
+                                   struct placeholders *p)
+{
+    snprintf(p->host, sizeof p->host, "0.0.0.0");
+    p->home[0] = '\0'; /* all that it writes is kept, so ${self:home}/data is /data */
+    snprintf(p->config_dir, sizeof p->config_dir, IMAGE_CONFIG_DIR);
+    for (uint8_t i = 0; i < run->known.port_count; i++) {
+        const struct desired_port *port = desired_port(workload, run->known.ports[i].name, false);
+
+        p->image_ports[i] = run->known.ports[i];
+        if (port != NULL && port->inside != 0)
+            p->image_ports[i].port = port->inside;
+    }
+    p->values.ports = p->image_ports;
+}
 
 void uv_instances_placeholders(const struct run *run, const struct desired_workload *workload,
                                struct placeholders *p)
@@ -28,6 +46,8 @@ void uv_instances_placeholders(const struct run *run, const struct desired_workl
     p->values.workload = workload;
     p->values.results = p->results;
     p->values.platform = config->platform;
+    if (workload->image != NULL)
+        set_image_placeholders(run, workload, p);
 }
 
 static void set_hook(struct placeholders *p, const struct desired_hook *from, struct shim_hook *to)
@@ -124,7 +144,9 @@ static int start_shim(struct run *run, const struct effect_start *effect, const 
         rc = instance_limit(&instances->keeper, effect, run->name, err);
     if (rc == ERR_NONE)
         rc = uv_instances_ports(run, effect->workload, &spec->shim, err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && effect->workload->image != NULL)
+        rc = uv_instances_redirect_image(run, effect, spec->shim.uid, err);
+    else if (rc == ERR_NONE)
         uv_instances_redirect_ports(run, effect->workload);
     if (rc == ERR_NONE)
         rc = uv_instances_admit(run, effect->desired, effect->workload, err);
@@ -184,6 +206,7 @@ void uv_instances_start_attached(struct uv_instances *instances, const struct ef
     }
     effect_folder_name(effect->workload, effect->instance, run->folder);
     run->known.endpoints = effect->endpoints;
+    run->is_image = effect->workload->image != NULL;
     run->follows = effect->pair.standby;
     run->shows_error = effect->quotes_error || effect->workload->apart_from != NULL ||
                        effect->home != NULL || effect->pair.copy != 0;

@@ -94,6 +94,7 @@ static void launch_process(void *context, const struct effect_start *rendered)
 
     start.desired = launch->desired;
     start.args = launch->args;
+    start.is_beside_image = json_is_true(json_object_get(session->order, "besideImage"));
     start.generation = session->place.generation;
     session->state = ONE_OFF_RUNNING;
     /* The arguments may hold a password, and the status page shows the events. */

@@ -2,15 +2,15 @@
 
 #include <errno.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/overlay/os_layer.h"
 #include "agent/overlay/os_locks.h"
+#include "agent/overlay/os_volumes.h"
+#include "agent/sys/os_user_namespace.h"
+#include "proto/base/id_block.h"
 
 /* Each of these features would tie the layer to one build, or store less than whole files. */
 #define PLAIN_FILES "index=off,metacopy=off,redirect_dir=off,xino=off"
@@ -24,49 +24,20 @@ static int explain(const char *step, struct err *err)
     return err_errno(err, is_unsupported ? ERR_DENIED : ERR_IO, errno, "%s", step);
 }
 
-static bool map_root(pid_t pid, const char *map, unsigned long id)
-{
-    char path[PROC_PATH_MAX], line[32];
-
-    snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, map);
-    snprintf(line, sizeof line, "0 %lu 1", id);
-    return os_file_set(AT_FDCWD, path, line);
-}
-
-/* The kernel takes a mount's mapping from a user namespace, which only a process can make. Returns
- * -1 with errno. */
-static int open_mapping(const struct stat *owner)
-{
-    char path[PROC_PATH_MAX];
-    int status = 0, fd = -1;
-    pid_t pid = fork();
-
-    if (pid == 0) {
-        if (unshare(CLONE_NEWUSER) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
-            (void)raise(SIGSTOP);
-        _exit(0);
-    }
-    if (pid < 0 || waitpid(pid, &status, WUNTRACED) != pid)
-        return -1;
-    if (!WIFSTOPPED(status)) {
-        errno = EPERM;
-        return -1;
-    }
-    snprintf(path, sizeof path, "/proc/%d/ns/user", (int)pid);
-    if (map_root(pid, "uid_map", owner->st_uid) && map_root(pid, "gid_map", owner->st_gid))
-        fd = open(path, O_RDONLY | O_CLOEXEC);
-    (void)kill(pid, SIGKILL);
-    (void)waitpid(pid, NULL, 0);
-    return fd;
-}
-
-/* A build belongs to root. This shows it as @owner's, without a write to the card. */
+/* A build belongs to root, and an image to the id block that has unpacked it. This shows it as
+ * @owner's, without a write to the card. */
 static int map_build(const char *build, const struct stat *owner, struct err *err)
 {
     struct mount_attr attributes = {.attr_set = MOUNT_ATTR_IDMAP | MOUNT_ATTR_RDONLY};
-    int mapping = open_mapping(owner);
-    int tree, rc = ERR_NONE;
+    struct id_mapping ids = {.uid = owner->st_uid, .gid = owner->st_gid, .count = 1};
+    struct stat top;
+    int mapping, tree, rc = ERR_NONE;
 
+    if (os_stat(build, &top) == 0 && id_block_has(top.st_uid)) {
+        ids.inside = id_block_root(top.st_uid);
+        ids.count = ID_BLOCK_SIZE;
+    }
+    mapping = os_user_namespace_open(ids);
     if (mapping < 0)
         return explain("create a user namespace", err);
     attributes.userns_fd = (unsigned)mapping;
@@ -127,6 +98,8 @@ int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *
         rc = map_build(spec->build, &owner, err);
     if (rc == ERR_NONE)
         rc = mount_layers(spec->build, home, layer, work, err);
+    if (rc == ERR_NONE && overlay_is_of_image(spec))
+        rc = os_volumes_fill(spec, err);
     if (home >= 0)
         close(home);
     return rc;

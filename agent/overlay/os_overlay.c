@@ -153,9 +153,10 @@ int os_overlay_acquire(const struct overlay_spec *spec, int locks, struct overla
                     : err_set(err, ERR_DENIED, "the disk is read-only");
     if (rc == ERR_NONE)
         rc = os_locks_hold(locks, access->layer, err);
-    if (rc == ERR_DENIED && (has_data(home, 0) || has_data(home, 1))) {
+    if (rc == ERR_DENIED && (overlay_is_of_image(spec) || has_data(home, 0) || has_data(home, 1))) {
         err->code = ERR_IO;
-        rc = err_wrap(err, "the data beside its code needs %s on this node",
+        rc = err_wrap(err, "%s needs %s on this node",
+                      overlay_is_of_image(spec) ? "an image" : "the data beside its code",
                       locks >= 0 ? "Linux 5.19 and ext4" : "a working SD card");
     }
     close(home);

@@ -8,6 +8,7 @@
 
 #include "agent/overlay/os_entry.h"
 #include "agent/overlay/os_package.h"
+#include "agent/overlay/os_volumes.h"
 
 #define ID_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-_"
 #define INPUTS_DIGITS 16        /* the part of a build's id that is the same on every node */
@@ -72,6 +73,8 @@ static bool hides_pushed_files(const struct versions *v, int own)
 /* The program may have deleted an installer, or a page that must no longer be public. */
 static void report_returned(const struct rebase *r, const struct versions *v)
 {
+    if (overlay_is_of_image(r->job->spec)) /* a new container has all of its files too */
+        return;
     if (v->build.stat.st_mode != 0 && !is_cache(r, v->own->path))
         os_entry_list(v->own, r->job->conflicts->returned);
 }
@@ -152,6 +155,7 @@ static struct overlay_file describe_file(const struct rebase *r, const struct ve
     file.equals_build = os_entry_equals(v->own, &v->build);
     file.is_pushed = is_pushed(r, v);
     file.is_removed = v->build.stat.st_mode == 0;
+    file.is_reset = r->job->spec->resets && !file.is_removed;
     file.is_rewritten = v->own->stat.st_mtime != v->base.stat.st_mtime;
     /* A link may stand for a committed directory on purpose, as uploads -> $HOME/uploads does. */
     file.hides_directory = S_ISDIR(v->build.stat.st_mode) && !S_ISLNK(v->own->stat.st_mode);
@@ -178,7 +182,9 @@ static int rebase_file(const struct rebase *r, const struct versions *v, struct 
         rc = mark_file(v->own, err);
         break;
     case OVERLAY_KEEP:
-        if (file.is_code && !file.is_database && !file.is_removed)
+        /* Most images edit some of their own files when they start. */
+        if (file.is_code && !file.is_database && !file.is_removed &&
+            !overlay_is_of_image(r->job->spec))
             os_entry_list(v->own, r->job->conflicts->edited);
         break;
     }
@@ -223,6 +229,12 @@ static int rebase_entry(void *context, const struct tree_entry *entry, struct er
     int rc;
 
     r->has_entries = true;
+    if (overlay_is_of_image(r->job->spec)) {
+        rc = os_volumes_detach(entry, err);
+        /* After a move or a restore, a file whose owner alone was changed must stay too. */
+        if (rc != ERR_NONE || (r->is_same_version && !r->job->spec->resets))
+            return rc;
+    }
     if (os_entry_is_companion(entry))
         return ERR_NONE;
     os_entry_find(r->base, entry, &v.base);
@@ -322,7 +334,7 @@ int os_reconcile_layer(const struct reconciliation *job, size_t index, struct er
                        overlay_layer_name(index));
     if (layer < 0)
         return err_errno(err, ERR_IO, errno, "create $HOME/%s", inside);
-    if (!os_reconcile_is_done(job, layer))
+    if (!os_reconcile_is_done(job, layer) || job->spec->resets)
         rc = rebase_layer(job, layer, err);
     if (rc == ERR_NONE)
         rc = record_base(job, layer, err);

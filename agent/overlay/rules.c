@@ -105,6 +105,8 @@ enum overlay_action overlay_judge_file(const struct overlay_file *file)
     assert(!(file->equals_build && file->hides_directory));
     if (file->is_cache || (is_unchanged && !is_untracked_data))
         return OVERLAY_DROP;
+    if (file->is_reset && !file->is_database && !file->has_log)
+        return OVERLAY_DROP;
     /* The owner has committed a copy of the file. A rollback must not take the file along. */
     if (file->equals_build && yields)
         return file->is_pushed ? OVERLAY_SAVE : OVERLAY_DROP;

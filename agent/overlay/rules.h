@@ -45,6 +45,7 @@ struct overlay_file {
     bool is_removed;      /* the base has this path, and the build has not */
     bool is_rewritten;    /* its time differs from the base's, which a chmod does not cause */
     bool hides_directory; /* the build has a directory there */
+    bool is_reset; /* the image has this path, and the owner wants that version at each start */
 };
 
 enum overlay_action {

@@ -10,7 +10,14 @@ struct overlay_spec {
     const char *home;          /* STATE/instances/INSTANCE */
     const char *caches, *code; /* patterns for overlay_matches */
     bool is_job;               /* it is stopped if it keeps another version from starting */
+    const char *volumes;       /* of an image, one on each line; NULL: the build is no image */
+    bool resets;               /* each mount discards the changes to the image's own files */
 };
+
+static inline bool overlay_is_of_image(const struct overlay_spec *spec)
+{
+    return spec->volumes != NULL;
+}
 
 /* How the events about conflicts begin. A list of files follows. */
 #define OVERLAY_KEPT_TEXT "the app and a push have changed the same files; the app's stay in use: "

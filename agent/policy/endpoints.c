@@ -181,9 +181,10 @@ void policy_list_declared(struct policy_lister *lister, const struct door_plan *
         const struct door_service *service = &plan->services[listener->service];
         enum policy_claim claim = listener->written ? POLICY_PUBLISHED : POLICY_CURRENT;
 
+        if (service->workload == NULL || listener->is_published)
+            claim = POLICY_PUBLIC;
         policy_list_machine(lister, &listener->at);
-        add_address(lister, service->workload != NULL ? claim : POLICY_PUBLIC, &listener->at,
-                    service->udp, service->workload);
+        add_address(lister, claim, &listener->at, service->udp, service->workload);
     }
 }
 

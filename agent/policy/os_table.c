@@ -10,6 +10,7 @@
 #include "agent/door/plan/rules.h"
 #include "agent/net/os_sets.h"
 #include "agent/sys/os_child.h"
+#include "proto/base/id_block.h"
 
 #define NFT_MS 5000
 #define SCRIPT_SET "script" /* holds the script's hash, so that a restart needs no nft */
@@ -269,6 +270,7 @@ static void take_refusal(void *context, const struct os_sets_element *element)
                                          POLICY_REFUSAL_S - (int64_t)(element->left_ms / 1000)};
 
     memcpy(&refusal.uid, element->key, sizeof refusal.uid);
+    refusal.uid = id_block_root(refusal.uid);
     memcpy(refusal.to.ip, element->key + sizeof refusal.uid, ip_size);
     refusal.is_local = refusal.to.family == 4 && refusal.to.ip[0] == IN_LOOPBACKNET;
     for (const struct ifaddrs *one = counting->interfaces; one != NULL; one = one->ifa_next) {

@@ -13,6 +13,12 @@
 #define RETRY_MS 5000     /* after a failure, and where the kernel reports no changes */
 #define LEARNING_MS 30000 /* for a restarted agent to get the records of its peers */
 
+/* Whether @workload must not run without the rules. Only they close the ports of an image. */
+static bool depends_on_rules(const struct desired_workload *workload)
+{
+    return policy_limits_egress(workload) || workload->image != NULL;
+}
+
 static bool is_needed(const struct enforcer *enforcer)
 {
     const struct desired *state;
@@ -35,8 +41,7 @@ static bool has_unknown_processes(const struct policy_view *view)
 static int try_update(struct enforcer *enforcer, const struct policy_caller *starting,
                       struct err *err)
 {
-    bool needed =
-        is_needed(enforcer) || (starting != NULL && policy_limits_egress(starting->workload));
+    bool needed = is_needed(enforcer) || (starting != NULL && depends_on_rules(starting->workload));
     struct policy_view view;
     int rc = os_table_load(&enforcer->table, err);
 
@@ -159,7 +164,7 @@ int enforcer_admit_process(void *context, const struct desired *desired,
     bool is_running_state = desired == NULL || desired == node_desired(enforcer->self->node);
     int rc = update(enforcer, is_running_state ? NULL : &starting, err);
 
-    return is_closed || policy_limits_egress(workload) ? rc : ERR_NONE;
+    return is_closed || depends_on_rules(workload) ? rc : ERR_NONE;
 }
 
 int enforcer_admit_build(void *context, const char *app, struct err *err)

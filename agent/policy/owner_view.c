@@ -7,6 +7,7 @@
 #include "agent/process/os_port.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/id_block.h"
 
 struct survey {
     const struct self *self;
@@ -19,10 +20,12 @@ static void add_process_user(struct survey *survey, const struct desired *desire
                              const struct desired_workload *w)
 {
     const char *name = w->user != NULL ? w->user : survey->self->config->workload_user;
+    char own[OS_USERS_NAME_MAX];
     uid_t uid = 0;
 
-    if (name == NULL) {
-        uid = os_users_find(&survey->users, w->data_from != NULL ? w->data_from : w->name);
+    if (name == NULL || w->image != NULL) {
+        os_users_name_workload(w, own);
+        uid = os_users_find(&survey->users, own);
     } else if (!policy_exempts(name)) {
         const struct passwd *entry = getpwnam(name);
 
@@ -66,6 +69,8 @@ static int add_callers(struct survey *survey, const struct policy_caller *starti
     const struct desired *state;
     int rc = os_users_read(survey->self->config->state_dir, &survey->users, err);
 
+    for (size_t i = 0; i < survey->users.count; i++)
+        survey->lister.view->has_images |= id_block_has(survey->users.items[i].uid);
     for (size_t i = 0; rc == ERR_NONE && (state = node_state_at(survey->self->node, i)) != NULL;
          i++)
         add_users(survey, state);

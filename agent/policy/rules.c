@@ -1,10 +1,14 @@
 #include "agent/policy/rules.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
+#include "agent/door/plan/rules.h"
+#include "agent/image/interface.h"
 #include "agent/policy/sets.h"
+#include "proto/base/id_block.h"
 
 #define TABLE "inet " POLICY_TABLE
 #define RULE "add rule " TABLE " "
@@ -14,6 +18,10 @@
 #define PRIVATE_4                                                                                  \
     "10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16, 224.0.0.0/3"
 #define PRIVATE_6 "fc00::/7, fe80::/10, ff00::/8"
+#define USER "meta skuid"
+#define BLOCK                                                                                      \
+    "meta skuid & " ID_BLOCK_MASK /* an image is in the sets with its block's first id             \
+                                   */
 
 const char *const policy_reason_names[POLICY_REASONS] = {"port", "home", "internet"};
 
@@ -23,6 +31,7 @@ struct features {
     bool closes_ipv6; /* else the lock of protected ports does, which admits only IPv4 */
     bool serves_udp;
     bool limits_egress;
+    bool has_images;
 };
 
 static struct features find_features(const struct desired *desired)
@@ -35,6 +44,7 @@ static struct features find_features(const struct desired *desired)
         enum policy_closure closure = policy_closure(desired, w);
 
         found.limits_egress |= policy_limits_egress(w);
+        found.has_images |= w->image != NULL;
         found.closes_ipv6 |= closure == POLICY_CLOSED_BY_INGRESS;
         for (size_t k = 0; k < w->port_count; k++) {
             found.serves_udp |= w->ports[k].udp;
@@ -55,7 +65,16 @@ bool policy_rules_are_needed(const struct desired *desired)
         if (desired_route_restricts(&desired->routes[i]))
             return true;
     found = find_features(desired);
-    return found.closes_tcp || found.closes_udp || found.limits_egress;
+    return found.closes_tcp || found.closes_udp || found.limits_egress || found.has_images;
+}
+
+/* Adds the rule that begins with the sender's user and goes on with @rest. */
+static void put_for_user(const struct policy_view *view, struct text *script, const char *chain,
+                         const char *rest)
+{
+    text_put(script, RULE "%s " USER " %s\n", chain, rest);
+    if (view->has_images)
+        text_put(script, RULE "%s " BLOCK " %s\n", chain, rest);
 }
 
 static void put_declarations(struct text *script)
@@ -107,6 +126,37 @@ static void put_refusals(struct text *script)
     text_put(script, RULE "refuse drop\n"); /* the sender gets EPERM */
 }
 
+/* An image may open any port on any address, so the rules find its sockets by their mark. Visitors
+ * come through the reverse proxy of this node or another, or with the mark of a published port. */
+static void put_image_ports(struct text *script)
+{
+    text_put(script, "add chain " TABLE " in { type filter hook input priority 0; }\n");
+    text_put(script, "add chain " TABLE " to_image\n");
+    text_put(script, RULE "in tcp flags & (syn|ack) == syn goto to_image\n");
+    text_put(script, RULE "in meta l4proto udp ct state new fib daddr type local goto to_image\n");
+    text_put(script, RULE "to_image iifname lo accept\n");
+    text_put(script, RULE "to_image meta mark and " DOOR_MARK " != 0 accept\n");
+    text_put(script, RULE "to_image ip saddr @machines accept\n");
+    text_put(script, RULE "to_image socket mark %#x goto refuse\n", IMAGE_SOCKET_MARK);
+}
+
+/* What an image calls localhost is an address of its id block, which no other app may use. */
+static void put_image_loopbacks(const struct policy_view *view, struct text *script)
+{
+    for (size_t i = 0; i < view->caller_count; i++) {
+        uint32_t uid = view->callers[i].uid;
+        struct addr first;
+        char ip[ADDR_TEXT];
+
+        if (!id_block_has(uid))
+            continue;
+        first = addr_from_ipv4_number(id_block_network(uid));
+        addr_format_ip(&first, ip);
+        text_put(script, RULE "judge ip daddr %s/24 " BLOCK " == %" PRIu32 " accept\n", ip, uid);
+    }
+    text_put(script, RULE "judge ip daddr " ID_BLOCK_NETWORK " goto refuse_port\n");
+}
+
 /* Only the first packet of a TCP connection is judged, so no connection needs to be tracked. */
 static void put_entry(const struct policy_view *view, const struct features *features,
                       struct text *script)
@@ -115,18 +165,26 @@ static void put_entry(const struct policy_view *view, const struct features *fea
     text_put(script, RULE "out meta skuid %" PRIu32 "-%" PRIu32 " goto judge\n", view->first_uid,
              view->last_uid);
     text_put(script, RULE "out meta skuid @named_users goto judge\n");
+    if (view->has_images) {
+        text_put(script, RULE "out meta skuid %" PRIu32 "-%" PRIu32 " goto judge\n", ID_BLOCK_FIRST,
+                 ID_BLOCK_LAST);
+        put_image_loopbacks(view, script);
+    }
     if (features->serves_udp && (features->closes_udp || features->limits_egress))
         text_put(script, RULE "judge meta l4proto udp ct direction reply accept\n");
     text_put(script, RULE "judge " HAS_PORT " jump ports\n");
     text_put(script, RULE "judge goto beyond\n");
 }
 
-static void put_scope(struct text *script, const char *chain, unsigned scope, const char *verdict)
+static void put_scope(const struct policy_view *view, struct text *script, const char *chain,
+                      unsigned scope, const char *verdict)
 {
     const char *key = scope == POLICY_AT ? "ip daddr . " PORT : PORT;
+    char granted[128];
 
-    text_put(script, RULE "%s meta skuid . %s @%s %s\n", chain, key,
+    snprintf(granted, sizeof granted, ". %s @%s %s", key,
              policy_set_types[POLICY_SET_GRANTED + scope].name, verdict);
+    put_for_user(view, script, chain, granted);
     text_put(script, RULE "%s %s @%s %s\n", chain, key,
              policy_set_types[POLICY_SET_OPEN + scope].name, verdict);
     text_put(script, RULE "%s %s @%s goto refuse_port\n", chain, key,
@@ -139,7 +197,7 @@ static void put_ports(const struct policy_view *view, const struct features *fea
 {
     /* HAProxy takes every client with a loopback address for a tunnel. */
     text_put(script, RULE "ports ip saddr 127.0.0.0/8 ip daddr @machines goto refuse_port\n");
-    put_scope(script, "ports", POLICY_AT, "accept");
+    put_scope(view, script, "ports", POLICY_AT, "accept");
     text_put(script, RULE "ports ip daddr . " PORT " @public_at return\n");
     text_put(script,
              RULE "ports ip daddr " STABLE_ADDRESS_NETWORK " tcp dport %d goto refuse_port\n",
@@ -152,15 +210,15 @@ static void put_ports(const struct policy_view *view, const struct features *fea
     if (features->closes_ipv6)
         text_put(script, RULE "ports ip6 daddr { " PRIVATE_6 "%s } goto nearby\n",
                  view->networks[1]);
-    put_scope(script, "here", POLICY_HERE, "accept");
-    put_scope(script, "group", POLICY_HERE, "return");
-    put_scope(script, "elsewhere", POLICY_ELSEWHERE, "accept");
+    put_scope(view, script, "here", POLICY_HERE, "accept");
+    put_scope(view, script, "group", POLICY_HERE, "return");
+    put_scope(view, script, "elsewhere", POLICY_ELSEWHERE, "accept");
     text_put(script, RULE "elsewhere goto unknown\n");
-    put_scope(script, "nearby", POLICY_ELSEWHERE, "return");
+    put_scope(view, script, "nearby", POLICY_ELSEWHERE, "return");
     text_put(script, RULE "nearby goto unknown\n");
 
     /* A process on another node listens before this node hears of it. */
-    text_put(script, RULE "unknown meta skuid @to_all return\n");
+    put_for_user(view, script, "unknown", "@to_all return");
     for (int udp = 0; udp <= 1; udp++)
         if (udp ? features->closes_udp : features->closes_tcp)
             text_put(script, RULE "unknown %s dport %u-%u goto refuse_port\n", udp ? "udp" : "tcp",
@@ -179,8 +237,8 @@ static void put_ip_blocks(const struct policy_caller *caller, struct text *scrip
         if (!format_read_network(*blocks, &first, &prefix))
             continue;
         addr_format_ip(&first, ip);
-        text_put(script, RULE "beyond meta skuid %" PRIu32 " ip daddr %s/%u accept\n", caller->uid,
-                 ip, (unsigned)prefix);
+        text_put(script, RULE "beyond %s %" PRIu32 " ip daddr %s/%u accept\n",
+                 id_block_has(caller->uid) ? BLOCK " ==" : USER, caller->uid, ip, (unsigned)prefix);
     }
 }
 
@@ -193,10 +251,11 @@ static void put_limits(const struct policy_view *view, struct text *script)
     text_put(script, RULE "beyond ip daddr { " PRIVATE_4 "%s } goto home\n", view->networks[0]);
     text_put(script, RULE "beyond ip6 daddr { " PRIVATE_6 "%s } goto home\n", view->networks[1]);
     text_put(script, RULE "beyond ip daddr @machines goto home\n");
-    text_put(script, RULE "beyond meta skuid @no_internet goto refuse_internet\n");
+    put_for_user(view, script, "beyond", "@no_internet goto refuse_internet");
     /* The internet is of no use without names, and the name server is usually the router. */
-    text_put(script, RULE "home " HAS_PORT " th dport 53 meta skuid != @no_internet accept\n");
-    text_put(script, RULE "home meta skuid @no_home goto refuse_home\n");
+    text_put(script, RULE "home " HAS_PORT " th dport 53 " USER " != @no_internet %saccept\n",
+             view->has_images ? BLOCK " != @no_internet " : "");
+    put_for_user(view, script, "home", "@no_home goto refuse_home");
 }
 
 void policy_rules(const struct policy_view *view, struct text *script)
@@ -208,4 +267,6 @@ void policy_rules(const struct policy_view *view, struct text *script)
     put_entry(view, &features, script);
     put_ports(view, &features, script);
     put_limits(view, script);
+    if (view->has_images)
+        put_image_ports(script);
 }

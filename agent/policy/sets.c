@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/array.h"
+#include "proto/base/id_block.h"
 
 #define PART_BYTES 4 /* each part of a key is padded to this size */
 
@@ -237,7 +238,8 @@ static void add_caller(const struct policy_view *view, const struct policy_calle
     const struct policy_element user = {.uid = caller->uid};
     bool may_fetch = caller->is_build && egress->except_build;
 
-    if (caller->uid < view->first_uid || caller->uid > view->last_uid)
+    if ((caller->uid < view->first_uid || caller->uid > view->last_uid) &&
+        !id_block_has(caller->uid))
         add_to(elements, POLICY_SET_NAMED_USERS, user);
     if (caller->workload->links->to_all)
         add_to(elements, POLICY_SET_TO_ALL, user);

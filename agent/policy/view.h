@@ -23,7 +23,7 @@ enum policy_scope {
 /* Of the endpoints that claim one destination, only those of the first kind count. */
 enum policy_claim {
     POLICY_PUBLISHED, /* a VirtualIP lists the port, which opens it despite a Route's password */
-    POLICY_PUBLIC,    /* Routes, k3s or an outside host: it is a part of the home network */
+    POLICY_PUBLIC,    /* Routes, k3s, a publishedPort or an outside host: the home network */
     POLICY_PROXY,     /* a local port of the reverse proxy */
     POLICY_CURRENT,
     POLICY_FORMER, /* the process is starting, stopping or gone */
@@ -50,6 +50,7 @@ struct policy_view {
     uint32_t first_uid, last_uid; /* the range of the workloads' own users */
     uint16_t first_port, last_port; /* the range of the ports that are assigned at a start */
     bool has_orphans;               /* a process of an unknown workload runs on this node */
+    bool has_images;                /* this node has given an id block away */
     bool is_learning;               /* agentd has just started, and may lack the peers' records */
 };
 

@@ -409,16 +409,16 @@ void os_cgroup_add_unified(const struct os_cgroup *c, const char *instance, stru
 }
 
 int os_cgroup_redirect_ports(const struct os_cgroup *c, const char *instance,
-                             const struct os_port_redirect *redirects, size_t count,
-                             struct err *err)
+                             const struct os_port_redirects *redirects, struct err *err)
 {
+    bool is_empty = os_port_redirects_are_empty(redirects);
     char path[PATH_BYTES];
 
     if (c->folder[UNIFIED][0] == '\0')
-        return count == 0 ? ERR_NONE : err_set(err, ERR_IO, "this machine has no cgroup v2");
+        return is_empty ? ERR_NONE : err_set(err, ERR_IO, "this machine has no cgroup v2");
     group_path(c, UNIFIED, instance, path);
     os_port_redirect_clear(path);
-    return count > 0 ? os_port_redirect_set(path, redirects, count, err) : ERR_NONE;
+    return is_empty ? ERR_NONE : os_port_redirect_set(path, redirects, err);
 }
 
 void os_cgroup_refused(const struct os_cgroup *c, const char *instance,

@@ -90,8 +90,7 @@ void os_cgroup_add_unified(const struct os_cgroup *cgroup, const char *instance,
 
 /* Replaces the instance's redirects. Errors, only if there are redirects: ERR_IO. */
 int os_cgroup_redirect_ports(const struct os_cgroup *cgroup, const char *instance,
-                             const struct os_port_redirect *redirects, size_t count,
-                             struct err *err);
+                             const struct os_port_redirects *redirects, struct err *err);
 
 /* What cpu.max of cgroup v2 gets for a limit of @milli thousandths of a core; 0: none. */
 #define OS_CGROUP_CPU_TEXT 48

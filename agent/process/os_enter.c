@@ -79,30 +79,49 @@ static void add(struct os_enter *enter, size_t *n, const char *const *words, siz
         enter->argv[(*n)++] = words[i];
 }
 
+/* Begins @enter with the words that join @cgroups, and returns their number. */
+static size_t begin_command(pid_t pid, const char *const *cgroups, struct os_enter *enter)
+{
+    const char *const join[] = {"/bin/sh", "-c", join_groups, "sh", enter->numbers[3], NULL};
+    size_t groups = 0;
+    size_t n = 0;
+
+    memset(enter, 0, sizeof *enter);
+    while (groups < SHIM_CGROUPS_MAX && cgroups[groups] != NULL)
+        groups++;
+    snprintf(enter->numbers[0], sizeof enter->numbers[0], "%d", (int)pid);
+    snprintf(enter->numbers[3], sizeof enter->numbers[3], "%zu", groups);
+    if (groups > 0)
+        add(enter, &n, join, SIZE_MAX);
+    add(enter, &n, cgroups, groups);
+    return n;
+}
+
+int os_enter_image(pid_t pid, const char *program, const char *const *cgroups,
+                   const char *const *command, struct os_enter *enter, struct err *err)
+{
+    const char *const own[] = {program, "enter", "--pid", enter->numbers[0], "--", NULL};
+    size_t n = begin_command(pid, cgroups, enter);
+
+    add(enter, &n, own, SIZE_MAX);
+    add(enter, &n, command, DESIRED_ARGS_MAX);
+    return split_environ(enter, err); /* it is empty: the program gives it the image's */
+}
+
 int os_enter(pid_t pid, uid_t uid, gid_t gid, const char *const *cgroups,
              const char *const *command, struct os_enter *enter, struct err *err)
 {
-    const char *const join[] = {"/bin/sh", "-c", join_groups, "sh", enter->numbers[3], NULL};
     const char *const own[] = {ENTER_PROGRAM, "-t", enter->numbers[0], "-m",
                                "-w",          "-S", enter->numbers[1], NULL};
     /* nsenter -G drops all supplementary groups, so setpriv sets the group if there are any. */
     const char *const group[] = {"-G", enter->numbers[2], NULL};
     const char *const all_groups[] = {ENTER_GROUPS_PROGRAM, "--regid",     enter->numbers[2],
                                       "--groups",           enter->groups, NULL};
-    size_t groups = 0;
-    size_t n = 0;
+    size_t n = begin_command(pid, cgroups, enter);
     int rc;
 
-    memset(enter, 0, sizeof *enter);
-    while (groups < SHIM_CGROUPS_MAX && cgroups[groups] != NULL)
-        groups++;
-    snprintf(enter->numbers[0], sizeof enter->numbers[0], "%d", (int)pid);
     snprintf(enter->numbers[1], sizeof enter->numbers[1], "%lu", (unsigned long)uid);
     snprintf(enter->numbers[2], sizeof enter->numbers[2], "%lu", (unsigned long)gid);
-    snprintf(enter->numbers[3], sizeof enter->numbers[3], "%zu", groups);
-    if (groups > 0)
-        add(enter, &n, join, SIZE_MAX);
-    add(enter, &n, cgroups, groups);
     read_groups(pid, enter);
     if (enter->groups[0] != '\0')
         add(enter, &n, all_groups, SIZE_MAX);

@@ -52,18 +52,37 @@ int os_neighbours_hide(struct os_neighbours *neighbours, const char *state_dir, 
     return rc;
 }
 
-int os_neighbours_show_result(struct os_neighbours *neighbours, const char *state_dir,
-                              const char *id, struct shim_spec *spec, struct err *err)
+int os_neighbours_show(struct os_neighbours *neighbours, const char *path, struct shim_spec *spec,
+                       struct err *err)
 {
     const char **readable = spec->sandbox.readable;
-    char path[PATH_MAX];
-    int rc = os_path_format(path, err, "%s/builds/results/%s", state_dir, id);
 
-    if (rc != ERR_NONE || text_list_has(readable, path))
-        return rc;
+    if (text_list_has(readable, path))
+        return ERR_NONE;
     if (text_list_count(readable) == SHIM_PATHS_MAX)
         return err_set(err, ERR_LIMIT, "it uses more than %d builds and downloads", SHIM_PATHS_MAX);
     return append_path(neighbours, readable, path, err);
+}
+
+int os_neighbours_show_result(struct os_neighbours *neighbours, const char *state_dir,
+                              const char *id, struct shim_spec *spec, struct err *err)
+{
+    char path[PATH_MAX];
+    int rc = os_path_format(path, err, "%s/builds/results/%s", state_dir, id);
+
+    return rc == ERR_NONE ? os_neighbours_show(neighbours, path, spec, err) : rc;
+}
+
+int os_neighbours_show_program(struct os_neighbours *neighbours, const char *program,
+                               struct shim_spec *spec, struct err *err)
+{
+    char folder[PATH_MAX];
+    int rc;
+
+    if (strstr(program, "/tmp/") == NULL)
+        return ERR_NONE;
+    rc = os_path_format(folder, err, "%.*s", (int)(strrchr(program, '/') - program), program);
+    return rc == ERR_NONE ? os_neighbours_show(neighbours, folder, spec, err) : rc;
 }
 
 void os_neighbours_free(struct os_neighbours *neighbours)

@@ -15,7 +15,15 @@ struct os_neighbours { /* owns the paths that a sandbox borrows; starts as {0} *
 int os_neighbours_hide(struct os_neighbours *neighbours, const char *state_dir, bool shares_data,
                        struct shim_spec *spec, struct err *err);
 
-/* Lets @spec read the build or download @id. Errors: ERR_LIMIT, ERR_NOMEM. */
+/* Lets @spec read the folder @path. Errors: ERR_LIMIT, ERR_NOMEM. */
+int os_neighbours_show(struct os_neighbours *neighbours, const char *path, struct shim_spec *spec,
+                       struct err *err);
+
+/* The same for the folder of one of Covey's programs, if a private /tmp would cover it. */
+int os_neighbours_show_program(struct os_neighbours *neighbours, const char *program,
+                               struct shim_spec *spec, struct err *err);
+
+/* The same for the build or download @id. */
 int os_neighbours_show_result(struct os_neighbours *neighbours, const char *state_dir,
                               const char *id, struct shim_spec *spec, struct err *err);
 

@@ -11,11 +11,13 @@
 #include <unistd.h>
 
 #include "agent/process/os_process_cpu.h"
+#include "agent/shim/processes.h"
 #include "agent/sys/os_socket.h"
 #include "proto/base/text.h"
 
 #define SESSION_SOCKETS_MAX 256 /* further sockets of a session are not looked at */
-#define SOCKET_LINK "socket:["  /* a link in /proc/PID/fd; the inode follows */
+#define ANCESTORS_MAX 16
+#define SOCKET_LINK "socket:[" /* a link in /proc/PID/fd; the inode follows */
 
 /* Connections of a former listener, in TIME_WAIT, do not matter: servers set SO_REUSEADDR. With it
  * two may bind, but only one can listen. The socket, or -1 and errno. */
@@ -178,6 +180,15 @@ static void add_sockets(struct session_sockets *sockets, pid_t pid)
     closedir(fds);
 }
 
+/* The processes of an image have sessions of their own, but cannot lose their ancestors. */
+static bool belongs_to(pid_t pid, pid_t session)
+{
+    for (int depth = 0; depth < ANCESTORS_MAX && pid > 1; depth++, pid = shim_process_parent(pid))
+        if (getsid(pid) == session)
+            return true;
+    return false;
+}
+
 static void list_sockets(struct session_sockets *sockets, pid_t session)
 {
     DIR *proc = opendir("/proc");
@@ -188,7 +199,7 @@ static void list_sockets(struct session_sockets *sockets, pid_t session)
     while ((entry = readdir(proc)) != NULL) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
 
-        if (pid > 0 && getsid(pid) == session) {
+        if (belongs_to(pid, session)) {
             add_sockets(sockets, pid);
             (void)os_process_add_cpu(pid, &sockets->cpu_us, &sockets->is_busy);
         }

@@ -54,8 +54,8 @@ struct os_listener {
     bool is_busy;    /* one of them runs, or waits for a core or a disk */
 };
 
-/* Where the processes of @session listen for TCP: on @wanted if they do, and otherwise on the
- * lowest port, preferably one that other machines can reach. */
+/* Where the processes of @session and their descendants listen for TCP: on @wanted if they do, and
+ * otherwise on the lowest port, preferably one that other machines can reach. */
 struct os_listener os_port_find_listener(pid_t session, uint16_t wanted);
 
 /* A socket that listens at @address, port @port (0: the kernel chooses). *fd is the caller's and is

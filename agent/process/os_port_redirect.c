@@ -5,60 +5,247 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/bpf.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define REDIRECT_INSTRUCTIONS 3
-#define OTHER_INSTRUCTIONS 3
-#define PORT_OFFSET offsetof(struct bpf_sock_addr, user_port)
-#define BIND_ALLOWED 1
+#include "agent/image/interface.h"
 
-enum { RESULT = BPF_REG_0, ADDRESS = BPF_REG_1, OLD_PORT = BPF_REG_2, NEW_PORT = BPF_REG_3 };
+#define INSTRUCTIONS_MAX 160
+#define AT(member) ((int16_t)offsetof(struct bpf_sock_addr, member))
+#define ALLOW 1
+#define ALLOW_ANY_PORT 3 /* of a bind: also one below FIRST_OPEN_PORT */
+#define FIRST_OPEN_PORT 1024
 
-struct program {
-    struct bpf_insn code[OS_PORT_REDIRECTS_MAX * REDIRECT_INSTRUCTIONS + OTHER_INSTRUCTIONS];
-    uint32_t count;
+/* What the register IP holds for an IPv6 address that stands for no IPv4 address. */
+#define IP_OTHER UINT32_C(0xffffffff)
+#define IP_LOCAL_6 UINT32_C(0xfffffffe) /* :: and ::1 */
+
+enum { RESULT, CONTEXT, PORT, SCRATCH, TYPE, IP }; /* the registers, from BPF_REG_0 on */
+
+enum action {
+    BIND,
+    SEND,     /* it names a destination */
+    PEER,     /* it learns the address of the other side */
+    OWN_NAME, /* it learns its own */
+    CREATE,
 };
 
-static const enum bpf_attach_type hooks[] = {BPF_CGROUP_INET4_BIND, BPF_CGROUP_INET6_BIND};
+static const struct hook {
+    enum bpf_attach_type type;
+    enum action action;
+    bool is_ipv6;
+} hooks[] = {
+    {BPF_CGROUP_INET4_BIND, BIND, false},
+    {BPF_CGROUP_INET6_BIND, BIND, true},
+    {BPF_CGROUP_INET4_CONNECT, SEND, false},
+    {BPF_CGROUP_INET6_CONNECT, SEND, true},
+    {BPF_CGROUP_UDP4_SENDMSG, SEND, false},
+    {BPF_CGROUP_UDP6_SENDMSG, SEND, true},
+    {BPF_CGROUP_UDP4_RECVMSG, PEER, false},
+    {BPF_CGROUP_UDP6_RECVMSG, PEER, true},
+    {BPF_CGROUP_INET4_GETPEERNAME, PEER, false},
+    {BPF_CGROUP_INET6_GETPEERNAME, PEER, true},
+    {BPF_CGROUP_INET4_GETSOCKNAME, OWN_NAME, false},
+    {BPF_CGROUP_INET6_GETSOCKNAME, OWN_NAME, true},
+    {BPF_CGROUP_INET_SOCK_CREATE, CREATE, false},
+};
+
 #define HOOK_COUNT (sizeof hooks / sizeof hooks[0])
 
-static void emit(struct program *p, struct bpf_insn instruction)
+/* ---- instructions ---- */
+
+struct program {
+    struct bpf_insn code[INSTRUCTIONS_MAX];
+    uint32_t count;
+    const struct os_port_redirects *redirects;
+    uint32_t loopback; /* in network order, as all addresses and ports below */
+    int16_t ip_offset; /* of the IPv4 address, which an IPv6 address has at its end */
+};
+
+/* Returns the index of the instruction. */
+static uint32_t emit(struct program *p, int code, int target, int source, int16_t offset,
+                     uint32_t constant)
 {
-    assert(p->count < sizeof p->code / sizeof p->code[0]);
-    p->code[p->count++] = instruction;
+    assert(p->count < INSTRUCTIONS_MAX);
+    p->code[p->count] = (struct bpf_insn){(uint8_t)code, (unsigned)target & 0xfU,
+                                          (unsigned)source & 0xfU, offset, (int32_t)constant};
+    return p->count++;
 }
 
-/* In C: port = address->user_port; if (port == DECLARED) address->user_port = GIVEN; and so on. */
-static void compile(struct program *p, const struct os_port_redirect *redirects, size_t count)
+static void load(struct program *p, int target, int16_t offset)
 {
-    const uint8_t load = BPF_LDX | BPF_MEM | BPF_W, store = BPF_STX | BPF_MEM | BPF_W;
-    const uint8_t assign = BPF_ALU64 | BPF_MOV, skip_unless_equal = BPF_JMP | BPF_JNE;
+    emit(p, BPF_LDX | BPF_MEM | BPF_W, target, CONTEXT, offset, 0);
+}
 
-    /* The fields are the operation, two registers, an offset and a constant. */
-    emit(p, (struct bpf_insn){load, OLD_PORT, ADDRESS, PORT_OFFSET, 0});
-    for (size_t i = 0; i < count; i++) {
-        emit(p, (struct bpf_insn){skip_unless_equal, OLD_PORT, 0, REDIRECT_INSTRUCTIONS - 1,
-                                  htons(redirects[i].declared)});
-        emit(p, (struct bpf_insn){assign, NEW_PORT, 0, 0, htons(redirects[i].given)});
-        emit(p, (struct bpf_insn){store, ADDRESS, NEW_PORT, PORT_OFFSET, 0});
+static void assign(struct program *p, int target, uint32_t value)
+{
+    emit(p, BPF_ALU | BPF_MOV, target, 0, 0, value);
+}
+
+static void store(struct program *p, int16_t offset, uint32_t value)
+{
+    assign(p, SCRATCH, value);
+    emit(p, BPF_STX | BPF_MEM | BPF_W, CONTEXT, SCRATCH, offset, 0);
+}
+
+static void finish(struct program *p, uint32_t result)
+{
+    assign(p, RESULT, result);
+    emit(p, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
+}
+
+/* Begins instructions that run only if @tested has @value. end_if ends them. */
+static uint32_t begin_if(struct program *p, int tested, uint32_t value)
+{
+    return emit(p, BPF_JMP32 | BPF_JNE, tested, 0, 0, value);
+}
+
+static uint32_t begin_unless(struct program *p, int tested, uint32_t value)
+{
+    return emit(p, BPF_JMP32 | BPF_JEQ, tested, 0, 0, value);
+}
+
+static void end_if(struct program *p, uint32_t begun)
+{
+    p->code[begun].off = (int16_t)(p->count - begun - 1);
+}
+
+/* ---- programs ---- */
+
+static void load_ipv6(struct program *p)
+{
+    uint32_t begins_with_zeros, is_mapped, is_short, is_local;
+
+    assign(p, IP, IP_OTHER);
+    load(p, SCRATCH, AT(user_ip6[0]));
+    load(p, RESULT, AT(user_ip6[1]));
+    emit(p, BPF_ALU | BPF_OR | BPF_X, SCRATCH, RESULT, 0, 0);
+    begins_with_zeros = begin_if(p, SCRATCH, 0);
+    load(p, SCRATCH, AT(user_ip6[2]));
+    is_mapped = begin_if(p, SCRATCH, htonl(0xffff));
+    load(p, IP, AT(user_ip6[3]));
+    end_if(p, is_mapped);
+    is_short = begin_if(p, SCRATCH, 0);
+    load(p, SCRATCH, AT(user_ip6[3]));
+    emit(p, BPF_ALU | BPF_AND, SCRATCH, 0, 0, ~htonl(1));
+    is_local = begin_if(p, SCRATCH, 0);
+    assign(p, IP, IP_LOCAL_6);
+    end_if(p, is_local);
+    end_if(p, is_short);
+    end_if(p, begins_with_zeros);
+}
+
+/* Replaces the port, and ends the program, if it is one of the redirects. */
+static void replace_port(struct program *p, enum action action)
+{
+    bool is_forward = action == BIND || action == SEND;
+
+    for (size_t i = 0; i < p->redirects->count; i++) {
+        const struct os_port_redirect *redirect = &p->redirects->items[i];
+        uint32_t has_port =
+            begin_if(p, PORT, htons(is_forward ? redirect->declared : redirect->given));
+        uint32_t has_type = 0;
+
+        if (p->loopback != 0)
+            has_type = begin_if(p, TYPE, redirect->udp ? SOCK_DGRAM : SOCK_STREAM);
+        if (p->loopback != 0 && action == BIND) {
+            /* Its host name has this address, and a program that binds that wants visitors. */
+            uint32_t is_own = begin_if(p, IP, p->loopback);
+
+            store(p, p->ip_offset, INADDR_ANY);
+            end_if(p, is_own);
+        }
+        store(p, AT(user_port), htons(is_forward ? redirect->given : redirect->declared));
+        finish(p, ALLOW);
+        if (p->loopback != 0)
+            end_if(p, has_type);
+        end_if(p, has_port);
     }
-    emit(p, (struct bpf_insn){assign, RESULT, 0, 0, BIND_ALLOWED});
-    emit(p, (struct bpf_insn){.code = BPF_JMP | BPF_EXIT});
 }
+
+/* Moves a TCP socket from @ip to the image's own loopback address, and ends with @result. */
+static void move_to_loopback(struct program *p, uint32_t ip, uint32_t result)
+{
+    uint32_t is_tcp = begin_if(p, TYPE, SOCK_STREAM), has_ip = begin_if(p, IP, ip);
+
+    store(p, p->ip_offset, p->loopback);
+    finish(p, result);
+    end_if(p, has_ip);
+    end_if(p, is_tcp);
+}
+
+/* Two images may use one undeclared port, such as 9000 between nginx and PHP. UDP must stay where
+ * it is, because a DNS server binds the ports from which it asks other servers. */
+static void bind_undeclared(struct program *p)
+{
+    uint32_t has_port, is_low;
+
+    move_to_loopback(p, htonl(INADDR_LOOPBACK), ALLOW_ANY_PORT);
+    move_to_loopback(p, p->loopback, ALLOW_ANY_PORT);
+    has_port = begin_unless(p, PORT, 0);
+    move_to_loopback(p, INADDR_ANY, ALLOW_ANY_PORT);
+    /* The Pi's own low ports are not for images, and a refusal would stop most programs. */
+    emit(p, BPF_ALU | BPF_END | BPF_TO_BE, PORT, 0, 0, 16);
+    is_low = emit(p, BPF_JMP32 | BPF_JGE, PORT, 0, 0, FIRST_OPEN_PORT);
+    store(p, AT(user_port), 0);
+    end_if(p, is_low);
+    end_if(p, has_port);
+}
+
+static void finish_unless_local(struct program *p)
+{
+    const uint32_t locals[] = {INADDR_ANY, htonl(INADDR_LOOPBACK), p->loopback, IP_LOCAL_6};
+    uint32_t tests[sizeof locals / sizeof locals[0]];
+
+    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
+        tests[i] = begin_unless(p, IP, locals[i]);
+    finish(p, ALLOW);
+    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
+        end_if(p, tests[i]);
+}
+
+static void compile(struct program *p, const struct hook *hook)
+{
+    if (hook->action == CREATE) {
+        store(p, (int16_t)offsetof(struct bpf_sock, mark), IMAGE_SOCKET_MARK);
+        finish(p, ALLOW);
+        return;
+    }
+    p->ip_offset = hook->is_ipv6 ? AT(user_ip6[3]) : AT(user_ip4);
+    load(p, PORT, AT(user_port));
+    load(p, TYPE, AT(type));
+    if (hook->is_ipv6)
+        load_ipv6(p);
+    else
+        load(p, IP, AT(user_ip4));
+    if (hook->action == SEND || hook->action == PEER)
+        finish_unless_local(p);
+    replace_port(p, hook->action);
+    if (hook->action == BIND && p->loopback != 0)
+        bind_undeclared(p);
+    if (hook->action == SEND) {
+        move_to_loopback(p, htonl(INADDR_LOOPBACK), ALLOW);
+        move_to_loopback(p, INADDR_ANY, ALLOW);
+    }
+    finish(p, ALLOW);
+}
+
+/* ---- the kernel ---- */
 
 /* The program's descriptor, or -1 and errno. The kernel wants all unused bytes to be zero. */
-static int load_program(const struct program *program, enum bpf_attach_type hook)
+static int load_program(const struct os_port_redirects *redirects, const struct hook *hook)
 {
+    struct program program = {.redirects = redirects, .loopback = htonl(redirects->loopback)};
     union bpf_attr request;
 
+    compile(&program, hook);
     memset(&request, 0, sizeof request);
-    request.prog_type = BPF_PROG_TYPE_CGROUP_SOCK_ADDR;
-    request.expected_attach_type = hook;
-    request.insns = (uintptr_t)program->code;
-    request.insn_cnt = program->count;
+    request.prog_type =
+        hook->action == CREATE ? BPF_PROG_TYPE_CGROUP_SOCK : BPF_PROG_TYPE_CGROUP_SOCK_ADDR;
+    request.expected_attach_type = hook->type;
+    request.insns = (uintptr_t)program.code;
+    request.insn_cnt = program.count;
     request.license = (uintptr_t) ""; /* it matters only for calls into the kernel */
     return (int)syscall(SYS_bpf, BPF_PROG_LOAD, &request, sizeof request);
 }
@@ -76,19 +263,25 @@ static bool set_hook(int group, enum bpf_attach_type hook, int program)
     return syscall(SYS_bpf, command, &request, sizeof request) == 0;
 }
 
-int os_port_redirect_set(const char *group, const struct os_port_redirect *redirects, size_t count,
+bool os_port_redirects_are_empty(const struct os_port_redirects *redirects)
+{
+    return redirects->count == 0 && redirects->loopback == 0;
+}
+
+int os_port_redirect_set(const char *group, const struct os_port_redirects *redirects,
                          struct err *err)
 {
     int folder = open(group, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc = ERR_NONE;
-    struct program program = {0};
 
     if (folder < 0)
         return err_errno(err, ERR_IO, errno, "open its cgroup v2");
-    compile(&program, redirects, count);
     for (size_t i = 0; i < HOOK_COUNT && rc == ERR_NONE; i++) {
-        int loaded = load_program(&program, hooks[i]);
+        int loaded;
 
-        if (loaded < 0 || !set_hook(folder, hooks[i], loaded))
+        if (hooks[i].action != BIND && redirects->loopback == 0)
+            continue;
+        loaded = load_program(redirects, &hooks[i]);
+        if (loaded < 0 || !set_hook(folder, hooks[i].type, loaded))
             rc = err_errno(err, ERR_IO, errno, "attach a BPF program to its cgroup");
         if (loaded >= 0)
             close(loaded);
@@ -104,6 +297,6 @@ void os_port_redirect_clear(const char *group)
     if (folder < 0)
         return;
     for (size_t i = 0; i < HOOK_COUNT; i++)
-        (void)set_hook(folder, hooks[i], -1);
+        (void)set_hook(folder, hooks[i].type, -1);
     close(folder);
 }

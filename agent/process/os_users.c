@@ -9,9 +9,35 @@
 #include <unistd.h>
 
 #include "proto/base/array.h"
+#include "proto/base/id_block.h"
+#include "proto/base/text.h"
 
 #define PATH_BYTES 4096
 #define BUILDER "covey.build" /* no workload can have this name */
+
+/* The numbers that one kind of name gets: @count of them, @step apart. */
+struct range {
+    uint32_t first, count, step;
+};
+
+static struct range find_range(const char *name)
+{
+    if (text_starts_with(name, OS_USERS_PULLER))
+        return (struct range){ID_BLOCK_FIRST, ID_BLOCK_COUNT, ID_BLOCK_SIZE};
+    return (struct range){OS_USERS_FIRST, OS_USERS_COUNT, 1};
+}
+
+/* Where @number is in @range. Not below .count: it is outside. */
+static unsigned long find_place(struct range range, unsigned long number)
+{
+    return number >= range.first ? (number - range.first) / range.step : range.count;
+}
+
+void os_users_name_workload(const struct desired_workload *workload, char name[OS_USERS_NAME_MAX])
+{
+    snprintf(name, OS_USERS_NAME_MAX, "%s%s", workload->image != NULL ? OS_USERS_PULLER "." : "",
+             workload->data_from != NULL ? workload->data_from : workload->name);
+}
 
 void os_users_name_builder(const char *app, char name[OS_USERS_NAME_MAX])
 {
@@ -36,9 +62,10 @@ int os_users_read(const char *state_dir, struct os_users *users, struct err *err
         return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "open %s", path);
     while (fscanf(file, "%127s %23[0-9]", user.name, digits) == 2) {
         unsigned long number = strtoul(digits, NULL, 10);
+        struct range range = find_range(user.name);
         struct os_user *items;
 
-        if (number < OS_USERS_FIRST || number - OS_USERS_FIRST >= OS_USERS_COUNT)
+        if (find_place(range, number) >= range.count)
             continue;
         items = array_grow(users->items, users->count, &capacity, sizeof user);
         if (items == NULL) {
@@ -78,16 +105,18 @@ static int append(const char *path, const char *workload, uid_t uid, bool syncs,
 int os_users_get(const char *state_dir, const char *workload, uid_t *uid, struct err *err)
 {
     uint8_t taken[OS_USERS_COUNT / 8] = {0};
-    uint32_t first = (uint32_t)(hash64_string(workload) % OS_USERS_COUNT);
+    const struct range range = find_range(workload);
+    uint32_t first = (uint32_t)(hash64_string(workload) % range.count);
     char path[PATH_BYTES];
     struct os_users users;
     int rc = os_users_read(state_dir, &users, err);
     uid_t known = os_users_find(&users, workload);
 
     for (size_t i = 0; i < users.count; i++) {
-        uint32_t n = users.items[i].uid - OS_USERS_FIRST;
+        unsigned long n = find_place(range, users.items[i].uid);
 
-        taken[n / 8] |= (uint8_t)(1u << n % 8);
+        if (n < range.count)
+            taken[n / 8] |= (uint8_t)(1u << n % 8);
     }
     free(users.items);
     if (known != 0)
@@ -95,11 +124,11 @@ int os_users_get(const char *state_dir, const char *workload, uid_t *uid, struct
     if (rc != ERR_NONE || known != 0)
         return rc;
     snprintf(path, sizeof path, "%s/users", state_dir);
-    for (uint32_t i = 0; i < OS_USERS_COUNT; i++) {
-        uint32_t n = (first + i) % OS_USERS_COUNT;
+    for (uint32_t i = 0; i < range.count; i++) {
+        uint32_t n = (first + i) % range.count;
         if ((taken[n / 8] & 1u << n % 8) != 0)
             continue;
-        *uid = (uid_t)(OS_USERS_FIRST + n);
+        *uid = (uid_t)(range.first + n * range.step);
         /* A sync stops the event loop for as long as the card takes. A lost line needs none if the
          * name alone gives that number again. */
         return append(path, workload, *uid, n != first, err);

@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include "agent/desired/desired.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
@@ -12,11 +13,16 @@
 #define OS_USERS_FIRST 2000000000u
 #define OS_USERS_COUNT 65536u
 #define OS_USERS_NAME_MAX INSTANCE_MAX
+/* The user who unpacks images. A name that begins so gets an id block (proto/base/id_block.h). */
+#define OS_USERS_PULLER "covey.image"
 
 /* The user of @workload: what <state_dir>/users says or, for a new one, a number that no other has,
  * which is written there. Nodes come to the same number unless two names collide. Errors: ERR_IO,
  * ERR_NOSPACE, ERR_FULL. */
 int os_users_get(const char *state_dir, const char *workload, uid_t *uid, struct err *err);
+
+/* The name for the own user of @workload, which it has in common with its dataFrom. */
+void os_users_name_workload(const struct desired_workload *workload, char name[OS_USERS_NAME_MAX]);
 
 /* The name for the user of the builds of @app, or of downloads if that is NULL. */
 void os_users_name_builder(const char *app, char name[OS_USERS_NAME_MAX]);

@@ -96,6 +96,12 @@ static const char *const refused[] = {
     NULL,
 };
 
+/* sshd needs chroot, which in an image reaches only the image's own files. */
+static bool is_refused(const char *name, bool is_for_images)
+{
+    return text_list_has(refused, name) && !(is_for_images && strcmp(name, "chroot") == 0);
+}
+
 /* Namespaces of its own would give a workload the privileges that the filter is to keep from it.
  * clone3's flags lie in memory, where a filter cannot see them: with ENOSYS the C library takes
  * clone. */
@@ -148,9 +154,9 @@ static int add_mode(scmp_filter_ctx filter, const struct mode_call *call, mode_t
     if (!call->has_flags)
         return seccomp_rule_add(filter, bits != 0 ? REFUSE : SCMP_ACT_ALLOW, number, 1, mode);
     for (size_t i = 0; rc == 0 && i < sizeof flags / sizeof flags[0]; i++) {
-        bool is_refused = bits != 0 && flags[i] != 0;
+        bool refuses = bits != 0 && flags[i] != 0;
 
-        rc = seccomp_rule_add(filter, is_refused ? REFUSE : SCMP_ACT_ALLOW, number, 2, mode,
+        rc = seccomp_rule_add(filter, refuses ? REFUSE : SCMP_ACT_ALLOW, number, 2, mode,
                               SCMP_CMP(call->mode - 1, SCMP_CMP_MASKED_EQ, CREATING, flags[i]));
     }
     return rc;
@@ -169,7 +175,8 @@ static int add_modes(scmp_filter_ctx filter, const struct mode_call *call)
 }
 
 /* Of the system call that @arch numbers so, for both widths; nothing if @done has it too. */
-static int add_number(scmp_filter_ctx filter, uint32_t arch, int number, uint32_t done)
+static int add_number(scmp_filter_ctx filter, uint32_t arch, int number, uint32_t done,
+                      bool is_for_images)
 {
     char *name = seccomp_syscall_resolve_num_arch(arch, number);
     uint32_t action;
@@ -184,21 +191,21 @@ static int add_number(scmp_filter_ctx filter, uint32_t arch, int number, uint32_
     } else if (find_mode_call(name) != NULL) {
         rc = add_modes(filter, find_mode_call(name));
     } else if (strcmp(name, "clone3") != 0) {
-        action = text_list_has(refused, name) ? REFUSE : SCMP_ACT_ALLOW;
+        action = is_refused(name, is_for_images) ? REFUSE : SCMP_ACT_ALLOW;
         rc = seccomp_rule_add(filter, action, seccomp_syscall_resolve_name(name), 0);
     }
     free(name);
     return rc;
 }
 
-static int add_numbers(scmp_filter_ctx filter, uint32_t arch, uint32_t done)
+static int add_numbers(scmp_filter_ctx filter, uint32_t arch, uint32_t done, bool is_for_images)
 {
     int rc = 0;
 
     for (int n = 0; rc == 0 && n < NUMBERS_MAX; n++)
-        rc = add_number(filter, arch, n, done);
+        rc = add_number(filter, arch, n, done, is_for_images);
     for (int n = 0; rc == 0 && arch == SCMP_ARCH_ARM && n < ARM_PRIVATE_MAX; n++)
-        rc = add_number(filter, arch, ARM_PRIVATE + n, done);
+        rc = add_number(filter, arch, ARM_PRIVATE + n, done, is_for_images);
     return rc;
 }
 
@@ -214,7 +221,7 @@ static uint32_t other_width(uint32_t arch)
                                        : 0;
 }
 
-static int make_filter(scmp_filter_ctx *result)
+static int make_filter(scmp_filter_ctx *result, bool is_for_images)
 {
     uint32_t arch = seccomp_arch_native();
     uint32_t other = other_width(arch);
@@ -230,9 +237,9 @@ static int make_filter(scmp_filter_ctx *result)
     if (rc == 0 && other != 0)
         rc = seccomp_arch_add(filter, other);
     if (rc == 0)
-        rc = add_numbers(filter, arch, 0);
+        rc = add_numbers(filter, arch, 0, is_for_images);
     if (rc == 0 && other != 0)
-        rc = add_numbers(filter, other, arch);
+        rc = add_numbers(filter, other, arch, is_for_images);
     if (rc != 0) {
         seccomp_release(filter);
         return rc;
@@ -243,15 +250,16 @@ static int make_filter(scmp_filter_ctx *result)
 
 int main(int argc, char **argv)
 {
+    bool is_for_images = argc == 3 && strcmp(argv[2], "images") == 0;
     scmp_filter_ctx filter;
     struct os_replacement file;
     int rc;
 
-    if (argc != 2) {
-        fputs("usage: agent-seccomp FILE   (agentd runs it)\n", stderr);
+    if (argc != 2 && !is_for_images) {
+        fputs("usage: agent-seccomp FILE [images]   (agentd runs it)\n", stderr);
         return 2;
     }
-    rc = make_filter(&filter);
+    rc = make_filter(&filter, is_for_images);
     if (rc != 0) {
         fprintf(stderr, "create the filter of system calls: %s\n", strerror(-rc));
         return 1;

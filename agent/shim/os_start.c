@@ -4,6 +4,7 @@
 #include <grp.h>
 #include <inttypes.h>
 #include <linux/sched.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +19,8 @@
 #include "agent/shim/processes.h"
 #include "agent/shim/sandbox.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_user_namespace.h"
+#include "proto/base/id_block.h"
 
 #define LISTEN_FDS_START 3 /* sd_listen_fds(3) */
 
@@ -48,6 +51,19 @@ static bool is_in(const char *cgroup)
     return strlen(cgroup) >= len && strcmp(cgroup + strlen(cgroup) - len, text + 3) == 0;
 }
 
+/* From here on it has all capabilities, but only for what belongs to its block. */
+static int become_root_of_block(const struct shim_spec *s)
+{
+    int users = os_user_namespace_open((struct id_mapping){0, s->uid, s->gid, ID_BLOCK_SIZE});
+
+    if (users < 0 || setns(users, CLONE_NEWUSER) != 0)
+        return -1;
+    close(users);
+    if (setgroups(0, NULL) != 0 || setresgid(0, 0, 0) != 0)
+        return -1;
+    return setresuid(0, 0, 0);
+}
+
 static int switch_user(const struct shim_spec *s)
 {
     gid_t groups[SHIM_GROUPS_MAX];
@@ -59,6 +75,8 @@ static int switch_user(const struct shim_spec *s)
         return -1;
     if (s->is_attached && fchown(STDIN_FILENO, s->uid, s->gid) != 0)
         return -1;
+    if (s->has_id_block)
+        return become_root_of_block(s);
     for (size_t i = 0; i < s->group_count; i++)
         groups[i] = s->groups[i];
     if (setgroups(s->group_count, groups) != 0 || setresgid(s->gid, s->gid, s->gid) != 0)
@@ -197,6 +215,20 @@ static bool has_tmpdir(const struct shim_spec *s)
     return false;
 }
 
+/* Returns @argv, or @words with the runner before it. */
+static const char *const *add_runner(const struct shim_spec *s, const char *const *argv,
+                                     const char **words)
+{
+    size_t count = text_list_count(s->runner);
+
+    if (count == 0)
+        return argv;
+    memcpy((void *)words, (const void *)s->runner, count * sizeof *words);
+    memcpy((void *)(words + count), (const void *)argv,
+           (text_list_count(argv) + 1) * sizeof *words);
+    return words;
+}
+
 /* The descriptors that the child is left with, and who its parent is. */
 struct birth {
     int output;
@@ -208,7 +240,7 @@ struct birth {
 static struct failure become(const struct shim_spec *s, const char *const *argv,
                              const struct birth *birth)
 {
-    const char *env[SHIM_ENV_MAX + 5];
+    const char *env[SHIM_ENV_MAX + 5], *words[SHIM_RUNNER_MAX + SHIM_ARGS_MAX + 1];
     struct failure failure;
     char sockets[32];
     char pid[32];
@@ -241,7 +273,8 @@ static struct failure become(const struct shim_spec *s, const char *const *argv,
     for (size_t i = 0; s->env[i] != NULL; i++)
         env[n++] = s->env[i];
     env[n] = NULL;
-    return (struct failure){STAGE_EXECUTE, execute(s, argv, (char *const *)env)};
+    return (struct failure){STAGE_EXECUTE,
+                            execute(s, add_runner(s, argv, words), (char *const *)env)};
 }
 
 /* ---- the shim's side ---- */
@@ -321,5 +354,6 @@ int shim_process_start(const struct shim_spec *spec, const char *const *argv, in
     if (n != (ssize_t)sizeof failure)
         failure = (struct failure){STAGE_SETUP, EIO};
     *errnum = failure.errnum;
-    return failure_explain(spec, argv[0], &failure, err);
+    return failure_explain(spec, spec->runner[0] != NULL ? spec->runner[0] : argv[0], &failure,
+                           err);
 }

@@ -50,6 +50,7 @@
 #define SHIM_PATHS_MAX 20            /* writable paths */
 #define SHIM_HIDDEN_MAX 2            /* hidden folders */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
+#define SHIM_RUNNER_MAX 24           /* words before the command of an image */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
 #define SHIM_RECORD_MAX 2048         /* bytes of a record */
 #define SHIM_REQUEST_MAX 256         /* bytes of a request */
@@ -115,6 +116,8 @@ struct shim_spec {
     const char *cgroups[SHIM_CGROUPS_MAX + 1]; /* folders of cgroups for the workload */
     struct shim_sandbox sandbox;
     bool switch_user; /* to uid, gid and groups; needs root */
+    bool has_id_block; /* uid begins one (id_block.h): it is root in a user namespace of that block
+                        */
     bool no_new_privileges;
     bool leaves; /* a process that has lost its parent is no longer the workload's, and lives on */
     bool is_attached; /* the workload has the shim's own standard streams, and writes no log */
@@ -132,6 +135,7 @@ struct shim_spec {
     int stop_signal; /* for SIGTERM to the shim, and for what the main process leaves */
     int64_t stop_timeout_ms;
     int64_t deadline_ms;                 /* CLOCK_BOOTTIME: kill everything then; 0: never */
+    const char *runner[SHIM_RUNNER_MAX + 1]; /* words that go before argv, and before each hook */
     const char *argv[SHIM_ARGS_MAX + 1]; /* argv[0] without '/' is searched in env's PATH */
     const char *env[SHIM_ENV_MAX + 1];   /* "NAME=value", the whole environment but SHIM_MARK */
 };

@@ -41,10 +41,13 @@ static const struct shim_field fields[] = {
     {"overlay_caches", SHIM_STRING, .offset = AT(sandbox.overlay.caches)},
     {"overlay_code", SHIM_STRING, .offset = AT(sandbox.overlay.code)},
     {"overlay_job", SHIM_BOOL, .offset = AT(sandbox.overlay.is_job)},
+    {"overlay_volumes", SHIM_STRING, .offset = AT(sandbox.overlay.volumes)},
+    {"overlay_resets", SHIM_BOOL, .offset = AT(sandbox.overlay.resets)},
     {"locked", SHIM_STRING, .offset = AT(sandbox.locked)},
     {"uid", SHIM_U32, .offset = AT(uid)},
     {"gid", SHIM_U32, .offset = AT(gid)},
     {"group", SHIM_U32, .offset = AT(groups)},
+    {"id_block", SHIM_BOOL, .offset = AT(has_id_block)},
     {"no_new_privileges", SHIM_BOOL, .offset = AT(no_new_privileges)},
     {"leaves", SHIM_BOOL, .offset = AT(leaves)},
     {"attached", SHIM_BOOL, .offset = AT(is_attached)},
@@ -58,6 +61,7 @@ static const struct shim_field fields[] = {
     {"stop_signal", SHIM_INT, .offset = AT(stop_signal), .max = 64},
     {"stop_timeout_ms", SHIM_I64, .offset = AT(stop_timeout_ms), .max = SHIM_TIMEOUT_MAX_MS},
     {"deadline_ms", SHIM_I64, .offset = AT(deadline_ms)},
+    {"runner", SHIM_STRINGS, .offset = AT(runner), .max = SHIM_RUNNER_MAX},
     {"arg", SHIM_STRINGS, .offset = AT(argv), .max = SHIM_ARGS_MAX},
     {"env", SHIM_STRINGS, .offset = AT(env), .max = SHIM_ENV_MAX},
     {0},
@@ -164,6 +168,10 @@ static size_t count_values(const struct shim_spec *s, const struct shim_field *f
         return s->is_attached;
     case AT(sandbox.overlay.is_job):
         return s->sandbox.overlay.is_job;
+    case AT(sandbox.overlay.resets):
+        return s->sandbox.overlay.resets;
+    case AT(has_id_block):
+        return s->has_id_block;
     case AT(leaves):
         return s->leaves;
     case AT(pre_start.timeout_ms):

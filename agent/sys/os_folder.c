@@ -11,6 +11,7 @@
 
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/id_block.h"
 #include "proto/base/text.h"
 
 #define BLOCK 512 /* of st_blocks */
@@ -167,13 +168,15 @@ struct new_owner {
 static int give_entry(void *context, const struct tree_entry *entry, struct err *err)
 {
     const struct new_owner *owner = context;
+    uid_t uid = id_block_move(entry->stat.st_uid, owner->uid);
+    gid_t gid = id_block_move(entry->stat.st_gid, owner->gid);
 
     if (owner->except != NULL && strcmp(entry->path, owner->except) == 0)
         return WALK_SKIP;
     /* Even the same owner would be a write to the card, and make the file look changed. */
-    if (entry->stat.st_uid == owner->uid && entry->stat.st_gid == owner->gid)
+    if (entry->stat.st_uid == uid && entry->stat.st_gid == gid)
         return ERR_NONE;
-    if (fchownat(entry->dir, entry->name, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) != 0)
+    if (fchownat(entry->dir, entry->name, uid, gid, AT_SYMLINK_NOFOLLOW) != 0)
         return err_errno(err, ERR_IO, errno, "change the owner of %.200s", entry->path);
     return ERR_NONE;
 }

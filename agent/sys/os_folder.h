@@ -53,7 +53,8 @@ uint64_t os_folder_bytes(const char *path, size_t files_max);
 
 /* Gives @path and everything in it on its file system to @uid and @gid, except the entry @except
  * (relative; may be NULL) with its contents. @path comes last, so its owner shows that the work is
- * complete. Errors: ERR_IO, ERR_LIMIT. */
+ * complete. Files that go from one id block to another keep their place in it (id_block.h). Errors:
+ * ERR_IO, ERR_LIMIT. */
 int os_folder_give(const char *path, uid_t uid, gid_t gid, const char *except, struct err *err);
 
 /* Removes @path and everything in it on its file system, if it exists; read-only folders too.

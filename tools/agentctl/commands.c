@@ -24,9 +24,9 @@ extern const struct command bootstrap_command, import_command, config_command, s
 
 extern const struct command one_off_command, domain_command, password_command, destroy_command;
 extern const struct command settings_command, stop_command, start_command, files_command,
-    files_work_command;
+    files_work_command, image_command;
 
-#define GROUP_MAX 20
+#define GROUP_MAX 24
 
 /* clang-format off */
 static const struct {
@@ -38,7 +38,7 @@ static const struct {
         &one_off_command,
         &config_command, &settings_command, &stop_command, &start_command, &files_command,
         &releases_command, &rollback_command, &restore_command, &data_command, &add_command,
-        &db_command, &domain_command, &password_command, &destroy_command}},
+        &image_command, &db_command, &domain_command, &password_command, &destroy_command}},
     {"Inspect the cluster", {
         &describe_command, &events_command, &top_command, &cron_command, &alerts_command,
         &members_command, &net_command, &vip_command, &routes_command, &names_command,

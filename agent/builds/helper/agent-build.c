@@ -1,5 +1,5 @@
-/* agent-build makes the results of spec.build and spec.downloads. agentd starts one process for
- * each job; USAGE below has the command lines.
+/* agent-build makes the results of spec.build, spec.downloads and spec.image. agentd starts one
+ * process for each job; USAGE below has the command lines.
  *
  * Standard output has lines "progress TEXT", and then one of
  *   ready
@@ -24,6 +24,7 @@
 
 #include "agent/builds/helper/os_finish.h"
 #include "agent/builds/helper/os_job.h"
+#include "agent/builds/helper/os_recent_images.h"
 #include "agent/builds/helper/os_results.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_clock.h"
@@ -39,7 +40,9 @@
     "           [--app APP] [--cache NAME] [--basis TEXT] [--secret TEXT]... -- COMMAND...\n"      \
     "  download ID --state DIR --run DIR --url URL --sha256 HEX --name FILE\n"                     \
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
-    "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]...\n"                             \
+    "  pull ID --state DIR --run DIR --image NAME --architecture NAME --program FILE\n"            \
+    "           [--secret TEXT] [LIMIT]...\n"                                                      \
+    "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]... [--images ,WORKLOAD=ID...]\n"  \
     "LIMIT: --timeout SECONDS, --memory BYTES, --disk BYTES\n"
 
 #define IO_PRIORITY (3 << 13) /* ioprio_set(2): idle */
@@ -49,6 +52,7 @@ struct arguments {
     const char *verb;
     struct job_order order;
     struct text keep;
+    const char *images;
     uint64_t max_bytes;
 };
 
@@ -92,6 +96,10 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         {"--sha256", &order->sha256, NULL},
         {"--name", &order->name, NULL},
         {"--format", &order->format, NULL},
+        {"--image", &order->image, NULL},
+        {"--architecture", &order->architecture, NULL},
+        {"--program", &order->program, NULL},
+        {"--images", &arguments->images, NULL},
         {"--timeout", NULL, &order->timeout_s},
         {"--memory", NULL, &order->memory},
         {"--disk", NULL, &order->disk},
@@ -131,6 +139,9 @@ static bool is_complete(const struct arguments *arguments)
     if (order->id == NULL || !results_id_is_valid(order->id) || order->run_dir == NULL ||
         !results_id_is_valid(order->cache) || (order->app != NULL && !name_valid(order->app)))
         return false;
+    if (order->image != NULL)
+        return strcmp(arguments->verb, "pull") == 0 && order->architecture != NULL &&
+               order->program != NULL;
     if (strcmp(arguments->verb, "build") == 0)
         return order->repository != NULL && order->tree != NULL && order->command != NULL;
     return strcmp(arguments->verb, "download") == 0 && order->url != NULL &&
@@ -146,10 +157,13 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
                                               .timeout_s = JOB_TIMEOUT_DEFAULT_S,
                                               .memory = memory / 2,
                                               .disk = JOB_DISK_DEFAULT},
+                                    .images = "",
                                     .max_bytes = RESULTS_BYTES_DEFAULT};
     if (argc < 3)
         return false;
     arguments->verb = argv[1];
+    if (strcmp(arguments->verb, "pull") == 0)
+        arguments->order.disk = JOB_DISK_IMAGE;
     if (argv[i][0] != '-')
         arguments->order.id = argv[i++];
     for (; i + 1 < argc && strcmp(argv[i], "--") != 0; i += 2)
@@ -265,10 +279,12 @@ static int make_result(struct job *job, struct result_info *info, struct err *er
         rc = job_make_folder(job, job->work, err);
     if (rc == ERR_NONE)
         rc = os_folder_space(job->work, &size, &job->usable, err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && job->order->image != NULL)
+        rc = job_pull(job, &info->bytes, err);
+    else if (rc == ERR_NONE)
         rc = job->order->command != NULL ? job_build(job, err) : job_download(job, err);
     (void)os_folder_remove(job->work, NULL);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && job->order->image == NULL)
         rc = finish_result(job, &info->bytes, err);
     if (rc == ERR_NONE)
         return rc;
@@ -336,6 +352,8 @@ static int run_job(const struct job_order *order, struct err *err)
     if (sizeof(void *) == 4)
         (void)personality(PER_LINUX32);
     os_users_name_builder(order->app, user);
+    if (order->image != NULL)
+        snprintf(user, sizeof user, OS_USERS_PULLER);
     rc = job.root ? os_users_get(order->state_dir, user, &job.uid, err) : ERR_NONE;
     if (rc == ERR_NONE)
         rc = catch_signals(&job, err);
@@ -345,6 +363,19 @@ static int run_job(const struct job_order *order, struct err *err)
         return rc;
     rc = run_logged(&job, err);
     job_end_sandbox(&job);
+    return rc;
+}
+
+static int prune(const struct arguments *arguments, struct err *err)
+{
+    const char *state_dir = arguments->order.state_dir;
+    struct text recent = {0};
+    int rc = recent_images_update(state_dir, arguments->images, &recent, err);
+
+    if (rc == ERR_NONE)
+        rc = results_prune(state_dir, arguments->keep.size > 0 ? arguments->keep.data : "",
+                           recent.size > 0 ? recent.data : "", arguments->max_bytes, err);
+    text_free(&recent);
     return rc;
 }
 
@@ -367,9 +398,7 @@ int main(int argc, char **argv)
         lock_folder(&arguments.order, arguments.verb, &err) != ERR_NONE)
         rc = err.code;
     else if (strcmp(arguments.verb, "prune") == 0)
-        rc = results_prune(arguments.order.state_dir,
-                           arguments.keep.data != NULL ? arguments.keep.data : "",
-                           arguments.max_bytes, &err);
+        rc = prune(&arguments, &err);
     else
         rc = run_job(&arguments.order, &err);
     if (rc == ERR_NONE)

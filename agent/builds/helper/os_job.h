@@ -19,6 +19,7 @@
 
 #define JOB_TIMEOUT_DEFAULT_S 3600
 #define JOB_DISK_DEFAULT (UINT64_C(2) << 30)
+#define JOB_DISK_IMAGE (UINT64_C(16) << 30)
 #define JOB_PROCESSES_MAX 1024
 #define JOB_COMPILER_MEMORY (UINT64_C(512) << 20) /* that is planned for each of $BUILD_JOBS */
 #define JOB_SIGNAL_STATUS 128
@@ -53,6 +54,10 @@ struct job_order {
     const char *sha256;
     const char *name;
     const char *format; /* NULL: by the ending of the URL */
+
+    const char *image; /* its login, if it has one, is the first secret */
+    const char *architecture;
+    const char *program; /* agent-image */
 };
 
 struct job {
@@ -114,5 +119,7 @@ void job_report(const char *event, const char *text);
 /* Each fills job->result, which does not exist yet. */
 int job_build(struct job *job, struct err *err);
 int job_download(struct job *job, struct err *err);
+/* The same for an image, whose result needs no finish_result. Sets *@bytes to its size. */
+int job_pull(struct job *job, uint64_t *bytes, struct err *err);
 
 #endif

@@ -144,6 +144,8 @@ int results_remove(const char *state_dir, const char *id, struct err *err)
         rc = remove_part(state_dir, "results", id, err);
     if (rc == ERR_NONE)
         rc = remove_part(state_dir, RESULTS_NOTES, id, err);
+    if (rc == ERR_NONE)
+        rc = remove_part(state_dir, RESULTS_IMAGES, id, err);
     return rc == ERR_NONE ? remove_part(state_dir, "logs", id, err) : rc;
 }
 
@@ -176,12 +178,14 @@ static int remove_unrecorded(const char *state_dir, const char *part, const char
 struct candidate {
     int64_t finished;
     uint64_t bytes;
+    bool is_image;
     char id[RESULTS_ID_MAX];
 };
 
 struct pruning {
+    const char *state_dir;
     const char *keep;
-    uint64_t bytes;         /* of all results */
+    uint64_t bytes;         /* of all results but the images */
     struct text candidates; /* an array of struct candidate */
 };
 
@@ -189,8 +193,13 @@ static void add_candidate(void *context, const char *id, const struct result_inf
 {
     struct pruning *pruning = context;
     struct candidate candidate = {.finished = info->finished, .bytes = info->bytes};
+    char details[PATH_MAX];
 
-    pruning->bytes += info->bytes;
+    candidate.is_image = info->ready &&
+                         results_path(pruning->state_dir, RESULTS_IMAGES, id, details) &&
+                         access(details, F_OK) == 0;
+    if (!candidate.is_image)
+        pruning->bytes += info->bytes;
     if (is_listed(pruning->keep, id))
         return;
     snprintf(candidate.id, sizeof candidate.id, "%s", id);
@@ -214,10 +223,10 @@ static bool has_room(const char *state_dir)
     return os_folder_space(state_dir, &size, &usable, NULL) != ERR_NONE || usable >= ROOM_BYTES;
 }
 
-static int remove_oldest(const char *state_dir, const char *keep, uint64_t max_bytes,
-                         struct err *err)
+static int remove_oldest(const char *state_dir, const char *keep, const char *recent,
+                         uint64_t max_bytes, struct err *err)
 {
-    struct pruning pruning = {.keep = keep};
+    struct pruning pruning = {state_dir, .keep = keep};
     struct candidate *candidates;
     size_t count;
     int rc = ERR_NONE;
@@ -229,6 +238,9 @@ static int remove_oldest(const char *state_dir, const char *keep, uint64_t max_b
     count = pruning.candidates.size / sizeof *candidates;
     if (count > 0)
         qsort(candidates, count, sizeof *candidates, compare_age);
+    for (size_t i = 0; i < count && rc == ERR_NONE; i++)
+        if (candidates[i].is_image && !is_listed(recent, candidates[i].id))
+            rc = results_remove(state_dir, candidates[i].id, err);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
         bool too_many = count - i > RESULTS_COUNT_MAX;
 
@@ -237,8 +249,10 @@ static int remove_oldest(const char *state_dir, const char *keep, uint64_t max_b
         if (!too_many &&
             candidates[i].bytes == 0) /* a failure: its log is worth more than its size */
             continue;
+        if (candidates[i].is_image && has_room(state_dir))
+            continue;
         rc = results_remove(state_dir, candidates[i].id, err);
-        pruning.bytes -= candidates[i].bytes;
+        pruning.bytes -= candidates[i].is_image ? 0 : candidates[i].bytes;
     }
     text_free(&pruning.candidates);
     return rc;
@@ -284,7 +298,8 @@ static int remove_caches(const char *state_dir, struct err *err)
     return rc;
 }
 
-int results_prune(const char *state_dir, const char *keep, uint64_t max_bytes, struct err *err)
+int results_prune(const char *state_dir, const char *keep, const char *recent, uint64_t max_bytes,
+                  struct err *err)
 {
     int rc = remove_unrecorded(state_dir, "results", keep, err);
 
@@ -295,6 +310,6 @@ int results_prune(const char *state_dir, const char *keep, uint64_t max_bytes, s
     if (rc == ERR_NONE)
         rc = remove_unrecorded(state_dir, "logs", keep, err);
     if (rc == ERR_NONE)
-        rc = remove_oldest(state_dir, keep, max_bytes, err);
+        rc = remove_oldest(state_dir, keep, recent, max_bytes, err);
     return rc == ERR_NONE ? remove_caches(state_dir, err) : rc;
 }

@@ -3,6 +3,8 @@
  *   results/ID/   the result, at the path that it was built at
  *   records/ID    how the last job ended: "ready|failed BYTES MILLISECONDS TIME [CAUSE]"
  *   notes/ID      the dependencies that the build has declared (os_reuse.h)
+ *   images/ID/    the configuration of an image (agent/image/interface.h)
+ *   recent-images the images that each workload has run last (os_recent_images.h)
  *   logs/ID       the output of the last job
  *   caches/NAME/  $HOME of the builds of one app, for compiler and module caches
  *   jobs/NAME/    temporary files of a running build or download
@@ -25,6 +27,7 @@
     500 /* results and failures that results_prune leaves, besides the kept                        \
          */
 #define RESULTS_NOTES "notes"
+#define RESULTS_IMAGES "images"
 #define RESULTS_CACHE_BYTES (UINT64_C(1) << 30)
 
 struct result_info {
@@ -56,12 +59,15 @@ void results_list(const char *state_dir, results_visitor *visit, void *context);
 int results_write(const char *state_dir, const char *id, const struct result_info *info,
                   struct err *err);
 
-/* Removes the record, the result, the note and the log of @id. Errors: ERR_IO, ERR_LIMIT. */
+/* Removes the record, the result and all else of @id. Errors: ERR_IO, ERR_LIMIT. */
 int results_remove(const char *state_dir, const char *id, struct err *err);
 
 /* Removes what interrupted jobs have left. Then removes the oldest results until all fit into
  * @max_bytes and the disk has room for a build, and likewise the caches. The results in
- * @keep, a list of ids with commas between them, stay in any case. Errors: ERR_IO, ERR_NOMEM. */
-int results_prune(const char *state_dir, const char *keep, uint64_t max_bytes, struct err *err);
+ * @keep, a list of ids with commas between them, stay in any case. Images do not count against
+ * @max_bytes: those in the list @recent stay while the disk has room, and no others do. Errors:
+ * ERR_IO, ERR_NOMEM. */
+int results_prune(const char *state_dir, const char *keep, const char *recent, uint64_t max_bytes,
+                  struct err *err);
 
 #endif

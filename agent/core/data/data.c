@@ -121,6 +121,8 @@ struct data_claim data_new_claim(const struct data *data, const char *instance,
     }
     for (const char *const *word = w->command; *word != NULL; word++)
         command = hash64_mix(command, hash64_string(*word));
+    if (w->image != NULL) /* unrelated apps have the same words for an image's entrypoint */
+        command = hash64_mix(command, hash64_string(w->app));
     claim.app = (uint32_t)hash64_string(w->app);
     claim.command = (uint32_t)command;
     return claim;

@@ -6,11 +6,13 @@
 #include "agent/core/flock/flock.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
+#include "proto/base/trouble_subjects.h"
 #include "proto/record/value_finding.h"
 
 static void format_key(char key[RECORD_KEY_MAX], const char *subject)
 {
-    bool is_notice = text_starts_with(subject, VALUE_NOTICE_SUBJECTS);
+    bool is_notice = text_starts_with(subject, VALUE_NOTICE_SUBJECTS) ||
+                     text_starts_with(subject, TROUBLE_NEWER_IMAGE);
 
     snprintf(key, RECORD_KEY_MAX, "%s%.100s", is_notice ? VALUE_NOTICE_KEY : VALUE_TROUBLE_KEY,
              subject);

@@ -199,3 +199,40 @@ void api_get_build_log(struct api *api, struct http_request *request)
         api_query_nodes(api, request, "build-log", json_pack("{s:s, s:I}", "id", id, "from", from),
                         node, api_reply_only_answer);
 }
+
+/* ---- an image in a registry ---- */
+
+static void reply_image(void *request, const char *output, const struct err *err)
+{
+    json_t *document = output != NULL ? json_loads(output, 0, NULL) : NULL;
+
+    if (output == NULL) {
+        api_reply_error(request, err);
+        return;
+    }
+    json_object_set_new(document, "apiVersion", json_string(API_VERSION));
+    json_object_set_new(document, "kind", json_string("Image"));
+    api_reply_json(request, document);
+}
+
+void api_post_image(struct api *api, struct http_request *request)
+{
+    const json_t *architectures = json_object_get(api->body, "architectures");
+    struct registry_order order = {.verb = "describe",
+                                   .image = api_body_string(api, request, "image", "nginx:1.27"),
+                                   .login = json_string_value(json_object_get(api->body, "login")),
+                                   .workload =
+                                       json_string_value(json_object_get(api->body, "workload")),
+                                   .done = reply_image,
+                                   .context = request};
+    struct err err;
+
+    if (order.image == NULL)
+        return;
+    for (size_t i = 0; i < REGISTRY_ARCHITECTURES_MAX; i++)
+        order.architectures[i] = json_string_value(json_array_get(architectures, i));
+    if (order.architectures[0] == NULL)
+        order.architectures[0] = api->executor->builder.platform.architecture;
+    if (registry_client_ask(&api->executor->builder.registries, &order, &err) != ERR_NONE)
+        api_reply_error(request, &err);
+}

@@ -270,6 +270,10 @@ int workload_read_sharing(const struct object *object, const struct kind_workloa
                           struct workload_item *item);
 int sharing_finish(struct build *build);
 
+/* spec.image and the fields that go with it, after the ports. */
+int workload_read_image(const struct object *object, const struct kind_workload *spec,
+                        struct workload_item *item);
+
 /* spec.build, spec.buildFrom and spec.downloads. results_finish adds them to the generations. */
 int workload_read_results(const struct object *object, const struct kind_workload *spec,
                           struct workload_item *item);

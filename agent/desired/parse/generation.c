@@ -67,7 +67,7 @@ uint64_t workload_generation(const struct desired_workload *w)
     hash = hash64_mix(hash, w->port_count);
     for (size_t i = 0; i < w->port_count; i++) {
         hash = add_text(hash, w->ports[i].name);
-        hash = hash64_mix(hash, w->ports[i].port);
+        hash = hash64_mix(hash, (uint64_t)w->ports[i].inside << 16 | w->ports[i].port);
     }
     hash = add_process(hash, w);
     hash = add_text(hash, w->user);

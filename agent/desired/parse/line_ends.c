@@ -12,7 +12,7 @@
 static bool is_command(const struct object *object, const struct desired_content *file)
 {
     const struct kind_workload *spec = object->document->spec;
-    const char *program = spec->command[0];
+    const char *program = spec->command != NULL ? spec->command[0] : "";
     const char *name = strrchr(file->path, '/');
     char ending[DESIRED_PATH_MAX + sizeof "${file:}"];
 

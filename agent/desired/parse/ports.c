@@ -188,11 +188,59 @@ static int resolve_target(struct build *build, const char *file, struct desired_
     return 0;
 }
 
+/* ---- published ports ---- */
+
+/* The workload or the VirtualIP that serves the number which @port is to be published under. */
+static const char *find_rival(const struct desired *desired, const struct desired_port *port)
+{
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (declares_port(desired, w, port->published, port->udp))
+            return w->name;
+        for (const struct desired_port *other = w->ports; other < w->ports + w->port_count; other++)
+            if (other != port && other->published == port->published && other->udp == port->udp)
+                return w->name;
+    }
+    for (size_t i = 0; i < desired->vip_count; i++)
+        if (!desired->vips[i].pair &&
+            desired_vip_port(&desired->vips[i], port->published, port->udp) != NULL)
+            return desired->vips[i].name;
+    return NULL;
+}
+
+static int check_published(struct build *build, const struct desired_workload *w,
+                           const struct desired_port *port)
+{
+    const char *rival = find_rival(build->desired, port);
+
+    for (size_t k = 0; !port->udp && k < sizeof web_ports / sizeof web_ports[0]; k++)
+        if (port->published == web_ports[k])
+            rival = "the host names of all apps";
+    if (rival != NULL)
+        return report_add(&build->report, ERR_INVALID, w->file, w->line,
+                          "spec.ports: %s port %u of the virtual IPs is in use for %s: publish %s "
+                          "under another number",
+                          kind_protocols[port->udp], (unsigned)port->published, rival, port->name);
+    if (w->pair != NULL || w->listen == DESIRED_LISTEN_LOCAL)
+        return report_add(&build->report, ERR_INVALID, w->file, w->line,
+                          "spec.ports: a pair, or a workload with listen: local, cannot have a "
+                          "publishedPort");
+    return 0;
+}
+
 int ports_finish(struct build *build)
 {
     const struct desired *desired = build->desired;
     int rc = 0;
 
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        for (size_t k = 0; rc == 0 && k < w->port_count; k++)
+            if (w->ports[k].published != 0)
+                rc = check_published(build, w, &w->ports[k]);
+    }
     for (const struct vip_item *item = build->vip_items; item != NULL; item = item->next)
         for (size_t i = 0; i < item->vip.port_count; i++)
             if (resolve_target(build, item->vip.file, &item->ports[i]) != 0)

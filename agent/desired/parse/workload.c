@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/image/fields.h"
 #include "agent/desired/lifecycle/earlier_steps.h"
 #include "agent/desired/parse/files.h"
 #include "proto/base/array.h"
@@ -21,18 +22,23 @@ static int no_memory(const struct object *object)
 static int read_command(const struct object *object, const struct kind_workload *spec,
                         struct workload_item *item)
 {
-    size_t commands = text_list_count(spec->command), args = text_list_count(spec->args);
+    static const char *const entrypoint[] = {IMAGE_ENTRYPOINT, NULL};
+    const char *const *command = spec->command != NULL ? spec->command : entrypoint;
+    size_t commands = text_list_count(command), args = text_list_count(spec->args);
     const char **all = arena_array(object->build->arena, commands + args + 1, sizeof *all);
     char path[SCHEMA_PATH_MAX];
     int rc = 0;
 
     if (all == NULL)
         return no_memory(object);
-    if (spec->command[0][0] == '\0')
+    if (spec->command == NULL && spec->image == NULL)
+        return object_error(object, "spec.command",
+                            "is missing: the program, looked up in PATH, and its first arguments");
+    if (command[0][0] == '\0')
         return object_error(object, "spec.command[0]", "the program's name is empty");
     for (size_t i = 0; i < commands + args && rc == 0; i++) {
         bool first = i < commands;
-        all[i] = first ? spec->command[i] : spec->args[i - commands];
+        all[i] = first ? command[i] : spec->args[i - commands];
         snprintf(path, sizeof path, "spec.%s[%zu]", first ? "command" : "args",
                  first ? i : i - commands);
         rc = workload_text(object, spec, item, path, PLACE_ARGS, all[i], &all[i]);
@@ -70,7 +76,7 @@ static int read_env(const struct object *object, const struct kind_workload *spe
         if (rc == 0)
             rc = workload_check_variables(object, spec, path, pairs[i].value, false);
         snprintf(path, sizeof path, "spec.env[%zu].name", i);
-        if (rc == 0 &&
+        if (rc == 0 && spec->image == NULL && /* images have their own uses for these names */
             workload_env_reserved(env[i].name, spec->ports.count > 0, spec->files.count > 0))
             rc = object_error(object, path, "%s is set by agentd: remove it", env[i].name);
         for (size_t j = 0; rc == 0 && j < i; j++)
@@ -96,6 +102,7 @@ static int read_ports(const struct object *object, const struct kind_workload *s
     for (size_t i = 0; i < count; i++) {
         ports[i].name = written[i].name != NULL ? written[i].name : "http";
         ports[i].port = (uint16_t)written[i].port;
+        ports[i].published = (uint16_t)written[i].published;
         ports[i].proxy = written[i].proxy;
         ports[i].udp = written[i].protocol == DESIRED_UDP;
         ports[i].app_protocol = (enum desired_app_protocol)written[i].app_protocol;
@@ -312,7 +319,8 @@ static void read_parts(const struct object *object, const struct kind_workload *
         read_probes(object, spec, w) == 0) /* probes name ports */
         workload_read_commands(object, spec, w);
     workload_read_sharing(object, spec, item);
-    workload_read_results(object, spec, item);
+    if (workload_read_image(object, spec, item) == 0)
+        workload_read_results(object, spec, item);
     read_depends(object, spec, item);
 }
 
@@ -372,7 +380,7 @@ static void apply_default_data(const struct desired *desired, struct desired_wor
         return;
     if (desired->default_data == DESIRED_DATA_SCRATCH)
         w->data = DESIRED_DATA_SCRATCH;
-    else if (desired->default_data == DESIRED_DATA_KEEP && w->replicas <= 1)
+    else if ((desired->default_data == DESIRED_DATA_KEEP || w->image != NULL) && w->replicas <= 1)
         w->data = DESIRED_DATA_ONCE_WRITTEN;
 }
 

@@ -41,7 +41,7 @@ static int add_variable(struct build *build, struct desired_workload *w,
         if (strcmp(variables->pairs[i].name, name) == 0)
             return 0;
     if (!format_env_name.check(name) ||
-        workload_env_reserved(name, w->port_count > 0, w->file_count > 0))
+        (w->image == NULL && workload_env_reserved(name, w->port_count > 0, w->file_count > 0)))
         return note_line(build, w->file, w->line,
                          "spec.envFrom: %s does not get %s of the secret %s, because %s", w->name,
                          name, secret,

@@ -49,7 +49,7 @@ static bool is_fixed(const struct desired_workload *w, const struct desired_port
 static bool can_overlap(const struct desired_workload *w)
 {
     if (w->port_count == 0 || w->singleton || w->pair != NULL || w->data_from != NULL ||
-        w->data == DESIRED_DATA_KEEP)
+        w->data == DESIRED_DATA_KEEP || w->image != NULL)
         return false;
     for (size_t i = 0; i < w->port_count; i++)
         if (is_fixed(w, &w->ports[i]))
@@ -95,6 +95,8 @@ static bool has_dependents(const struct desired_workload *all, size_t count, con
 /* A run of a CronWorkload is left to finish. */
 static bool uses_host(const struct desired_workload *w)
 {
+    if (w->image != NULL) /* it listens on all addresses */
+        return false;
     return !w->cron && (w->listen == DESIRED_LISTEN_NODE || w->listen == DESIRED_LISTEN_CLUSTER) &&
            (w->port_count > 0 || mentions(w, "$HOST", false) || mentions(w, "${HOST", false) ||
             mentions(w, "${self:host", false));

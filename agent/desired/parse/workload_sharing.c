@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "agent/desired/results.h"
 
 #define FIELD "spec.dataFrom"
 
@@ -41,6 +42,14 @@ int workload_read_sharing(const struct object *object, const struct kind_workloa
     return needs_add(object, &item->needs, FIELD, "Workload", spec->data_from, NULL, false);
 }
 
+/* A data folder has one set of owners, and holds the changes to one image. */
+static bool has_same_image(const struct desired_workload *a, const struct desired_workload *b)
+{
+    if (a->image == NULL || b->image == NULL)
+        return a->image == b->image;
+    return a->image->inputs == b->image->inputs;
+}
+
 static const char *find_objection(const struct desired_workload *w,
                                   const struct desired_workload *owner)
 {
@@ -48,6 +57,8 @@ static const char *find_objection(const struct desired_workload *w,
         return "belongs to another app; put both into one folder below apps/";
     if (owner->data_from != NULL)
         return "has dataFrom itself; name the workload that owns the folder";
+    if (!has_same_image(w, owner))
+        return "has another image than this one; give both the same, or neither one";
     if (owner->pair != NULL)
         return "is a pair, whose folders are replaced when its standby follows";
     if (owner->replicas > 1)

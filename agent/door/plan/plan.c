@@ -143,6 +143,31 @@ static void add_vip_port(const struct door_view *view, const struct addr *vip,
     plan->listeners[plan->listener_count++] = listener;
 }
 
+static void add_published_port(struct door_plan *plan, const struct desired_workload *w,
+                               const struct desired_port *port)
+{
+    struct door_listener listener = {
+        .service = obtain_service(plan, w, port), .written = true, .is_published = true};
+
+    for (size_t i = 0; i < plan->vip_count; i++) {
+        listener.at = plan->vips[i].address;
+        listener.at.port = port->published;
+        if (!plan->vips[i].document->pair)
+            plan->listeners[plan->listener_count++] = listener;
+    }
+}
+
+static void add_published_ports(const struct door_view *view, struct door_plan *plan)
+{
+    for (size_t i = 0; i < view->desired->workload_count; i++) {
+        const struct desired_workload *w = &view->desired->workloads[i];
+
+        for (size_t k = 0; k < w->port_count; k++)
+            if (w->ports[k].published != 0)
+                add_published_port(plan, w, &w->ports[k]);
+    }
+}
+
 static void add_vip_ports(const struct door_view *view, struct door_plan *plan)
 {
     for (size_t i = 0; i < view->desired->vip_count; i++)
@@ -393,8 +418,12 @@ static bool allocate_plan(const struct door_view *view, struct door_plan *plan)
     for (size_t i = 0; i < view->desired->vip_count; i++)
         written += view->desired->vips[i].port_count;
     for (size_t i = 0; i < view->desired->workload_count; i++)
-        for (size_t k = 0; k < view->desired->workloads[i].port_count; k++)
-            written += view->desired->workloads[i].ports[k].stable.family != 0 ? 2 : 0;
+        for (size_t k = 0; k < view->desired->workloads[i].port_count; k++) {
+            const struct desired_port *port = &view->desired->workloads[i].ports[k];
+
+            written += port->stable.family != 0 ? 2 : 0;
+            ports += port->published != 0;
+        }
     plan->vips = calloc(view->desired->vip_count + 1, sizeof *plan->vips);
     plan->services =
         calloc(ports + written + 4 * view->desired->route_count + view->k3s_port_count + 3,
@@ -422,6 +451,7 @@ int door_plan_make(const struct door_view *view, struct door_plan *plan)
                 (struct door_vip){view->vips[i], &view->desired->vips[i]};
     add_ports(view, plan);
     add_vip_ports(view, plan);
+    add_published_ports(view, plan);
     add_stable_addresses(view, plan);
     add_names(view, plan);
     add_k3s(view, plan);

@@ -40,9 +40,10 @@ struct door_service {
 struct door_listener { /* a port of a virtual address */
     struct addr at;
     size_t service;
-    bool written; /* listed in the VirtualIP; overrides host names and workloads' ports */
-    bool detect;  /* connections that begin with TLS or HTTP/2 go to the service's raw twin */
-    bool stable;  /* it is a stable address instead, which HAProxy binds itself */
+    bool written;      /* listed in the VirtualIP; overrides host names and workloads' ports */
+    bool is_published; /* by a workload's publishedPort, which opens it to other apps too */
+    bool detect;       /* connections that begin with TLS or HTTP/2 go to the service's raw twin */
+    bool stable;       /* it is a stable address instead, which HAProxy binds itself */
 };
 
 struct door_name { /* a host name and a path below it */

@@ -7,6 +7,7 @@
 
 #define ARGUMENTS_MAX 512 /* bytes of a suggested command that count */
 #define GLOBAL_OPTIONS "-o --json -q --no-color --timeout --help"
+#define IMAGE_OPTIONS "--port --publish --unpublish --volume --env --user --login --node --no-wait"
 
 /* Whatever is not listed is refused. List no option that names a file or another machine.
  * A line that stands for an older command is checked by that one's row (older_verbs.h). */
@@ -44,6 +45,15 @@ static const struct access_row rows[] = {
      .options = "--for --as --scheme --node --seal --update --pair --new-password --dry-run "
                 "--no-wait --stdin",
      .usage = "[NAME...]", .summary = "install a database, monitoring or another server"},
+    {"image", .verb = "", .right = RIGHT_VIEW},
+    {"image", .verb = "list", .right = RIGHT_VIEW},
+    /* It makes the Pi ask any server, and prints the variables of a private image. */
+    {"image", .verb = "show", .right = RIGHT_ADMIN, .options = "--login"},
+    {"image", .verb = "add", .right = RIGHT_ADMIN, .options = IMAGE_OPTIONS " --replicas",
+     .usage = "APP IMAGE", .summary = "run a container image as an app"},
+    {"image", .verb = "update", .right = RIGHT_ADMIN, .options = IMAGE_OPTIONS,
+     .usage = "APP [IMAGE]", .summary = "give it a newer image"},
+    {"image", .verb = "set", .right = RIGHT_ADMIN, .options = IMAGE_OPTIONS},
     {"releases", .right = RIGHT_VIEW, .scope = SCOPE_APP, .is_like_git = true,
      .usage = "APP", .summary = "list an app's releases"},
     {"rollback", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,

@@ -4,17 +4,34 @@
 
 #include "agent/overlay/spec.h"
 
-static const struct {
+struct remedy {
     const char *event, *advice;
-} remedies[] = {
-    {OVERLAY_KEPT_TEXT,
-     "The pushed versions stay in Git. If a file is data, run git rm --cached FILE and add it to "
-     ".gitignore.\n  To use the pushed version instead, see docs/reference/app-files.md"},
+    const char *sentence; /* in place of the event's own; NULL: that fits */
+};
+
+static const struct remedy for_images[] = {
+    {OVERLAY_KEPT_TEXT, "For the image's versions instead, see docs/reference/images.md, \"Files\"",
+     "the app and its new image have changed the same files; the app's stay in use: "},
     {OVERLAY_REPLACED_TEXT,
-     "If you need the app's changes, copy them from there: see docs/reference/app-files.md"},
-    {OVERLAY_RETURNED_TEXT, "To delete a file for good, run git rm FILE, commit, and push"},
-    {OVERLAY_EDITED_TEXT, "Commit the app's version, or push a change of that file to replace it: "
-                          "see docs/reference/app-files.md"},
+     "A rollback brings them back. To read them: files APP get ~/" OVERLAY_REPLACED " > FILE.tar",
+     "the new image has replaced files that the app had changed: "},
+    {0},
+};
+
+static const struct remedy for_pushes[] = {
+    {OVERLAY_KEPT_TEXT,
+     .advice = "The pushed versions stay in Git. If a file is data, run git rm --cached FILE and "
+               "add it to "
+               ".gitignore.\n  To use the pushed version instead, see docs/reference/app-files.md"},
+    {OVERLAY_REPLACED_TEXT,
+     .advice =
+         "If you need the app's changes, copy them from there: see docs/reference/app-files.md"},
+    {OVERLAY_RETURNED_TEXT,
+     .advice = "To delete a file for good, run git rm FILE, commit, and push"},
+    {OVERLAY_EDITED_TEXT,
+     .advice = "Commit the app's version, or push a change of that file to replace it: "
+               "see docs/reference/app-files.md"},
+    {0},
 };
 
 static bool is_folder_of(const char *subject, const char *app)
@@ -22,7 +39,8 @@ static bool is_folder_of(const char *subject, const char *app)
     return subject != NULL && text_starts_with(subject, app) && subject[strlen(app)] == '.';
 }
 
-void conflicts_describe(const json_t *events, const char *app, int64_t since_ms, struct text *out)
+static void describe(const struct remedy *remedies, const json_t *events, const char *app,
+                     int64_t since_ms, struct text *out)
 {
     const json_t *event;
     size_t i;
@@ -36,8 +54,20 @@ void conflicts_describe(const json_t *events, const char *app, int64_t since_ms,
 
         if (!is_new || !is_folder_of(subject, app) || text == NULL)
             continue;
-        for (size_t k = 0; k < sizeof remedies / sizeof remedies[0]; k++)
-            if (text_starts_with(text, remedies[k].event))
-                text_put(out, "warning: %s\n  %s\n", text, remedies[k].advice);
+        for (const struct remedy *r = remedies; r->event != NULL; r++)
+            if (text_starts_with(text, r->event))
+                text_put(out, "warning: %s%s\n  %s\n", r->sentence != NULL ? r->sentence : r->event,
+                         text + strlen(r->event), r->advice);
     }
+}
+
+void conflicts_describe(const json_t *events, const char *app, int64_t since_ms, struct text *out)
+{
+    describe(for_pushes, events, app, since_ms, out);
+}
+
+void conflicts_describe_for_image(const json_t *events, const char *app, int64_t since_ms,
+                                  struct text *out)
+{
+    describe(for_images, events, app, since_ms, out);
 }

@@ -12,4 +12,8 @@
 /* Appends lines for the conflicts of @app that the EventList @events has since @since_ms. Pure. */
 void conflicts_describe(const json_t *events, const char *app, int64_t since_ms, struct text *out);
 
+/* The same after an update of the app's image. */
+void conflicts_describe_for_image(const json_t *events, const char *app, int64_t since_ms,
+                                  struct text *out);
+
 #endif

@@ -1,12 +1,15 @@
 /* agentctl exec: runs a program in the namespaces of a running instance, with its user and limits.
  */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/image/interface.h"
 #include "agent/process/os_enter.h"
+#include "proto/base/id_block.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define ENTER_TRIES 400 /* while the process is in execve; each waits for 5 ms */
@@ -130,10 +133,14 @@ static void read_cgroups(struct target *t)
 static int exec_in_target(const struct target *t, const char *const *command, struct err *err)
 {
     static char terminal[80];
+    char program[PATH_MAX];
     struct os_enter e;
     size_t n = 0;
-    int rc = os_enter(t->pid, t->uid, t->gid, t->groups, command, &e, err);
+    int rc;
 
+    find_helper_program(IMAGE_PROGRAM, program);
+    rc = id_block_has(t->uid) ? os_enter_image(t->pid, program, t->groups, command, &e, err)
+                              : os_enter(t->pid, t->uid, t->gid, t->groups, command, &e, err);
     for (int tries = 1; rc == ERR_BUSY && tries < ENTER_TRIES; tries++) {
         os_enter_free(&e);
         rc = os_enter(t->pid, t->uid, t->gid, t->groups, command, &e, err);

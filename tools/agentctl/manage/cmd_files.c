@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/image/interface.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/id.h"
 #include "tools/agentctl/lib/suggest.h"
@@ -32,7 +33,8 @@ static int run_transfer(const struct context *context, const char *app, const ch
                                     .argv = words,
                                     .input = is_put ? STDIN_FILENO : -1,
                                     .output = STDOUT_FILENO,
-                                    .operation = is_put ? operation : NULL};
+                                    .operation = is_put ? operation : NULL,
+                                    .is_beside_image = true};
     struct err err;
     int status = 0;
 
@@ -98,6 +100,8 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
     is_put = strcmp(argv[0], "put") == 0;
     is_in_home = strcmp(argv[1], "~") == 0 || text_starts_with(argv[1], "~/");
     rc = os_path_format(path, &err, "%s%s", is_in_home ? transfer.home : "", argv[1] + is_in_home);
+    if (rc == ERR_NONE && !is_in_home && getenv(IMAGE_ROOT_VARIABLE) != NULL)
+        rc = app_transfer_enter_image(getenv(IMAGE_ROOT_VARIABLE), path, &err);
     transfer.path = path;
     transfer.stream = is_put ? STDIN_FILENO : STDOUT_FILENO;
     if (rc == ERR_NONE)
@@ -121,7 +125,7 @@ const struct command files_command = {
     .summary = "copy a file or a folder out of an app, or into it",
     .help = "get writes to standard output, and put reads standard input. PATH begins in the\n"
             "app's folder, or with ~/ in its $HOME. A folder travels as a tar archive; for\n"
-            "put, end its PATH with a slash.\n\n"
+            "put, end its PATH with a slash. For an image, PATH begins at its root.\n\n"
             "The app may keep running. A SQLite database is read as of one moment, and is\n"
             "replaced in one transaction. The command \"file\" reads from a backup instead.\n\n"
             "PowerShell alters binary data, so there write: cmd /c \"ssh ... > FILE\"\n",

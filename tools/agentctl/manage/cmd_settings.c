@@ -187,6 +187,7 @@ static int parse_assignment(const struct request *r, bool sets, char *word, stru
                             struct err *err)
 {
     const char *app = r->app;
+    const struct desired_workload *first = desired_workload(r->desired, app);
     char *value = word;
     const char *key = strsep(&value, "=");
     int rc;
@@ -200,6 +201,7 @@ static int parse_assignment(const struct request *r, bool sets, char *word, stru
         return err_set(err, ERR_USAGE, "unset takes only the key: settings %s unset %.100s", app,
                        key);
     rc = setting_parse_key(&a->setting, app, key, err);
+    a->setting.is_for_image = first != NULL && first->image != NULL;
     if (rc == ERR_NONE && sets)
         rc = setting_parse_value(&a->setting, app, value, &a->yaml, err);
     if (rc == ERR_NONE && !is_allowed(r, a))

@@ -11,6 +11,7 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "agent/sys/os_root.h"
 #include "tools/agentctl/manage/os_database.h"
 
 #define STAGE_PREFIX ".covey-files-"
@@ -265,11 +266,47 @@ static int copy_durably(const char *from, const char *to, mode_t mode, struct er
     return rc == ERR_NONE ? os_file_commit(&file, OS_DURABLE, err) : rc;
 }
 
+/* Shortens @path to its folder, and returns the new length. */
+static size_t cut_last_name(char *path)
+{
+    char *slash = strrchr(path, '/');
+
+    *(slash != NULL ? slash : path) = '\0';
+    return strlen(path);
+}
+
+/* The length of the longest beginning of @path that exists. */
+static size_t find_existing(const char *path, struct stat *info)
+{
+    char part[PATH_MAX];
+
+    snprintf(part, sizeof part, "%s", path);
+    while (os_stat(part[0] != '\0' ? part : ".", info) != 0 && part[0] != '\0')
+        (void)cut_last_name(part);
+    return strlen(part);
+}
+
+/* An image has several users, and this is its root. So the file, and the folders after the first
+ * @existed bytes of its @path, go to the owner of what was there. */
+static int give_to_owner(const char *path, size_t existed, const struct stat *owner,
+                         struct err *err)
+{
+    char part[PATH_MAX];
+
+    snprintf(part, sizeof part, "%s", path);
+    do {
+        if (lchown(part, owner->st_uid, owner->st_gid) != 0)
+            return err_errno(err, ERR_IO, errno, "change the owner of %s", part);
+    } while (cut_last_name(part) > existed);
+    return ERR_NONE;
+}
+
 /* A replaced file keeps its permissions, and a new one gets @mode. */
 static int write_file(const char *path, const char *staged, mode_t mode, struct err *err)
 {
-    struct stat old;
-    bool exists = os_stat(path, &old) == 0;
+    struct stat old = {0};
+    size_t existed = find_existing(path, &old);
+    bool exists = existed == strlen(path);
     /* A program may have opened an empty file as its database. */
     bool suits_sqlite = !exists || old.st_size == 0 || database_has_header(path);
     int rc = os_folder_make_parents(path, 0755, true, err);
@@ -277,8 +314,10 @@ static int write_file(const char *path, const char *staged, mode_t mode, struct 
     if (rc != ERR_NONE)
         return rc;
     if (suits_sqlite && database_has_header(staged))
-        return database_replace(path, staged, err);
-    return copy_durably(staged, path, exists ? old.st_mode : mode, err);
+        rc = database_replace(path, staged, err);
+    else
+        rc = copy_durably(staged, path, exists ? old.st_mode : mode, err);
+    return rc == ERR_NONE && geteuid() == 0 ? give_to_owner(path, existed, &old, err) : rc;
 }
 
 static int open_kept_folder(struct job *job, struct err *err)
@@ -356,7 +395,7 @@ static int keep_entry(void *context, const struct tree_entry *entry, struct err 
 
 static int put_folder(struct job *job, const char *archive, struct err *err)
 {
-    const char *const argv[] = {TAR, "-xf", archive, "-C", job->tree, NULL};
+    const char *const argv[] = {TAR, "-xf", archive, "--no-same-owner", "-C", job->tree, NULL};
     int rc = os_folder_make(job->tree, 0700, 0700, err);
 
     if (rc == ERR_NONE && child_call(argv, "", UNPACK_TIMEOUT_MS, err) != ERR_NONE)
@@ -425,4 +464,43 @@ int app_transfer_put(const struct app_transfer *transfer, struct err *err)
         rc = is_folder ? put_folder(&job, upload, err) : put_file(&job, upload, err);
     close_stage(&job);
     return rc;
+}
+
+/* ---- images ---- */
+
+/* The path of the open @fd below the working directory @root. */
+static bool name_below(int fd, const char *root, char path[PATH_MAX])
+{
+    char link[32], whole[PATH_MAX] = "";
+    const char *rest = whole + strlen(root);
+
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (readlink(link, whole, sizeof whole - 1) < 0 || !text_starts_with(whole, root))
+        return false;
+    snprintf(path, PATH_MAX, "%s", *rest == '/' ? rest + 1 : ".");
+    return true;
+}
+
+int app_transfer_enter_image(const char *root, char path[PATH_MAX], struct err *err)
+{
+    char top[PATH_MAX], existing[PATH_MAX], resolved[PATH_MAX], rest[PATH_MAX];
+    bool is_folder = text_ends_with(path, "/"), is_named;
+    int fd, rc = os_path_format(existing, err, "/%s", path);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (chdir(root) != 0 || getcwd(top, sizeof top) == NULL)
+        return err_errno(err, ERR_IO, errno, "open the files of the image");
+    memcpy(rest, existing, sizeof rest);
+    while ((fd = os_root_open(AT_FDCWD, existing[0] != '\0' ? existing : "/", O_PATH)) < 0 &&
+           errno == ENOENT && existing[0] != '\0')
+        (void)cut_last_name(existing);
+    is_named = fd >= 0 && name_below(fd, top, resolved);
+    if (fd >= 0)
+        close(fd);
+    if (!is_named)
+        return err_errno(err, ERR_IO, errno, "open %.200s", path);
+    if (strlen(existing) == strlen(rest))
+        return os_path_format(path, err, "%s%s", resolved, is_folder ? "/" : "");
+    return os_path_format(path, err, "%s%s", resolved, rest + strlen(existing));
 }

@@ -3,6 +3,7 @@
 #ifndef COVEY_AGENTCTL_MANAGE_OS_APP_TRANSFER_H
 #define COVEY_AGENTCTL_MANAGE_OS_APP_TRANSFER_H
 
+#include <limits.h>
 #include <stdbool.h>
 
 #include "proto/base/err.h"
@@ -13,6 +14,10 @@ struct app_transfer {
     int stream;
     bool may_replace;
 };
+
+/* Makes @root, the files of an image, the working directory. Replaces @path, which is one in the
+ * image, by a relative one without symbolic links. Errors: ERR_IO, ERR_LIMIT. */
+int app_transfer_enter_image(const char *root, char path[PATH_MAX], struct err *err);
 
 /* Writes the file to .stream, or a tar archive of the folder. A SQLite database is a snapshot.
  * Errors: ERR_NOTFOUND, ERR_BUSY, ERR_CORRUPT, ERR_NOSPACE, ERR_LIMIT, ERR_IO. */

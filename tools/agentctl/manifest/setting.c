@@ -216,9 +216,10 @@ static void put_list(struct text *yaml, const char *value)
     text_free(&copy);
 }
 
-static void put_typed(struct text *yaml, const struct schema_field *field, const char *app,
+static void put_typed(struct text *yaml, const struct setting *setting, const char *app,
                       const char *value)
 {
+    const struct schema_field *field = &setting->field;
     bool is_nested =
         field->type == SCHEMA_OBJECT || field->type == SCHEMA_LIST || field->type == SCHEMA_MAP;
     bool is_command = field->type == SCHEMA_TEXTS && strcmp(field->name, "command") == 0;
@@ -229,7 +230,7 @@ static void put_typed(struct text *yaml, const struct schema_field *field, const
     if (is_nested || is_yaml_list || strcmp(value, "null") == 0) {
         text_put(yaml, "%s", value);
     } else if (is_command) { /* as a line of a Procfile */
-        text_put(yaml, "[bash, -c, ");
+        text_put(yaml, "[%s, -c, ", setting->is_for_image ? "sh" : "bash");
         manifest_put_string(yaml, value);
         text_put(yaml, ", \"%s\"]", app);
     } else if (field->type == SCHEMA_TEXTS) {
@@ -314,7 +315,7 @@ int setting_parse_value(const struct setting *s, const char *app, const char *va
                        "%.100s has no value. To remove it: settings %s unset %.100s", s->key, app,
                        s->key);
     snprintf(path, sizeof path, "%.*s", dot != NULL ? (int)(dot - s->key) : 0, s->key);
-    put_typed(&typed, &s->field, app, value);
+    put_typed(&typed, s, app, value);
     is_valid =
         !typed.failed &&
         tree_parse(&patcher.arena, PLACE, typed.data, typed.size, &parsed, NULL) == ERR_NONE &&

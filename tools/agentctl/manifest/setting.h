@@ -17,6 +17,7 @@ struct setting {
     const char *keys[SETTING_DEPTH_MAX + 1]; /* from the top of the document; ends with NULL */
     struct schema_field field;               /* what its value must be */
     char words[SETTING_KEY_MAX];
+    bool is_for_image; /* which may lack bash; the caller sets this after setting_parse_key */
 };
 
 /* @key is a dotted path below spec, or a field of the workload or the Route @app, which is

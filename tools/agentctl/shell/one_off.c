@@ -306,6 +306,8 @@ static int make_order(const struct one_off *command, json_t **order, struct err 
                        getenv(LIMITED_KEY_VARIABLE), "operation", command->operation);
     if (!is_text || *order == NULL)
         return err_set(err, ERR_INVALID, "the command must be UTF-8");
+    if (command->is_beside_image && json_object_set_new(*order, "besideImage", json_true()) != 0)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (command->backup != NULL && json_object_update_new(*order, describe_backup(command)) != 0)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (command->file != NULL) /* if this fails, the streams carry it */

@@ -15,6 +15,7 @@ struct one_off {
     const char *operation;
     const struct listing_entry *backup; /* an operation may read a file of it instead of .input */
     const char *backup_file;
+    bool is_beside_image; /* it is a program of the Pi, even if the workload has an image */
 };
 
 /* Returns when the command has ended and its output is written. *@status is then its exit status,

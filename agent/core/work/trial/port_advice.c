@@ -39,6 +39,19 @@ static bool needs_advice(const struct work *work, const struct instance *instanc
                                    : missed->is_idle && lasted_ms >= PORT_ADVICE_IDLE_MS;
 }
 
+static void describe_image(const char *app, unsigned port, struct problem *problem)
+{
+    if (port == 0) {
+        problem_describe(problem, "%s has opened no port yet", app);
+        advice_set(&problem->next, "It may still be starting. If it is no web server, run: {}");
+        advice_add_command(&problem->next, "agentctl image set %s --port none", app);
+    } else {
+        problem_describe(problem, "%s listens on port %u, and not on its web port", app, port);
+        advice_set(&problem->next, "Run: {}");
+        advice_add_command(&problem->next, "agentctl image set %s --port %u", app, port);
+    }
+}
+
 static void describe(const struct work *work, const struct instance *instance,
                      struct problem *problem)
 {
@@ -46,7 +59,9 @@ static void describe(const struct work *work, const struct instance *instance,
     const char *app = instance->workload->app, *node = work->core->config.head.name;
     unsigned port = missed->other_port;
 
-    if (port == 0) {
+    if (instance->workload->image != NULL) {
+        describe_image(app, port, problem);
+    } else if (port == 0) {
         problem_describe(problem, "%s has opened no port yet", app);
         advice_set(&problem->next, "It may still be starting. If it is no web server, run: {}");
         advice_add_command(&problem->next,

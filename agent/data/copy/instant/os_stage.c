@@ -304,10 +304,11 @@ static int take_snapshot(struct stage *stage, struct look *look, const struct lo
 static bool set_status(int dir, const char *name, const struct stat *st)
 {
     const struct timespec times[2] = {st->st_mtim, st->st_mtim};
+    mode_t mode = st->st_mode & (S_ISDIR(st->st_mode) ? 03777 : 01777); /* as in os_rsync.c */
 
     return (geteuid() != 0 ||
             fchownat(dir, name, st->st_uid, st->st_gid, AT_SYMLINK_NOFOLLOW) == 0) &&
-           (S_ISLNK(st->st_mode) || fchmodat(dir, name, st->st_mode & 01777, 0) == 0) &&
+           (S_ISLNK(st->st_mode) || fchmodat(dir, name, mode, 0) == 0) &&
            utimensat(dir, name, times, AT_SYMLINK_NOFOLLOW) == 0;
 }
 

@@ -267,17 +267,28 @@ struct client {
     const char *argv[ARGS_MAX];
 };
 
-/* Devices are left out, and so are the setuid and setgid bits, because root writes the copy. Of
- * the extended attributes, only the users' are kept: the others grant privileges or name user ids.
- */
+/* Devices are left out, and so are the setuid and setgid bits of files, because root writes the
+ * copy. Of the extended attributes, only the users' are kept: the others grant privileges or name
+ * user ids. */
 static void build_arguments(struct client *c)
 {
-    static const char *const fixed[] = {
-        "rsync",           "--archive",          "--no-devices",        "--hard-links",
-        "--xattrs",        "--filter=+x user.*", "--filter=-x *",       "--numeric-ids",
-        "--chmod=ug-s",    "--modify-window=-1", "--compress",          "--compress-level=1",
-        "--timeout=900",   "--info=progress2",   "--no-human-readable", "--from0",
-        "--exclude-from=-"};
+    static const char *const fixed[] = {"rsync",
+                                        "--archive",
+                                        "--no-devices",
+                                        "--hard-links",
+                                        "--xattrs",
+                                        "--filter=+x user.*",
+                                        "--filter=-x *",
+                                        "--numeric-ids",
+                                        "--chmod=u-s,Fg-s",
+                                        "--modify-window=-1",
+                                        "--compress",
+                                        "--compress-level=1",
+                                        "--timeout=900",
+                                        "--info=progress2",
+                                        "--no-human-readable",
+                                        "--from0",
+                                        "--exclude-from=-"};
     const struct rsync_fetch *fetch = c->fetch;
     size_t n = sizeof fixed / sizeof fixed[0];
 

@@ -1,0 +1,62 @@
+#include "agent/desired/image/fields.h"
+
+#include <string.h>
+
+#include "agent/desired/image/name.h"
+#include "agent/desired/yaml/formats.h"
+#include "proto/base/text.h"
+
+#define USER_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+#define USER_MAX 32
+#define VOLUME_MAX 200
+
+const char *const image_temporary_folders[] = {"/tmp",     "/run",      "/var/tmp",
+                                               "/var/run", "/var/lock", NULL};
+
+bool image_is_temporary(const char *path)
+{
+    for (const char *const *folder = image_temporary_folders; *folder != NULL; folder++)
+        if (text_starts_with(path, *folder) && strcspn(path + strlen(*folder), "/") == 0)
+            return true;
+    return false;
+}
+
+static bool is_image(const char *text)
+{
+    struct image_name name;
+
+    return image_name_parse(text, &name, NULL) == ERR_NONE;
+}
+
+static bool is_user(const char *text)
+{
+    size_t user = strspn(text, USER_CHARACTERS);
+    bool has_group = text[user] == ':';
+    size_t group = has_group ? strspn(text + user + 1, USER_CHARACTERS) : 0;
+
+    return user > 0 && user <= USER_MAX && has_group == (group > 0) && group <= USER_MAX &&
+           text[user + has_group + group] == '\0';
+}
+
+/* A colon is refused because it is most likely Docker's HOST:CONTAINER. */
+static bool is_volume(const char *text)
+{
+    return text[0] == '/' && strlen(text) <= VOLUME_MAX && strpbrk(text, ":\n") == NULL &&
+           format_has_plain_parts(text + 1) && !image_is_temporary(text);
+}
+
+const struct schema_format format_image = {
+    .expected = "the name of an image, such as ghcr.io/owner/program:2@sha256:DIGEST",
+    .pattern = "^[A-Za-z0-9][A-Za-z0-9_.:/@-]*$",
+    .check = is_image,
+};
+const struct schema_format format_image_user = {
+    .expected = "USER or USER:GROUP, as names in the image or as numbers",
+    .pattern = "^[A-Za-z0-9_.-]{1,32}(:[A-Za-z0-9_.-]{1,32})?$",
+    .check = is_user,
+};
+const struct schema_format format_volume = {
+    .expected = "a folder of the image outside /tmp and /run, such as /data",
+    .pattern = "^/[^:]+$",
+    .check = is_volume,
+};

@@ -1,0 +1,20 @@
+/* What the fields of a workload with spec.image share with the programs that act on them. */
+#ifndef COVEY_DESIRED_IMAGE_FIELDS_H
+#define COVEY_DESIRED_IMAGE_FIELDS_H
+
+#include "agent/desired/yaml/schema.h"
+
+#define IMAGE_VOLUMES_MAX 32    /* in spec.volumes */
+#define IMAGE_LOGIN_KEY "login" /* of spec.imagePullSecret; its value is USER:PASSWORD */
+
+/* The first word of a command that the manifest leaves to the image. */
+#define IMAGE_ENTRYPOINT "(entrypoint)"
+
+extern const struct schema_format format_image, format_image_user, format_volume;
+
+/* Folders whose files are neither copied nor kept for the next image. The list ends with NULL. */
+extern const char *const image_temporary_folders[];
+
+bool image_is_temporary(const char *path);
+
+#endif

@@ -1,0 +1,179 @@
+/* Reads spec.image into a result of its workload, and refuses the fields that an image cannot have
+ * (docs/design/images.md). */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/image/fields.h"
+#include "agent/desired/image/name.h"
+#include "agent/desired/kinds_build.h"
+#include "agent/desired/parse/build.h"
+#include "agent/desired/results.h"
+
+#define NOT_PRIVILEGED "an image has no privileges on the Pi, and sees only its own files"
+
+static const char *const tools[] = {"skopeo", "umoci", "crun", NULL};
+
+/* Where both the program and a newer image have changed a file, the image's version wins here. */
+static const char *const code[] = {"/bin",          "/sbin", "/lib*",  "/usr",  "/etc",  "/opt",
+                                   "/var/lib/dpkg", "*.py",  "*.js",   "*.mjs", "*.php", "*.rb",
+                                   "*.jar",         "*.sh",  "*.html", "*.css", NULL};
+static const struct kind_writable writable = {.caches = image_temporary_folders, .code = code};
+
+struct refusal {
+    bool applies;
+    const char *path, *why;
+};
+
+static int refuse_first(const struct object *object, const struct refusal *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (list[i].applies)
+            return object_error(object, list[i].path, "%s", list[i].why);
+    return 0;
+}
+
+static int check_without_image(const struct object *object, const struct kind_workload *spec)
+{
+    static const char why[] = "only a workload with spec.image can have this";
+    const struct refusal list[] = {
+        {spec->image_pull_secret != NULL, "spec.imagePullSecret", why},
+        {spec->image_user != NULL, "spec.imageUser", why},
+        {spec->resets_image_files, "spec.resetImageFiles", why},
+        {spec->volumes != NULL, "spec.volumes",
+         "only a workload with spec.image can have this; other programs keep their data in $HOME"},
+    };
+
+    return refuse_first(object, list, sizeof list / sizeof list[0]);
+}
+
+static bool has_privileges(const struct desired_security *security)
+{
+    return security->writable_root || security->shared_tmp || security->may_escalate ||
+           security->capabilities != 0 || text_list_count(security->writable_paths) > 0 ||
+           text_list_count(security->groups) > 0;
+}
+
+static bool has_backup_commands(const struct kind_backup *backup)
+{
+    return backup != NULL && (backup->exec != NULL || backup->restore != NULL ||
+                              (backup->verify != NULL && backup->verify->hook.exec != NULL));
+}
+
+static int check_with_image(const struct object *object, const struct desired_workload *w)
+{
+    const struct kind_workload *spec = w->spec;
+    const struct refusal list[] = {
+        {spec->build != NULL || spec->build_from != NULL || spec->downloads.count > 0, "spec.image",
+         "expected either image, or build, buildFrom and downloads"},
+        {w->packages != NULL, "spec.packages",
+         "an image does not see the Pi's packages: take an image that has them"},
+        {spec->user != NULL, "spec.user",
+         "this names a user of the Pi. For one of the image, write imageUser"},
+        {has_privileges(&w->security), "spec.securityContext",
+         NOT_PRIVILEGED ", so only seccompProfile can be set"},
+        {text_list_count(spec->mounts) > 0, "spec.requiredMounts", NOT_PRIVILEGED},
+        {spec->listen != DESIRED_LISTEN_NODE, "spec.listen",
+         "an image chooses its address itself. To open a port to the network, give it a "
+         "publishedPort"},
+        {w->hand_over || w->order == DESIRED_ORDER_START_FIRST, "spec.updateStrategy",
+         "two processes of an image would share its files: set order: Recreate"},
+        {spec->pair != NULL, "spec.pair", "an image cannot be a pair"},
+        {spec->data_format != NULL, "spec.dataFormat",
+         "an image does not depend on the Pi's Debian: remove this"},
+        {w->pre_reload.command != NULL, "spec.lifecycle.preReload",
+         "an image cannot have this hook"},
+        {has_backup_commands(spec->backup), "spec.backup",
+         "an image's backup is a copy of its files, and has no commands. For a dump, add a job "
+         "that writes one into a volume"},
+    };
+
+    return refuse_first(object, list, sizeof list / sizeof list[0]);
+}
+
+/* Each port gets a free number on its Pi, to which the kernel redirects the number inside. So an
+ * image never takes a port that another program expects to have. */
+static void move_ports_inside(struct workload_item *item)
+{
+    for (size_t i = 0; i < item->workload.port_count; i++) {
+        item->ports[i].inside = item->ports[i].port;
+        item->ports[i].port = 0;
+    }
+}
+
+/* A new login is no input, and restarts nothing. */
+static int read_login(const struct object *object, const char *secret, struct workload_item *item)
+{
+    struct desired_result *result = &item->results[0];
+    struct need **need = item->needs.end != NULL ? item->needs.end : &item->needs.first;
+    const char **secrets = arena_array(object->build->arena, 1, sizeof *secrets);
+    int rc;
+
+    if (secrets == NULL)
+        return report_no_memory(&object->build->report);
+    secrets[0] =
+        build_text(object->build, object->build->arena, "${secret:%s/" IMAGE_LOGIN_KEY "}", secret);
+    result->secrets = secrets;
+    result->secret_count = 1;
+    result->key = hash64_mix(result->key, hash64_string(secret));
+    rc = needs_add(object, &item->needs, "spec.imagePullSecret", "SealedSecret", secret,
+                   IMAGE_LOGIN_KEY, false);
+    if (rc == 0)
+        (*need)->reload = true;
+    return rc;
+}
+
+static int make_result(const struct object *object, const struct image_name *name,
+                       struct workload_item *item)
+{
+    struct build *build = object->build;
+    struct desired_workload *w = &item->workload;
+    struct result_file *file = arena_alloc(build->arena, sizeof *file);
+    const char *slash = strrchr(name->repository, '/');
+    uint64_t inputs = hash64_string(name->digest);
+
+    item->results = arena_alloc(build->arena, sizeof *item->results);
+    if (file == NULL || item->results == NULL)
+        return report_no_memory(&build->report);
+    file->url = w->spec->image;
+    file->sha256 =
+        build_text(build, build->arena, "%s", name->digest + strlen(IMAGE_DIGEST_PREFIX));
+    item->results[0] =
+        (struct desired_result){.inputs = inputs,
+                                .key = hash64_mix(inputs, hash64_string(w->spec->image)),
+                                .name = build_text(build, build->arena, "the image %.30s%s%.20s",
+                                                   slash != NULL ? slash + 1 : name->repository,
+                                                   name->tag[0] != '\0' ? ":" : "", name->tag),
+                                .format = RESULT_FORMAT_IMAGE,
+                                .files = file,
+                                .file_count = 1,
+                                .packages = tools,
+                                .timeout_s = RESULT_TIMEOUT_S,
+                                .writable = &writable};
+    w->results = w->image = item->results;
+    w->result_count = 1;
+    return 0;
+}
+
+int workload_read_image(const struct object *object, const struct kind_workload *spec,
+                        struct workload_item *item)
+{
+    struct image_name name;
+    int rc;
+
+    if (spec->image == NULL)
+        return check_without_image(object, spec);
+    rc = check_with_image(object, &item->workload);
+    if (rc != 0)
+        return rc;
+    (void)image_name_parse(spec->image, &name, NULL); /* format_image has checked it */
+    if (name.digest[0] == '\0')
+        return object_error(object, "spec.image",
+                            "it needs a digest, so that every Pi runs the same files. For the "
+                            "whole name, run: agentctl image show %.200s",
+                            spec->image);
+    move_ports_inside(item);
+    rc = make_result(object, &name, item);
+    if (rc == 0 && spec->image_pull_secret != NULL)
+        rc = read_login(object, spec->image_pull_secret, item);
+    return rc;
+}

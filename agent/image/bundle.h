@@ -1,0 +1,46 @@
+/* Turns an image's configuration and a manifest's wishes into the config.json of the OCI runtime
+ * specification. Pure. */
+#ifndef COVEY_IMAGE_BUNDLE_H
+#define COVEY_IMAGE_BUNDLE_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "proto/base/err.h"
+
+#define BUNDLE_FOLDER "/tmp/bundle"              /* in the private /tmp of agent-image */
+#define BUNDLE_FILTER "run.oci.seccomp_bpf_data" /* the annotation that has it, in base64 */
+#define BUNDLE_GROUPS_MAX 64
+#define BUNDLE_HOME_MAX 256
+
+/* Those of a Docker container, without the three that need the Pi's root. Bit n is number n. */
+uint64_t bundle_capabilities(void);
+
+struct bundle_user {
+    uint32_t uid, gid;
+    uint32_t groups[BUNDLE_GROUPS_MAX];
+    size_t group_count;
+    char home[BUNDLE_HOME_MAX];
+};
+
+/* Looks "USER[:GROUP]" up in the image's @passwd and @group, as Docker does; "" is root. Errors:
+ * ERR_INVALID. */
+int bundle_find_user(const char *wanted, const char *passwd, const char *group,
+                     struct bundle_user *user, struct err *err);
+
+/* The number of a StopSignal such as "SIGQUIT", "SIGRTMIN+3" or "3"; 0: it is none. */
+int bundle_parse_signal(const char *text);
+
+struct bundle_order {
+    const json_t *config;       /* the member "config" of the image's configuration */
+    const char *const *command; /* it may begin with IMAGE_ENTRYPOINT */
+    const char *const *env;     /* those with IMAGE_VARIABLE_PREFIX are for the image */
+    const struct bundle_user *user;
+    const char *root, *hostname;
+    const char *cwd, *files, *filter; /* each may be NULL; the filter is in base64 */
+};
+
+/* The caller releases *@bundle. Errors: ERR_INVALID (there is no command), ERR_NOMEM. */
+int bundle_make(const struct bundle_order *order, json_t **bundle, struct err *err);
+
+#endif

@@ -1,0 +1,27 @@
+/* What agent-image and the programs that start it agree on. Its usage has the command lines. */
+#ifndef COVEY_IMAGE_INTERFACE_H
+#define COVEY_IMAGE_INTERFACE_H
+
+#define IMAGE_PROGRAM "agent-image"
+
+/* The image's variables have this before their names, so that none of them, such as LD_PRELOAD,
+ * affects a program outside the image. */
+#define IMAGE_VARIABLE_PREFIX "IMAGE_ENV_"
+
+#define IMAGE_LOGIN_VARIABLE "COVEY_IMAGE_LOGIN" /* USER:PASSWORD for the registry */
+#define IMAGE_ROOT_VARIABLE "COVEY_IMAGE_ROOT"   /* for a command that runs beside the image */
+#define IMAGE_CONFIG_DIR "/run/config"           /* where an image has its spec.files */
+#define IMAGE_SOCKET_MARK 0x00200000             /* of each of its sockets, for the firewall */
+
+/* What a pull leaves in its folder. */
+#define IMAGE_ROOTFS "rootfs"
+#define IMAGE_CONFIG "config.json" /* as the registry has it */
+#define IMAGE_VOLUMES "volumes"    /* those that it declares, one on each line */
+#define IMAGE_CONFIG_MAX ((size_t)4 << 20)
+#define IMAGE_VOLUMES_TEXT_MAX 8192
+
+/* The verbs that ask a registry print this and a message if they fail. Their exit status is then
+ * the enum err_code. */
+#define IMAGE_ERROR_PREFIX "error: "
+
+#endif

@@ -1,0 +1,308 @@
+#include "agent/image/os_container.h"
+
+#include <errno.h>
+#include <malloc.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/image/distribution.h"
+#include "agent/image/interface.h"
+#include "agent/overlay/os_layer.h"
+#include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_root.h"
+#include "proto/base/encoding.h"
+
+#define ACCOUNTS_MAX ((size_t)1 << 20) /* bytes of /etc/passwd, and of /etc/group */
+#define RESOLVER "/etc/resolv.conf"
+#define RESOLVER_MAX 4096
+#define RESOLVER_CHECK_S 5
+#define SIGNAL_STATUS 128
+#define NOT_STARTED 126
+#define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
+
+int container_exit_status(int wait_status)
+{
+    return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status)
+                                  : SIGNAL_STATUS + WTERMSIG(wait_status);
+}
+
+/* ---- the image's files ---- */
+
+/* An image need not have the file. */
+static void read_accounts(int root, const char *path, struct text *text)
+{
+    int fd = os_root_open(root, path, O_RDONLY | O_NONBLOCK);
+
+    if (fd >= 0) {
+        (void)os_fd_read(fd, path, ACCOUNTS_MAX, text, NULL);
+        close(fd);
+    }
+}
+
+static int find_user(int root, const char *wanted, struct bundle_user *user, struct err *err)
+{
+    struct text passwd = {0}, group = {0};
+    int rc;
+
+    read_accounts(root, "etc/passwd", &passwd);
+    read_accounts(root, "etc/group", &group);
+    rc = bundle_find_user(wanted, passwd.size > 0 ? passwd.data : "",
+                          group.size > 0 ? group.data : "", user, err);
+    text_free(&passwd);
+    text_free(&group);
+    return rc;
+}
+
+/* Opens the folder @path, after making what is missing of it. @path is changed meanwhile. */
+static int make_folder(int root, char *path)
+{
+    int at = os_root_open(root, "/", O_RDONLY | O_DIRECTORY);
+
+    for (char *name = path; at >= 0 && *(name += strspn(name, "/")) != '\0';) {
+        char *end = name + strcspn(name, "/"), after = *end;
+
+        *end = '\0';
+        (void)mkdirat(at, name, 0755);
+        close(at);
+        at = os_root_open(root, path, O_RDONLY | O_DIRECTORY);
+        *end = after;
+        name = end;
+    }
+    return at;
+}
+
+/* A volume that the image lacks has nothing to be filled with. It belongs to the program's user. */
+static int make_volume(int root, char *path, const struct bundle_user *user, struct err *err)
+{
+    int volume = os_root_open(root, path, O_PATH), rc = ERR_NONE;
+
+    if (volume < 0) {
+        volume = make_folder(root, path);
+        if (volume < 0 || fchown(volume, user->uid, user->gid) != 0 ||
+            !os_layer_write(volume, LAYER_VOLUME, "1"))
+            rc = err_errno(err, ERR_IO, errno, "create the volume %.200s", path);
+    }
+    if (volume >= 0)
+        close(volume);
+    return rc;
+}
+
+static int make_volumes(int root, const char *volumes, const struct bundle_user *user,
+                        struct err *err)
+{
+    int rc = ERR_NONE;
+
+    for (size_t length; rc == ERR_NONE && *volumes != '\0';
+         volumes += length + (volumes[length] == '\n')) {
+        char path[PATH_MAX];
+
+        length = strcspn(volumes, "\n");
+        snprintf(path, sizeof path, "%.*s", (int)length, volumes);
+        rc = make_volume(root, path, user, err);
+    }
+    return rc;
+}
+
+/* ---- the bundle ---- */
+
+/* The file is mounted in the image, so it must be rewritten in place. */
+static bool write_in_place(const char *path, const char *text)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    bool is_written =
+        fd >= 0 && os_write_all(fd, text, strlen(text)) && ftruncate(fd, (off_t)strlen(text)) == 0;
+
+    if (fd >= 0)
+        close(fd);
+    return is_written;
+}
+
+/* A Pi often learns its name server only after its apps have started. @known is the last copy. */
+static bool follow_resolver(char known[RESOLVER_MAX], bool is_first)
+{
+    char present[RESOLVER_MAX] = "";
+
+    (void)os_file_read_into(AT_FDCWD, RESOLVER, 0, present, sizeof present);
+    if (!is_first && strcmp(present, known) == 0)
+        return true;
+    memcpy(known, present, sizeof present);
+    return write_in_place(BUNDLE_FOLDER "/resolv.conf", known);
+}
+
+static bool write_names(const struct container_order *order)
+{
+    char text[512];
+
+    snprintf(text, sizeof text, "%s\n", order->hostname);
+    if (!write_in_place(BUNDLE_FOLDER "/hostname", text))
+        return false;
+    snprintf(text, sizeof text, "127.0.0.1 localhost\n::1 localhost ip6-localhost\n%s %s\n",
+             order->address, order->hostname);
+    return write_in_place(BUNDLE_FOLDER "/hosts", text);
+}
+
+/* Sets *@encoded, which the caller frees. */
+static int read_filter(const char *path, char **encoded, struct err *err)
+{
+    struct text filter;
+    int rc = os_file_read(AT_FDCWD, path, 0, CONTAINER_FILTER_MAX, &filter, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    *encoded = malloc(BASE64_TEXT(filter.size));
+    if (*encoded != NULL)
+        (void)base64_encode(BASE64_STANDARD, filter.data, filter.size, *encoded);
+    text_free(&filter);
+    return *encoded != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+}
+
+static int write_bundle(const struct container_order *order, const json_t *config,
+                        const struct bundle_user *user, struct err *err)
+{
+    struct bundle_order wishes = {config,     order->command,       (const char *const *)environ,
+                                  user,       order->root,          order->hostname,
+                                  order->cwd, .files = order->files};
+    json_t *bundle = NULL;
+    char *filter = NULL;
+    int rc = order->filter != NULL ? read_filter(order->filter, &filter, err) : ERR_NONE;
+
+    wishes.filter = filter;
+    if (rc == ERR_NONE)
+        rc = bundle_make(&wishes, &bundle, err);
+    if (rc == ERR_NONE && (mkdir(BUNDLE_FOLDER, 0700) != 0 || !write_names(order)))
+        rc = err_errno(err, ERR_IO, errno, "write " BUNDLE_FOLDER);
+    if (rc == ERR_NONE && json_dump_file(bundle, CONTAINER_CONFIG, JSON_COMPACT) != 0)
+        rc = err_set(err, ERR_INVALID, "the command and the variables of an image must be UTF-8");
+    json_decref(bundle);
+    free(filter);
+    return rc;
+}
+
+static int prepare(const struct container_order *order, int *stop_signal, struct err *err)
+{
+    int root = open(order->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+    char path[PATH_MAX];
+    struct bundle_user user;
+    const json_t *config;
+    json_t *whole;
+
+    if (root < 0)
+        return err_errno(err, ERR_IO, errno, "open the image's files");
+    snprintf(path, sizeof path, "%s/" IMAGE_CONFIG, order->details);
+    whole = json_load_file(path, 0, NULL);
+    config = json_object_get(whole, "config");
+    *stop_signal = bundle_parse_signal(distribution_text(config, "StopSignal"));
+    if (whole == NULL)
+        rc = err_set(err, ERR_IO, "%s cannot be read", path);
+    else
+        rc = find_user(root, order->user != NULL ? order->user : distribution_text(config, "User"),
+                       &user, err);
+    if (rc == ERR_NONE)
+        rc = make_volumes(root, order->volumes, &user, err);
+    if (rc == ERR_NONE)
+        rc = write_bundle(order, config, &user, err);
+    json_decref(whole);
+    close(root);
+    return rc;
+}
+
+/* ---- the processes ---- */
+
+/* Programs open /dev/stdout after they have changed their user. No other app can see these pipes.
+ */
+static void open_streams_to_all(void)
+{
+    struct stat info;
+
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        if (os_fstat(fd, &info) == 0 && S_ISFIFO(info.st_mode))
+            (void)fchmod(fd, 0666);
+}
+
+/* crun is the first process of a PID namespace around the image's. The kernel kills it with its
+ * parent, and all the others with it, whichever user they have become. */
+__attribute__((noreturn)) static void become_crun(int parent, const sigset_t *mask)
+{
+    /* clang-format off */
+    static const char *const argv[] = {
+        "crun", "--root", BUNDLE_FOLDER "/state", "--cgroup-manager=disabled", "run",
+        "--no-new-keyring", "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE, "image", NULL};
+    /* clang-format on */
+    struct pollfd has_parent_ended = {.fd = parent, .events = POLLIN};
+
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || poll(&has_parent_ended, 1, 0) != 0)
+        _exit(NOT_STARTED);
+    /* A signal that arrives before crun is ready for it stays pending. */
+    (void)sigprocmask(SIG_SETMASK, mask, NULL);
+    if (mount("proc", "/proc", "proc", INERT, NULL) == 0 && setenv("PATH", CHILD_PATH, 1) == 0)
+        execvp(argv[0], (char *const *)argv);
+    perror(IMAGE_PROGRAM ": start crun");
+    _exit(NOT_STARTED);
+}
+
+/* crun refuses a machine with both versions of cgroups, and programs look here for their limits. */
+static int make_namespaces(struct err *err)
+{
+    if (unshare(CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWCGROUP) != 0)
+        return err_errno(err, ERR_IO, errno, "create the image's namespaces");
+    if (mount("tmpfs", "/sys/fs/cgroup", "tmpfs", INERT | MS_RDONLY, NULL) != 0 ||
+        mount("cgroup2", "/sys/fs/cgroup", "cgroup2", INERT | MS_RDONLY, NULL) != 0)
+        return err_errno(err, ERR_IO, errno, "mount the image's cgroup");
+    return ERR_NONE;
+}
+
+static int await_end(pid_t crun, const sigset_t *signals, int stop_signal, char *resolver)
+{
+    const struct timespec interval = {.tv_sec = RESOLVER_CHECK_S};
+    int status = 0;
+
+    (void)malloc_trim(0); /* this process lasts as long as the image runs */
+    while (waitpid(crun, &status, WNOHANG) == 0) {
+        int number = sigtimedwait(signals, NULL, &interval);
+
+        if (number < 0)
+            (void)follow_resolver(resolver, false);
+        else if (number != SIGCHLD && number != SIGCONT)
+            (void)kill(crun, number == SIGTERM ? stop_signal : number);
+    }
+    return container_exit_status(status);
+}
+
+int container_run(const struct container_order *order, int *status, struct err *err)
+{
+    char resolver[RESOLVER_MAX];
+    int stop_signal = 0, alive[2];
+    sigset_t all;
+    pid_t crun;
+    int rc = prepare(order, &stop_signal, err);
+
+    if (rc == ERR_NONE && !follow_resolver(resolver, true))
+        rc = err_errno(err, ERR_IO, errno, "copy " RESOLVER);
+    if (rc == ERR_NONE)
+        rc = make_namespaces(err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (stop_signal == 0 || !order->has_image_stop_signal)
+        stop_signal = SIGTERM;
+    open_streams_to_all();
+    sigfillset(&all);
+    if (sigprocmask(SIG_SETMASK, &all, NULL) != 0 || pipe2(alive, O_CLOEXEC) != 0 ||
+        (crun = fork()) < 0)
+        return err_errno(err, ERR_IO, errno, "start crun");
+    if (crun == 0) {
+        close(alive[1]);
+        become_crun(alive[0], &all);
+    }
+    close(alive[0]);
+    *status = await_end(crun, &all, stop_signal, resolver);
+    return ERR_NONE;
+}

@@ -1,0 +1,17 @@
+/* User namespaces that map one range of ids. */
+#ifndef COVEY_SYS_OS_USER_NAMESPACE_H
+#define COVEY_SYS_OS_USER_NAMESPACE_H
+
+#include <stdint.h>
+
+struct id_mapping {
+    uint32_t inside;   /* the first of @count users, and of as many groups */
+    uint32_t uid, gid; /* what that id is outside */
+    uint32_t count;
+};
+
+/* Makes a namespace without a process, for setns or an idmapped mount. It needs root. Returns its
+ * descriptor, or -1 with errno. */
+int os_user_namespace_open(struct id_mapping mapping);
+
+#endif

@@ -1,0 +1,131 @@
+/* What a registry says about an image. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/image/image.h"
+
+#define PASSWORD_MAX 4096
+
+static bool is_concerned(const struct image_query *query, const json_t *member)
+{
+    const char *name = member_string(member, "name");
+    const struct desired_node *listed = desired_node(query->desired, name);
+
+    if (member_is(member, "architecture", "") || member_is(member, "role", "witness"))
+        return false;
+    if (query->node != NULL)
+        return strcmp(name, query->node) == 0;
+    return query->workload == NULL ||
+           desired_selects(query->workload, name, listed != NULL ? &listed->labels : NULL);
+}
+
+/* Maps each architecture to one of the Pis that have it. */
+static json_t *list_architectures(const struct context *context, const struct image_query *query)
+{
+    json_t *members = client_get(context, "/v1/members", NULL), *found = json_object(), *member;
+    size_t i;
+
+    json_array_foreach(json_object_get(members, "items"), i, member)
+    {
+        if (is_concerned(query, member))
+            json_object_set(found, member_string(member, "architecture"),
+                            json_object_get(member, "name"));
+    }
+    json_decref(members);
+    return found;
+}
+
+static int check_variants(const json_t *description, const json_t *architectures, struct err *err)
+{
+    const char *lacking =
+        json_string_value(json_array_get(json_object_get(description, "lacks"), 0));
+    const char *advice = "Choose another image or tag";
+
+    if (lacking == NULL)
+        return ERR_NONE;
+    if (json_object_get(description, "config") != NULL)
+        advice = "To run it only on a Pi that fits, add --node PI";
+    else if (strcmp(lacking, "armhf") == 0 &&
+             strstr(member_string(description, "platforms"), "arm64"))
+        advice = "It needs the 64-bit Raspberry Pi OS";
+    return err_set(
+        err, ERR_INVALID, "it has no variant for %s, which %s is; it has %s. %s", lacking,
+        member_is(architectures, lacking, "") ? "this Pi" : member_string(architectures, lacking),
+        member_string(description, "platforms"), advice);
+}
+
+int image_describe(const struct context *context, const struct image_query *query,
+                   json_t **description, struct err *err)
+{
+    const struct context patient = branch_extend_timeout(context);
+    json_t *architectures = list_architectures(context, query), *names = json_array(), *unused;
+    char name[IMAGE_NAME_MAX];
+    const char *architecture;
+    int rc;
+
+    json_object_foreach(architectures, architecture, unused)
+        json_array_append_new(names, json_string(architecture));
+    if (query->node != NULL && json_array_size(names) == 0) {
+        json_decref(names);
+        json_decref(architectures);
+        return err_set(err, ERR_NOTFOUND, "there is no Pi %.64s. See agentctl members",
+                       query->node);
+    }
+    rc = client_post(&patient, "/v1/images/describe",
+                     json_pack("{s:s, s:o, s:s*, s:s*}", "image",
+                               image_name_format(query->name, name), "architectures", names,
+                               "login", query->login, "workload",
+                               query->workload != NULL ? query->workload->name : NULL),
+                     description, err);
+    if (rc == ERR_NONE)
+        rc = check_variants(*description, architectures, err);
+    json_decref(architectures);
+    return rc == ERR_NONE ? rc
+                          : err_wrap(err, "%.100s", image_name_format_tagged(query->name, name));
+}
+
+int image_read_login(const struct context *context, char **login, struct err *err)
+{
+    const char *user = option_value(context, "--login");
+    char *password = NULL;
+    size_t length = 0;
+    int rc;
+
+    if (user == NULL)
+        return ERR_NONE;
+    if (user[0] == '\0' || strchr(user, ':') != NULL)
+        return err_set(err, ERR_USAGE,
+                       "--login takes only the user's name. The password or token is read from "
+                       "standard input, where other users of the Pi cannot see it");
+    if (isatty(STDIN_FILENO)) {
+        rc = secret_prompt("the password or token", &password, &length, err);
+    } else {
+        fprintf(stderr, "Reading the password or token of %s from standard input.\n", user);
+        rc = secret_file_read_text("-", PASSWORD_MAX, &password, &length, NULL, err);
+    }
+    if (rc != ERR_NONE)
+        return rc;
+    password[strcspn(password, "\r\n")] = '\0';
+    if (password[0] == '\0')
+        rc = err_set(err, ERR_USAGE, "--login needs the password or token on standard input");
+    else if (asprintf(login, "%s:%s", user, password) < 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    secret_free(password, length);
+    return rc;
+}
+
+void image_put_keys(struct text *out, json_t *keys)
+{
+    const char *key, *separator = "";
+    const json_t *unused;
+
+    json_object_foreach(keys, key, unused)
+    {
+        text_put(out, "%s%s", separator, key);
+        separator = ", ";
+    }
+}
