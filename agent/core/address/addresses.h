@@ -230,6 +230,10 @@ bool front_door_state(const struct flock *flock, const struct peer *peer, bool *
 /* If any usable node has an open front door, marks the nodes without one as unusable. */
 void front_door_prefer_open(const struct addresses *addresses, struct place_node *nodes,
                             size_t count);
+/* Likewise for the nodes that run a workload with a published UDP port, which sees its clients'
+ * addresses only on the VIP's node. Of two such workloads, the first one decides. */
+void front_door_prefer_udp_servers(const struct addresses *addresses, struct place_node *nodes,
+                                   size_t count);
 
 /* ---- the gateway's ARP cache: register.c ---- */
 void register_create(struct addresses *addresses);

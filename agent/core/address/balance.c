@@ -39,6 +39,7 @@ static node_id find_preferred(const struct addresses *addresses, const struct he
             nodes[count++] =
                 (struct place_node){.id = addresses->flock->peers[i].id, .usable = true};
     front_door_prefer_open(addresses, nodes, count);
+    front_door_prefer_udp_servers(addresses, nodes, count);
     /* No lease outlasts such pauses, so a VIP that moved back would fail over at the next one. */
     for (size_t i = 0; i < count; i++)
         is_sticky = is_sticky || leases_longest_pause(addresses->leases, addresses->core->now,
