@@ -7,6 +7,10 @@
 #include "tools/agentctl/data/source.h"
 #include "tools/agentctl/lib/stored_points.h"
 
+/* A deployment's start and length are rounded down, and the second copy in a second gets the next.
+ */
+#define ROUNDING_S 3
+
 bool part_is_empty(const struct part *part)
 {
     const struct listing_item *item = &part->item;
@@ -300,6 +304,8 @@ static size_t find_newest_possible(const struct timeline *timeline, int64_t time
 const json_t *timeline_release(const struct timeline *timeline, const struct point *point)
 {
     const json_t *recorded = find_recorded(timeline, point);
+    /* A copy from just after a release's start would have that release on record. */
+    int64_t margin = text_equals(point->reason, "copy") ? ROUNDING_S : 0;
 
     if (recorded != NULL || json_object_get(point->label, "release") != NULL)
         return recorded;
@@ -309,7 +315,7 @@ const json_t *timeline_release(const struct timeline *timeline, const struct poi
         bool has_run = member_is(release, "result", "ready") ||
                        member_is(release, "result", "replaced") || member_true(release, "running");
 
-        if (estimate_start(timeline, release) >= point->time)
+        if (estimate_start(timeline, release) + margin >= point->time)
             continue;
         if (has_run || member_is(release, "result", "unknown"))
             return has_run ? release : NULL;
