@@ -24,6 +24,8 @@ root=$(dirname "$here")
 . "$here/demo_shell.sh"
 # shellcheck source-path=SCRIPTDIR source=demo_cards.sh
 . "$here/demo_cards.sh"
+# shellcheck source-path=SCRIPTDIR source=demo_image.sh
+. "$here/demo_image.sh"
 # shellcheck source-path=SCRIPTDIR source=demo_remote.sh
 . "$here/demo_remote.sh"
 
@@ -36,7 +38,7 @@ usage() {
     cat <<'TEXT'
 usage: provisioning/demo.sh [--check | --empty | --example | --monitoring | --k3s] [options]
 
-  (nothing)         builds, starts two Pis, bootstraps them, pushes an app, waits for Ctrl-C
+  (nothing)         builds, starts two Pis, bootstraps them, pushes an app, adds an image, waits for Ctrl-C
   --empty           the same without a commit, as after an installation: try ctl pi1 bootstrap
   --example         the same with the manifests of provisioning/example in place of the app
   --monitoring      the example with a shop on a PostgreSQL pair, the order pipeline, Prometheus and Alertmanager
@@ -65,7 +67,8 @@ While it runs, from another terminal:
 options:
   --name NAME       several can run side by side under different names (demo; check with --check)
   --port PORT       status page of pi1 on 127.0.0.1 (8800; a free one with --check); pi2's is two
-                    above it, and the apps are at http://NAME.localhost on the port between them
+                    above it, and the apps are at http://NAME.localhost on the port between them.
+                    The registry is three above it
   --build DIR       take the programs of this build folder as they are, build and install nothing
   --keep            keep the logs and states of the Pis
 TEXT
@@ -151,7 +154,8 @@ build_programs() {
         cmake --build --preset release --target "${PROGRAMS[@]}" workloads-dev) ||
         die 1 "the build failed (see above)"
     build=$root/build/release
-    install_sshd
+    install_server openssh-server "$SSHD"
+    install_server docker-registry /usr/bin/docker-registry
 }
 
 # Namespaces need root; the build does not, and its files should belong to who asked for it.
@@ -439,9 +443,10 @@ run() {
 
 # The ports of the pages and the apps; a check makes do with others.
 find_port() {
-    while port_taken "$port" || port_taken $((port + 1)) || port_taken $((port + 2)); do
+    while port_taken "$port" || port_taken $((port + 1)) || port_taken $((port + 2)) ||
+        port_taken $((port + 3)); do
         if [[ $command != check ]] || ((port > 29000)); then
-            die 1 "a port from $port to $((port + 2)) of 127.0.0.1 is taken: choose another with --port"
+            die 1 "a port from $port to $((port + 3)) of 127.0.0.1 is taken: choose another with --port"
         fi
         port=$((port + 10))
     done

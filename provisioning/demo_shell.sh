@@ -15,15 +15,16 @@ has_servers() {
     [[ -x $SSHD && -x $DNSMASQ ]]
 }
 
-# Plain apt would open port 22 of this machine. agent-packages leaves a new service off.
-install_sshd() {
+# install_server PACKAGE PROGRAM: plain apt would open the server's port on this machine.
+# agent-packages leaves a new service off.
+install_server() {
     local sudo=() result
-    [[ ! -x $SSHD ]] || return 0
-    step "Installing openssh-server for the Pis; this machine's own SSH service stays off"
+    [[ ! -x $2 ]] || return 0
+    step "Installing $1 for the demo; its service on this machine stays off"
     ((EUID == 0)) || sudo=(sudo)
     mkdir -p "$build/demo/packages/bin"
-    result=$("${sudo[@]}" "$build/bin/agent-packages" run-apt "$build/demo" openssh-server | tail -n 1) || :
-    [[ $result == ready ]] || die 1 "openssh-server cannot be installed: ${result:-see above}"
+    result=$("${sudo[@]}" "$build/bin/agent-packages" run-apt "$build/demo" "$1" | tail -n 1) || :
+    [[ $result == ready ]] || die 1 "$1 cannot be installed: ${result:-see above}"
 }
 
 # write_script FILE: of the lines on standard input.
@@ -163,7 +164,7 @@ on_pc() {
         sh -ec "$MOUNT_ETC"'; shift; exec "$@"' sh "$dir/pc" \
         env -u COVEY_HOST -u COVEY_SOCKET -u COVEY_SSH PATH="$dir/pc/bin:$dir/commands:$PATH" DEMO="$dir" \
         GIT_SSH_COMMAND="$dir/commands/ssh" CURL_CA_BUNDLE="$dir/pc/ca.crt" no_proxy='*' \
-        COVEY_SOURCE="$(demo_sources)" "$@"
+        COVEY_SOURCE="$(demo_sources)" REGISTRY="$(registry_address)" "$@"
 }
 
 # The shell belongs to the user who called sudo, as do their repositories.

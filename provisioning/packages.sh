@@ -21,8 +21,8 @@ packages_of() {
         ;;
     run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
-        dnsmasq-base python3-venv e2fsprogs ;; # demo.sh adds openssh-server, without starting its service
-    images) echo skopeo umoci crun docker-registry ;; # a Pi installs the first three for its first image
+        dnsmasq-base python3-venv e2fsprogs && packages_of images ;; # demo.sh adds openssh-server and docker-registry, without their services
+    images) echo skopeo umoci crun ;; # a Pi installs them for its first image
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && packages_of download && echo sudo
@@ -31,7 +31,7 @@ packages_of() {
             python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
             lego pebble busybox-static nginx redis-server util-linux-extra
-        packages_of images && echo gosu s6
+        echo docker-registry gosu s6
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
     recipes) # what provisioning/recipes names, and the clients that its test uses
@@ -45,7 +45,8 @@ packages_of() {
     bench) packages_of build && packages_of demo && echo libcmocka-dev python3 mosquitto redis-server serf s6 runit supervisor keepalived ucarp \
         rabbitmq-server python3-pika python3-prometheus-client dnsmasq-base dnsperf postgresql wrk nginx gunicorn python3-flask \
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
-        "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic sqlite3 ;;
+        "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic sqlite3 \
+        docker-registry podman ;;
     fresh) echo git mmdebstrap arch-test rsync ;;
     fuzz) echo clang libclang-rt-dev ;;
     picture) echo chromium-headless-shell ;;

@@ -74,7 +74,7 @@ class Monitoring(unittest.TestCase):
                 orders.terminate()
 
     def test_to_its_end(self) -> None:
-        command = [DEMO, "--monitoring", "--name", NAME, "--port", str(free_port(3)),
+        command = [DEMO, "--monitoring", "--name", NAME, "--port", str(free_port(4)),
                    "--build", BUILD]
         process = self.enterContext(subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

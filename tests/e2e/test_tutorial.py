@@ -64,7 +64,7 @@ class DemoTest(unittest.TestCase):
         home = self.enterContext(tempfile.TemporaryDirectory())
         Path(home, ".curlrc").write_text("no-progress-meter\nmax-time 60\n")
         self.point = ""
-        self.port = free_port(3)
+        self.port = free_port(4)
         demo = self.start("--port", str(self.port), "--build", BUILD)
         self.addCleanup(subprocess.run, [*DEMO, "down"], check=False)
         self.assertIn("Two Pis run", read_until(demo, "Ctrl-C ends the demo"))
