@@ -65,9 +65,9 @@ tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin
 tools/agentctl/offsite
 tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s
-tools/agentctl/db tools/agentctl/image tools/agentctl/manage tools/agentctl/upgrade
+tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
 tools/agentctl/points
-tools/agentctl/data/cmd_data. tools/agentctl/db/cmd_db.
+tools/agentctl/data/cmd_data. tools/agentctl/db/cmd_db. tools/agentctl/image
 tools/agentctl tools/schema workloads'
 
 # "FILES: ALL THAT THEY MAY INCLUDE", for what must use less than the order above allows.
@@ -77,7 +77,7 @@ agent/shim/: proto/base/|agent/(overlay|shim|sys)/
 agent/web/: proto/base/|agent/desired/policy/policy\.h|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
-tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/image/interface\.h|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|k3s/(storage|install))/os_|tools/'
+tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/image/interface\.h|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|k3s/(storage|install))/os_|tools/'
 
 # "HEADER: FILES THAT MAY INCLUDE IT".
 export LIBRARIES='

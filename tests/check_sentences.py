@@ -41,6 +41,7 @@ ALLOWED = {
         "unable to open config file",
     },
     # Fixed values and formats, which are no sentences.
+    "agent/builds/": {"error: "},  # how agent-image marks its message; its exit status is the code
     "agent/core/history.c": {"covey history 1 "},
     "agent/daemon/upgrade.c": {"of unknown version"},
     "agent/desired/parse/metallb.c": {"kind: "},

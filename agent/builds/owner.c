@@ -225,8 +225,8 @@ void builder_open(struct builder *builder)
     (void)results_path(builder->self->config->state_dir, "results", NULL, builder->results);
     builder->plan = (struct plan){&builder->jobs->queue, &builder->platform, builder->self->name,
                                   .results = builder->results};
-    builder->registries =
-        (struct registry_client){builder->self, builder->queue, .program = builder->image_program};
+    builder->registries = (struct registry_client){builder->self, builder->queue, builder->program,
+                                                   .program = builder->image_program};
 }
 
 void builder_close(struct builder *builder)

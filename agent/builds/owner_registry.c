@@ -12,11 +12,11 @@
 #include "agent/desired/results.h"
 #include "agent/image/interface.h"
 #include "agent/instance/instance_secret.h"
-#include "agent/process/os_users.h"
 #include "agent/runtime/uv_job.h"
 #include "agent/sys/os_file.h"
 
 #define TIMEOUT_MS 90000
+#define FIXED_ARGUMENTS 6 /* before the architectures */
 #define OUTPUT_MAX ((size_t)256 << 10)
 
 struct registry_question {
@@ -92,31 +92,27 @@ static int start_program(struct registry_question *question, const struct regist
                          const char *login, struct err *err)
 {
     const struct self *self = question->client->self;
-    const char *args[3 + REGISTRY_ARCHITECTURES_MAX + 1] = {question->client->program, order->verb,
-                                                            order->image};
+    const char *args[FIXED_ARGUMENTS + REGISTRY_ARCHITECTURES_MAX + 1] = {
+        question->client->helper,  "ask",       self->config->state_dir,
+        question->client->program, order->verb, order->image};
     const char *env[] = {NULL, NULL};
     struct uv_job_spec spec = {.args = args,
                                .env = env,
                                .cwd = "/",
-                               .set_ids = geteuid() == 0,
                                .own_group = true,
                                .timeout_ms = TIMEOUT_MS,
                                .output = &question->output,
                                .done = on_exit_of_question,
                                .context = question};
     struct text variable = {0};
-    char user[OS_USERS_NAME_MAX];
     int rc = ERR_NONE;
 
-    memcpy((void *)(args + 3), (const void *)order->architectures, sizeof order->architectures);
+    memcpy((void *)(args + FIXED_ARGUMENTS), (const void *)order->architectures,
+           sizeof order->architectures);
     if (login != NULL)
         text_put(&variable, IMAGE_LOGIN_VARIABLE "=%s", login);
     env[0] = variable.data;
-    os_users_name_builder(NULL, user);
-    if (spec.set_ids)
-        rc = os_users_get(self->config->state_dir, user, &spec.uid, err);
-    spec.gid = spec.uid;
-    if (rc == ERR_NONE && uv_job_start(self->loop, &spec, &question->job, err) != ERR_NONE)
+    if (uv_job_start(self->loop, &spec, &question->job, err) != ERR_NONE)
         rc = err_wrap(err, "start " IMAGE_PROGRAM);
     instance_secret_free(variable.data);
     return rc;
@@ -159,9 +155,11 @@ void registry_client_close(struct registry_client *client)
     struct err err;
 
     err_set(&err, ERR_UNREACHABLE, "agentd is stopping. Try again");
-    while (client->questions != NULL) {
-        uv_job_close(client->questions->job, SIGKILL);
-        end_question(client->questions, NULL, &err);
+    for (struct registry_question *question = client->questions, *next; question != NULL;
+         question = next) {
+        next = question->next;
+        uv_job_close(question->job, SIGKILL);
+        end_question(question, NULL, &err);
     }
     registry_client_end_watch(client);
 }

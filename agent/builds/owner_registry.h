@@ -11,9 +11,10 @@
 #define REGISTRY_ARCHITECTURES_MAX 4
 #define REGISTRY_QUESTIONS_MAX 8 /* at a time */
 
-struct registry_client { /* starts as {0}, but for the first three members */
+struct registry_client { /* starts as {0}, but for the first four members */
     struct self *self;
     struct queue *queue;
+    const char *helper;  /* agent-build */
     const char *program; /* agent-image */
 
     struct registry_question *questions;

@@ -31,8 +31,9 @@ static const struct desired_workload *find_workload(const struct tag_watch *watc
     const struct desired_workload *w =
         desired_workload(node_desired(watch->client->self->node), watch->workload);
 
-    return w != NULL && w->image != NULL && hash64_string(w->spec->image) == watch->image ? w
-                                                                                          : NULL;
+    if (w == NULL || w->spec->image == NULL)
+        return NULL;
+    return hash64_string(w->spec->image) == watch->image ? w : NULL;
 }
 
 static void report(const struct tag_watch *watch, const struct problem *problem)
@@ -95,7 +96,7 @@ static void follow_replicas(struct registry_client *client)
     for (struct tag_watch *watch = client->tags; watch != NULL; watch = watch->next)
         watch->is_wanted = false;
     for (const struct replica *r = replicas; r < replicas + count; r++)
-        if (r->here && r->number == 0 && r->workload != NULL && r->workload->image != NULL &&
+        if (r->here && r->number == 0 && r->workload != NULL && r->workload->spec->image != NULL &&
             !r->workload->cron && r->workload->data_from == NULL)
             want(client, r->workload);
     free(replicas);

@@ -216,7 +216,7 @@ struct kind_workload {
     const struct kind_build *build; /* kinds_build.h */
     const char *build_from;
     struct schema_list downloads; /* struct kind_download */
-    const char *image, *image_pull_secret, *image_user;
+    const char *image, *image_from, *image_pull_secret, *image_user;
     const char *const *volumes;
     bool resets_image_files;
 

@@ -81,6 +81,8 @@ static void warn_of_changed_crons(const struct desired *old, const struct desire
         /* Each push of an app changes its jobs, so that is no news. */
         if (first != NULL && first->links->is_pushed && w->spec->build_from != NULL)
             continue;
+        if (w->spec->image_from != NULL)
+            continue;
         if (w->cron && w->apart_from == NULL && !w->schedule.suspend && before != NULL &&
             before->generation != w->generation)
             text_put(lines,

@@ -7,7 +7,7 @@
 #include "agent/desired/image/fields.h"
 #include "agent/image/distribution.h"
 #include "agent/image/interface.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 #include "proto/base/text.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

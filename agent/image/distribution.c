@@ -9,6 +9,7 @@
 
 #define SIZE_MAX_BYTES (UINT64_C(1) << 40) /* of a layer or a file; it keeps the sums small */
 #define DISK_BLOCK 4096
+#define NAME_SHOWN 60 /* characters of a path in a message */
 #define SYMBOLIC_LINK " -> "
 
 const char *distribution_text(const json_t *object, const char *name)
@@ -171,8 +172,8 @@ int distribution_check_layer(const char *listing, uint64_t *bytes, struct err *e
 
         if (has_parent_step(name,
                             line[0] == 'l' && arrow != NULL ? (size_t)(arrow - name) : length))
-            return err_set(err, ERR_INVALID, "a layer has a path that leads out of the image: %.*s",
-                           (int)(length < 100 ? length : 100), name);
+            return err_set(err, ERR_INVALID, "a path leads out of the image: %.*s",
+                           (int)(length < NAME_SHOWN ? length : NAME_SHOWN), name);
         *bytes += ((size < SIZE_MAX_BYTES ? size : SIZE_MAX_BYTES) / DISK_BLOCK + 1) * DISK_BLOCK;
         line = name + length + (name[length] == '\n');
     }

@@ -18,10 +18,11 @@
 #include "agent/overlay/os_layer.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
-#include "agent/sys/os_root.h"
+#include "agent/sys/namespaces/os_root.h"
 #include "proto/base/encoding.h"
 
 #define ACCOUNTS_MAX ((size_t)1 << 20) /* bytes of /etc/passwd, and of /etc/group */
+#define CRUN_STATE (BUNDLE_FOLDER "/state")
 #define RESOLVER "/etc/resolv.conf"
 #define RESOLVER_MAX 4096
 #define RESOLVER_CHECK_S 5
@@ -191,7 +192,7 @@ static int prepare(const struct container_order *order, int *stop_signal, struct
 {
     int root = open(order->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
     char path[PATH_MAX];
-    struct bundle_user user;
+    struct bundle_user user = {0};
     const json_t *config;
     json_t *whole;
 
@@ -234,7 +235,7 @@ __attribute__((noreturn)) static void become_crun(int parent, const sigset_t *ma
 {
     /* clang-format off */
     static const char *const argv[] = {
-        "crun", "--root", BUNDLE_FOLDER "/state", "--cgroup-manager=disabled", "run",
+        "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run",
         "--no-new-keyring", "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE, "image", NULL};
     /* clang-format on */
     struct pollfd has_parent_ended = {.fd = parent, .events = POLLIN};

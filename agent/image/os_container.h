@@ -8,8 +8,8 @@
 #include "agent/image/bundle.h"
 
 #define CONTAINER_CONFIG BUNDLE_FOLDER "/config.json"
-#define CONTAINER_PID_FILE BUNDLE_FOLDER "/pid" /* of the image's first process */
-#define CONTAINER_FILTER_MAX 32768              /* bytes, as for the shim */
+#define CONTAINER_PID_FILE (BUNDLE_FOLDER "/pid") /* of the image's first process */
+#define CONTAINER_FILTER_MAX 32768                /* bytes, as for the shim */
 
 struct container_order { /* strings are borrowed */
     const char *root;    /* the overlay */

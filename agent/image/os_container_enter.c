@@ -29,14 +29,14 @@
 static bool join_namespaces(long pid, const char *const *names)
 {
     int fds[NAMESPACES_MAX];
-    size_t count = text_list_count(names);
+    size_t count = 0;
     bool is_joined = true;
 
-    for (size_t i = 0; i < count; i++) {
+    for (; names[count] != NULL; count++) {
         char path[64];
 
-        snprintf(path, sizeof path, "/proc/%ld/ns/%s", pid, names[i]);
-        fds[i] = open(path, O_RDONLY | O_CLOEXEC);
+        snprintf(path, sizeof path, "/proc/%ld/ns/%s", pid, names[count]);
+        fds[count] = open(path, O_RDONLY | O_CLOEXEC);
     }
     for (size_t i = 0; i < count; i++) {
         is_joined = is_joined && fds[i] >= 0 && setns(fds[i], 0) == 0;

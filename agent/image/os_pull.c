@@ -12,14 +12,18 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "agent/sys/os_root.h"
+#include "agent/sys/namespaces/os_root.h"
 #include "proto/base/encoding.h"
 
 #define TOOL_MS (24 * 3600 * 1000)      /* agent-build has the real limit */
 #define LISTING_MAX ((size_t)128 << 20) /* bytes of a layer's list of files */
 #define LAYOUT "layers"
 #define PLAIN_LAYERS "plain"
+#define SKOPEO_IMAGE ("oci:" LAYOUT ":image")
+#define SKOPEO_PLAIN ("dir:" PLAIN_LAYERS)
+#define UMOCI_IMAGE (LAYOUT ":image")
 #define AUTH_FILE "/tmp/auth.json" /* in memory, and this sandbox's own */
+#define CAUSE_MAX 80               /* characters; the status has little room */
 #define LOGIN_MAX 8192
 #define PLAIN_PER_SENT 4 /* what is assumed of zstd's compression */
 
@@ -32,22 +36,29 @@ static int run_tool(const char *const *argv, struct child_result *result, struct
     return child_run(&spec, result, err);
 }
 
-/* A failure of the tool has @code, @what, and the end of the tool's message, where Go has causes.
- */
+/* A Go program's message is a chain of "step: cause". Returns its last links, and trims it. */
+static const char *find_cause(char *message)
+{
+    size_t length = strlen(message);
+    const char *cause = message, *link;
+
+    while (length > 0 && strchr("\"\n ", message[length - 1]) != NULL)
+        message[--length] = '\0';
+    while (strlen(cause) > CAUSE_MAX && (link = strstr(cause, ": ")) != NULL)
+        cause = link + strlen(": ");
+    return cause;
+}
+
+/* A failure of the tool has @code, @what, and the tool's cause. */
 static int call_tool(const char *const *argv, int code, const char *what, struct err *err)
 {
     struct child_result result;
     int rc = run_tool(argv, &result, err);
-    size_t length, shown = ERR_TEXT_MAX / 3;
 
     if (rc != ERR_NONE)
         return rc;
-    length = strlen(result.errors);
-    while (length > 0 && strchr("\"\n ", result.errors[length - 1]) != NULL)
-        result.errors[--length] = '\0';
     if (result.status != 0)
-        rc = err_set(err, code, "%s: %s%s", what, length > shown ? "..." : "",
-                     result.errors + (length > shown ? length - shown : 0));
+        rc = err_set(err, code, "%s: %s", what, find_cause(result.errors));
     child_result_free(&result);
     return rc;
 }
@@ -104,7 +115,7 @@ static int copy_layers(struct registry *registry, const struct registry_image *i
     const char *const argv[] = {
         "skopeo", "copy", "--quiet", "--remove-signatures", "--authfile", AUTH_FILE,
         registry->name.is_plain_http ? "--src-tls-verify=false" : "--src-tls-verify=true",
-        "--dest-oci-accept-uncompressed-layers", source, "oci:" LAYOUT ":image", NULL};
+        "--dest-oci-accept-uncompressed-layers", source, SKOPEO_IMAGE, NULL};
     /* clang-format on */
     struct err cause;
     int rc = write_login(registry, err);
@@ -114,7 +125,7 @@ static int copy_layers(struct registry *registry, const struct registry_image *i
     snprintf(source, sizeof source, "docker://%s/%s@%s", registry->name.registry,
              registry->name.repository, image->digest);
     limit_files(image->sizes.largest + IMAGE_CONFIG_MAX);
-    rc = call_tool(argv, ERR_UNREACHABLE, "the pull was cut off, or a layer is damaged", err);
+    rc = call_tool(argv, ERR_UNREACHABLE, "a layer was cut off or is damaged", err);
     limit_files(UINT64_MAX);
     if (rc == ERR_UNREACHABLE && registry_check_layers(registry, image, &cause) != ERR_NONE) {
         *err = cause;
@@ -126,20 +137,11 @@ static int copy_layers(struct registry *registry, const struct registry_image *i
 /* The umoci of Debian 12 and 13 cannot read zstd. */
 static int decompress_layers(const struct registry_image *image, struct err *err)
 {
-    static const char *const out[] = {"skopeo",
-                                      "copy",
-                                      "--quiet",
-                                      "--dest-decompress",
-                                      "oci:" LAYOUT ":image",
-                                      "dir:" PLAIN_LAYERS,
-                                      NULL};
-    static const char *const back[] = {"skopeo",
-                                       "copy",
-                                       "--quiet",
-                                       "--dest-oci-accept-uncompressed-layers",
-                                       "dir:" PLAIN_LAYERS,
-                                       "oci:" LAYOUT ":image",
-                                       NULL};
+    static const char *const out[] = {"skopeo",     "copy",       "--quiet", "--dest-decompress",
+                                      SKOPEO_IMAGE, SKOPEO_PLAIN, NULL};
+    static const char *const back[] = {
+        "skopeo",     "copy",       "--quiet", "--dest-oci-accept-uncompressed-layers",
+        SKOPEO_PLAIN, SKOPEO_IMAGE, NULL};
     const char *what = "its layers cannot be decompressed";
     int rc = check_room(image->sizes.total * PLAIN_PER_SENT * 2, err);
 
@@ -156,15 +158,23 @@ static int decompress_layers(const struct registry_image *image, struct err *err
 
 /* umoci would keep a path with ".." inside the image too, but in silence. The list also tells how
  * large the layer is when it is unpacked. */
-static int inspect_layer(const char *digest, uint64_t *bytes, struct err *err)
+static int inspect_layer(const json_t *layer, uint64_t *bytes, struct err *err)
 {
+    const char *digits = distribution_text(layer, "digest") + strlen(IMAGE_DIGEST_PREFIX);
+    long long stated = json_integer_value(json_object_get(layer, "size"));
     char path[PATH_MAX];
     const char *const argv[] = {
         "tar", "--list", "--verbose", "--numeric-owner", "--absolute-names", "--file", path, NULL};
     struct child_result listing;
+    struct stat file;
     int rc;
 
-    snprintf(path, sizeof path, LAYOUT "/blobs/sha256/%s", digest + strlen(IMAGE_DIGEST_PREFIX));
+    snprintf(path, sizeof path, LAYOUT "/blobs/sha256/%s", digits);
+    if (os_lstat(path, &file) != 0)
+        return err_errno(err, ERR_IO, errno, "find its layer %.12s", digits);
+    if (file.st_size != stated)
+        return err_set(err, ERR_INVALID, "a layer has %lld bytes, and not the %lld that it states",
+                       (long long)file.st_size, stated);
     rc = run_tool(argv, &listing, err);
     if (rc != ERR_NONE)
         return rc;
@@ -181,7 +191,7 @@ static int inspect_layers(const struct registry_image *image, uint64_t *bytes, s
 
     json_array_foreach(json_object_get(image->manifest, "layers"), i, layer)
     {
-        if (inspect_layer(distribution_text(layer, "digest"), bytes, err) != ERR_NONE)
+        if (inspect_layer(layer, bytes, err) != ERR_NONE)
             return err->code;
     }
     return ERR_NONE;
@@ -189,8 +199,8 @@ static int inspect_layers(const struct registry_image *image, uint64_t *bytes, s
 
 static int unpack_layers(const struct registry_image *image, struct err *err)
 {
-    static const char *const argv[] = {"umoci",   "--log",         "error",      "raw", "unpack",
-                                       "--image", LAYOUT ":image", IMAGE_ROOTFS, NULL};
+    static const char *const argv[] = {"umoci",   "--log",     "error",      "raw", "unpack",
+                                       "--image", UMOCI_IMAGE, IMAGE_ROOTFS, NULL};
     uint64_t bytes = 0;
     int rc = inspect_layers(image, &bytes, err);
 

@@ -12,16 +12,19 @@
 #define HUB_HOST "registry-1.docker.io"
 #define URL_MAX 1024
 #define HEADER_MAX 1024
-#define MARK "\ncovey-status " /* between curl's messages and the facts of its answer */
-#define ACCEPTED                                                                                   \
-    "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json," \
-    " application/vnd.docker.distribution.manifest.list.v2+json,"                                  \
-    " application/vnd.docker.distribution.manifest.v2+json, */*"
+#define MARK "\ncovey-status "  /* between curl's messages and the facts of its answer */
 #define CURL_BAD_CERTIFICATE 60 /* exit codes */
 #define CURL_NO_TLS 35
 
 enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
 enum { HTTP_TIMEOUT = 408, HTTP_TOO_MANY = 429, HTTP_SERVER_ERROR = 500 };
+
+static const char accepted[] =
+    "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json,"
+    " application/vnd.docker.distribution.manifest.list.v2+json,"
+    " application/vnd.docker.distribution.manifest.v2+json, */*";
+static const char answer_facts[] = "%{stderr}" MARK "%{http_code}\n%header{docker-content-digest}\n"
+                                   "%header{content-length}\n%header{www-authenticate}\n";
 
 struct answer {
     struct child_result curl; /* its output is the body */
@@ -82,9 +85,8 @@ static int run_curl(const struct registry *registry, const struct text *config,
     const char *const argv[] = {
         "curl", "--disable", "--silent", "--show-error", "--globoff", "--location",
         "--proto", registry->name.is_plain_http ? "=http,https" : "=https",
-        "--connect-timeout", "15", "--max-time", "30", "--header", ACCEPTED, "--write-out",
-        "%{stderr}" MARK "%{http_code}\n%header{docker-content-digest}\n%header{content-length}\n"
-        "%header{www-authenticate}\n", "--config", "-", NULL};
+        "--connect-timeout", "15", "--max-time", "30", "--header", accepted,
+        "--write-out", answer_facts, "--config", "-", NULL};
     /* clang-format on */
     const struct child_spec spec = {.argv = argv,
                                     .input = config->data,

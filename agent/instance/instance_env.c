@@ -260,10 +260,11 @@ void instance_note_write(const struct instance_note *note, char *text, size_t si
 
 static void read_endpoints(const char *text, struct endpoints *endpoints)
 {
-    unsigned tag;
+    while (strspn(text, "0123456789abcdef") >= 4) {
+        char tag[5] = "";
 
-    while (sscanf(text, "%4x", &tag) == 1 && strspn(text, "0123456789abcdef") >= 4) {
-        endpoints_add(endpoints, (uint16_t)tag);
+        memcpy(tag, text, 4);
+        endpoints_add(endpoints, (uint16_t)strtoul(tag, NULL, 16));
         text += 4;
     }
     endpoints->known = *text == '\0';

@@ -8,7 +8,7 @@
 #include "agent/desired/results.h"
 #include "agent/image/interface.h"
 #include "agent/sys/os_file.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 
 #define HOSTS_PER_BLOCK 254
 

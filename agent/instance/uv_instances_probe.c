@@ -9,7 +9,7 @@
 #include "agent/instance/uv_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_clock.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 
 #define SEARCH_MS 1000         /* between two looks at a program that fails its probe */
 #define IDLE_US_PER_MS 30      /* a program that uses less than 3 % of a core is not starting, */

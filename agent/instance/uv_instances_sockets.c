@@ -193,8 +193,10 @@ int uv_instances_redirect_image(const struct run *run, const struct effect_start
     if (server->data_from != NULL && server->port_count == 0) {
         server = desired_workload(effect->desired, server->data_from);
         serving = uv_instances_run(run->owner, run->folder);
+        if (server == NULL || serving == NULL) /* it has no ports itself */
+            serving = run;
     }
-    for (uint8_t i = 0; server != NULL && serving != NULL && i < serving->known.port_count; i++) {
+    for (uint8_t i = 0; server != NULL && i < serving->known.port_count; i++) {
         const struct value_port *given = &serving->known.ports[i];
         const struct desired_port *port = desired_port(server, given->name, false);
 

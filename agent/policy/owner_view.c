@@ -7,7 +7,7 @@
 #include "agent/process/os_port.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_clock.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 
 struct survey {
     const struct self *self;

@@ -8,7 +8,7 @@
 #include "agent/door/plan/rules.h"
 #include "agent/image/interface.h"
 #include "agent/policy/sets.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 
 #define TABLE "inet " POLICY_TABLE
 #define RULE "add rule " TABLE " "

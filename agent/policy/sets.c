@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/array.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 
 #define PART_BYTES 4 /* each part of a key is padded to this size */
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "proto/base/array.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 #include "proto/base/text.h"
 
 #define PATH_BYTES 4096

@@ -13,7 +13,8 @@
 #define OS_USERS_FIRST 2000000000u
 #define OS_USERS_COUNT 65536u
 #define OS_USERS_NAME_MAX INSTANCE_MAX
-/* The user who unpacks images. A name that begins so gets an id block (proto/base/id_block.h). */
+/* The user who unpacks images. A name that begins so gets an id block
+ * (agent/sys/namespaces/id_block.h). */
 #define OS_USERS_PULLER "covey.image"
 
 /* The user of @workload: what <state_dir>/users says or, for a new one, a number that no other has,

@@ -11,7 +11,7 @@
 
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 #include "proto/base/text.h"
 
 #define BLOCK 512 /* of st_blocks */

@@ -143,7 +143,7 @@ unclear:
       Covey builds no images, and finds no command in \p that it can use. You can:
         run the program without a container, with a Procfile or the settings below
         run a published program as a download (docs/reference/building.md, docs/reference/compose.md)
-        run a published image on k3s (docs/reference/k3s/running.md)
+        run a published image: ssh covey@PI image add APP IMAGE
   - files: ["*/requirements.txt", "*/pyproject.toml", "*/go.mod", "*/Cargo.toml", "*/composer.json", "*/package.json"]
     except: not-the-app
     note: 'If the app is in the folder \d, run: ssh covey@PI settings APP set source.folder=\d'

@@ -13,7 +13,7 @@ add_test(NAME unit.figures
 set_tests_properties(unit.figures PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 # Each benchmark in its smallest form, which only shows that it still runs.
-foreach(name IN ITEMS agent data deploy edge gitops gossip house kills kube lag logs monitoring pair pipeline supervise vip workloads)
+foreach(name IN ITEMS agent data deploy edge gitops gossip house images kills kube lag logs monitoring pair pipeline supervise vip workloads)
   set(command ${CMAKE_CURRENT_SOURCE_DIR}/${name} --smoke --build ${CMAKE_BINARY_DIR})
   if(name STREQUAL kube)
     list(PREPEND command ${CMAKE_SOURCE_DIR}/tests/k3s/programs.sh)
@@ -42,7 +42,7 @@ set_tests_properties(bench.json_readers PROPERTIES LABELS bench TIMEOUT 120)
 set_tests_properties(bench.data bench.data_current bench.data_delay bench.data_points
                      PROPERTIES RESOURCE_LOCK bench_data)
 # Their load generators take all the processor time that there is.
-set_tests_properties(bench.edge bench.workloads PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(bench.edge bench.images bench.workloads PROPERTIES RUN_SERIAL TRUE)
 # Its standby must take over.
 set_tests_properties(bench.pair_return PROPERTIES RUN_SERIAL TRUE)
 get_directory_property(benchmarks TESTS)

@@ -30,7 +30,7 @@ set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RU
 # conda-forge or built with Go, or an earlier release, which they build first.
 set_tests_properties(
   lab.recipes lab.languages lab.offsite_faults lab.offsite_servers lab.oauth2_proxy lab.victorialogs
-  lab.lego5 lab.gitea lab.previous_release lab.app_upgrade lab.skipped_version
+  lab.lego5 lab.gitea lab.images_data lab.previous_release lab.app_upgrade lab.skipped_version
   lab.going_back lab.links_older lab.log_archive_update lab.offsite_older lab.older_cluster
   lab.restore_points_older lab.revisions_upgrade
   PROPERTIES LABELS "lab;long" TIMEOUT 1800)
@@ -74,6 +74,8 @@ covey_short_form(second_week SecondWeek.test_1_an_app_gets_its_settings_before_i
 covey_short_form(instants Instants.test_files_that_are_saved_in_place
   Instants.test_sqlite_in_each_mode Instants.test_a_backup_does_not_trust_size_and_time
   Instants.test_what_changes_during_the_transfer_comes_with_a_second_instant)
+covey_short_form(images Images.test_1_one_command_for_each_of_three_images_on_port_80
+  Images.test_2_an_image_is_not_root_and_is_apart_from_others)
 covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)

@@ -51,3 +51,9 @@ def find_workloads(state, agent):
             found[int(pid)] = (instance.decode(), int(parent))
     return sorted((name, pid) for pid, (name, parent) in found.items()
                   if parent not in found and parent != agent)
+
+
+def list_descendants(pid: int) -> list[int]:
+    children = [int(word) for path in Path(f"/proc/{pid}/task").glob("*/children")
+                for word in path.read_text().split()]
+    return [found for child in children for found in (child, *list_descendants(child))]

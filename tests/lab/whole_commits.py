@@ -6,7 +6,9 @@ import re
 from collections.abc import Callable
 from dataclasses import replace
 
+import debian_images
 from app_lab import server
+from image_lab import Registry
 from link_lab import PLAIN
 from whole_lab import COMMITTED, Lab, Row
 
@@ -155,6 +157,26 @@ def observe_guest(lab: Lab) -> set[bool]:
     return exists("guest")(lab) | {has_file(lab, "apps/postgres/files/links/guest")}
 
 
+# ---- images ----
+
+def start_registry(lab: Lab) -> None:
+    registry = Registry(lab.flock)
+    lab.addClassCleanup(registry.stop)
+    for tag in "1", "2":
+        lab.noted[f"image{tag}"] = registry.push(f"notes:{tag}", debian_images.dropping(tag))
+
+
+def remove_image(lab: Lab) -> None:
+    lab.need(start_registry)
+    remove("box")(lab)
+
+
+def reset_image(lab: Lab) -> None:
+    lab.need(start_registry)
+    verb = "update" if has_file(lab, "apps/box") else "add"
+    lab.must(f"image {verb} box {lab.noted['image1']} --env COLOR=old")
+
+
 SET = variable("set", "COLOR=new", "new", rival=variable("set", "SIZE=new", "new"))
 ROLLBACK = commit_row("rollback", "rollback page", "rollback page 0000", push_twice,
                       lambda lab: lab.get("page"), before="second", after="first",
@@ -197,6 +219,14 @@ ROWS = [
                **GOES),
     commit_row("destroy", "destroy guest --yes", "destroy guest", add_guest,
                observe_guest, **GOES),
+    commit_row("image add", "image add box {image1}", "image add box {image1}x", remove_image,
+               exists("box"), **APPEARS),
+    commit_row("image update", "image update box :2", "image update box :2 --publish 80",
+               reset_image,
+               lambda lab: lab.get("box"), before="1", after="2"),
+    commit_row("image set", "image set box --env COLOR=new",
+               "image set box --env COLOR=new --port x",
+               reset_image, lambda lab: "new" in read(lab, "apps/box/settings.yaml")),
     commit_row("run", "run idle --yes -- sleep 1d", "run welcome --yes -- sleep 1d", remove("idle"),
                exists("idle"), as_covey=False, **APPEARS,
                without={"unanswered": "a --timeout at the end would belong to the workload"}),

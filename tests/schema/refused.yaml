@@ -22,7 +22,7 @@ spec: {command: [x]}
 apiVersion: covey.dev/v1
 kind: Workload
 metadata: {name: w}
-spec: {command: [x], image: nginx}
+spec: {command: [x], colour: green}
 ---
 apiVersion: covey.dev/v1
 kind: Workload

@@ -30,6 +30,8 @@ BEYOND = re.compile(
             r"dependency cycle, so none",
             r"is listed twice|is used twice|appears twice",
             r"is set by agentd",
+            r"spec.command: is missing",  # unless there is an image
+            r"only a workload with spec.image|it needs a digest",
             r"a name is missing: with several ports",
             r"is used by two ports",
             r"has no port",

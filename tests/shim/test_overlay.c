@@ -70,7 +70,7 @@ static bool drop_capabilities(void)
 
 static struct overlay_spec describe(const char *build)
 {
-    return (struct overlay_spec){build, HOME, "__pycache__", "*.py", false};
+    return (struct overlay_spec){build, HOME, .caches = "__pycache__", .code = "*.py"};
 }
 
 /* As a shim does, runs @script in the overlay of @build. It stays there until stop(). 0: failed. */

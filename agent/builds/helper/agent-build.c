@@ -10,6 +10,7 @@
  *
  * SIGTERM or the death of agentd cancels the job. os_results.h describes the folders. */
 #include <errno.h>
+#include <grp.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -26,6 +27,7 @@
 #include "agent/builds/helper/os_job.h"
 #include "agent/builds/helper/os_recent_images.h"
 #include "agent/builds/helper/os_results.h"
+#include "agent/image/interface.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
@@ -42,6 +44,7 @@
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
     "  pull ID --state DIR --run DIR --image NAME --architecture NAME --program FILE\n"            \
     "           [--secret TEXT] [LIMIT]...\n"                                                      \
+    "  ask STATE-DIR PROGRAM ARGUMENT...    becomes PROGRAM, which asks a registry\n"              \
     "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]... [--images ,WORKLOAD=ID...]\n"  \
     "LIMIT: --timeout SECONDS, --memory BYTES, --disk BYTES\n"
 
@@ -379,12 +382,36 @@ static int prune(const struct arguments *arguments, struct err *err)
     return rc;
 }
 
+/* What a registry sends is not for root to read. Returns only after a failure. */
+static int ask_as_builder(const char *state_dir, char **command)
+{
+    char user[OS_USERS_NAME_MAX];
+    uint32_t uid;
+    struct err err;
+    int rc = ERR_NONE;
+
+    os_users_name_builder(NULL, user);
+    if (geteuid() == 0) {
+        rc = os_users_get(state_dir, user, &uid, &err);
+        if (rc == ERR_NONE && (setgroups(0, NULL) != 0 || setgid(uid) != 0 || setuid(uid) != 0))
+            rc = err_errno(&err, ERR_IO, errno, "become the user of builds");
+    }
+    if (rc == ERR_NONE) {
+        execv(command[0], command);
+        rc = err_errno(&err, ERR_IO, errno, "start %s", command[0]);
+    }
+    printf(IMAGE_ERROR_PREFIX "%s\n", err.text);
+    return rc;
+}
+
 int main(int argc, char **argv)
 {
     struct arguments arguments;
     struct err err;
     int rc;
 
+    if (argc > 3 && strcmp(argv[1], "ask") == 0)
+        return ask_as_builder(argv[2], argv + 3);
     if (!parse_arguments(argc, argv, &arguments)) {
         fputs(USAGE, stderr);
         text_free(&arguments.keep);

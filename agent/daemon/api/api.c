@@ -382,8 +382,7 @@ static const struct route {
     {"GET", "/v1/policies", .handle = api_get_policies},
     /* The builds and downloads of all live nodes. Query: node. */
     {"GET", "/v1/builds", .handle = api_get_builds},
-    /* Asks a registry for the digest and the configuration of an image. Body: image, architectures;
-     * login, or the workload whose login it may use. */
+    /* An image's digest and configuration. Body: image, architectures; login or workload. */
     {"POST", "/v1/images/describe", .handle = api_post_image},
     /* The end of the log of a build or download. Query: node, id; from, an offset to read at. */
     {"GET", "/v1/builds/log", .handle = api_get_build_log},

@@ -270,6 +270,8 @@ int workload_read_sharing(const struct object *object, const struct kind_workloa
                           struct workload_item *item);
 int sharing_finish(struct build *build);
 
+bool workload_has_image(const struct kind_workload *spec);
+int images_finish(struct build *build); /* follows each spec.imageFrom */
 /* spec.image and the fields that go with it, after the ports. */
 int workload_read_image(const struct object *object, const struct kind_workload *spec,
                         struct workload_item *item);

@@ -31,7 +31,7 @@ static int read_command(const struct object *object, const struct kind_workload 
 
     if (all == NULL)
         return no_memory(object);
-    if (spec->command == NULL && spec->image == NULL)
+    if (spec->command == NULL && !workload_has_image(spec))
         return object_error(object, "spec.command",
                             "is missing: the program, looked up in PATH, and its first arguments");
     if (command[0][0] == '\0')
@@ -76,7 +76,7 @@ static int read_env(const struct object *object, const struct kind_workload *spe
         if (rc == 0)
             rc = workload_check_variables(object, spec, path, pairs[i].value, false);
         snprintf(path, sizeof path, "spec.env[%zu].name", i);
-        if (rc == 0 && spec->image == NULL && /* images have their own uses for these names */
+        if (rc == 0 && !workload_has_image(spec) && /* images have their own uses for these names */
             workload_env_reserved(env[i].name, spec->ports.count > 0, spec->files.count > 0))
             rc = object_error(object, path, "%s is set by agentd: remove it", env[i].name);
         for (size_t j = 0; rc == 0 && j < i; j++)
@@ -407,7 +407,7 @@ int workloads_finish(struct build *build)
     struct desired_workload *workloads;
     size_t count = 0;
 
-    if (sharing_finish(build) == 0)
+    if (images_finish(build) == 0 && sharing_finish(build) == 0)
         results_finish(build);
     for (const struct workload_item *item = build->workload_items; item != NULL; item = item->next)
         count++;

@@ -58,7 +58,7 @@ static const char *find_objection(const struct desired_workload *w,
     if (owner->data_from != NULL)
         return "has dataFrom itself; name the workload that owns the folder";
     if (!has_same_image(w, owner))
-        return "has another image than this one; give both the same, or neither one";
+        return "has another image than this one; to share it, write imageFrom";
     if (owner->pair != NULL)
         return "is a pair, whose folders are replaced when its standby follows";
     if (owner->replicas > 1)

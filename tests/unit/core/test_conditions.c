@@ -138,6 +138,7 @@ static const struct example examples[] = {
     {"SystemUpdateStopped", STATUS_OK, .trouble = {"system/stopped", "pi2", .value.what = "ends"}},
     {"SystemUpdateSlow", STATUS_OK, .trouble = {"system/turn", "pi2", .value.what = "installs"}},
     {"PiNeedsRestart", STATUS_OK, .trouble = {"system/restart", "pi2", .value.what = "a reboot"}},
+    {"NewerImage", STATUS_OK, .trouble = {"newer-image/web", "pi2", .value.what = "has moved"}},
     {"Undervoltage", STATUS_OK, .trouble = {"power", "pi2", .value.what = "has had undervoltage"}},
     {"CertificateInvalid", STATUS_DEGRADED,
      .trouble = {"certificate", "pi2", .value.what = "has expired"}},

@@ -105,8 +105,8 @@ static void unknown_and_missing_fields_are_named(void **state)
     (void)state;
     spec_refused("  command: [w]\n  replcas: 2\n",
                  LINE("6: spec.replcas: no such field; did you mean \"replicas\"?"), NULL);
-    spec_refused("  command: [w]\n  image: nginx\n",
-                 no_such_field(LINE("6: spec.image"), &kind_workload_table), NULL);
+    spec_refused("  command: [w]\n  colour: green\n",
+                 no_such_field(LINE("6: spec.colour"), &kind_workload_table), NULL);
     spec_refused("  replicas: 1\n",
                  LINE("4: spec.command: is missing: the program, looked up in PATH, and its first "
                       "arguments"),

@@ -6,6 +6,7 @@
 #include "proto/base/encoding.h"
 #include "proto/base/id.h"
 #include "tools/agentctl/deploy/builds.h"
+#include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/suggest.h"
 
@@ -184,8 +185,9 @@ void builds_print_failure(const struct context *context, const char *node, const
         text_put(output, "%s", member_string(log, "log"));
         fprintf(stderr, "%sthe whole log: %s builds %.8s --node %s\n", prefix, suggest_program(),
                 member_string(items[i], "id"), node);
-        fprintf(stderr, "%sto try it again unchanged: git commit --allow-empty, and push\n",
-                prefix);
+        if (verdict_is_of_push(context))
+            fprintf(stderr, "%sto try it again unchanged: git commit --allow-empty, and push\n",
+                    prefix);
     }
     json_decref(log);
     free((void *)items);

@@ -9,7 +9,7 @@
 
 #include "agent/image/interface.h"
 #include "agent/process/os_enter.h"
-#include "proto/base/id_block.h"
+#include "agent/sys/namespaces/id_block.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define ENTER_TRIES 400 /* while the process is in execve; each waits for 5 ms */

@@ -298,6 +298,15 @@ static bool is_stopped(const json_t *status, const char *app)
     return member_find(workloads, "app", app) != NULL;
 }
 
+bool verdict_is_of_push(const struct context *context)
+{
+    static const char *const committing[] = {"add",      "config", "image", "rollback",
+                                             "settings", "start",  NULL};
+
+    return context->line == NULL || context->line->name == NULL ||
+           !text_list_has(committing, context->line->name);
+}
+
 static void print_outcome(const struct context *context, const json_t *status, const json_t *record,
                           const char *prefix)
 {
@@ -311,10 +320,6 @@ static void print_outcome(const struct context *context, const json_t *status, c
     /* While a commit waits at a gate, the reason is about that one. */
     bool has_note = was_applied && verdict_names(own, "givenUp", commit) &&
                     member_is(own, "next", "") && !member_is(own, "reason", "");
-    static const char *const advising[] = {"add", "config", "rollback", "settings", "start", NULL};
-    /* These commands push nothing, and say themselves what to do next. */
-    bool has_advice = context->line != NULL && context->line->name != NULL &&
-                      text_list_has(advising, context->line->name);
     char rest[ERR_TEXT_MAX];
 
     if (json_object_get(record, "waitsFor") != NULL) {
@@ -336,7 +341,7 @@ static void print_outcome(const struct context *context, const json_t *status, c
         text_join(rest, sizeof rest, ". ", "%s", member_string(own, "reason"));
     fprintf(stderr, "%scommit %.10s was %s, and %s%s\n", prefix, commit,
             was_applied ? "rolled back" : "not applied", rest,
-            has_advice ? "" : ". Push a fix on top of it");
+            verdict_is_of_push(context) ? ". Push a fix on top of it" : "");
 }
 
 /* Somebody who pushes only an app has no clone of the cluster's repository. */

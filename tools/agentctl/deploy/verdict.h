@@ -85,4 +85,7 @@ void progress_follow_all(const struct context *context, const char *commit, cons
                          long seconds);
 void progress_print_pending(const char *commit, const char *why);
 
+/* False for the commands that push nothing, and say themselves what to do after a failure. */
+bool verdict_is_of_push(const struct context *context);
+
 #endif

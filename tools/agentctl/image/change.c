@@ -18,6 +18,7 @@
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/image/image.h"
 #include "tools/agentctl/manifest/manifest.h"
+#include "tools/agentctl/points/points.h"
 
 #define INSTEAD "Write spec.image in a clone of the cluster's repository, and push that."
 #define SOURCE_PATH "apps/%s/src/image"
@@ -299,6 +300,34 @@ static void print_ports(const struct request *r)
                 r->app, r->app, r->app);
 }
 
+/* The last restore point that the newest release has caused before its start, or NULL. */
+static const struct point *find_point_before(const struct timeline *timeline, int64_t began_ms)
+{
+    for (size_t i = 0; i < timeline->count && timeline->points[i].time >= began_ms / 1000; i++) {
+        const json_t *release = timeline_release(timeline, &timeline->points[i]);
+
+        if (release != NULL && release != json_array_get(timeline->releases, 0))
+            return &timeline->points[i];
+    }
+    return NULL;
+}
+
+/* A new version may convert its files, so that the previous one cannot read them. */
+static void print_way_back(const struct request *r, int64_t began_ms)
+{
+    struct survey survey = {0};
+    const struct point *point = NULL;
+    struct err err;
+
+    if (survey_read(r->context, r->app, &survey, &err) == ERR_NONE)
+        point = find_point_before(&survey.timeline, began_ms);
+    fprintf(stderr, VERDICT_PREFIX "to go back to the previous image: rollback %s\n", r->app);
+    if (point != NULL)
+        fprintf(stderr, VERDICT_PREFIX "to take its files back as well: restore %s %s\n", r->app,
+                point->id);
+    survey_free(&survey);
+}
+
 static void print_result(const struct request *r, int64_t began_ms)
 {
     json_t *events = client_get(r->context, CONFLICTS_EVENTS_PATH, NULL);
@@ -308,7 +337,10 @@ static void print_result(const struct request *r, int64_t began_ms)
     print_prefixed(VERDICT_PREFIX, lines.data);
     text_free(&lines);
     json_decref(events);
-    print_ports(r);
+    if (r->verb == IMAGE_UPDATE)
+        print_way_back(r, began_ms);
+    else
+        print_ports(r);
 }
 
 static void advise_on_failure(const struct request *r)

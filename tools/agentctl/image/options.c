@@ -115,7 +115,7 @@ static int set_volumes(const struct context *context, const struct editor *edito
     struct text list = {0};
     const char *path;
 
-    for (size_t i = 0; i < text_list_count(known); i++)
+    for (size_t i = 0; known != NULL && known[i] != NULL; i++)
         put_item(&list, known[i]);
     for (size_t at = 0; (path = option_next(context, "--volume", &at)) != NULL;) {
         if (!schema_accepts(&format_volume, path)) {

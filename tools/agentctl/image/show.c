@@ -73,7 +73,7 @@ int image_list(const struct context *context)
         return fail(&err);
     items = json_array();
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
-        if (desired->workloads[i].image != NULL && !desired->workloads[i].cron)
+        if (desired->workloads[i].spec->image != NULL)
             json_array_append_new(items, describe_workload(&desired->workloads[i]));
     if (context->json)
         print_document(context, "ImageList", json_pack("{s:O}", "items", items));
@@ -153,7 +153,7 @@ int image_show(const struct context *context, const char *app_or_image)
     struct err err;
     int rc;
 
-    if (w != NULL && w->image != NULL)
+    if (w != NULL && w->spec->image != NULL)
         query.workload = w;
     rc = image_name_parse(query.workload != NULL ? w->spec->image : app_or_image, &name, &err);
     if (query.workload != NULL && name.tag[0] != '\0')

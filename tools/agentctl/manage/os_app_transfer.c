@@ -11,7 +11,7 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "agent/sys/os_root.h"
+#include "agent/sys/namespaces/os_root.h"
 #include "tools/agentctl/manage/os_database.h"
 
 #define STAGE_PREFIX ".covey-files-"

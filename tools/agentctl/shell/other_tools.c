@@ -44,7 +44,6 @@ static const struct translation rows[] = {
     {"create apps:create deploy apply up build push launch git ps:rebuild container:push "
      "container:release set:image",
      "To create an app or deploy it, push its repository", .command = NULL},
-    {"builds", "To list the builds", .command = "agentctl builds"},
     {"images", "To list the apps' container images", .command = "agentctl image list"},
     {"pull git:from-image", "To run a container image", .command = "agentctl image add APP IMAGE"},
     {"releases rollout", "To list an app's releases", .command = "agentctl releases APP"},

@@ -9,6 +9,7 @@
 #include "agent/desired/parse/build.h"
 #include "agent/desired/results.h"
 
+#define FROM "spec.imageFrom"
 #define NOT_PRIVILEGED "an image has no privileges on the Pi, and sees only its own files"
 
 static const char *const tools[] = {"skopeo", "umoci", "crun", NULL};
@@ -65,6 +66,8 @@ static int check_with_image(const struct object *object, const struct desired_wo
     const struct refusal list[] = {
         {spec->build != NULL || spec->build_from != NULL || spec->downloads.count > 0, "spec.image",
          "expected either image, or build, buildFrom and downloads"},
+        {spec->image_from != NULL && (spec->image != NULL || spec->image_pull_secret != NULL), FROM,
+         "expected either imageFrom, or image and imagePullSecret"},
         {w->packages != NULL, "spec.packages",
          "an image does not see the Pi's packages: take an image that has them"},
         {spec->user != NULL, "spec.user",
@@ -131,8 +134,7 @@ static int make_result(const struct object *object, const struct image_name *nam
     const char *slash = strrchr(name->repository, '/');
     uint64_t inputs = hash64_string(name->digest);
 
-    item->results = arena_alloc(build->arena, sizeof *item->results);
-    if (file == NULL || item->results == NULL)
+    if (file == NULL)
         return report_no_memory(&build->report);
     file->url = w->spec->image;
     file->sha256 =
@@ -149,9 +151,12 @@ static int make_result(const struct object *object, const struct image_name *nam
                                 .packages = tools,
                                 .timeout_s = RESULT_TIMEOUT_S,
                                 .writable = &writable};
-    w->results = w->image = item->results;
-    w->result_count = 1;
     return 0;
+}
+
+bool workload_has_image(const struct kind_workload *spec)
+{
+    return spec->image != NULL || spec->image_from != NULL;
 }
 
 int workload_read_image(const struct object *object, const struct kind_workload *spec,
@@ -160,20 +165,56 @@ int workload_read_image(const struct object *object, const struct kind_workload 
     struct image_name name;
     int rc;
 
-    if (spec->image == NULL)
+    if (!workload_has_image(spec))
         return check_without_image(object, spec);
     rc = check_with_image(object, &item->workload);
     if (rc != 0)
         return rc;
+    move_ports_inside(item);
+    item->results = arena_alloc(object->build->arena, sizeof *item->results);
+    if (item->results == NULL)
+        return report_no_memory(&object->build->report);
+    item->workload.results = item->workload.image = item->results;
+    item->workload.result_count = 1;
+    if (spec->image_from != NULL) {
+        item->build_from_line = tree_line(object->root, FROM);
+        return 0;
+    }
     (void)image_name_parse(spec->image, &name, NULL); /* format_image has checked it */
     if (name.digest[0] == '\0')
         return object_error(object, "spec.image",
                             "it needs a digest, so that every Pi runs the same files. For the "
                             "whole name, run: agentctl image show %.200s",
                             spec->image);
-    move_ports_inside(item);
     rc = make_result(object, &name, item);
     if (rc == 0 && spec->image_pull_secret != NULL)
         rc = read_login(object, spec->image_pull_secret, item);
+    return rc;
+}
+
+/* Only within an app, because the image may be private. */
+static int share_image(struct build *build, struct workload_item *item)
+{
+    const struct desired_workload *w = &item->workload;
+    const struct workload_item *owner = build->workload_items;
+
+    while (owner != NULL && strcmp(owner->workload.name, w->spec->image_from) != 0)
+        owner = owner->next;
+    if (owner == NULL || owner->workload.spec->image == NULL ||
+        strcmp(owner->workload.app, w->app) != 0)
+        return report_add(&build->report, ERR_INVALID, w->file, item->build_from_line,
+                          FROM ": the app %s has no workload %s with a spec.image", w->app,
+                          w->spec->image_from);
+    item->results[0] = owner->results[0];
+    return 0;
+}
+
+int images_finish(struct build *build)
+{
+    int rc = 0;
+
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+        if (item->workload.spec->image_from != NULL && share_image(build, item) != 0)
+            rc = ERR_INVALID;
     return rc;
 }

@@ -1,4 +1,4 @@
-#include "agent/sys/os_user_namespace.h"
+#include "agent/sys/namespaces/os_user_namespace.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* User namespaces that map one range of ids. */
-#ifndef COVEY_SYS_OS_USER_NAMESPACE_H
-#define COVEY_SYS_OS_USER_NAMESPACE_H
+#ifndef COVEY_SYS_NAMESPACES_OS_USER_NAMESPACE_H
+#define COVEY_SYS_NAMESPACES_OS_USER_NAMESPACE_H
 
 #include <stdint.h>
 

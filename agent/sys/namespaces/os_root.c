@@ -1,4 +1,4 @@
-#include "agent/sys/os_root.h"
+#include "agent/sys/namespaces/os_root.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* An id block is a range of user and group ids that a container image sees as 0 to 65535. So its
  * root is an unprivileged user of the Pi, and each id names both the app and a user inside it. */
-#ifndef COVEY_BASE_ID_BLOCK_H
-#define COVEY_BASE_ID_BLOCK_H
+#ifndef COVEY_SYS_NAMESPACES_ID_BLOCK_H
+#define COVEY_SYS_NAMESPACES_ID_BLOCK_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -9,7 +9,7 @@
 /* The blocks lie above the users of other workloads, and below systemd's range of foreign ids. They
  * are aligned, so a mask finds the block of an id. */
 #define ID_BLOCK_SIZE UINT32_C(65536)
-#define ID_BLOCK_COUNT UINT32_C(2046)
+#define ID_BLOCK_COUNT 2046
 #define ID_BLOCK_FIRST (UINT32_C(30720) * ID_BLOCK_SIZE)
 #define ID_BLOCK_LAST (ID_BLOCK_FIRST + ID_BLOCK_COUNT * ID_BLOCK_SIZE - 1)
 #define ID_BLOCK_MASK "0xffff0000"

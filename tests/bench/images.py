@@ -1,0 +1,200 @@
+"""The measurements of tests/bench/images, on the lab's bootstrapped cluster with default leases."""
+
+import argparse
+import contextlib
+import re
+import socket
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/lab"))  # its flock.py takes the place of this folder's
+import debian_images as images  # noqa: E402
+import flock  # noqa: E402
+from image_lab import ImageTest  # noqa: E402
+from proc import list_descendants  # noqa: E402
+from report import PATIENCE, SMOKE, Report, median, parse_options, run_main  # noqa: E402
+
+POLL_S = 0.002
+PUBLISHED = 8080
+QUIET_CONFIG = images.NGINX_CONFIG.replace("/var/log/nginx/access.log", "off")
+PLAIN = """apiVersion: covey.dev/v1
+kind: Workload
+metadata: {name: plain}
+spec:
+  command: [/usr/sbin/nginx, -e, stderr, -p, "${self:home}", -c, "${self:configDir}/nginx.conf"]
+  ports: [{name: http}]
+  nodeSelector: {covey.dev/node: pi1}
+  readinessProbe: {tcpSocket: {port: http}}
+  files:
+    - {path: index.html, content: "1"}
+    - path: nginx.conf
+      template: true
+      content: |
+        daemon off; pid pid; events {}
+        http {
+          access_log off; client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t;
+          uwsgi_temp_path t; scgi_temp_path t;
+          server { listen ${port:http}; root ${self:configDir}; }
+        }
+"""
+ONLY_CGROUP_2 = 'umount -R /sys/fs/cgroup && mount -t cgroup2 none /sys/fs/cgroup && exec "$@"'
+QUERY = b"\0\1\1\0\0\1\0\0\0\0\0\0\4shop\7example\0\0\1\0\1"
+
+
+def time_until(condition: Callable[[], bool], action: Callable[[], object]) -> float:
+    began = time.monotonic()
+    action()
+    while not condition():
+        assert time.monotonic() - began < 30 * PATIENCE, "there is no answer"
+        time.sleep(POLL_S)
+    return time.monotonic() - began
+
+
+def read_pss_mib(pids: list[int]) -> float:
+    return sum(int(re.search(r"Pss:\s+(\d+)", Path(f"/proc/{pid}/smaps_rollup").read_text())[1])
+               for pid in pids) / 1024
+
+
+def find_parent(pid: int) -> int:
+    return int(re.search(r"PPid:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())[1])
+
+
+class Bench(ImageTest):
+    rounds = 1
+
+    def answers(self, host: str, address: tuple[str, int]) -> bool:
+        with self.flock.socket(host, socket.AF_INET) as link, contextlib.suppress(OSError):
+            link.settimeout(5)
+            link.connect(address)
+            link.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            return b" 200 " in link.recv(100)
+        return False
+
+    def podman(self, *words: object) -> str:
+        """In the client's network. Its crun refuses a machine with both versions of cgroups."""
+        store = self.flock.folder / "podman"
+        return flock.run("nsenter", f"--net=/run/netns/{self.flock.prefix}-client", "unshare", "-m",
+                         "sh", "-c", ONLY_CGROUP_2, "sh", "podman",
+                         "--root", store / "root", "--runroot", store / "run", "--tmpdir",
+                         store / "tmp", "--cgroup-manager=cgroupfs", "--events-backend=none",
+                         *words).stdout.strip()
+
+    def run_podman(self, name: str, *command: str) -> None:
+        self.podman("run", "--detach", "--name", name, "--network=host", "--pull=never",
+                    "--ulimit=nofile=1024", "--ulimit=nproc=1024", "--cgroups=disabled",
+                    self.name.removeprefix("http://"), *command)
+
+    def measure_start(self, report: Report) -> None:
+        ours, theirs = [], []
+        for _ in range(3 * self.rounds):
+            self.shell("stop", "web")
+            self.flock.settle()
+            ours.append(time_until(lambda: self.answers("client", (self.address, PUBLISHED)),
+                                   lambda: self.shell("start", "web", "--no-wait")))
+            self.flock.settle()
+            theirs.append(time_until(lambda: self.answers("client", ("127.0.0.1", 80)),
+                                     lambda: self.run_podman("web")))
+            self.podman("rm", "--force", "web")
+        report.add("from the command to a pulled image's first answer, median", median(ours), "s",
+                   goal=median(theirs), peer=median(theirs), samples=ours)
+
+    def measure_memory(self, report: Report) -> None:
+        """Of the shim, agent-image and crun; and of podman's conmon."""
+        def list_ours(apps: list[str]) -> list[int]:
+            firsts = [self.pi1.instances(app)[f"{app}.0"]["pid"] for app in apps]
+            return [pid for first in firsts
+                    for pid in (find_parent(first), first, list_descendants(first)[0])]
+
+        def list_theirs(apps: list[str]) -> list[int]:
+            return [int(self.podman("inspect", "--format={{.State.ConmonPid}}", app))
+                    for app in apps]
+
+        apps = ["web", *(f"idle{number}" for number in range(1 if SMOKE else 4))]
+        for count, app in enumerate(apps, 1):
+            if app != "web":
+                self.image("add", app, self.name, "--node", "pi1")
+            self.run_podman(app, "sleep", "inf")
+            if count in (1, len(apps)):
+                report.add(f"memory for each image with {count} running (PSS)",
+                           read_pss_mib(list_ours(apps[:count])) / count, "MiB", goal=1.5,
+                           peer=read_pss_mib(list_theirs(apps[:count])) / count)
+        self.podman("rm", "--force", "--time=0", "--all")
+
+    def measure_requests(self, report: Report) -> None:
+        """Directly from the other Pi, because the reverse proxy would hide a difference."""
+        self.pull()
+        self.flock.apply({"apps/plain/plain.yaml": PLAIN})
+        rates: dict[str, list[float]] = {"web": [], "plain": []}
+        for _ in range(3 * self.rounds):
+            for app, samples in rates.items():
+                port = self.pi1.instances(app)[f"{app}.0"]["ports"]["http"]
+                said = self.flock.inside("pi2", "wrk", "-t1", "-c16", "-d1s" if SMOKE else "-d2s",
+                                         f"http://{self.pi1.address}:{port}/").stdout
+                assert "Non-2xx" not in said, said
+                samples.append(float(re.search(r"Requests/sec:\s+(\S+)", said)[1]))
+        ratios = [ours / plain for ours, plain in zip(*rates.values(), strict=True)]
+        report.add("requests a second of nginx, as a share of the plain workload's, median",
+                   median(ratios), "", least=0.95, samples=ratios)
+
+    def resolves(self) -> bool:
+        with self.flock.socket("client", socket.AF_INET, socket.SOCK_DGRAM) as link, \
+                contextlib.suppress(OSError):
+            link.settimeout(0.02)
+            link.sendto(QUERY, (self.address, 53))
+            return link.recv(512).endswith(socket.inet_aton("192.0.2.1"))
+        return False
+
+    def measure_power_cut(self, report: Report) -> None:
+        self.image("add", "dns", self.registry.push("dnsmasq:1", images.dnsmasq()), "--replicas",
+                   "2",
+                   "--publish", "53/udp")
+        outages = []
+        for _ in range(self.rounds):
+            self.flock.settle()
+            self.flock.await_votes()
+            holder = self.flock.owner()
+            cut = f"link set port-{holder.name} down".split()
+            outages.append(time_until(self.resolves,
+                                      lambda cut=cut: self.flock.inside("ap", "ip", *cut)))
+            self.flock.power_off(holder)
+            self.flock.power_on(holder)
+        report.add("after a power cut, a DNS server with two replicas answers again, longest",
+                   max(outages), "s", goal=3, samples=outages)
+
+    def measure(self, report: Report) -> None:
+        quiet = images.Layer().file("/etc/nginx/nginx.conf", QUIET_CONFIG)
+        self.name = self.registry.push("nginx:1", images.nginx().changed(quiet))
+        self.image("add", "web", self.name, "--node", "pi1", "--publish", f"{PUBLISHED}:80")
+        self.podman("pull", "--tls-verify=false", self.name.removeprefix("http://"))
+        try:
+            self.measure_start(report)
+            self.measure_requests(report)
+            self.measure_memory(report)
+        finally:
+            self.podman("rm", "--force", "--time=0", "--all")
+        self.measure_power_cut(report)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--json")
+    parser.add_argument("--build", required=True)
+    options = parse_options(parser)
+    flock.programs = flock.for_every_user(Path(options.build, "bin").resolve())
+    flock.leases = flock.SLOW_TIMERS if SMOKE else ""
+    report = Report("images", ROOT)
+    Bench.rounds = 1 if options.quick else 5
+    try:
+        Bench.setUpClass()
+        Bench().measure(report)
+    finally:
+        Bench.doClassCleanups()
+    return report.end("podman", options.json)
+
+
+if __name__ == "__main__":
+    run_main("images", main, AssertionError)

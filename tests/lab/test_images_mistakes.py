@@ -1,0 +1,141 @@
+"""Logins, and what can go wrong with a registry or an image. An error changes nothing."""
+
+import os
+import re
+import tarfile
+
+import card_lab
+import flock
+import debian_images as images
+from flock import eventually
+from image_lab import FAULTY, HOST, LOGIN, OPEN, WITH_TOKENS, ImageTest
+from debian_images import Layer
+
+
+class Mistakes(ImageTest):
+    @classmethod
+    def prepare(cls) -> None:
+        cls.registry.start_with_tokens()
+        cls.registry.start_faulty()
+        cls.good = cls.registry.push("notes:1", images.dropping(), port=FAULTY)
+        cls.shell(cls, "image", "add", "notes", cls.good)
+
+    def refused(self, pattern: str, *words: str, **options: object) -> None:
+        """Before any commit."""
+        before = self.in_cluster("rev-parse", "main")
+        self.assertRegex(self.image(*words, succeeds=False, **options), pattern)
+        self.assertEqual(self.in_cluster("rev-parse", "main"), before)
+
+    def fails(self, pattern: str, image: str) -> None:
+        """Only the pull can tell. The app is not even restarted."""
+        pid = self.pi1.instances("notes")["notes.0"]["pid"]
+        self.assertRegex(self.image("update", "notes", image, succeeds=False), pattern)
+        self.assertEqual(self.pi1.instances("notes")["notes.0"]["pid"], pid)
+        self.shell("rollback", "notes")
+
+    def test_names_and_options(self) -> None:
+        self.refused("has no such image or tag", "update", "notes", ":missing")
+        self.refused("begin the image's name with http://", "add", "x", f"{HOST}:{OPEN}/notes:1")
+        self.refused("cannot be reached", "add", "x", f"http://{HOST}:1/notes:1")
+        self.refused("only words of a-z", "add", "x", f"http://{HOST}:{OPEN}/Notes:1")
+        self.refused("exists already", "add", "notes", self.good)
+        self.refused("name of a Pi", "add", "pi2", self.good)
+        self.refused("expected 53, 53/udp", "add", "x", self.good, "--publish", "53/sctp")
+        self.refused("443", "add", "x", self.good, "--publish", "443:80")
+        self.refused("--volume takes", "add", "x", self.good, "--volume", "/srv:/data")
+        self.refused("there is no app x", "update", "x")
+
+    def test_no_variant_for_a_pi(self) -> None:
+        name = self.registry.push("notes:other", images.dropping(), {"architecture": "s390x"})
+        self.refused(r"no variant for \w+, which pi\d is; it has linux/s390x", "add", "x", name)
+
+    def test_logins(self) -> None:
+        public = self.registry.push("public/notes:1", images.dropping("open"), port=WITH_TOKENS)
+        self.image("add", "open", public)
+        private = self.registry.push("ann/notes:1", images.dropping("own"), port=WITH_TOKENS)
+        self.refused("if it is private, give a login", "add", "own", private)
+        self.refused("has refused the login", "add", "own", private, "--login", "ann",
+                     input="wrong")
+        self.image("add", "own", private, "--login", LOGIN[0], input=LOGIN[1] + "\r\n")
+        self.registry.push("ann/notes:1", images.dropping("newer"))
+        self.image("update", "own")
+        self.assertEqual((self.get("open"), self.get("own")), ("open", "newer"))
+        seen = [self.in_cluster("log", "-p"),
+                self.shell("builds", "own", "--log", check=False).stdout,
+                self.sh("own", "env"), *(pi.log.read_text() for pi in self.flock.pis)]
+        self.assertNotIn(LOGIN[1], "".join(seen))
+
+    def test_a_rate_limit_and_a_pull_that_is_cut_off(self) -> None:
+        newer = self.registry.push("notes:2", images.dropping("2"), port=FAULTY)
+        self.addCleanup(setattr, self.registry, "fault", "")
+        self.registry.fault = "rate limit"
+        self.refused("rate limit", "update", "notes", newer)
+        self.registry.fault = "cut off"
+        self.image("update", "notes", newer, "--no-wait")
+        eventually(lambda: "unexpected EOF" in self.shell("status", check=False).stdout,
+                   self.pi1.headline)
+        self.assertEqual(self.get("notes"), "1")
+        self.registry.fault = ""
+        self.expect("notes", "/", "2", 4 * flock.WAIT_S)
+        self.flock.settle()
+
+    def test_layers_that_lead_outside_or_have_another_size(self) -> None:
+        target = self.flock.folder / "outside"
+        climbing = Layer().file("a/" + "../" * 12 + str(target)[1:], "x")
+        hard = Layer().add("/keys", type=tarfile.LNKTYPE, linkname="../../../../../identity")
+        for tag, layer in ("up", climbing), ("hard", hard):
+            self.fails("leads out",
+                       self.registry.push(f"notes:{tag}", images.dropping().changed(layer)))
+        for size in 1000, 6 << 20:  # the kernel stops the larger one
+            larger = images.dropping().changed(Layer().add("/noise", os.urandom(size)))
+            self.fails(r"has \d+ bytes, and not the 10 ", self.registry.push(
+                "notes:size", larger, edit_layers=lambda layers: layers[-1].update(size=10)))
+
+        # A symbolic link may point anywhere, because it is followed inside the image.
+        linked = images.dropping().changed(Layer().link("/door", str(self.flock.folder)),
+                                           Layer().file("/door/outside", "x"))
+        self.image("add", "linked", self.registry.push("notes:linked", linked))
+        self.assertFalse(target.exists())
+
+    def test_a_pull_never_fills_a_card(self) -> None:
+        large = images.dropping().changed(Layer().add("/zeros", bytes(300 << 20)))
+        for pi in self.flock.pis:
+            space = os.statvfs(pi.state)
+            with open(pi.state / "filler", "wb") as filler:
+                os.posix_fallocate(filler.fileno(), 0,
+                                   space.f_bavail * space.f_frsize - (300 << 20))
+            self.addCleanup(card_lab.make_room, pi)
+        self.image("update", "notes", self.registry.push("notes:large", large), "--no-wait")
+        eventually(lambda: re.search(r"needs 30\d.* MiB, and the card has room for",
+                                     self.shell("status", check=False).stdout), self.pi1.headline)
+        self.shell("rollback", "notes")
+
+    def test_a_moved_tag_is_reported_and_old_images_are_removed(self) -> None:
+        name = self.registry.push("moving:1", images.dropping("m0"), port=FAULTY)
+        self.image("add", "moving", name)
+        for number in range(1, 5):
+            self.registry.push("moving:1", images.dropping(f"m{number}"))
+            self.image("update", "moving")
+
+        def list_kept(pi: flock.Pi) -> list[str]:
+            versions = [path.read_text()
+                        for path in pi.state.glob("builds/results/*/app/index.html")]
+            return sorted(version for version in versions if version.startswith("m"))
+
+        self.registry.push("moving:1", images.dropping("m5"))
+        self.registry.requests.clear()
+        for pi in self.flock.pis:
+            pi.kill()
+            pi.start()
+        eventually(lambda: "image update moving" in self.shell("status", check=False).stdout,
+                   self.pi1.headline, 2 * flock.WAIT_S)
+        self.assertEqual({method for method, _ in self.registry.requests}, {"HEAD"})
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: list_kept(pi) == ["m2", "m3", "m4"],
+                       lambda pi=pi: list_kept(pi))
+        self.image("update", "moving")
+        eventually(lambda: "image update moving" not in self.shell("status").stdout, "it stays")
+
+
+if __name__ == "__main__":
+    flock.main()

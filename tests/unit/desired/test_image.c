@@ -1,0 +1,139 @@
+/* Names of images, and the fields of a workload that runs one. */
+#include <stdio.h>
+
+#include "agent/desired/image/name.h"
+#include "agent/desired/results.h"
+#include "tests/unit/desired_fixture.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define DIGITS "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcde"
+#define ONE "@sha256:" DIGITS "1"
+#define TWO "@sha256:" DIGITS "2"
+#define WEB(image) WORKLOAD_HEAD("web") "  image: " image "\n"
+#define JOB WORKLOAD_HEAD("job") "  command: [work]\n"
+
+static void test_a_name_has_the_defaults_of_docker(void **state)
+{
+    static const char *const cases[][4] = {
+        {"nginx", "docker.io", "library/nginx", "latest"},
+        {"gitea/gitea:1.22", "docker.io", "gitea/gitea", "1.22"},
+        {"docker.io/nginx:1", "docker.io", "library/nginx", "1"},
+        {"ghcr.io/a/b_c/d--e:V1.0-x", "ghcr.io", "a/b_c/d--e", "V1.0-x"},
+        {"localhost/a", "localhost", "a", "latest"},
+        {"http://nas:5000/a" ONE, "nas:5000", "a", ""},
+    };
+    struct image_name name, again;
+    char text[IMAGE_NAME_MAX];
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        assert_int_equal(image_name_parse(cases[i][0], &name, NULL), ERR_NONE);
+        assert_string_equal(name.registry, cases[i][1]);
+        assert_string_equal(name.repository, cases[i][2]);
+        assert_string_equal(name.tag, cases[i][3]);
+        assert_int_equal(image_name_parse(image_name_format(&name, text), &again, NULL), ERR_NONE);
+        assert_memory_equal(&name, &again, sizeof name);
+    }
+}
+
+static void test_other_texts_are_no_names(void **state)
+{
+    static const char *const cases[] = {"",     "Nginx", "a:",     "a//b",        "a/../b",
+                                        "-a",   "a b",   "a:1:2",  "a@sha256:12", "a?b",
+                                        "a:.1", "a/",    "x@y/a:1"};
+    struct image_name name;
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++)
+        if (image_name_parse(cases[i], &name, NULL) != ERR_INVALID)
+            fail_msg("\"%s\" is accepted", cases[i]);
+}
+
+static void test_a_login_stays_with_its_registry_and_with_tls(void **state)
+{
+    struct image_name own, other;
+
+    (void)state;
+    assert_int_equal(image_name_parse("ghcr.io/me/a", &own, NULL), ERR_NONE);
+    assert_int_equal(image_name_parse("ghcr.io/me/b", &other, NULL), ERR_NONE);
+    assert_true(image_name_has_same_registry(&own, &other));
+    assert_int_equal(image_name_parse("http://ghcr.io/me/a", &other, NULL), ERR_NONE);
+    assert_false(image_name_has_same_registry(&own, &other));
+    assert_int_equal(image_name_parse("me/a", &other, NULL), ERR_NONE);
+    assert_false(image_name_has_same_registry(&own, &other));
+}
+
+static uint64_t find_generation(const char *manifest, const char *name)
+{
+    struct desired *desired = accepted(FILES(FILE_OF("apps/web/w.yaml", manifest)));
+    uint64_t generation = desired_workload(desired, name)->generation;
+
+    desired_free(desired);
+    return generation;
+}
+
+static void test_only_another_digest_restarts_it_and_its_jobs(void **state)
+{
+    (void)state;
+    assert_true(find_generation(WEB("a:1" ONE), "web") == find_generation(WEB("b:2" ONE), "web"));
+    assert_true(find_generation(WEB("a:1" ONE), "web") != find_generation(WEB("a:1" TWO), "web"));
+    assert_true(find_generation(WEB("a" ONE) "---\n" JOB "  imageFrom: web\n", "job") !=
+                find_generation(WEB("a" TWO) "---\n" JOB "  imageFrom: web\n", "job"));
+}
+
+static void test_its_ports_take_no_number_of_the_pi(void **state)
+{
+    struct desired *desired = accepted(
+        FILES(FILE_OF("apps/web/w.yaml", WEB("a" ONE) "  ports: [{name: http, port: 80}]\n")));
+    const struct desired_workload *w = desired_workload(desired, "web");
+
+    (void)state;
+    assert_int_equal(w->ports[0].port, 0);
+    assert_int_equal(w->ports[0].inside, 80);
+    assert_int_equal(w->data, DESIRED_DATA_ONCE_WRITTEN);
+    desired_free(desired);
+}
+
+static void test_what_an_image_cannot_have(void **state)
+{
+    static const char *const cases[][3] = {
+        {WEB("a:1"), "", "it needs a digest"},
+        {WEB("a" ONE) "  user: root\n", "", "write imageUser"},
+        {WEB("a" ONE) "  securityContext: {capabilities: {add: [NET_ADMIN]}}\n", "",
+         "no privileges"},
+        {WEB("a" ONE) "  listen: all\n", "", "publishedPort"},
+        {WEB("a" ONE) "  volumes: [/run/x]\n", "", "outside /tmp and /run"},
+        {WEB("a" ONE) "  imagePullSecret: login\n", "", "login"},
+        {WEB("a" ONE) "  ports: [{name: a, port: 1, publishedPort: 443}]\n", "", "443"},
+        {WEB("a" ONE) "  ports: [{name: a, port: 1, publishedPort: 22}]\n",
+         JOB "  ports: [{name: a, publishedPort: 22}]\n", "22"},
+        {WEB("a" ONE), JOB "  imageFrom: web\n", "the app other has no workload web"},
+        {WEB("a" ONE) "---\n" JOB "  dataFrom: web\n", "", "write imageFrom"},
+        {JOB "  volumes: [/data]\n", "", "only a workload with spec.image"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct desired *desired = NULL;
+        struct err err = {0};
+        int rc = parse_files(FILES(FILE_OF("apps/other/o.yaml", cases[i][1]),
+                                   FILE_OF("apps/web/w.yaml", cases[i][0])),
+                             &desired, NULL, &err);
+
+        if (rc == ERR_NONE || strstr(err.text, cases[i][2]) == NULL)
+            fail_msg("case %zu: \"%s\" is not in \"%s\"", i, cases[i][2], err.text);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_name_has_the_defaults_of_docker),
+        cmocka_unit_test(test_other_texts_are_no_names),
+        cmocka_unit_test(test_a_login_stays_with_its_registry_and_with_tls),
+        cmocka_unit_test(test_only_another_digest_restarts_it_and_its_jobs),
+        cmocka_unit_test(test_its_ports_take_no_number_of_the_pi),
+        cmocka_unit_test(test_what_an_image_cannot_have)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
