@@ -174,10 +174,15 @@ void copy_before_update(struct work *work)
 
 void copy_before_forget(struct work *work, const struct instance *removed)
 {
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(work->data, removed->name, &replica);
     struct value_copy_before own;
     char key[RECORD_KEY_MAX];
 
     if (data_is_held(work->data, removed->name)) /* it returns after the hold */
+        return;
+    /* A stopped app may start as another version, which must wait for a copy too. */
+    if (w != NULL && w->replicas == 0 && data_find(work->data, removed->name) != NULL)
         return;
     snprintf(key, sizeof key, VALUE_COPY_BEFORE_KEY, removed->name);
     if (flock_read(work->flock, work->core->config.self, key, &value_copy_before_codec, &own))
