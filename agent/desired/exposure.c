@@ -164,6 +164,12 @@ static bool visit_routes(const struct walk *walk)
     return named;
 }
 
+static bool has_open_ports(const struct desired *desired, const struct desired_workload *w)
+{
+    return w->image == NULL && w->listen != DESIRED_LISTEN_LOCAL &&
+           !desired_is_restricted(desired, w);
+}
+
 /* A tunnel runs on a member, so it also reaches the ports that are closed to the LAN. */
 static bool reaches_port(const struct walk *walk, const struct desired_workload *w,
                          const struct desired_port *port)
@@ -171,7 +177,7 @@ static bool reaches_port(const struct walk *walk, const struct desired_workload 
     char number[8];
 
     if (walk->tunnel == NULL)
-        return w->listen != DESIRED_LISTEN_LOCAL && !desired_is_restricted(walk->desired, w);
+        return has_open_ports(walk->desired, w);
     snprintf(number, sizeof number, ":%u", (unsigned)port->port);
     for (size_t i = 0; w != walk->tunnel && walk->tunnel->command[i] != NULL; i++)
         if (strcmp(walk->tunnel->command[i], number + 1) == 0) /* ngrok http 5000 */
@@ -287,7 +293,7 @@ static void add_tunnel_risk(void *context, const struct exposure *e)
 static void add_back_end_risk(const struct desired *desired, const struct desired_workload *front,
                               const struct desired_workload *w, struct text *risks)
 {
-    if (is_running(w) && w->listen != DESIRED_LISTEN_LOCAL && !desired_is_restricted(desired, w))
+    if (is_running(w) && has_open_ports(desired, w))
         text_put(risks,
                  "%s:%d\t%s is protected, but its backend %s is open to everybody in the network: "
                  "set spec.listen: cluster, so that only nodes can reach it\n",

@@ -88,7 +88,7 @@ extern const char *const kind_protocols[]; /* the names of enum desired_protocol
 
 struct kind_port {
     const char *name;
-    uint32_t port, published;
+    uint32_t port;
     bool proxy;
     uint32_t protocol;     /* enum desired_protocol */
     uint32_t app_protocol; /* enum desired_app_protocol */
@@ -218,6 +218,7 @@ struct kind_workload {
     struct schema_list downloads; /* struct kind_download */
     const char *image, *image_from, *image_pull_secret, *image_user;
     const char *const *volumes;
+    const char *const *published_ports;
     bool resets_image_files;
 
     uint32_t replicas;

@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "agent/desired/image/fields.h"
 #include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/kinds.h"
@@ -24,14 +25,6 @@ static const struct schema_field port_fields[] = {
      .offset = offsetof(struct kind_port, port),
      .help = "preferred port number; a free port is used if it is taken or 0. For an image: the "
              "number on which it listens"},
-    {.name = "publishedPort",
-     .type = SCHEMA_INTEGER,
-     .high = 65535,
-     .no_restart = true,
-     .offset = offsetof(struct kind_port, published),
-     .since = SCHEMA_0_7,
-     .help = "serve it under this number on the virtual IPs, to the whole network and without a "
-             "Route's password"},
     {.name = "protocol",
      .type = SCHEMA_CHOICE,
      .choices = kind_protocols,
@@ -262,6 +255,15 @@ static const struct schema_field workload_spec_fields[] = {
      .table = &port_table,
      .offset = offsetof(struct kind_workload, ports),
      .help = "ports that the program listens on, passed as PORT and PORT_<NAME>"},
+    {.name = "publishedPorts",
+     .type = SCHEMA_TEXTS,
+     .high = DESIRED_PORTS_MAX,
+     .format = &format_published_port,
+     .unordered = true,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, published_ports),
+     .help = "ports of an image that the virtual IPs serve to the whole network, without a Route's "
+             "password"},
     {.name = "startupProbe",
      .type = SCHEMA_OBJECT,
      .table = &probe_table,

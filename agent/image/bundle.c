@@ -128,8 +128,8 @@ static int refuse_id(const char *kind, const char *wanted, struct err *err)
 {
     return err_set(
         err, ERR_INVALID,
-        "the image has no %s %.40s with an id below 65536. Choose another with imageUser", kind,
-        wanted);
+        "the image has no %s %.40s with an id below 65536. Choose another with --user or imageUser",
+        kind, wanted);
 }
 
 int bundle_find_user(const char *wanted, const char *passwd, const char *group,

@@ -7,7 +7,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "agent/desired/image/fields.h"
 #include "agent/image/interface.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
@@ -245,7 +244,7 @@ static int write_details(json_t *config, struct err *err)
     text_put(&volumes, "%s", "");
     json_object_foreach(declared, path, unused)
     {
-        if (strchr(path, '\n') == NULL && !image_is_temporary(path))
+        if (strchr(path, '\n') == NULL)
             text_put(&volumes, "%s\n", path);
     }
     if (volumes.failed || json_dump_file(config, IMAGE_CONFIG, JSON_COMPACT) != 0)

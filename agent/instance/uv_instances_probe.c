@@ -178,12 +178,23 @@ static int start_exec(struct uv_instances *instances, struct probe_ticket *ticke
     return rc;
 }
 
+static uint16_t find_inside_port(const struct effect_probe *effect)
+{
+    const char *name = effect->probe->port;
+    const struct desired_port *port = effect->workload != NULL && name != NULL
+                                          ? desired_port(effect->workload, name, false)
+                                          : NULL;
+
+    return port != NULL ? port->inside : 0;
+}
+
 void uv_instances_probe(struct uv_instances *instances, const struct effect_probe *effect)
 {
     char path[PATH_SIZE];
     const char *env[] = {path, NULL};
     struct uv_probe_spec spec = {.probe = effect->probe,
                                  .target = effect->target,
+                                 .inside = find_inside_port(effect),
                                  .timeout_ms = effect->timeout_ms,
                                  .follows_redirect = effect->is_on_trial,
                                  .explains = effect->which == HEALTH_WRITE,

@@ -25,6 +25,7 @@ struct uv_probe {
     uv_write_t write;
     enum desired_probe_kind kind;
     struct addr target;
+    uint16_t shown_port;
     char origin[ORIGIN_MAX]; /* of the request under way; "": it names the address */
     char path[PROBE_PATH_MAX + 1];
     uint16_t refusal; /* the status of the answer for the origin, if that was a refusal */
@@ -199,7 +200,7 @@ static void on_connect(uv_connect_t *connect, int status)
     if (status != 0) {
         if (status == UV_ECONNREFUSED)
             snprintf(reason, sizeof reason, "nothing listens on port %u",
-                     (unsigned)probe->target.port);
+                     (unsigned)probe->shown_port);
         else
             snprintf(reason, sizeof reason, "connect: %s", uv_strerror(status));
         finish(probe, false, reason);
@@ -307,6 +308,7 @@ int uv_probe_start(uv_loop_t *loop, const struct uv_probe_spec *spec, struct uv_
     if (probe == NULL)
         return ERR_NOMEM;
     probe->kind = spec->probe->kind;
+    probe->shown_port = spec->inside != 0 ? spec->inside : spec->target.port;
     probe->output = -1;
     probe->report = spec->done;
     probe->context = spec->context;

@@ -27,6 +27,7 @@ struct probe_refusal { /* see struct node_event_probe */
 struct uv_probe_spec { /* borrowed for the call */
     const struct desired_probe *probe;
     struct addr target; /* HTTP, TCP */
+    uint16_t inside;    /* the number of that port in an image, for messages; 0: the same */
     int64_t timeout_ms;
     bool follows_redirect;   /* if the probe accepts client errors, as a pushed app's does */
     bool explains;           /* exec: the first line of its output is the reason of a failure */

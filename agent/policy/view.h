@@ -23,7 +23,7 @@ enum policy_scope {
 /* Of the endpoints that claim one destination, only those of the first kind count. */
 enum policy_claim {
     POLICY_PUBLISHED, /* a VirtualIP lists the port, which opens it despite a Route's password */
-    POLICY_PUBLIC,    /* Routes, k3s, a publishedPort or an outside host: the home network */
+    POLICY_PUBLIC,    /* Routes, k3s, a published port or an outside host: the home network */
     POLICY_PROXY,     /* a local port of the reverse proxy */
     POLICY_CURRENT,
     POLICY_FORMER, /* the process is starting, stopping or gone */

@@ -62,7 +62,7 @@ static void put_release(struct html *html, const struct page *page, const json_t
     html_put(html, "</p><p class=\"reason\"><code>%.10s</code>, ", commit);
     put_time(html, page, release);
     if (source[0] != '\0')
-        html_put(html, ", with your commit <code>%.7s</code>", source);
+        html_put(html, ", from the source <code>%.7s</code>", source);
     html_raw(html, "</p>");
     if (reason[0] != '\0')
         html_put(html, "<p class=\"cause\">%s</p>", reason);

@@ -1,4 +1,5 @@
 /* Workloads with their instances, documents that wait for k3s, events. */
+#include "agent/desired/results.h"
 #include "agent/web/page_parts.h"
 #include "agent/web/status_json.h"
 
@@ -38,8 +39,8 @@ static bool is_reachable(const struct status *status, const struct status_app *a
     const struct desired *desired = status->desired;
     const struct desired_workload *w =
         desired != NULL ? desired_workload(desired, app->name) : NULL;
-    bool is_closed =
-        w != NULL && (w->listen == DESIRED_LISTEN_LOCAL || desired_is_restricted(desired, w));
+    bool is_closed = w != NULL && (w->image != NULL || w->listen == DESIRED_LISTEN_LOCAL ||
+                                   desired_is_restricted(desired, w));
 
     for (size_t i = 0; desired != NULL && i < desired->route_count; i++)
         if (strcmp(desired->routes[i].workload, app->name) == 0)
@@ -238,6 +239,22 @@ static void put_object(struct html *html, const struct page *page, const struct 
     html_raw(html, "</ul></article>\n");
 }
 
+static void put_image(struct html *html, const struct status *status, const struct status_app *a)
+{
+    bool is_workload = status->desired != NULL && a->object == NULL;
+    const struct desired_workload *w =
+        is_workload ? desired_workload(status->desired, a->name) : NULL;
+
+    if (w == NULL || w->image == NULL)
+        return;
+    html_put(html, "<p class=\"quiet source\">Runs %s", w->image->name);
+    for (const struct desired_port *port = w->ports; port < w->ports + w->port_count; port++)
+        if (port->published != 0)
+            html_put(html, " · %s port %u is published as %u", port->udp ? "UDP" : "TCP",
+                     (unsigned)port->inside, (unsigned)port->published);
+    html_raw(html, "</p>");
+}
+
 void page_workload(struct html *html, const struct page *page, const struct status_app *a)
 {
     static const struct html_column columns[] = {
@@ -258,6 +275,7 @@ void page_workload(struct html *html, const struct page *page, const struct stat
     html_put(html, "<p class=\"quiet source\">%s · app ", a->kind);
     page_app_link(html, status, a->app);
     html_put(html, "<code>%s</code></p>", a->file);
+    put_image(html, status, a);
     if (page->logs && page->app == NULL)
         html_put(html, "<p><a href=\"/log?name=%s\">Last lines of its log</a></p>", a->name);
     page_trend(html, page, HISTORY_RESTARTS, a->name);

@@ -51,7 +51,7 @@ class Images(ImageTest):
         self.assertRegex(self.in_cluster("grep", "-h", "image:", "main"), r"nginx:1@sha256:\w{64}")
 
         said = self.image("add", "notes", self.registry.push("notes:1", images.dropping()))
-        self.assertIn("its volumes are /data", said)
+        self.assertIn("it has the volume /data", said)
         self.image("add", "six", self.registry.push("six:1", images.under_s6()), "--env",
                    "PUID=1234")
         for app, path, expected in ("notes", "/data", "1000"), ("six", "/config", "1234"):
@@ -122,6 +122,33 @@ class Images(ImageTest):
         self.image("update", "notes", ":2")
         self.assertEqual((self.get("notes"), self.notes("notes")), ("2", ["a"]))
         self.assertEqual(self.sh("notes", "ls /data"), "notes")
+
+    def test_6_a_rollback_reopens_no_port_and_a_new_web_port_is_asked_for(self) -> None:
+        self.image("set", "web", "--publish", "8081:80")
+        self.assertTrue(self.is_reachable("client", f"{self.address}:8081"))
+        moved = images.nginx("3").changed(
+            Layer().file("/etc/nginx/nginx.conf", images.NGINX_CONFIG.replace("80;", "8080;")),
+            ExposedPorts=images.ports("8080/tcp"), Volumes=images.ports("/run/new", "/tmp"))
+        name = self.registry.push("nginx:3", moved)
+        self.assertIn("--port 8080", self.image("update", "web", name, succeeds=False))
+        self.image("update", "web", name, "--port", "8080")
+        self.assertEqual((self.get("web"), self.sh("web", "ls -d /run/new")), ("3", "/run/new"))
+        self.image("set", "web", "--unpublish", "8081")
+        self.shell("rollback", "web")
+        self.assertEqual(self.get("web"), "1")
+        self.assertFalse(self.is_reachable("client", f"{self.address}:8081"))
+
+    def test_6_an_update_of_a_stopped_app_gets_its_copy_at_the_start(self) -> None:
+        self.add("six", "precious")
+        self.shell("stop", "six")
+        damaging = images.under_s6().changed(Entrypoint=["sh", "-c", "rm /config/notes; exit 1"])
+        self.assertIn("is stopped",
+                      self.image("update", "six", self.registry.push("six:2", damaging)))
+        said = self.shell("start", "six", check=False).stderr
+        self.shell(*re.search(r"data restore six\S* \w+", said)[0].split())
+        self.image("update", "six", ":1")
+        self.shell("start", "six")
+        self.assertEqual(self.notes("six"), ["a", "precious"])
 
     def test_7_files_go_in_and_out(self) -> None:
         self.shell("files", "notes", "put", "/data/given", input="text")

@@ -1,5 +1,6 @@
 #include "agent/desired/image/fields.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/image/name.h"
@@ -45,6 +46,44 @@ static bool is_volume(const char *text)
            format_has_plain_parts(text + 1) && !image_is_temporary(text);
 }
 
+static bool take_number(const char **text, uint16_t *number)
+{
+    char *end;
+    unsigned long value = strtoul(*text, &end, 10);
+
+    if (**text < '1' || **text > '9' || value > UINT16_MAX)
+        return false;
+    *text = end;
+    *number = (uint16_t)value;
+    return true;
+}
+
+bool image_port_parse(const char *text, struct image_port *port)
+{
+    if (!take_number(&text, &port->published))
+        return false;
+    port->number = port->published;
+    if (*text == ':') {
+        text++;
+        if (!take_number(&text, &port->number))
+            return false;
+    }
+    port->udp = strcasecmp(text, "/udp") == 0;
+    return *text == '\0' || port->udp || strcasecmp(text, "/tcp") == 0;
+}
+
+static bool is_published_port(const char *text)
+{
+    struct image_port port;
+
+    return image_port_parse(text, &port);
+}
+
+const struct schema_format format_published_port = {
+    .expected = "[OUTSIDE:]INSIDE[/udp], such as 53/udp or 2222:22",
+    .pattern = "^[1-9][0-9]{0,4}(:[1-9][0-9]{0,4})?(/([Tt][Cc][Pp]|[Uu][Dd][Pp]))?$",
+    .check = is_published_port,
+};
 const struct schema_format format_image = {
     .expected = "the name of an image, such as ghcr.io/owner/program:2@sha256:DIGEST",
     .pattern = "^[A-Za-z0-9][A-Za-z0-9_.:/@-]*$",

@@ -10,7 +10,18 @@
 /* The first word of a command that the manifest leaves to the image. */
 #define IMAGE_ENTRYPOINT "(entrypoint)"
 
-extern const struct schema_format format_image, format_image_user, format_volume;
+extern const struct schema_format format_image, format_image_user, format_volume,
+    format_published_port;
+
+struct image_port {
+    uint16_t number; /* inside the image */
+    bool udp;
+    uint16_t published; /* on the virtual IPs */
+};
+
+/* Parses "[OUTSIDE:]INSIDE[/tcp|/udp]", as in spec.publishedPorts and in an image's ExposedPorts.
+ */
+bool image_port_parse(const char *text, struct image_port *port);
 
 /* Folders whose files are neither copied nor kept for the next image. The list ends with NULL. */
 extern const char *const image_temporary_folders[];

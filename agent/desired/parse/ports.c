@@ -218,14 +218,11 @@ static int check_published(struct build *build, const struct desired_workload *w
         if (port->published == web_ports[k])
             rival = "the host names of all apps";
     if (rival != NULL)
-        return report_add(&build->report, ERR_INVALID, w->file, w->line,
-                          "spec.ports: %s port %u of the virtual IPs is in use for %s: publish %s "
-                          "under another number",
-                          kind_protocols[port->udp], (unsigned)port->published, rival, port->name);
-    if (w->pair != NULL || w->listen == DESIRED_LISTEN_LOCAL)
-        return report_add(&build->report, ERR_INVALID, w->file, w->line,
-                          "spec.ports: a pair, or a workload with listen: local, cannot have a "
-                          "publishedPort");
+        return report_add(
+            &build->report, ERR_INVALID, w->file, w->line,
+            "spec.publishedPorts: %s port %u of the virtual IPs is in use for %s: publish %s "
+            "under another number",
+            kind_protocols[port->udp], (unsigned)port->published, rival, port->name);
     return 0;
 }
 

@@ -102,7 +102,6 @@ static int read_ports(const struct object *object, const struct kind_workload *s
     for (size_t i = 0; i < count; i++) {
         ports[i].name = written[i].name != NULL ? written[i].name : "http";
         ports[i].port = (uint16_t)written[i].port;
-        ports[i].published = (uint16_t)written[i].published;
         ports[i].proxy = written[i].proxy;
         ports[i].udp = written[i].protocol == DESIRED_UDP;
         ports[i].app_protocol = (enum desired_app_protocol)written[i].app_protocol;

@@ -13,7 +13,7 @@ static const struct remedy for_images[] = {
     {OVERLAY_KEPT_TEXT, "For the image's versions instead, see docs/reference/images.md, \"Files\"",
      "the app and its new image have changed the same files; the app's stay in use: "},
     {OVERLAY_REPLACED_TEXT,
-     "A rollback brings them back. To read them: files APP get ~/" OVERLAY_REPLACED " > FILE.tar",
+     "A rollback brings them back. To read them, see docs/reference/images.md, \"Files\"",
      "the new image has replaced files that the app had changed: "},
     {0},
 };

@@ -13,12 +13,9 @@
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/file_sets.h"
-#include "tools/agentctl/apps/conflicts.h"
 #include "tools/agentctl/deploy/secret_file.h"
-#include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/image/image.h"
 #include "tools/agentctl/manifest/manifest.h"
-#include "tools/agentctl/points/points.h"
 
 #define INSTEAD "Write spec.image in a clone of the cluster's repository, and push that."
 #define SOURCE_PATH "apps/%s/src/image"
@@ -67,9 +64,27 @@ static void take_image(struct request *r)
     if (r->verb == IMAGE_ADD && !option_given(r->context, "--port"))
         release->web_port = image_choose_web_port(config);
     if (r->verb == IMAGE_ADD && release->web_port != 0)
-        (void)image_release_set_port(release, (struct image_port){.number = release->web_port},
+        (void)image_release_add_port(release, (struct image_port){.number = release->web_port},
                                      NULL);
     image_release_take_config(release, config);
+}
+
+/* With the old web port, the app would be down until its health check has timed out. */
+static int check_web_port(const struct request *r, struct err *err)
+{
+    const json_t *config = json_object_get(r->description, "config");
+    uint16_t present = r->release.web_port, likely = image_choose_web_port(config);
+    bool is_new =
+        likely != 0 && !image_release_has_port(&r->release, (struct image_port){.number = likely});
+
+    if (present == 0 || !is_new || image_exposes(config, present) ||
+        option_given(r->context, "--port"))
+        return ERR_NONE;
+    return err_set(err, ERR_USAGE,
+                   "the new image exposes the port %u, and not %u, which is the web port of %s. "
+                   "Repeat this with --port %u, or with --port %u to keep it",
+                   (unsigned)likely, (unsigned)present, r->app, (unsigned)likely,
+                   (unsigned)present);
 }
 
 static int plan_release(struct request *r, const json_t *base, struct err *err)
@@ -79,11 +94,13 @@ static int plan_release(struct request *r, const json_t *base, struct err *err)
         !image_release_read(read_manifest(base, r->app), r->app, &r->release))
         return err_set(err, ERR_CONFLICT, "%s has just been removed, so nothing was changed",
                        r->app);
+    if (check_web_port(r, err) != ERR_NONE)
+        return err->code;
     if (r->description != NULL)
         take_image(r);
     if (r->sealed_login != NULL)
         memcpy(r->release.login_secret, r->login_secret, sizeof r->login_secret);
-    return image_apply_port_options(r->context, &r->release, err);
+    return image_apply_web_port(r->context, &r->release, err);
 }
 
 /* The source differs whenever the manifest does, because that makes two releases differ in code. */
@@ -252,110 +269,6 @@ static int describe_image(struct request *r, const char *image, struct err *err)
     return rc;
 }
 
-/* ---- what is said ---- */
-
-static void print_image(const struct request *r)
-{
-    json_t *volumes = json_object_get(json_object_get(r->description, "config"), "Volumes");
-    char name[IMAGE_NAME_MAX], size[SIZE_TEXT];
-    struct text list = {0};
-
-    fprintf(stderr, VERDICT_PREFIX "%s is %.19s, a download of %s for each Pi\n",
-            image_name_format_tagged(&r->name, name), r->name.digest,
-            size_format((uint64_t)member_integer(r->description, "bytes"), size));
-    image_put_keys(&list, volumes);
-    if (r->verb == IMAGE_ADD && list.size > 0)
-        fprintf(stderr, VERDICT_PREFIX "its volumes are %s\n", harmless(list.data));
-    text_free(&list);
-    if (r->verb == IMAGE_ADD && !text_equals(option_value(r->context, "--replicas"), "1") &&
-        option_given(r->context, "--replicas"))
-        fprintf(stderr, VERDICT_PREFIX "what its replicas write is neither copied nor moved\n");
-}
-
-static void print_ports(const struct request *r)
-{
-    const struct image_release *release = &r->release;
-    json_t *vips = client_get(r->context, "/v1/vips", NULL);
-    const json_t *front = member_find(json_object_get(vips, "items"), "name", "front");
-    const char *address = member_is(front, "address", "") || front == NULL
-                              ? "the virtual IP"
-                              : member_string(front, "address");
-    bool is_reachable = release->web_port != 0;
-
-    for (size_t i = 0; i < release->port_count; i++) {
-        const struct image_port *port = &release->ports[i];
-
-        if (port->published == 0)
-            continue;
-        is_reachable = true;
-        fprintf(stderr, VERDICT_PREFIX "%s is published at %s, %s port %u\n", r->app, address,
-                port->udp ? "UDP" : "TCP", (unsigned)port->published);
-    }
-    json_decref(vips);
-    if (!is_reachable && !option_given(r->context, "--port"))
-        fprintf(stderr,
-                VERDICT_PREFIX "%s has no address, because its image names no web port. For a web "
-                               "page: image set %s --port N. For another protocol: image set %s "
-                               "--publish N\n",
-                r->app, r->app, r->app);
-}
-
-/* The last restore point that the newest release has caused before its start, or NULL. */
-static const struct point *find_point_before(const struct timeline *timeline, int64_t began_ms)
-{
-    for (size_t i = 0; i < timeline->count && timeline->points[i].time >= began_ms / 1000; i++) {
-        const json_t *release = timeline_release(timeline, &timeline->points[i]);
-
-        if (release != NULL && release != json_array_get(timeline->releases, 0))
-            return &timeline->points[i];
-    }
-    return NULL;
-}
-
-/* A new version may convert its files, so that the previous one cannot read them. */
-static void print_way_back(const struct request *r, int64_t began_ms)
-{
-    struct survey survey = {0};
-    const struct point *point = NULL;
-    struct err err;
-
-    if (survey_read(r->context, r->app, &survey, &err) == ERR_NONE)
-        point = find_point_before(&survey.timeline, began_ms);
-    fprintf(stderr, VERDICT_PREFIX "to go back to the previous image: rollback %s\n", r->app);
-    if (point != NULL)
-        fprintf(stderr, VERDICT_PREFIX "to take its files back as well: restore %s %s\n", r->app,
-                point->id);
-    survey_free(&survey);
-}
-
-static void print_result(const struct request *r, int64_t began_ms)
-{
-    json_t *events = client_get(r->context, CONFLICTS_EVENTS_PATH, NULL);
-    struct text lines = {0};
-
-    conflicts_describe_for_image(events, r->app, began_ms, &lines);
-    print_prefixed(VERDICT_PREFIX, lines.data);
-    text_free(&lines);
-    json_decref(events);
-    if (r->verb == IMAGE_UPDATE)
-        print_way_back(r, began_ms);
-    else
-        print_ports(r);
-}
-
-static void advise_on_failure(const struct request *r)
-{
-    if (r->verb == IMAGE_ADD)
-        fprintf(stderr,
-                VERDICT_PREFIX "to try again, change a variable with \"config %s\" or an option "
-                               "with \"image set %s\", or repeat \"image add\" with another image. "
-                               "To give it up: destroy %s\n",
-                r->app, r->app, r->app);
-    else
-        fprintf(stderr, VERDICT_PREFIX "to take this back, and keep what runs: rollback %s\n",
-                r->app);
-}
-
 /* ---- the commit ---- */
 
 /* Whether the branch has these files, and its version of the app is the one that runs. */
@@ -385,7 +298,8 @@ static int commit_request(struct request *r)
                                  .is_setting = r->verb == IMAGE_SET,
                                  .edit = edit_files,
                                  .editor = r};
-    int64_t began_ms = os_clock_wall_ms();
+    const struct image_report report = {r->context,  r->verb,        r->app,
+                                        &r->release, r->description, os_clock_wall_ms()};
     bool was_open = false;
     int status;
 
@@ -402,12 +316,12 @@ static int commit_request(struct request *r)
         snprintf(subject, sizeof subject, "Deploy %s: %s", r->app,
                  image_name_format_tagged(&r->name, name));
     if (r->description != NULL)
-        print_image(r);
+        image_report_choice(&report);
     status = change_deploy(r->context, &change);
     if (status == 0 && !option_given(r->context, "--no-wait"))
-        print_result(r, began_ms);
+        image_report_success(&report);
     if (status == err_exit_status(ERR_DEGRADED))
-        advise_on_failure(r);
+        image_report_failure(&report);
     return status;
 }
 

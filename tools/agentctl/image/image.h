@@ -39,11 +39,26 @@ int image_change(const struct context *context, enum image_verb verb, const char
 int image_list(const struct context *context);
 int image_show(const struct context *context, const char *app_or_image);
 
+/* ---- report.c: what a change says on standard error ---- */
+
+struct image_report {
+    const struct context *context;
+    enum image_verb verb;
+    const char *app;
+    const struct image_release *release;
+    const json_t *description; /* NULL for IMAGE_SET */
+    int64_t began_ms;
+};
+
+void image_report_choice(const struct image_report *report); /* before the commit */
+void image_report_success(const struct image_report *report);
+void image_report_failure(const struct image_report *report);
+
 /* ---- options.c ---- */
 
-/* Applies --port, --publish and --unpublish. Errors: ERR_USAGE, ERR_LIMIT. */
-int image_apply_port_options(const struct context *context, struct image_release *release,
-                             struct err *err);
+/* Applies --port. Errors: ERR_USAGE, ERR_LIMIT. */
+int image_apply_web_port(const struct context *context, struct image_release *release,
+                         struct err *err);
 
 struct image_settings {
     const char *app;

@@ -10,65 +10,31 @@
 
 #define HEAD "apiVersion: covey.dev/v1\nkind: "
 #define WEB_PORT_NAME "http"
+#define EXPOSED_MAX 4 /* the rest of DESIRED_PORTS_MAX is left for published ports */
 #define NANOSECONDS 1000000000
 
 /* ---- ports ---- */
-
-static bool take_number(const char **text, uint16_t *number)
-{
-    char *end;
-    unsigned long value = strtoul(*text, &end, 10);
-
-    if (**text < '1' || **text > '9' || value > UINT16_MAX)
-        return false;
-    *text = end;
-    *number = (uint16_t)value;
-    return true;
-}
-
-bool image_port_parse(const char *text, struct image_port *port)
-{
-    if (!take_number(&text, &port->published))
-        return false;
-    port->number = port->published;
-    if (*text == ':') {
-        text++;
-        if (!take_number(&text, &port->number))
-            return false;
-    }
-    port->udp = strcasecmp(text, "/udp") == 0;
-    return *text == '\0' || port->udp || strcasecmp(text, "/tcp") == 0;
-}
-
-/* The index of that port, or the number of ports. */
-static size_t find_port(const struct image_release *release, struct image_port port)
-{
-    size_t i = 0;
-
-    while (i < release->port_count &&
-           (release->ports[i].number != port.number || release->ports[i].udp != port.udp))
-        i++;
-    return i;
-}
 
 static bool is_web_port(const struct image_release *release, struct image_port port)
 {
     return !port.udp && port.number == release->web_port;
 }
 
-int image_release_set_port(struct image_release *release, struct image_port port, struct err *err)
+bool image_release_has_port(const struct image_release *release, struct image_port port)
 {
-    size_t at = find_port(release, port);
+    for (size_t i = 0; i < release->port_count; i++)
+        if (release->ports[i].number == port.number && release->ports[i].udp == port.udp)
+            return true;
+    return false;
+}
 
-    /* If the list is full, a port that the image only exposes gives way. */
-    for (size_t i = 0; at == DESIRED_PORTS_MAX && i < release->port_count; i++)
-        if (release->ports[i].published == 0 && !is_web_port(release, release->ports[i]))
-            at = i;
-    if (at == DESIRED_PORTS_MAX)
-        return err_set(err, ERR_LIMIT, "an app has at most %d ports, with its web port",
-                       DESIRED_PORTS_MAX);
-    release->port_count += at == release->port_count;
-    release->ports[at] = port;
+int image_release_add_port(struct image_release *release, struct image_port port, struct err *err)
+{
+    if (image_release_has_port(release, port))
+        return ERR_NONE;
+    if (release->port_count == DESIRED_PORTS_MAX)
+        return err_set(err, ERR_LIMIT, "an app has at most %d ports", DESIRED_PORTS_MAX);
+    release->ports[release->port_count++] = port;
     return ERR_NONE;
 }
 
@@ -105,6 +71,20 @@ uint16_t image_choose_web_port(const json_t *config)
         }
     }
     return best;
+}
+
+bool image_exposes(const json_t *config, uint16_t tcp_port)
+{
+    json_t *exposed = json_object_get(config, "ExposedPorts"), *unused;
+    struct image_port port;
+    const char *text;
+
+    json_object_foreach(exposed, text, unused)
+    {
+        if (image_port_parse(text, &port) && !port.udp && port.number == tcp_port)
+            return true;
+    }
+    return false;
 }
 
 /* ---- the health check ---- */
@@ -171,12 +151,8 @@ void image_release_take_config(struct image_release *release, const json_t *conf
 
     json_object_foreach(exposed, text, unused)
     {
-        bool is_new =
-            image_port_parse(text, &port) && find_port(release, port) == release->port_count;
-
-        port.published = 0;
-        if (is_new && release->port_count < DESIRED_PORTS_MAX)
-            release->ports[release->port_count++] = port;
+        if (release->port_count < EXPOSED_MAX && image_port_parse(text, &port))
+            (void)image_release_add_port(release, port, NULL);
     }
     take_health_check(&release->health_check, json_object_get(config, "Healthcheck"));
 }
@@ -201,21 +177,23 @@ static void put_ports(const struct image_release *release, struct text *out)
         text_put(out, "    - {name: ");
         put_port_name(release, port, out);
         text_put(out, ", port: %u%s", (unsigned)port.number, port.udp ? ", protocol: UDP" : "");
-        if (port.published != 0)
-            text_put(out, ", publishedPort: %u", (unsigned)port.published);
         text_put(out, "}\n");
     }
 }
 
-/* The TCP port that shows best whether a program without a web port serves. An image that exposes
- * several need not open them all. NULL: there is none. */
+/* An image that exposes several TCP ports need not open them all. NULL: it has none, or several. */
 static const struct image_port *find_main_port(const struct image_release *release)
 {
-    for (size_t i = 0; i < release->port_count; i++)
-        if (!release->ports[i].udp &&
-            (release->ports[i].published != 0 || release->port_count == 1))
-            return &release->ports[i];
-    return NULL;
+    const struct image_port *found = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < release->port_count; i++) {
+        if (!release->ports[i].udp) {
+            found = &release->ports[i];
+            count++;
+        }
+    }
+    return count == 1 ? found : NULL;
 }
 
 static void put_probes(const struct image_release *release, struct text *out)
@@ -285,9 +263,8 @@ static bool read_spec(const struct tree_node *spec, struct image_release *releas
              tree_text(spec, "imagePullSecret"));
     for (const struct tree_node *item = patch_first(tree_get(spec, "ports"));
          item != NULL && release->port_count < DESIRED_PORTS_MAX; item = item->next) {
-        release->ports[release->port_count++] =
-            (struct image_port){read_number(item, "port"), tree_get(item, "protocol") != NULL,
-                                read_number(item, "publishedPort")};
+        release->ports[release->port_count++] = (struct image_port){
+            read_number(item, "port"), .udp = tree_get(item, "protocol") != NULL};
         if (strcmp(tree_text(item, "name"), WEB_PORT_NAME) == 0)
             release->web_port = read_number(item, "port");
     }

@@ -5,14 +5,9 @@
 #include <jansson.h>
 
 #include "agent/desired/desired.h"
+#include "agent/desired/image/fields.h"
 #include "agent/desired/image/name.h"
 #include "proto/base/text.h"
-
-struct image_port {
-    uint16_t number; /* inside the image */
-    bool udp;
-    uint16_t published; /* 0: it is not */
-};
 
 struct image_release { /* starts as {0} */
     struct image_name name;
@@ -26,15 +21,15 @@ struct image_release { /* starts as {0} */
 /* Reads the @manifest of @app. False: agentctl image has not generated it. */
 bool image_release_read(const char *manifest, const char *app, struct image_release *release);
 
-/* Parses "[OUTSIDE:]INSIDE[/tcp|/udp]". */
-bool image_port_parse(const char *text, struct image_port *port);
-
-/* Adds @port, or gives the one with its number its .published. Errors: ERR_LIMIT. */
-int image_release_set_port(struct image_release *release, struct image_port port, struct err *err);
+/* Declares @port, unless the release has it. Errors: ERR_LIMIT. */
+int image_release_add_port(struct image_release *release, struct image_port port, struct err *err);
+bool image_release_has_port(const struct image_release *release, struct image_port port);
 
 /* The port that @config exposes and that most likely serves HTTP; 0: it has none. @config, here and
  * below, is the member "config" of an image's configuration. */
 uint16_t image_choose_web_port(const json_t *config);
+
+bool image_exposes(const json_t *config, uint16_t tcp_port);
 
 /* Takes the health check of @config, and as many of its exposed ports as fit. */
 void image_release_take_config(struct image_release *release, const json_t *config);

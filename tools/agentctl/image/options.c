@@ -1,5 +1,5 @@
-/* The options of agentctl image add, update and set. Ports belong to the generated manifest, and
- * all others to the app's settings. */
+/* The options of agentctl image add, update and set. The web port belongs to the generated
+ * manifest, and all others to the app's settings. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,12 +10,14 @@
 #include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/manifest/settings_file.h"
 
-/* ---- ports ---- */
-
-static int set_web_port(const char *value, struct image_release *release, struct err *err)
+int image_apply_web_port(const struct context *context, struct image_release *release,
+                         struct err *err)
 {
+    const char *value = option_value(context, "--port");
     struct image_port port;
 
+    if (value == NULL)
+        return ERR_NONE;
     release->web_port = 0;
     if (strcmp(value, "none") == 0)
         return ERR_NONE;
@@ -24,53 +26,7 @@ static int set_web_port(const char *value, struct image_release *release, struct
                        "--port takes the number on which the image serves HTTP, or none. To open "
                        "a port to the network, use --publish");
     release->web_port = port.number;
-    for (size_t i = 0; i < release->port_count; i++)
-        if (release->ports[i].number == port.number && !release->ports[i].udp)
-            return ERR_NONE;
-    port.published = 0;
-    return image_release_set_port(release, port, err);
-}
-
-static int unpublish(struct image_port port, struct image_release *release, struct err *err)
-{
-    for (size_t i = 0; i < release->port_count; i++) {
-        if (release->ports[i].published == port.published && release->ports[i].udp == port.udp) {
-            release->ports[i].published = 0;
-            return ERR_NONE;
-        }
-    }
-    return err_set(err, ERR_USAGE, "the app has not published %u/%s. See: image list",
-                   (unsigned)port.published, port.udp ? "udp" : "tcp");
-}
-
-static int parse_port(const char *option, const char *value, struct image_port *port,
-                      struct err *err)
-{
-    if (image_port_parse(value, port))
-        return ERR_NONE;
-    return err_set(err, ERR_USAGE,
-                   "%s does not understand \"%.40s\"; expected 53, 53/udp or 2222:22", option,
-                   value);
-}
-
-int image_apply_port_options(const struct context *context, struct image_release *release,
-                             struct err *err)
-{
-    const char *value = option_value(context, "--port");
-    int rc = value != NULL ? set_web_port(value, release, err) : ERR_NONE;
-    struct image_port port;
-
-    for (size_t at = 0; rc == ERR_NONE && (value = option_next(context, "--unpublish", &at));) {
-        rc = parse_port("--unpublish", value, &port, err);
-        if (rc == ERR_NONE)
-            rc = unpublish(port, release, err);
-    }
-    for (size_t at = 0; rc == ERR_NONE && (value = option_next(context, "--publish", &at));) {
-        rc = parse_port("--publish", value, &port, err);
-        if (rc == ERR_NONE)
-            rc = image_release_set_port(release, port, err);
-    }
-    return rc;
+    return image_release_add_port(release, port, err);
 }
 
 /* ---- settings ---- */
@@ -130,6 +86,67 @@ static int set_volumes(const struct context *context, const struct editor *edito
     }
     text_put(&list, "]");
     return set_field(editor, "volumes", &list, err);
+}
+
+static int parse_port(const char *option, const char *value, struct image_port *port,
+                      struct err *err)
+{
+    if (image_port_parse(value, port))
+        return ERR_NONE;
+    return err_set(err, ERR_USAGE,
+                   "%s does not understand \"%.40s\"; expected 53, 53/udp or 2222:22", option,
+                   value);
+}
+
+/* Whether one of the values of @option names the outer side of the port @text. */
+static bool is_named_by(const struct context *context, const char *option, const char *text)
+{
+    struct image_port port, named;
+    const char *value;
+
+    for (size_t at = 0; (value = option_next(context, option, &at)) != NULL;)
+        if (image_port_parse(text, &port) && image_port_parse(value, &named) &&
+            named.published == port.published && named.udp == port.udp)
+            return true;
+    return false;
+}
+
+static int check_unpublished(const struct desired_workload *w, const char *value, struct err *err)
+{
+    struct image_port port;
+
+    if (parse_port("--unpublish", value, &port, err) != ERR_NONE)
+        return err->code;
+    for (size_t i = 0; w != NULL && i < w->port_count; i++)
+        if (w->ports[i].published == port.published && w->ports[i].udp == port.udp)
+            return ERR_NONE;
+    return err_set(err, ERR_USAGE, "the app has not published %s. See: image list", value);
+}
+
+static int set_published_ports(const struct context *context, const struct editor *editor,
+                               struct err *err)
+{
+    const struct desired_workload *w = editor->target->workload;
+    const char *const *known = w != NULL ? w->spec->published_ports : NULL, *value;
+    struct text list = {0};
+    struct image_port port;
+    int rc = ERR_NONE;
+
+    for (size_t at = 0; rc == ERR_NONE && (value = option_next(context, "--unpublish", &at));)
+        rc = check_unpublished(w, value, err);
+    for (; known != NULL && *known != NULL; known++)
+        if (!is_named_by(context, "--unpublish", *known) &&
+            !is_named_by(context, "--publish", *known))
+            put_item(&list, *known);
+    for (size_t at = 0; rc == ERR_NONE && (value = option_next(context, "--publish", &at));) {
+        rc = parse_port("--publish", value, &port, err);
+        put_item(&list, value);
+    }
+    text_put(&list, "%s", list.size > 0 ? "]" : "[]");
+    if (rc == ERR_NONE)
+        return set_field(editor, "publishedPorts", &list, err);
+    text_free(&list);
+    return rc;
 }
 
 static int set_arguments(const struct editor *editor, struct err *err)
@@ -207,6 +224,9 @@ int image_apply_setting_options(const struct context *context, const struct imag
     settings_path(target->app, editor.path);
     for (size_t at = 0; rc == ERR_NONE && (value = option_next(context, "--env", &at));)
         rc = set_variable(&editor, value, err);
+    if (rc == ERR_NONE &&
+        (option_given(context, "--publish") || option_given(context, "--unpublish")))
+        rc = set_published_ports(context, &editor, err);
     if (rc == ERR_NONE && option_given(context, "--volume"))
         rc = set_volumes(context, &editor, err);
     if (rc == ERR_NONE && option_given(context, "--user"))

@@ -73,7 +73,7 @@ int image_list(const struct context *context)
         return fail(&err);
     items = json_array();
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
-        if (desired->workloads[i].spec->image != NULL)
+        if (desired->workloads[i].spec->image != NULL && !desired->workloads[i].cron)
             json_array_append_new(items, describe_workload(&desired->workloads[i]));
     if (context->json)
         print_document(context, "ImageList", json_pack("{s:O}", "items", items));

@@ -125,6 +125,8 @@ static int add_option(const struct context *context, const char *option, json_t 
 {
     const char *value = option_value(context, option);
 
+    if (value != NULL && strcmp(option, "--file") == 0) /* as an image's paths are written */
+        value += strspn(value, "/");
     if (value != NULL && json_object_set_new(order, option + strlen("--"), json_string(value)) != 0)
         return err_set(err, ERR_USAGE, "the value of %s must be UTF-8", option);
     return ERR_NONE;

@@ -10,6 +10,7 @@
 #include "agent/desired/results.h"
 
 #define FROM "spec.imageFrom"
+#define PUBLISHED "spec.publishedPorts"
 #define NOT_PRIVILEGED "an image has no privileges on the Pi, and sees only its own files"
 
 static const char *const tools[] = {"skopeo", "umoci", "crun", NULL};
@@ -39,6 +40,8 @@ static int check_without_image(const struct object *object, const struct kind_wo
     const struct refusal list[] = {
         {spec->image_pull_secret != NULL, "spec.imagePullSecret", why},
         {spec->image_user != NULL, "spec.imageUser", why},
+        {spec->published_ports != NULL, PUBLISHED,
+         "only a workload with spec.image can have this; for another, set listen: all"},
         {spec->resets_image_files, "spec.resetImageFiles", why},
         {spec->volumes != NULL, "spec.volumes",
          "only a workload with spec.image can have this; other programs keep their data in $HOME"},
@@ -76,8 +79,8 @@ static int check_with_image(const struct object *object, const struct desired_wo
          NOT_PRIVILEGED ", so only seccompProfile can be set"},
         {text_list_count(spec->mounts) > 0, "spec.requiredMounts", NOT_PRIVILEGED},
         {spec->listen != DESIRED_LISTEN_NODE, "spec.listen",
-         "an image chooses its address itself. To open a port to the network, give it a "
-         "publishedPort"},
+         "an image chooses its address itself. To open a port to the network, list it in "
+         "publishedPorts"},
         {w->hand_over || w->order == DESIRED_ORDER_START_FIRST, "spec.updateStrategy",
          "two processes of an image would share its files: set order: Recreate"},
         {spec->pair != NULL, "spec.pair", "an image cannot be a pair"},
@@ -101,6 +104,57 @@ static void move_ports_inside(struct workload_item *item)
         item->ports[i].inside = item->ports[i].port;
         item->ports[i].port = 0;
     }
+}
+
+/* A port need not be declared. So the owner's list holds for every image, also after a rollback. */
+static int publish_port(const struct object *object, struct image_port wanted,
+                        struct workload_item *item)
+{
+    struct desired_workload *w = &item->workload;
+    struct desired_port *port = item->ports, *end = item->ports + w->port_count;
+
+    while (port < end && (port->inside != wanted.number || port->udp != wanted.udp))
+        port++;
+    if (port == end) {
+        const char *name = build_text(object->build, object->build->arena, "%s-%u",
+                                      wanted.udp ? "udp" : "tcp", (unsigned)wanted.number);
+
+        if (w->port_count == DESIRED_PORTS_MAX || desired_port(w, name, false) != NULL)
+            return object_error(object, PUBLISHED,
+                                "%s cannot be added to spec.ports, which has that name or %d "
+                                "entries already",
+                                name, DESIRED_PORTS_MAX);
+        *port = (struct desired_port){.name = name, .inside = wanted.number, .udp = wanted.udp};
+        w->port_count++;
+    }
+    if (port->published != 0)
+        return object_error(object, PUBLISHED,
+                            "the port %u is published as %u already, and can have only one number",
+                            (unsigned)wanted.number, (unsigned)port->published);
+    port->published = wanted.published;
+    return 0;
+}
+
+static int publish_ports(const struct object *object, struct workload_item *item)
+{
+    struct desired_workload *w = &item->workload;
+    const char *const *texts = w->spec->published_ports;
+    struct desired_port *ports;
+    struct image_port wanted;
+    int rc = 0;
+
+    if (texts == NULL)
+        return 0;
+    ports = arena_array(object->build->arena, DESIRED_PORTS_MAX, sizeof *ports);
+    if (ports == NULL)
+        return report_no_memory(&object->build->report);
+    for (size_t i = 0; i < w->port_count; i++)
+        ports[i] = w->ports[i];
+    w->ports = item->ports = ports;
+    for (; rc == 0 && *texts != NULL; texts++)
+        if (image_port_parse(*texts, &wanted)) /* format_published_port has checked it */
+            rc = publish_port(object, wanted, item);
+    return rc;
 }
 
 /* A new login is no input, and restarts nothing. */
@@ -171,6 +225,9 @@ int workload_read_image(const struct object *object, const struct kind_workload 
     if (rc != 0)
         return rc;
     move_ports_inside(item);
+    rc = publish_ports(object, item);
+    if (rc != 0)
+        return rc;
     item->results = arena_alloc(object->build->arena, sizeof *item->results);
     if (item->results == NULL)
         return report_no_memory(&object->build->report);
