@@ -16,9 +16,9 @@
 #include "agent/image/distribution.h"
 #include "agent/image/interface.h"
 #include "agent/overlay/os_layer.h"
+#include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
-#include "agent/sys/namespaces/os_root.h"
 #include "proto/base/encoding.h"
 
 #define ACCOUNTS_MAX ((size_t)1 << 20) /* bytes of /etc/passwd, and of /etc/group */
@@ -229,25 +229,69 @@ static void open_streams_to_all(void)
             (void)fchmod(fd, 0666);
 }
 
-/* crun is the first process of a PID namespace around the image's. The kernel kills it with its
- * parent, and all the others with it, whichever user they have become. */
-__attribute__((noreturn)) static void become_crun(int parent, const sigset_t *mask)
+__attribute__((noreturn)) static void fail_start(const char *what)
+{
+    fprintf(stderr, IMAGE_ERROR_PREFIX "%s: %s\n", what, strerror(errno));
+    _exit(NOT_STARTED);
+}
+
+/* crun leaves when the image has started, because it would cost more memory than all else here.
+ * Returns the image's first process, which is then a child of this one. */
+static pid_t start_image(void)
 {
     /* clang-format off */
     static const char *const argv[] = {
-        "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run",
+        "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run", "--detach",
         "--no-new-keyring", "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE, "image", NULL};
     /* clang-format on */
+    pid_t crun = fork();
+    char first[32];
+    sigset_t none;
+    int status;
+
+    if (crun == 0) {
+        sigemptyset(&none);
+        if (sigprocmask(SIG_SETMASK, &none, NULL) == 0 && setenv("PATH", CHILD_PATH, 1) == 0)
+            execvp(argv[0], (char *const *)argv);
+    }
+    if (crun <= 0 || waitpid(crun, &status, 0) != crun)
+        fail_start("start crun");
+    if (status != 0) /* it has said why */
+        _exit(container_exit_status(status));
+    if (os_file_read_into(AT_FDCWD, CONTAINER_PID_FILE, 0, first, sizeof first) <= 0)
+        fail_start("find the image's process");
+    return (pid_t)strtol(first, NULL, 10);
+}
+
+/* Passes each of the blocked @signals on to @child, and returns its exit status. SIGTERM becomes
+ * @stop_signal. Unless @resolver is NULL, the name servers are followed meanwhile. */
+static int await_end(pid_t child, const sigset_t *signals, int stop_signal, char *resolver)
+{
+    const struct timespec interval = {.tv_sec = RESOLVER_CHECK_S};
+    int status = 0;
+
+    while (waitpid(child, &status, WNOHANG) == 0) {
+        int number = sigtimedwait(signals, NULL, resolver != NULL ? &interval : NULL);
+
+        if (number < 0 && resolver != NULL)
+            (void)follow_resolver(resolver, false);
+        else if (number > 0 && number != SIGCHLD && number != SIGCONT)
+            (void)kill(child, number == SIGTERM ? stop_signal : number);
+    }
+    return container_exit_status(status);
+}
+
+/* This is the first process of a PID namespace around the image's. The kernel kills it with its
+ * parent, and all the others with it, whichever user they have become. */
+__attribute__((noreturn)) static void guard_image(int parent, const sigset_t *signals)
+{
     struct pollfd has_parent_ended = {.fd = parent, .events = POLLIN};
 
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || poll(&has_parent_ended, 1, 0) != 0)
         _exit(NOT_STARTED);
-    /* A signal that arrives before crun is ready for it stays pending. */
-    (void)sigprocmask(SIG_SETMASK, mask, NULL);
-    if (mount("proc", "/proc", "proc", INERT, NULL) == 0 && setenv("PATH", CHILD_PATH, 1) == 0)
-        execvp(argv[0], (char *const *)argv);
-    perror(IMAGE_PROGRAM ": start crun");
-    _exit(NOT_STARTED);
+    if (mount("proc", "/proc", "proc", INERT, NULL) != 0)
+        fail_start("mount /proc");
+    _exit(await_end(start_image(), signals, SIGTERM, NULL));
 }
 
 /* crun refuses a machine with both versions of cgroups, and programs look here for their limits. */
@@ -261,29 +305,12 @@ static int make_namespaces(struct err *err)
     return ERR_NONE;
 }
 
-static int await_end(pid_t crun, const sigset_t *signals, int stop_signal, char *resolver)
-{
-    const struct timespec interval = {.tv_sec = RESOLVER_CHECK_S};
-    int status = 0;
-
-    (void)malloc_trim(0); /* this process lasts as long as the image runs */
-    while (waitpid(crun, &status, WNOHANG) == 0) {
-        int number = sigtimedwait(signals, NULL, &interval);
-
-        if (number < 0)
-            (void)follow_resolver(resolver, false);
-        else if (number != SIGCHLD && number != SIGCONT)
-            (void)kill(crun, number == SIGTERM ? stop_signal : number);
-    }
-    return container_exit_status(status);
-}
-
 int container_run(const struct container_order *order, int *status, struct err *err)
 {
     char resolver[RESOLVER_MAX];
     int stop_signal = 0, alive[2];
     sigset_t all;
-    pid_t crun;
+    pid_t guard;
     int rc = prepare(order, &stop_signal, err);
 
     if (rc == ERR_NONE && !follow_resolver(resolver, true))
@@ -295,15 +322,16 @@ int container_run(const struct container_order *order, int *status, struct err *
     if (stop_signal == 0 || !order->has_image_stop_signal)
         stop_signal = SIGTERM;
     open_streams_to_all();
+    (void)malloc_trim(0); /* this process lasts as long as the image runs */
     sigfillset(&all);
     if (sigprocmask(SIG_SETMASK, &all, NULL) != 0 || pipe2(alive, O_CLOEXEC) != 0 ||
-        (crun = fork()) < 0)
-        return err_errno(err, ERR_IO, errno, "start crun");
-    if (crun == 0) {
+        (guard = fork()) < 0)
+        return err_errno(err, ERR_IO, errno, "start the image");
+    if (guard == 0) {
         close(alive[1]);
-        become_crun(alive[0], &all);
+        guard_image(alive[0], &all);
     }
     close(alive[0]);
-    *status = await_end(crun, &all, stop_signal, resolver);
+    *status = await_end(guard, &all, stop_signal, resolver);
     return ERR_NONE;
 }

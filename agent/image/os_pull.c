@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "agent/image/interface.h"
+#include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "agent/sys/namespaces/os_root.h"
 #include "proto/base/encoding.h"
 
 #define TOOL_MS (24 * 3600 * 1000)      /* agent-build has the real limit */

@@ -7,8 +7,8 @@
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
 #include "agent/image/interface.h"
-#include "agent/sys/os_file.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/os_file.h"
 
 #define HOSTS_PER_BLOCK 254
 

@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "agent/process/os_enter.h"
-#include "agent/process/os_port.h"
 #include "agent/instance/uv_instances_inside.h"
 #include "agent/instance/uv_probe.h"
-#include "agent/sys/os_file.h"
-#include "agent/sys/os_clock.h"
+#include "agent/process/os_enter.h"
+#include "agent/process/os_port.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
 
 #define SEARCH_MS 1000         /* between two looks at a program that fails its probe */
 #define IDLE_US_PER_MS 30      /* a program that uses less than 3 % of a core is not starting, */

@@ -9,8 +9,8 @@
 #include "agent/overlay/os_layer.h"
 #include "agent/overlay/os_locks.h"
 #include "agent/overlay/os_volumes.h"
-#include "agent/sys/namespaces/os_user_namespace.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/namespaces/os_user_namespace.h"
 
 /* Each of these features would tie the layer to one build, or store less than whole files. */
 #define PLAIN_FILES "index=off,metacopy=off,redirect_dir=off,xino=off"

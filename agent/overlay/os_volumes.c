@@ -8,8 +8,8 @@
 
 #include "agent/overlay/os_entry.h"
 #include "agent/overlay/os_layer.h"
-#include "agent/sys/os_file.h"
 #include "agent/sys/namespaces/os_root.h"
+#include "agent/sys/os_file.h"
 
 static bool is_filled(int directory)
 {

@@ -9,8 +9,8 @@
 
 #include "agent/door/plan/rules.h"
 #include "agent/net/os_sets.h"
-#include "agent/sys/os_child.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/os_child.h"
 
 #define NFT_MS 5000
 #define SCRIPT_SET "script" /* holds the script's hash, so that a restart needs no nft */

@@ -6,8 +6,8 @@
 #include "agent/policy/owner.h"
 #include "agent/process/os_port.h"
 #include "agent/process/os_users.h"
-#include "agent/sys/os_clock.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/os_clock.h"
 
 struct survey {
     const struct self *self;

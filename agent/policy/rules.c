@@ -19,9 +19,8 @@
     "10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16, 224.0.0.0/3"
 #define PRIVATE_6 "fc00::/7, fe80::/10, ff00::/8"
 #define USER "meta skuid"
-#define BLOCK                                                                                      \
-    "meta skuid & " ID_BLOCK_MASK /* an image is in the sets with its block's first id             \
-                                   */
+/* An image is in the sets with the first id of its block. */
+#define BLOCK "meta skuid & " ID_BLOCK_MASK
 
 const char *const policy_reason_names[POLICY_REASONS] = {"port", "home", "internet"};
 

@@ -3,8 +3,8 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "proto/base/array.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "proto/base/array.h"
 
 #define PART_BYTES 4 /* each part of a key is padded to this size */
 

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/base/array.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "proto/base/array.h"
 #include "proto/base/text.h"
 
 #define PATH_BYTES 4096

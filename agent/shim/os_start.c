@@ -18,9 +18,9 @@
 #include "agent/shim/failure.h"
 #include "agent/shim/processes.h"
 #include "agent/shim/sandbox.h"
-#include "agent/sys/os_file.h"
-#include "agent/sys/namespaces/os_user_namespace.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/namespaces/os_user_namespace.h"
+#include "agent/sys/os_file.h"
 
 #define LISTEN_FDS_START 3 /* sd_listen_fds(3) */
 

@@ -116,8 +116,7 @@ struct shim_spec {
     const char *cgroups[SHIM_CGROUPS_MAX + 1]; /* folders of cgroups for the workload */
     struct shim_sandbox sandbox;
     bool switch_user; /* to uid, gid and groups; needs root */
-    bool has_id_block; /* uid begins one (id_block.h): it is root in a user namespace of that block
-                        */
+    bool has_id_block; /* it is root in a user namespace of the id block that uid begins */
     bool no_new_privileges;
     bool leaves; /* a process that has lost its parent is no longer the workload's, and lives on */
     bool is_attached; /* the workload has the shim's own standard streams, and writes no log */

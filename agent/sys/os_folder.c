@@ -9,9 +9,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
-#include "agent/sys/namespaces/id_block.h"
 #include "proto/base/text.h"
 
 #define BLOCK 512 /* of st_blocks */

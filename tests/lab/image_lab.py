@@ -11,9 +11,11 @@ import threading
 import time
 import urllib.parse
 from collections.abc import Callable
+from pathlib import Path
 
 import card_lab
 import flock
+import test_secret
 from flock import eventually, run
 from debian_images import Image
 from safe_lab import SafeTest
@@ -193,7 +195,8 @@ class Flock(card_lab.Flock):
 
 
 class ImageTest(SafeTest):
-    make = Flock
+    # A container of tests/systemd has no loop devices. Its own file system holds the layers.
+    make = Flock if Path("/dev/loop-control").exists() else test_secret.Flock
 
     @classmethod
     def set_up_cluster(cls) -> None:

@@ -88,13 +88,17 @@ class Images(ImageTest):
                    "a process of the image is left")
         self.expect("six", "/cgi-bin/notes", "a\n")
 
-    def test_4_variables_limits_logs_and_the_stop_signal(self) -> None:
+    def test_4_variables_logs_and_the_stop_signal(self) -> None:
         self.config("web", "set", "GREETING=a $b 'c'", "LD_PRELOAD=/missing.so")
         self.assertEqual(self.get("web", "/greeting"), "a $b 'c'\n")
         logs = self.shell("logs", "web").stdout
         self.assertIn("signal 3 (SIGQUIT) received", logs)
         self.assertIn("GET /greeting", logs)
         self.config("web", "unset", "LD_PRELOAD")
+
+    def test_4_a_limit_holds(self) -> None:
+        if self.pi1.has_event("unenforced/limits"):
+            self.skipTest("this container has no cgroup controllers")
         self.shell("settings", "web", "set", "resources.limits.pids=20")
         said = self.sh("web", "(for i in $(seq 30); do sleep 5 & done) 2>&1 >/dev/null | head -1")
         self.assertIn("can't fork", said)
@@ -149,6 +153,20 @@ class Images(ImageTest):
         self.image("update", "six", ":1")
         self.shell("start", "six")
         self.assertEqual(self.notes("six"), ["a", "precious"])
+
+    def test_7_files_of_the_image_can_be_reset_at_each_start(self) -> None:
+        self.sh("web", f"echo changed >{HTML}/index.html")
+        self.shell("settings", "web", "set", "resetImageFiles=true")
+        self.assertEqual((self.get("web"), self.get("web", "/uploads/photo")), ("1", "me"))
+
+    def test_7_a_job_in_the_settings_and_a_password(self) -> None:
+        self.shell("settings", "notes", "set", "jobs.mark.schedule=0 0 29 2 *",
+                   "jobs.mark.command=echo $HOSTNAME >/data/mark")
+        self.shell("cron", "run", "notes-mark", "--wait")
+        self.assertEqual(self.sh("notes", "cat /data/mark"), "notes")
+        self.shell("password", "web", "set", "ann")
+        self.assertTrue(self.get("web", "/", "-w%{http_code}").endswith("401"))
+        self.shell("password", "web", "remove")
 
     def test_7_files_go_in_and_out(self) -> None:
         self.shell("files", "notes", "put", "/data/given", input="text")

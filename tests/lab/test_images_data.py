@@ -170,8 +170,7 @@ class Data(ImageTest):
         confirmed = {app: list(notes) for app, notes in self.written.items()}
         self.flock.await_votes()
         with self.writing():
-            self.flock.power_off(dead)
-            card_lab.replace(dead)
+            self.flock.power_off(dead)  # and it never returns
             eventually(lambda: "restore" in other.ctl("status").stdout, other.headline, LONG_S)
             self.flock.must(other, "data", "restore", "--all")
         self.written.update(confirmed)  # a copy may lack the last seconds

@@ -8,10 +8,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "agent/sys/namespaces/os_root.h"
 #include "tools/agentctl/manage/os_database.h"
 
 #define STAGE_PREFIX ".covey-files-"

@@ -16,9 +16,9 @@
 static const char *const tools[] = {"skopeo", "umoci", "crun", NULL};
 
 /* Where both the program and a newer image have changed a file, the image's version wins here. */
-static const char *const code[] = {"/bin",          "/sbin", "/lib*",  "/usr",  "/etc",  "/opt",
-                                   "/var/lib/dpkg", "*.py",  "*.js",   "*.mjs", "*.php", "*.rb",
-                                   "*.jar",         "*.sh",  "*.html", "*.css", NULL};
+static const char *const code[] = {"/bin",  "/sbin", "/lib*",  "/usr",  "/etc",  "/opt",
+                                   "dpkg",  "*.py",  "*.js",   "*.mjs", "*.php", "*.rb",
+                                   "*.jar", "*.sh",  "*.html", "*.css", NULL};
 static const struct kind_writable writable = {.caches = image_temporary_folders, .code = code};
 
 struct refusal {
