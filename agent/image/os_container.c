@@ -229,14 +229,14 @@ static void open_streams_to_all(void)
             (void)fchmod(fd, 0666);
 }
 
-__attribute__((noreturn)) static void fail_start(const char *what)
+__attribute__((noreturn)) static void give_up(const char *what)
 {
     fprintf(stderr, IMAGE_ERROR_PREFIX "%s: %s\n", what, strerror(errno));
     _exit(NOT_STARTED);
 }
 
 /* crun leaves when the image has started, because it would cost more memory than all else here.
- * Returns the image's first process, which is then a child of this one. */
+ * Returns the image's first process. */
 static pid_t start_image(void)
 {
     /* clang-format off */
@@ -255,11 +255,11 @@ static pid_t start_image(void)
             execvp(argv[0], (char *const *)argv);
     }
     if (crun <= 0 || waitpid(crun, &status, 0) != crun)
-        fail_start("start crun");
+        give_up("start crun");
     if (status != 0) /* it has said why */
         _exit(container_exit_status(status));
     if (os_file_read_into(AT_FDCWD, CONTAINER_PID_FILE, 0, first, sizeof first) <= 0)
-        fail_start("find the image's process");
+        give_up("find the image's process");
     return (pid_t)strtol(first, NULL, 10);
 }
 
@@ -268,11 +268,19 @@ static pid_t start_image(void)
 static int await_end(pid_t child, const sigset_t *signals, int stop_signal, char *resolver)
 {
     const struct timespec interval = {.tv_sec = RESOLVER_CHECK_S};
-    int status = 0;
+    pid_t ended;
+    int status;
 
-    while (waitpid(child, &status, WNOHANG) == 0) {
-        int number = sigtimedwait(signals, NULL, resolver != NULL ? &interval : NULL);
+    /* Any child is awaited: the image's may still belong to a helper of crun that is about to exit.
+     */
+    while ((ended = waitpid(-1, &status, WNOHANG)) != child) {
+        int number;
 
+        if (ended < 0)
+            give_up("wait for the image");
+        if (ended > 0)
+            continue;
+        number = sigtimedwait(signals, NULL, resolver != NULL ? &interval : NULL);
         if (number < 0 && resolver != NULL)
             (void)follow_resolver(resolver, false);
         else if (number > 0 && number != SIGCHLD && number != SIGCONT)
@@ -290,7 +298,7 @@ __attribute__((noreturn)) static void guard_image(int parent, const sigset_t *si
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || poll(&has_parent_ended, 1, 0) != 0)
         _exit(NOT_STARTED);
     if (mount("proc", "/proc", "proc", INERT, NULL) != 0)
-        fail_start("mount /proc");
+        give_up("mount /proc");
     _exit(await_end(start_image(), signals, SIGTERM, NULL));
 }
 

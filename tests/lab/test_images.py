@@ -96,6 +96,11 @@ class Images(ImageTest):
         self.assertIn("GET /greeting", logs)
         self.config("web", "unset", "LD_PRELOAD")
 
+    def test_3_every_command_runs_to_its_end(self) -> None:
+        for _ in range(30):  # the order in which crun's processes end varies
+            done = self.shell("run", "web", "sh", "-c", "echo ran; exit 3", input="", check=False)
+            self.assertEqual((done.stdout, done.returncode), ("ran\n", 3))
+
     def test_4_a_limit_holds(self) -> None:
         if self.pi1.has_event("unenforced/limits"):
             self.skipTest("this container has no cgroup controllers")
