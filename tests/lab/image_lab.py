@@ -23,7 +23,15 @@ from safe_lab import SafeTest
 HOST = flock.ADDRESS["ap"]
 OPEN, WITH_TOKENS, TOKENS, FAULTY = 5000, 5001, 5002, 5003  # ports
 LOGIN = ("ann", "made-up:token 1")
-OCI = "application/vnd.oci.image."
+OCI, DOCKER = "application/vnd.oci.image.", "application/vnd.docker."
+# The media types of a layer, a configuration, a manifest and an index.
+FORMATS = {
+    "oci": [OCI + kind for kind in ("layer.v1.tar+gzip", "config.v1+json", "manifest.v1+json",
+                                    "index.v1+json")],
+    "docker": [DOCKER + kind for kind in ("image.rootfs.diff.tar.gzip", "container.image.v1+json",
+                                          "distribution.manifest.v2+json",
+                                          "distribution.manifest.list.v2+json")]}
+FORMATS["zstd"] = [OCI + "layer.v1.tar+zstd", *FORMATS["oci"][1:]]
 OWN_PLATFORM = {"amd64": {"architecture": "amd64"}, "arm64": {"architecture": "arm64"},
                 "armhf": {"architecture": "arm", "variant": "v7"}}[
     run("dpkg", "--print-architecture").stdout.strip()]
@@ -114,32 +122,34 @@ class Registry:
         upload = self.ask("POST", f"/v2/{name}/blobs/uploads/")[0].headers["Location"]
         response, said = self.ask("PUT", f"{upload}&digest={digest}", data)
         assert response.status == 201, said
-        return {"mediaType": OCI + kind, "digest": digest, "size": len(data)}
+        return {"mediaType": kind, "digest": digest, "size": len(data)}
 
     def put_manifest(self, name: str, tag: str, kind: str, **members: object) -> dict[str, object]:
-        data = json.dumps({"schemaVersion": 2, "mediaType": OCI + kind, **members}).encode()
+        data = json.dumps({"schemaVersion": 2, "mediaType": kind, **members}).encode()
         response, said = self.ask("PUT", f"/v2/{name}/manifests/{tag or compute_digest(data)}",
                                   data,
-                                  **{"Content-Type": OCI + kind})
+                                  **{"Content-Type": kind})
         assert response.status == 201, said
-        return {"mediaType": OCI + kind, "digest": compute_digest(data), "size": len(data)}
+        return {"mediaType": kind, "digest": compute_digest(data), "size": len(data)}
 
     def push(self, tagged: str, image: Image, platform: dict[str, str] = OWN_PLATFORM,
-             port: int = OPEN, edit_layers: Callable[[list[dict]], None] | None = None) -> str:
+             port: int = OPEN, form: str = "oci",
+             edit_layers: Callable[[list[dict]], None] | None = None) -> str:
         """As Docker does, with an index. Returns the image's name at @port."""
         name, tag = tagged.split(":")
+        layer_kind, config_kind, manifest_kind, index_kind = FORMATS[form]
         platform = {"os": "linux", **platform}
-        layers = [self.put_blob(name, "layer.v1.tar+gzip", layer.compressed)
-                  for layer in image.layers]
+        blobs = [subprocess.check_output(["zstd"], input=layer.archive) if form == "zstd"
+                 else layer.compressed for layer in image.layers]
+        layers = [self.put_blob(name, layer_kind, blob) for blob in blobs]
         if edit_layers is not None:
             edit_layers(layers)
         files = {"type": "layers",
                  "diff_ids": [compute_digest(layer.archive) for layer in image.layers]}
         config = json.dumps({**platform, "config": image.config, "rootfs": files}).encode()
-        manifest = self.put_manifest(name, "", "manifest.v1+json", layers=layers,
-                                     config=self.put_blob(name, "config.v1+json", config))
-        self.put_manifest(name, tag, "index.v1+json",
-                          manifests=[{**manifest, "platform": platform}])
+        manifest = self.put_manifest(name, "", manifest_kind, layers=layers,
+                                     config=self.put_blob(name, config_kind, config))
+        self.put_manifest(name, tag, index_kind, manifests=[{**manifest, "platform": platform}])
         return f"http://{HOST}:{port}/{tagged}"
 
     # ---- tokens, as Docker Hub and ghcr.io have them ----

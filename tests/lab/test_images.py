@@ -11,7 +11,7 @@ import flock
 import debian_images as images
 from app_lab import server
 from flock import eventually
-from image_lab import ImageTest
+from image_lab import HOST, OPEN, ImageTest
 from debian_images import Layer
 from proc import list_descendants
 
@@ -76,6 +76,8 @@ class Images(ImageTest):
         for endpoint in self.find_endpoint("notes"), self.find_endpoint("plain"):
             self.assertIn("refused", self.sh("web", f"wget -O- {endpoint} 2>&1; true"))
         self.assertEqual(self.sh("web", "wget -qO- localhost"), "1")
+        seen = self.flock.must(self.home("web"), "exec", "web", "--", "ps", input="").stdout
+        self.assertEqual(("nginx: master" in seen, "agentd" in seen), (True, False))
         tried = f"mount -t tmpfs x /tmp; mknod /card b 179 0; ls {self.flock.folder}; unshare -U"
         self.assertEqual(len(self.sh("web", f"({tried}) 2>&1; true").splitlines()), 4)
 
@@ -177,6 +179,12 @@ class Images(ImageTest):
         self.shell("files", "notes", "put", "/data/given", input="text")
         self.assertEqual(self.sh("notes", "stat -c %u /data/given"), "1000")
         self.assertEqual(self.shell("files", "notes", "get", "/data/given").stdout, "text")
+
+    def test_7_a_policy_keeps_each_of_its_users_from_the_home_network(self) -> None:
+        ask = f"gosu git wget -qO- {HOST}:{OPEN}/v2/ 2>&1; true"
+        self.assertEqual(self.sh("notes", ask), "{}")
+        self.shell("settings", "notes", "set", "networkPolicy.egress.homeNetwork=false")
+        self.assertIn("refused", self.sh("notes", ask))
 
     def test_7_a_link_reaches_its_database(self) -> None:
         self.shell("add", "redis", "--for", "six")

@@ -18,6 +18,7 @@ import debian_images as images
 import recovery_lab
 from flock import eventually, run
 from image_lab import ImageTest
+from proc import list_descendants
 from debian_images import Layer
 
 APPS = ("web", "six", "git", "dns")
@@ -175,6 +176,26 @@ class Data(ImageTest):
             self.flock.must(other, "data", "restore", "--all")
         self.written.update(confirmed)  # a copy may lack the last seconds
         self.assert_whole()
+
+
+class Takeover(ImageTest):
+    def test_a_cut_off_image_ends_with_its_lease_and_starts_from_its_copy(self) -> None:
+        self.image("add", "six", self.registry.push("six:1", images.under_s6()))
+        self.add("six", "a")
+        self.shell("settings", "six", "set", "backup.failoverAfterSeconds=30")
+        home = self.home("six")
+        other = self.flock.other(home)
+        eventually(lambda: list(other.state.glob("data/current/six.0/?/app/config/notes")),
+                   other.headline, LONG_S)
+        self.await_all_good()
+        self.flock.await_votes()
+        processes = list_descendants(home.instances("six")["six.0"]["pid"])
+        self.registry.stop()
+        home.kill()
+        self.flock.inside("ap", "ip", "link", "set", f"port-{home.name}", "down")
+        eventually(lambda: self.home("six") is other, other.headline, LONG_S)
+        self.assertEqual([pid for pid in processes if Path(f"/proc/{pid}/root").exists()], [])
+        self.expect("six", "/cgi-bin/notes", "a\n")
 
 
 class Fire(ImageTest):

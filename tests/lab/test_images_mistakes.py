@@ -49,6 +49,12 @@ class Mistakes(ImageTest):
         name = self.registry.push("notes:other", images.dropping(), {"architecture": "s390x"})
         self.refused(r"no variant for \w+, which pi\d is; it has linux/s390x", "add", "x", name)
 
+    def test_the_formats_of_docker_and_with_zstd(self) -> None:
+        for form in "docker", "zstd":
+            without_script = images.dropping(form).changed(Layer().file("/app/.wh.cgi-bin", ""))
+            self.image("add", form, self.registry.push(f"{form}:1", without_script, form=form))
+            self.assertEqual((self.get(form), self.sh(form, "ls -A /app")), (form, "index.html"))
+
     def test_logins(self) -> None:
         public = self.registry.push("public/notes:1", images.dropping("open"), port=WITH_TOKENS)
         self.image("add", "open", public)
