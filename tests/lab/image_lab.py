@@ -33,6 +33,7 @@ FORMATS = {
                                           "distribution.manifest.list.v2+json")]}
 FORMATS["zstd"] = [OCI + "layer.v1.tar+zstd", *FORMATS["oci"][1:]]
 OWN_PLATFORM = {"amd64": {"architecture": "amd64"}, "arm64": {"architecture": "arm64"},
+                "i386": {"architecture": "386"},
                 "armhf": {"architecture": "arm", "variant": "v7"}}[
     run("dpkg", "--print-architecture").stdout.strip()]
 SETTINGS = """version: 0.1

@@ -41,7 +41,7 @@ struct door_listener { /* a port of a virtual address */
     struct addr at;
     size_t service;
     bool written;      /* listed in the VirtualIP; overrides host names and workloads' ports */
-    bool is_published; /* by a workload's publishedPort, which opens it to other apps too */
+    bool is_published; /* by an image's publishedPorts, which opens it to other apps too */
     bool detect;       /* connections that begin with TLS or HTTP/2 go to the service's raw twin */
     bool stable;       /* it is a stable address instead, which HAProxy binds itself */
 };

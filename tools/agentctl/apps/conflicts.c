@@ -21,8 +21,8 @@ static const struct remedy for_images[] = {
 static const struct remedy for_pushes[] = {
     {OVERLAY_KEPT_TEXT,
      .advice = "The pushed versions stay in Git. If a file is data, run git rm --cached FILE and "
-               "add it to "
-               ".gitignore.\n  To use the pushed version instead, see docs/reference/app-files.md"},
+               "add it to .gitignore.\n"
+               "  To use the pushed version instead, see docs/reference/app-files.md"},
     {OVERLAY_REPLACED_TEXT,
      .advice =
          "If you need the app's changes, copy them from there: see docs/reference/app-files.md"},
