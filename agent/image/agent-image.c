@@ -20,7 +20,6 @@
                   "  enter --pid PID -- COMMAND...\n"
 
 #define EXIT_USAGE 2
-#define NOT_STARTED 126 /* as in a shell */
 
 /* ---- registries ---- */
 
@@ -149,7 +148,7 @@ static int run_or_enter(const char *verb, char **arguments, const char *const *c
     bool is_complete = order.root != NULL && order.details != NULL && order.volumes != NULL &&
                        order.hostname != NULL && order.address != NULL;
     struct err err;
-    int rc, status = NOT_STARTED;
+    int rc, status = CONTAINER_NOT_STARTED;
 
     if (strcmp(verb, "run") == 0 && is_complete)
         rc = container_run(&order, &status, &err);

@@ -27,7 +27,6 @@
 #define RESOLVER_MAX 4096
 #define RESOLVER_CHECK_S 5
 #define SIGNAL_STATUS 128
-#define NOT_STARTED 126
 #define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
 int container_exit_status(int wait_status)
@@ -229,10 +228,10 @@ static void open_streams_to_all(void)
             (void)fchmod(fd, 0666);
 }
 
-__attribute__((noreturn)) static void give_up(const char *what)
+__attribute__((noreturn)) static void exit_with_error(const char *what)
 {
     fprintf(stderr, IMAGE_ERROR_PREFIX "%s: %s\n", what, strerror(errno));
-    _exit(NOT_STARTED);
+    _exit(CONTAINER_NOT_STARTED);
 }
 
 /* crun leaves when the image has started, because it would cost more memory than all else here.
@@ -255,11 +254,11 @@ static pid_t start_image(void)
             execvp(argv[0], (char *const *)argv);
     }
     if (crun <= 0 || waitpid(crun, &status, 0) != crun)
-        give_up("start crun");
+        exit_with_error("start crun");
     if (status != 0) /* it has said why */
         _exit(container_exit_status(status));
     if (os_file_read_into(AT_FDCWD, CONTAINER_PID_FILE, 0, first, sizeof first) <= 0)
-        give_up("find the image's process");
+        exit_with_error("find the image's process");
     return (pid_t)strtol(first, NULL, 10);
 }
 
@@ -277,7 +276,7 @@ static int await_end(pid_t child, const sigset_t *signals, int stop_signal, char
         int number;
 
         if (ended < 0)
-            give_up("wait for the image");
+            exit_with_error("wait for the image");
         if (ended > 0)
             continue;
         number = sigtimedwait(signals, NULL, resolver != NULL ? &interval : NULL);
@@ -296,9 +295,9 @@ __attribute__((noreturn)) static void guard_image(int parent, const sigset_t *si
     struct pollfd has_parent_ended = {.fd = parent, .events = POLLIN};
 
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || poll(&has_parent_ended, 1, 0) != 0)
-        _exit(NOT_STARTED);
+        _exit(CONTAINER_NOT_STARTED);
     if (mount("proc", "/proc", "proc", INERT, NULL) != 0)
-        give_up("mount /proc");
+        exit_with_error("mount /proc");
     _exit(await_end(start_image(), signals, SIGTERM, NULL));
 }
 

@@ -10,6 +10,7 @@
 #define CONTAINER_CONFIG BUNDLE_FOLDER "/config.json"
 #define CONTAINER_PID_FILE (BUNDLE_FOLDER "/pid") /* of the image's first process */
 #define CONTAINER_FILTER_MAX 32768                /* bytes, as for the shim */
+#define CONTAINER_NOT_STARTED 126                 /* an exit status, as in a shell */
 
 struct container_order { /* strings are borrowed */
     const char *root;    /* the overlay */

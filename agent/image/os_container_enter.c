@@ -46,7 +46,7 @@ static bool join_namespaces(long pid, const char *const *names)
     return is_joined;
 }
 
-/* Nothing of the image is read before this process has given up the Pi's root. */
+/* Nothing of the image is read before this process has dropped the Pi's root. */
 static int join_container(pid_t runner, json_t **bundle, struct err *err)
 {
     static const char *const outer[] = {"user", "mnt", NULL};

@@ -107,7 +107,8 @@ class Images(ImageTest):
         if self.pi1.has_event("unenforced/limits"):
             self.skipTest("this container has no cgroup controllers")
         self.shell("settings", "web", "set", "resources.limits.pids=20")
-        said = self.sh("web", "(for i in $(seq 30); do sleep 5 & done) 2>&1 >/dev/null | head -1")
+        idle = "tail -f /dev/null >/dev/null 2>&1"  # it ends with the command
+        said = self.sh("web", f"(for i in $(seq 30); do {idle} & done) 2>&1 | head -1")
         self.assertIn("can't fork", said)
 
     def test_5_files_outside_a_volume_survive_an_update_and_a_rollback(self) -> None:

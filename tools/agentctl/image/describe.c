@@ -117,15 +117,3 @@ int image_read_login(const struct context *context, char **login, struct err *er
     secret_free(password, length);
     return rc;
 }
-
-void image_put_keys(struct text *out, json_t *keys)
-{
-    const char *key, *separator = "";
-    const json_t *unused;
-
-    json_object_foreach(keys, key, unused)
-    {
-        text_put(out, "%s%s", separator, key);
-        separator = ", ";
-    }
-}

@@ -24,9 +24,6 @@ int image_describe(const struct context *context, const struct image_query *quer
 /* Sets *@login to USER:PASSWORD for --login, which secret_free frees, or leaves it NULL. */
 int image_read_login(const struct context *context, char **login, struct err *err);
 
-/* Appends the keys of the object @keys, with commas between them. */
-void image_put_keys(struct text *out, json_t *keys);
-
 /* ---- each of these returns the exit status ---- */
 
 enum image_verb { IMAGE_ADD, IMAGE_UPDATE, IMAGE_SET };

@@ -101,6 +101,19 @@ static void put_words(struct text *out, const json_t *words)
                      json_string_value(json_array_get(words, i)));
 }
 
+/* Appends the keys of the object @keys, with commas between them. */
+static void put_keys(struct text *out, json_t *keys)
+{
+    const char *key, *separator = "";
+    const json_t *unused;
+
+    json_object_foreach(keys, key, unused)
+    {
+        text_put(out, "%s%s", separator, key);
+        separator = ", ";
+    }
+}
+
 static void print_description(const json_t *description)
 {
     const json_t *config = json_object_get(description, "config");
@@ -117,9 +130,9 @@ static void print_description(const json_t *description)
     text_put(&value, "%s",
              member_string(config, "User")[0] != '\0' ? member_string(config, "User") : "root");
     print_fact("User", &value);
-    image_put_keys(&value, json_object_get(config, "ExposedPorts"));
+    put_keys(&value, json_object_get(config, "ExposedPorts"));
     print_fact("Ports", &value);
-    image_put_keys(&value, json_object_get(config, "Volumes"));
+    put_keys(&value, json_object_get(config, "Volumes"));
     print_fact("Volumes", &value);
     for (size_t i = 0; i < json_array_size(variables); i++) {
         const char *variable = json_string_value(json_array_get(variables, i));
