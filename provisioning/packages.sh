@@ -22,7 +22,7 @@ packages_of() {
     run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
         dnsmasq-base python3-venv e2fsprogs && packages_of images ;; # demo.sh adds openssh-server and docker-registry, without their services
-    images) echo skopeo umoci crun ;; # a Pi installs them for its first image
+    images) echo skopeo umoci buildah crun ;; # a Pi installs them for its first image or Dockerfile
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && packages_of download && echo sudo
@@ -38,7 +38,7 @@ packages_of() {
         sed -n 's/^  packages: \[\(.*\)\].*/\1/p' "$(dirname "${BASH_SOURCE[0]}")"/recipes/*/*.yaml | tr -d ,
         echo mosquitto-clients gcc libc6-dev golang-go "npm|nodejs" python3-pip python3-venv
         echo libapache2-mod-php php-cli php-pgsql php-sqlite3 composer # provisioning/languages/40-php.yaml
-        echo redis-server python3-redis # docs/reference/compose.md
+        echo redis-server python3-redis # the catalogue's Redis, and an app that uses it
         ;;
     lint) echo git clang-tidy shellcheck mypy python3-venv ;;
     k3s) packages_of test && echo "containerd|containerd.io" "runc|containerd.io" busybox-static ;;

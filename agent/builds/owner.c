@@ -17,7 +17,7 @@
 #define NAMES "workloads" /* beside the results: for each id, a link to its workload's name */
 #define FIXED_ARGS 11
 #define VISIBLE_MAX 5
-#define OPTIONS_MAX (8 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
+#define OPTIONS_MAX (10 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
 #define ARGS_MAX (FIXED_ARGS + 2 * OPTIONS_MAX + DESIRED_ARGS_MAX)
 
 /* ---- names for agentctl builds; they are optional, so errors are ignored ---- */
@@ -84,9 +84,9 @@ static void start_job(void *context, struct queued_job *job)
     struct plan_item *item = (struct plan_item *)job;
     const struct config *config = builder->self->config;
     const struct text *words = &item->arguments;
-    const char *verb = job->kind == JOB_DOWNLOAD ? "download" : "build";
+    const char *fetching = item->is_image ? "pull" : "download";
     const char *args[ARGS_MAX + 1] = {builder->program,
-                                      item->is_image ? "pull" : verb,
+                                      job->kind == JOB_BUILD ? "build" : fetching,
                                       item->id,
                                       "--state",
                                       config->state_dir,
@@ -102,7 +102,7 @@ static void start_job(void *context, struct queued_job *job)
     struct err err;
 
     if (job->kind == JOB_BUILD &&
-        builder->admit(builder->admit_context, item->app, &err) != ERR_NONE) {
+        builder->admit(builder->admit_context, item->app, item->is_image, &err) != ERR_NONE) {
         plan_refuse(&builder->plan, item, err.text);
         return;
     }

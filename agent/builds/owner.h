@@ -18,7 +18,7 @@ struct builder {
     const char *program; /* agent-build */
     const struct git_repo *repo;
     /* Called before a build of @app starts. An error fails the build. */
-    int (*admit)(void *context, const char *app, struct err *err);
+    int (*admit)(void *context, const char *app, bool builds_image, struct err *err);
     void *admit_context;
     const char *image_program; /* agent-image */
 

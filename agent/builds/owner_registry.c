@@ -9,6 +9,7 @@
 
 #include "agent/core/node.h"
 #include "agent/desired/image/name.h"
+#include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
 #include "agent/image/interface.h"
 #include "agent/instance/instance_secret.h"
@@ -79,8 +80,7 @@ static int open_login(const struct registry_client *client, const struct registr
     struct image_name asked, own;
     int rc = image_name_parse(order->image, &asked, err);
 
-    if (rc != ERR_NONE || order->login != NULL || w == NULL || w->image == NULL ||
-        w->image->secret_count == 0)
+    if (rc != ERR_NONE || order->login != NULL || w == NULL || w->spec->image_pull_secret == NULL)
         return rc;
     if (image_name_parse(w->image->files[0].url, &own, NULL) != ERR_NONE ||
         !image_name_has_same_registry(&asked, &own))

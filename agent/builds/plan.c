@@ -8,6 +8,7 @@
 #include "agent/desired/kinds.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/placeholder.h"
+#include "agent/image/interface.h"
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 
@@ -81,7 +82,7 @@ static void put_build(struct text *words, const struct plan *plan,
         put_option(words, "--secret", result->secrets[i]);
     put_option(words, "--app", result->app);
     put_word(words, "--cache");
-    text_put(words, "%s", result->app);
+    text_put(words, "%s", result->dockerfile != NULL ? result->owner : result->app);
     if (result->cache_revision != NULL)
         text_put(words, ".%016" PRIx64, hash64_string(result->cache_revision));
     put_word(words, "%s", "");
@@ -94,8 +95,15 @@ static void put_build(struct text *words, const struct plan *plan,
     }
     for (size_t i = 0; i < result->env.count; i++) {
         put_word(words, "--env");
-        text_put(words, "%s=", result->env.pairs[i].name);
+        text_put(words, "%s%s=", result->dockerfile != NULL ? IMAGE_VARIABLE_PREFIX : "",
+                 result->env.pairs[i].name);
         put_expanded(words, plan, result, result->env.pairs[i].value);
+    }
+    if (result->target != NULL)
+        put_option(words, "--target", result->target);
+    if (result->dockerfile != NULL) {
+        put_option(words, "--dockerfile", result->dockerfile);
+        return;
     }
     put_word(words, "--");
     for (const char *const *word = result->command; *word != NULL; word++)

@@ -8,6 +8,7 @@
 #include "agent/core/flock/waits.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
+#include "agent/desired/image/container.h"
 #include "proto/base/array.h"
 
 const char *status_member_state_name(enum status_member_state state)
@@ -227,6 +228,20 @@ static void fill_singleton(const struct work *work, const struct desired_workloa
     app->no_failover = NULL;
 }
 
+/* A container may only prepare something for the others, and has then done all that it should. */
+static void count_ready(const struct desired_workload *w, const struct status *status,
+                        struct status_app *out)
+{
+    for (size_t k = out->first; k < status->instance_count; k++) {
+        const struct status_instance *instance = &status->instances[k];
+        bool is_done = instance->value.state == VALUE_COMPLETED && w->container != NULL && !w->cron;
+
+        if (instance->node_alive && (instance->value.state == VALUE_READY || is_done))
+            out->ready++;
+        out->has_ended |= is_done && !w->container->spec->runs_once;
+    }
+}
+
 static void fill_apps(const struct work *work, struct status *status)
 {
     for (size_t i = 0; i < work->core->desired->workload_count; i++) {
@@ -256,9 +271,7 @@ static void fill_apps(const struct work *work, struct status *status)
             out->suspended = &suspended->value;
         fill_instances(work, w, status);
         out->count = status->instance_count - out->first;
-        for (size_t k = out->first; k < status->instance_count; k++)
-            if (status->instances[k].node_alive && status->instances[k].value.state == VALUE_READY)
-                out->ready++;
+        count_ready(w, status, out);
         out->off = w->cron ? w->schedule.suspend && !runs_now(status, out)
                            : w->replicas == 0 && !is_on_living_node(status, out);
         fill_singleton(work, w, status, out);

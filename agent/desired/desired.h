@@ -16,8 +16,7 @@
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
-#define DESIRED_FILE_MAX                                                                           \
-    (4 * 1024 * 1024) /* bytes of one document file: kube-prometheus' are large */
+#define DESIRED_FILE_MAX (4 * 1024 * 1024)     /* bytes of one file: kube-prometheus' are large */
 #define DESIRED_TREE_MAX (16 * 1024 * 1024)    /* bytes of all files of a commit */
 #define DESIRED_BESIDE_MAX (256 * 1024)        /* bytes of a file that is read beside them */
 #define DESIRED_VALUES_MAX 1000000             /* YAML values in the documents of a push */
@@ -247,7 +246,8 @@ struct desired_workload {
     const char *const *mounts;   /* NULL-terminated mount points that it requires; or NULL */
     const struct desired_result *results; /* its build, then its downloads: results.h */
     size_t result_count;
-    const struct desired_result *image; /* its only result, if it has spec.image; else NULL */
+    const struct desired_result *image;  /* its first result, if that is an image; else NULL */
+    const struct desired_container *container; /* image/container.h; or NULL */
     const char *data_from; /* the workload whose data folder, node and user it shares; or NULL */
     bool shares_lease;     /* it runs only while that workload has its lease on this node */
     const struct desired_content *files;

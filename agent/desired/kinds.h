@@ -220,6 +220,7 @@ struct kind_workload {
     const char *const *volumes;
     const char *const *published_ports;
     bool resets_image_files;
+    const struct kind_container *container; /* image/container.h */
 
     uint32_t replicas;
     bool singleton;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/desired/image/container.h"
 #include "agent/desired/placeholder.h"
 #include "agent/desired/results.h"
 #include "agent/desired/yaml/formats.h"
@@ -135,12 +136,25 @@ static const struct schema_field build_fields[] = {
              "begins with /; default: src"},
     {.name = "command",
      .type = SCHEMA_TEXTS,
-     .required = true,
+     .optional_since = SCHEMA_0_7,
      .low = 1,
      .high = DESIRED_ARGS_MAX,
      .offset = offsetof(struct kind_build, command),
      .help = "the program and its arguments, such as [make]; it runs in a copy of the sources, "
-             "which becomes the result"},
+             "which becomes the result. It is required, unless there is a dockerfile"},
+    {.name = "dockerfile",
+     .type = SCHEMA_TEXT,
+     .since = SCHEMA_0_7,
+     .format = &format_mount_source,
+     .offset = offsetof(struct kind_build, dockerfile),
+     .help = "instead of command: the path of a Dockerfile in the sources. The workload runs the "
+             "image that it builds, and env has its arguments"},
+    {.name = "target",
+     .type = SCHEMA_TEXT,
+     .since = SCHEMA_0_7,
+     .format = &format_container_name,
+     .offset = offsetof(struct kind_build, target),
+     .help = "the stage of the Dockerfile that is built; default: the last one"},
     {.name = "packages",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_PACKAGES_MAX,

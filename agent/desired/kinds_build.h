@@ -14,7 +14,7 @@ struct kind_writable {
 };
 
 struct kind_build {
-    const char *source;
+    const char *source, *dockerfile, *target;
     const char *const *command, *const *packages;
     struct schema_list env; /* struct kind_env */
     const char *const *inherit_env;

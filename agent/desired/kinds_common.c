@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/policy/policy.h"
@@ -10,11 +11,17 @@
 
 #define STOP_GRACE_NORMAL_S 30 /* Kubernetes' */
 
+static unsigned variable_since(const char *name)
+{
+    return format_env_name.check(name) ? 0 : SCHEMA_0_7;
+}
+
 static const struct schema_field env_fields[] = {
     {.name = "name",
      .type = SCHEMA_TEXT,
      .required = true,
-     .format = &format_env_name,
+     .format = &format_image_variable,
+     .value_since = variable_since,
      .offset = offsetof(struct kind_env, name),
      .help = "name of the variable"},
     {.name = "value",
@@ -341,6 +348,12 @@ static const struct schema_field process_fields[] = {
      .offset = offsetof(struct kind_workload, resets_image_files),
      .help = "each start discards the program's changes to files that the image has, outside its "
              "volumes; new files stay"},
+    {.name = "container",
+     .type = SCHEMA_OBJECT,
+     .table = &kind_container_table,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, container),
+     .help = "its image is one of several on a data folder, as the services of a Compose file are"},
     {.name = NULL},
 };
 

@@ -19,7 +19,7 @@ const struct result_file *result_find_file(const struct desired_result *result,
 
 bool result_is_image(const struct desired_result *result)
 {
-    return text_equals(result->format, RESULT_FORMAT_IMAGE);
+    return result->dockerfile != NULL || text_equals(result->format, RESULT_FORMAT_IMAGE);
 }
 
 /* A download depends on its own checksum alone, so it outlives a Debian upgrade and a change of
@@ -29,7 +29,10 @@ void result_format_id(const struct desired_result *result, const struct platform
 {
     const struct result_file *file = result_find_file(result, platform->architecture);
 
-    if (result->name == NULL)
+    if (result->dockerfile != NULL)
+        snprintf(id, RESULT_ID_MAX, "%016" PRIx64 "-" RESULT_FORMAT_IMAGE "-%s", result->inputs,
+                 platform->architecture);
+    else if (result->name == NULL)
         snprintf(id, RESULT_ID_MAX, "%016" PRIx64 "-%s-%s", result->inputs, platform->architecture,
                  platform->release);
     else if (result_is_image(result))
@@ -61,6 +64,11 @@ const struct desired_result *result_find_writable(const struct desired_workload 
     if (build == NULL || build->writable == NULL)
         return NULL;
     return strcmp(build->owner, folder) == 0 ? build : NULL;
+}
+
+const struct desired_result *result_find_pushed(const struct desired_workload *workload)
+{
+    return workload->image != NULL && workload->result_count > 1 ? &workload->results[1] : NULL;
 }
 
 const struct desired_result *result_find_lacking(const struct desired *desired,

@@ -1,5 +1,6 @@
 /* A result is the read-only folder that a workload's spec.build or spec.image, or one entry of its
- * spec.downloads, produces on each node (docs/design/builds.md). An image is a download. Pure. */
+ * spec.downloads, produces on each node (docs/design/builds.md). A pulled image is a download.
+ * Pure. */
 #ifndef COVEY_DESIRED_RESULTS_H
 #define COVEY_DESIRED_RESULTS_H
 
@@ -33,6 +34,7 @@ struct desired_result {
     const char *source; /* the folder in the repository */
     const char *tree;   /* Git's id of that folder */
     const char *const *command;
+    const char *dockerfile, *target; /* the first takes the place of a command; each may be NULL */
     struct desired_map env;
     const char *const *packages;         /* NULL-terminated, at least one; or NULL */
     const char *const *runtime_packages; /* likewise: spec.packages of the workload that has it */
@@ -65,6 +67,9 @@ const struct desired_result *result_find(const struct desired_workload *workload
 /* The build or image in whose folder @workload may write, or NULL. It must use the data folder of
  * the workload that has the build. */
 const struct desired_result *result_find_writable(const struct desired_workload *workload);
+
+/* The copy of its container.source, if it needs that; else NULL. */
+const struct desired_result *result_find_pushed(const struct desired_workload *workload);
 
 /* The first download of @workload that has no file for the node @node, which has @architecture.
  * NULL: there is none, or @desired does not let the workload run there. */

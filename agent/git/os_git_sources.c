@@ -10,14 +10,14 @@
 #define APP_DEPTH 2 /* of the files in apps/APP/ */
 #define WHAT "find the commit's source folders"
 
-/* Lists "COMMIT:PATH\0" for each YAML file that has the words covey and build. The patterns also
- * match UTF-16. */
+/* Lists "COMMIT:PATH\0" for each YAML file that has the word covey, and build or container. The
+ * patterns also match UTF-16, but for the last word, which only generated manifests need. */
 static int list_candidates(const struct git_repo *repo, const char *commit,
                            struct child_result *names, struct err *err)
 {
     const struct git_call call = {.args = {"grep", "--threads=1", "-lzaP", "--all-match", "-e",
                                            "c\\x00?o\\x00?v\\x00?e\\x00?y", "-e",
-                                           "b\\x00?u\\x00?i\\x00?l\\x00?d", commit, "--",
+                                           "b\\x00?u\\x00?i\\x00?l\\x00?d|container", commit, "--",
                                            "apps/*.yaml", "apps/*.yml"},
                                   .commits = {commit},
                                   .bytes = true,

@@ -6,18 +6,22 @@
 
 #include "agent/image/interface.h"
 #include "agent/image/os_container.h"
+#include "agent/image/os_dockerfile.h"
 #include "agent/image/os_pull.h"
 #include "proto/base/unicode.h"
 
 #define USAGE                                                                                      \
-    IMAGE_PROGRAM " is started by agentd:\n"                                                       \
-                  "  describe IMAGE ARCHITECTURE...   prints its digest and configuration\n"       \
-                  "  check IMAGE                      prints the digest that its tag has now\n"    \
-                  "  pull IMAGE ARCHITECTURE          unpacks it in the working directory\n"       \
-                  "  run --root DIR --details DIR --volumes LINES --hostname NAME --address IP\n"  \
-                  "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                \
-                  "      [--stop-signal image] -- COMMAND...\n"                                    \
-                  "  enter --pid PID -- COMMAND...\n"
+    IMAGE_PROGRAM                                                                                  \
+    " is started by agentd:\n"                                                                     \
+    "  describe IMAGE ARCHITECTURE...   prints its digest and configuration\n"                     \
+    "  check IMAGE                      prints the digest that its tag has now\n"                  \
+    "  pull IMAGE ARCHITECTURE          unpacks it in the working directory\n"                     \
+    "  build DOCKERFILE TARGET          builds an image in $HOME; TARGET may be empty\n"           \
+    "  run --root DIR --details DIR --volumes LINES --hostname NAME --hosts LINES\n"               \
+    "      --data DIR [--mounts LINES] [--pushed DIR]\n"                                           \
+    "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
+    "      [--stop-signal image] -- COMMAND...\n"                                                  \
+    "  enter --pid PID -- COMMAND...\n"
 
 #define EXIT_USAGE 2
 
@@ -104,6 +108,17 @@ static int ask_registry(const char *verb, char **arguments)
     return rc;
 }
 
+static int build(const char *dockerfile, const char *target)
+{
+    struct err err;
+    int status = EXIT_FAILURE;
+
+    if (dockerfile_build(dockerfile, target, &status, &err) == ERR_NONE)
+        return status;
+    printf(IMAGE_ERROR_PREFIX "%s\n", err.text);
+    return EXIT_FAILURE;
+}
+
 /* ---- containers ---- */
 
 /* The value of the option @name among the pairs in @arguments, or NULL. */
@@ -116,11 +131,11 @@ static const char *find_option(char **arguments, const char *name)
 }
 
 /* What follows the pairs of options and "--"; NULL if nothing does. */
-static const char *const *find_command(char **arguments)
+static const char **find_command(char **arguments)
 {
     for (; arguments[0] != NULL && arguments[1] != NULL; arguments += 2)
         if (strcmp(arguments[0], "--") == 0)
-            return (const char *const *)arguments + 1;
+            return (const char **)arguments + 1;
     return NULL;
 }
 
@@ -130,14 +145,17 @@ static int print_usage(void)
     return EXIT_USAGE;
 }
 
-static int run_or_enter(const char *verb, char **arguments, const char *const *command)
+static int run_or_enter(const char *verb, char **arguments, const char **command)
 {
     const char *pid = find_option(arguments, "--pid");
     const struct container_order order = {.root = find_option(arguments, "--root"),
                                           .details = find_option(arguments, "--details"),
                                           .volumes = find_option(arguments, "--volumes"),
                                           .hostname = find_option(arguments, "--hostname"),
-                                          .address = find_option(arguments, "--address"),
+                                          .hosts = find_option(arguments, "--hosts"),
+                                          .data = find_option(arguments, "--data"),
+                                          .mounts = find_option(arguments, "--mounts"),
+                                          .pushed = find_option(arguments, "--pushed"),
                                           .filter = find_option(arguments, "--filter"),
                                           .user = find_option(arguments, "--user"),
                                           .cwd = find_option(arguments, "--cwd"),
@@ -146,7 +164,7 @@ static int run_or_enter(const char *verb, char **arguments, const char *const *c
                                               find_option(arguments, "--stop-signal") != NULL,
                                           .command = command};
     bool is_complete = order.root != NULL && order.details != NULL && order.volumes != NULL &&
-                       order.hostname != NULL && order.address != NULL;
+                       order.hostname != NULL && order.hosts != NULL && order.data != NULL;
     struct err err;
     int rc, status = CONTAINER_NOT_STARTED;
 
@@ -163,13 +181,15 @@ static int run_or_enter(const char *verb, char **arguments, const char *const *c
 
 int main(int argc, char **argv)
 {
-    const char *const *command;
+    const char **command;
 
     if (argc < 3)
         return print_usage();
     if ((strcmp(argv[1], "describe") == 0 && argc > 3) ||
         (strcmp(argv[1], "check") == 0 && argc == 3) || (strcmp(argv[1], "pull") == 0 && argc == 4))
         return ask_registry(argv[1], argv + 2);
+    if (strcmp(argv[1], "build") == 0 && argc == 4)
+        return build(argv[2], argv[3]);
     command = find_command(argv + 2);
     return command != NULL ? run_or_enter(argv[1], argv + 2, command) : print_usage();
 }

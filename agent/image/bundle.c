@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
 #include "agent/image/distribution.h"
 #include "agent/image/interface.h"
@@ -80,13 +81,10 @@ enum { NAME, ID = 2, USER_GID, USER_HOME = 5, GROUP_MEMBERS = 3 };
 /* Reads the line at *@rest, and moves on. False: there is none. */
 static bool next_entry(const char **rest, struct entry *entry)
 {
-    size_t length = strcspn(*rest, "\n");
     char *unread = entry->text;
 
-    if (**rest == '\0')
+    if (!text_next_line(rest, entry->text, sizeof entry->text))
         return false;
-    snprintf(entry->text, sizeof entry->text, "%.*s", (int)length, *rest);
-    *rest += length + ((*rest)[length] == '\n');
     for (size_t i = 0; i < FIELDS_MAX; i++)
         entry->fields[i] = unread != NULL ? strsep(&unread, ":") : "";
     return true;
@@ -168,8 +166,28 @@ int bundle_find_user(const char *wanted, const char *passwd, const char *group,
 
 /* ---- the process ---- */
 
+const char *bundle_fill_word(const json_t *variables, const char *word)
+{
+    const json_t *variable;
+    const char *name;
+    size_t i, length;
+
+    if (!text_starts_with(word, IMAGE_VARIABLE_WORD) || !text_ends_with(word, ")"))
+        return word;
+    name = word + strlen(IMAGE_VARIABLE_WORD);
+    length = strlen(name) - 1;
+    json_array_foreach(variables, i, variable)
+    {
+        const char *text = json_string_value(variable);
+
+        if (text != NULL && strncmp(text, name, length) == 0 && text[length] == '=')
+            return text + length + 1;
+    }
+    return word;
+}
+
 /* As in Kubernetes: a command replaces the entrypoint, and arguments replace the image's. */
-static json_t *make_arguments(const struct bundle_order *order)
+static json_t *make_arguments(const struct bundle_order *order, const json_t *variables)
 {
     const char *const *word = order->command;
     json_t *arguments = json_array();
@@ -180,7 +198,8 @@ static json_t *make_arguments(const struct bundle_order *order)
             (void)json_array_extend(arguments, json_object_get(order->config, "Cmd"));
     }
     for (; *word != NULL; word++)
-        (void)json_array_append_new(arguments, json_string_nocheck(*word));
+        (void)json_array_append_new(arguments,
+                                    json_string_nocheck(bundle_fill_word(variables, *word)));
     return arguments;
 }
 
@@ -257,6 +276,17 @@ static void add_mount(json_t *mounts, const char *destination, const char *type,
                                           "type", type, "source", source, "options", list));
 }
 
+static void add_own_mounts(json_t *mounts, const char *lines)
+{
+    char line[CONTAINER_MOUNT_LINE_MAX], source[sizeof BUNDLE_MOUNT + 20];
+    struct kind_mount mount;
+
+    for (size_t i = 0; container_mount_next(&lines, line, &mount); i++) {
+        snprintf(source, sizeof source, BUNDLE_MOUNT, i);
+        add_mount(mounts, mount.path, "bind", source, mount.is_read_only ? "bind,ro" : "bind");
+    }
+}
+
 static json_t *make_mounts(const struct bundle_order *order)
 {
     json_t *mounts = json_array();
@@ -273,6 +303,8 @@ static json_t *make_mounts(const struct bundle_order *order)
     add_mount(mounts, "/etc/hosts", "bind", BUNDLE_FOLDER "/hosts", "bind");
     add_mount(mounts, "/etc/hostname", "bind", BUNDLE_FOLDER "/hostname", "bind");
     add_mount(mounts, "/etc/resolv.conf", "bind", BUNDLE_FOLDER "/resolv.conf", "bind");
+    if (order->mounts != NULL)
+        add_own_mounts(mounts, order->mounts);
     if (order->files != NULL)
         add_mount(mounts, IMAGE_CONFIG_DIR, "bind", order->files, "bind,ro");
     return mounts;
@@ -294,16 +326,18 @@ int bundle_make(const struct bundle_order *order, json_t **bundle, struct err *e
 {
     const char *cwd =
         order->cwd != NULL ? order->cwd : distribution_text(order->config, "WorkingDir");
-    json_t *arguments = make_arguments(order), *process;
+    json_t *variables = make_environment(order);
+    json_t *arguments = make_arguments(order, variables), *process;
 
     if (arguments != NULL && json_array_size(arguments) == 0) {
         json_decref(arguments);
+        json_decref(variables);
         return err_set(err, ERR_INVALID, "the image has no command: give it the setting command");
     }
-    process = json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:b}", "args", arguments, "env", make_environment(order), "cwd",
-        json_sprintf("%s%s", cwd[0] == '/' ? "" : "/", cwd), "user", make_user(order),
-        "capabilities", make_capabilities(order->user), "noNewPrivileges", true);
+    process =
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:b}", "args", arguments, "env", variables, "cwd",
+                  json_sprintf("%s%s", cwd[0] == '/' ? "" : "/", cwd), "user", make_user(order),
+                  "capabilities", make_capabilities(order->user), "noNewPrivileges", true);
     *bundle = json_pack("{s:s, s:{s:s}, s:s, s:o, s:o, s:o, s:{s:s*}}", "ociVersion", "1.0.2",
                         "root", "path", order->root, "hostname", order->hostname, "process",
                         process, "mounts", make_mounts(order), "linux", make_linux(order),

@@ -9,6 +9,7 @@
 #include "proto/base/err.h"
 
 #define BUNDLE_FOLDER "/tmp/bundle"              /* in the private /tmp of agent-image */
+#define BUNDLE_MOUNT BUNDLE_FOLDER "/mount-%zu"  /* the source of each of its mounts */
 #define BUNDLE_FILTER "run.oci.seccomp_bpf_data" /* the annotation that has it, in base64 */
 #define BUNDLE_GROUPS_MAX 64
 #define BUNDLE_HOME_MAX 256
@@ -38,7 +39,12 @@ struct bundle_order {
     const struct bundle_user *user;
     const char *root, *hostname;
     const char *cwd, *files, *filter; /* each may be NULL; the filter is in base64 */
+    const char *mounts;               /* for container_mount_next, or NULL */
 };
+
+/* The value for which @word stands (IMAGE_VARIABLE_WORD) among the "NAME=VALUE" of @variables, or
+ * else @word. The result is borrowed. */
+const char *bundle_fill_word(const json_t *variables, const char *word);
 
 /* The caller releases *@bundle. Errors: ERR_INVALID (there is no command), ERR_NOMEM. */
 int bundle_make(const struct bundle_order *order, json_t **bundle, struct err *err);

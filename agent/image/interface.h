@@ -8,12 +8,15 @@
  * affects a program outside the image. */
 #define IMAGE_VARIABLE_PREFIX "IMAGE_ENV_"
 
-#define IMAGE_LOGIN_VARIABLE "COVEY_IMAGE_LOGIN" /* USER:PASSWORD for the registry */
-#define IMAGE_ROOT_VARIABLE "COVEY_IMAGE_ROOT"   /* for a command that runs beside the image */
-#define IMAGE_CONFIG_DIR "/run/config"           /* where an image has its spec.files */
-#define IMAGE_SOCKET_MARK 0x00200000             /* of each of its sockets, for the firewall */
+#define IMAGE_LOGIN_VARIABLE "COVEY_IMAGE_LOGIN"   /* USER:PASSWORD for the registry */
+#define IMAGE_ROOT_VARIABLE "COVEY_IMAGE_ROOT"     /* for a command that runs beside the image */
+#define IMAGE_MOUNTS_VARIABLE "COVEY_IMAGE_MOUNTS" /* likewise, for container_mount_next */
+#define IMAGE_CONFIG_DIR "/run/config"             /* where an image has its spec.files */
+#define IMAGE_SOCKET_MARK 0x00200000               /* of each of its sockets, for the firewall */
 
-/* What a pull leaves in its folder. */
+#define IMAGE_CONTEXT "context" /* the sources, in the working directory of a build */
+
+/* What a pull leaves in its working directory, and a build in its $HOME. */
 #define IMAGE_ROOTFS "rootfs"
 #define IMAGE_CONFIG "config.json" /* as the registry has it */
 #define IMAGE_VOLUMES "volumes"    /* those that it declares, one on each line */

@@ -15,6 +15,7 @@
 
 #include "agent/image/distribution.h"
 #include "agent/image/interface.h"
+#include "agent/image/os_mounts.h"
 #include "agent/overlay/os_layer.h"
 #include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_child.h"
@@ -62,31 +63,13 @@ static int find_user(int root, const char *wanted, struct bundle_user *user, str
     return rc;
 }
 
-/* Opens the folder @path, after making what is missing of it. @path is changed meanwhile. */
-static int make_folder(int root, char *path)
-{
-    int at = os_root_open(root, "/", O_RDONLY | O_DIRECTORY);
-
-    for (char *name = path; at >= 0 && *(name += strspn(name, "/")) != '\0';) {
-        char *end = name + strcspn(name, "/"), after = *end;
-
-        *end = '\0';
-        (void)mkdirat(at, name, 0755);
-        close(at);
-        at = os_root_open(root, path, O_RDONLY | O_DIRECTORY);
-        *end = after;
-        name = end;
-    }
-    return at;
-}
-
 /* A volume that the image lacks has nothing to be filled with. It belongs to the program's user. */
-static int make_volume(int root, char *path, const struct bundle_user *user, struct err *err)
+static int make_volume(int root, const char *path, const struct bundle_user *user, struct err *err)
 {
     int volume = os_root_open(root, path, O_PATH), rc = ERR_NONE;
 
     if (volume < 0) {
-        volume = make_folder(root, path);
+        volume = os_root_make_folder(root, path, 0, 0);
         if (volume < 0 || fchown(volume, user->uid, user->gid) != 0 ||
             !os_layer_write(volume, LAYER_VOLUME, "1"))
             rc = err_errno(err, ERR_IO, errno, "create the volume %.200s", path);
@@ -99,16 +82,11 @@ static int make_volume(int root, char *path, const struct bundle_user *user, str
 static int make_volumes(int root, const char *volumes, const struct bundle_user *user,
                         struct err *err)
 {
+    char path[PATH_MAX];
     int rc = ERR_NONE;
 
-    for (size_t length; rc == ERR_NONE && *volumes != '\0';
-         volumes += length + (volumes[length] == '\n')) {
-        char path[PATH_MAX];
-
-        length = strcspn(volumes, "\n");
-        snprintf(path, sizeof path, "%.*s", (int)length, volumes);
+    while (rc == ERR_NONE && text_next_line(&volumes, path, sizeof path))
         rc = make_volume(root, path, user, err);
-    }
     return rc;
 }
 
@@ -138,16 +116,20 @@ static bool follow_resolver(char known[RESOLVER_MAX], bool is_first)
     return write_in_place(BUNDLE_FOLDER "/resolv.conf", known);
 }
 
+/* Only for IPv4 has it a localhost of its own, so that name has no other address. */
 static bool write_names(const struct container_order *order)
 {
-    char text[512];
+    struct text name = {0}, hosts = {0};
+    bool is_written;
 
-    snprintf(text, sizeof text, "%s\n", order->hostname);
-    if (!write_in_place(BUNDLE_FOLDER "/hostname", text))
-        return false;
-    snprintf(text, sizeof text, "127.0.0.1 localhost\n::1 localhost ip6-localhost\n%s %s\n",
-             order->address, order->hostname);
-    return write_in_place(BUNDLE_FOLDER "/hosts", text);
+    text_put(&name, "%s\n", order->hostname);
+    text_put(&hosts, "127.0.0.1 localhost\n::1 ip6-localhost\n%s", order->hosts);
+    is_written = !name.failed && !hosts.failed &&
+                 write_in_place(BUNDLE_FOLDER "/hostname", name.data) &&
+                 write_in_place(BUNDLE_FOLDER "/hosts", hosts.data);
+    text_free(&name);
+    text_free(&hosts);
+    return is_written;
 }
 
 /* Sets *@encoded, which the caller frees. */
@@ -168,9 +150,9 @@ static int read_filter(const char *path, char **encoded, struct err *err)
 static int write_bundle(const struct container_order *order, const json_t *config,
                         const struct bundle_user *user, struct err *err)
 {
-    struct bundle_order wishes = {config,     order->command,       (const char *const *)environ,
-                                  user,       order->root,          order->hostname,
-                                  order->cwd, .files = order->files};
+    struct bundle_order wishes = {config,     order->command,        (const char *const *)environ,
+                                  user,       order->root,           order->hostname,
+                                  order->cwd, .files = order->files, .mounts = order->mounts};
     json_t *bundle = NULL;
     char *filter = NULL;
     int rc = order->filter != NULL ? read_filter(order->filter, &filter, err) : ERR_NONE;
@@ -178,7 +160,7 @@ static int write_bundle(const struct container_order *order, const json_t *confi
     wishes.filter = filter;
     if (rc == ERR_NONE)
         rc = bundle_make(&wishes, &bundle, err);
-    if (rc == ERR_NONE && (mkdir(BUNDLE_FOLDER, 0700) != 0 || !write_names(order)))
+    if (rc == ERR_NONE && !write_names(order))
         rc = err_errno(err, ERR_IO, errno, "write " BUNDLE_FOLDER);
     if (rc == ERR_NONE && json_dump_file(bundle, CONTAINER_CONFIG, JSON_COMPACT) != 0)
         rc = err_set(err, ERR_INVALID, "the command and the variables of an image must be UTF-8");
@@ -208,6 +190,10 @@ static int prepare(const struct container_order *order, int *stop_signal, struct
                        &user, err);
     if (rc == ERR_NONE)
         rc = make_volumes(root, order->volumes, &user, err);
+    if (rc == ERR_NONE && mkdir(BUNDLE_FOLDER, 0700) != 0)
+        rc = err_errno(err, ERR_IO, errno, "create " BUNDLE_FOLDER);
+    if (rc == ERR_NONE && order->mounts != NULL)
+        rc = mounts_prepare(order, root, &user, err);
     if (rc == ERR_NONE)
         rc = write_bundle(order, config, &user, err);
     json_decref(whole);
@@ -304,7 +290,7 @@ __attribute__((noreturn)) static void guard_image(int parent, const sigset_t *si
 /* crun refuses a machine with both versions of cgroups, and programs look here for their limits. */
 static int make_namespaces(struct err *err)
 {
-    if (unshare(CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWCGROUP) != 0)
+    if (unshare(CLONE_NEWPID | CLONE_NEWCGROUP) != 0)
         return err_errno(err, ERR_IO, errno, "create the image's namespaces");
     if (mount("tmpfs", "/sys/fs/cgroup", "tmpfs", INERT | MS_RDONLY, NULL) != 0 ||
         mount("cgroup2", "/sys/fs/cgroup", "cgroup2", INERT | MS_RDONLY, NULL) != 0)
@@ -318,8 +304,11 @@ int container_run(const struct container_order *order, int *status, struct err *
     int stop_signal = 0, alive[2];
     sigset_t all;
     pid_t guard;
-    int rc = prepare(order, &stop_signal, err);
+    int rc;
 
+    if (unshare(CLONE_NEWNS) != 0) /* a mount's source must be opened in the same namespace */
+        return err_errno(err, ERR_IO, errno, "create the image's namespaces");
+    rc = prepare(order, &stop_signal, err);
     if (rc == ERR_NONE && !follow_resolver(resolver, true))
         rc = err_errno(err, ERR_IO, errno, "copy " RESOLVER);
     if (rc == ERR_NONE)

@@ -16,7 +16,10 @@ struct container_order { /* strings are borrowed */
     const char *root;    /* the overlay */
     const char *details; /* the folder with the image's configuration */
     const char *volumes; /* one on each line */
-    const char *hostname, *address;
+    const char *hostname;
+    const char *hosts;                       /* lines of its /etc/hosts */
+    const char *data;                        /* its data folder */
+    const char *mounts, *pushed;             /* for os_mounts.h; each may be NULL */
     const char *filter, *user, *cwd, *files; /* each may be NULL */
     bool has_image_stop_signal;              /* SIGTERM becomes the image's StopSignal */
     const char *const *command;
@@ -29,7 +32,7 @@ int container_run(const struct container_order *order, int *status, struct err *
 
 /* Runs @command inside the image whose container_run is the process @pid, with the user, variables
  * and limits of its first process. It needs root. Errors: ERR_NOTFOUND, ERR_IO. */
-int container_enter(pid_t pid, const char *const *command, int *status, struct err *err);
+int container_enter(pid_t pid, const char **command, int *status, struct err *err);
 
 /* The exit status of a process as a shell has it, from that of waitpid. */
 int container_exit_status(int wait_status);

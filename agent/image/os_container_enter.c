@@ -122,12 +122,14 @@ static void take_environment(const json_t *process)
 }
 
 /* Only a child gets into the PID namespace. */
-static int run_child(const char *const *command, int *status, struct err *err)
+static int run_child(const json_t *process, const char **command, int *status, struct err *err)
 {
     pid_t child = fork();
     int ended = 0;
 
     if (child == 0) {
+        for (const char **word = command; *word != NULL; word++)
+            *word = bundle_fill_word(json_object_get(process, "env"), *word);
         execvp(command[0], (char *const *)command);
         fprintf(stderr, "%s cannot run in the image: %s\n", command[0], strerror(errno));
         _exit(NOT_FOUND);
@@ -139,7 +141,7 @@ static int run_child(const char *const *command, int *status, struct err *err)
     return ERR_NONE;
 }
 
-int container_enter(pid_t pid, const char *const *command, int *status, struct err *err)
+int container_enter(pid_t pid, const char **command, int *status, struct err *err)
 {
     json_t *bundle = NULL;
     int rc = join_container(pid, &bundle, err);
@@ -151,7 +153,7 @@ int container_enter(pid_t pid, const char *const *command, int *status, struct e
         rc = err_errno(err, ERR_IO, errno, "become a process of the image");
     if (rc == ERR_NONE) {
         take_environment(process);
-        rc = run_child(command, status, err);
+        rc = run_child(process, command, status, err);
         (void)clearenv();
     }
     json_decref(bundle);

@@ -259,7 +259,7 @@ static int write_details(json_t *config, struct err *err)
     return rc;
 }
 
-static int finish_image(const struct registry_image *image, struct err *err)
+int pull_finish(json_t *config, struct err *err)
 {
     int root = open(IMAGE_ROOTFS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), rc;
 
@@ -267,7 +267,7 @@ static int finish_image(const struct registry_image *image, struct err *err)
         return err_errno(err, ERR_INVALID, errno, "open its root");
     rc = make_mount_points(root, err);
     close(root);
-    return rc == ERR_NONE ? write_details(image->config, err) : rc;
+    return rc == ERR_NONE ? write_details(config, err) : rc;
 }
 
 int pull_image(struct registry *registry, const char *architecture, struct err *err)
@@ -289,7 +289,7 @@ int pull_image(struct registry *registry, const char *architecture, struct err *
     if (rc == ERR_NONE)
         rc = unpack_layers(&image, err);
     if (rc == ERR_NONE)
-        rc = finish_image(&image, err);
+        rc = pull_finish(image.config, err);
     registry_image_free(&image);
     json_decref(top);
     return rc;

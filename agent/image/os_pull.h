@@ -8,4 +8,8 @@
  * must be the root of an id block. Blocks. Errors: those of os_registry.h, ERR_NOSPACE, ERR_IO. */
 int pull_image(struct registry *registry, const char *architecture, struct err *err);
 
+/* Completes IMAGE_ROOTFS of the working directory, and writes the other files of interface.h from
+ * the image's whole @config. Errors: ERR_INVALID, ERR_IO. */
+int pull_finish(json_t *config, struct err *err);
+
 #endif

@@ -10,6 +10,7 @@
 #include "agent/image/interface.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/instance/instance_spec.h"
+#include "agent/instance/os_image.h"
 #include "agent/instance/placeholders.h"
 
 #define FIXED_MAX (15 + 2 * VALUE_PORTS_MAX) /* variables of the agent's own */
@@ -120,7 +121,17 @@ static void set_pair(struct instance_env *env, const struct effect_start *effect
 static void begin_image(struct instance_env *env, const struct effect_start *effect,
                         const struct value_port *ports, uint8_t count, const char *folder)
 {
-    set(env, IMAGE_ROOT_VARIABLE, "%s/" OVERLAY_MAIN, folder);
+    char place[INSTANCE_PLACE_MAX];
+    struct text mounts = {0};
+
+    set(env, IMAGE_ROOT_VARIABLE, "%s/%s" OVERLAY_MAIN, folder,
+        os_image_format_place(effect->workload, place));
+    if (effect->is_beside_image)
+        os_image_list_mounts(effect->workload, &mounts);
+    if (mounts.size > 0)
+        set(env, IMAGE_MOUNTS_VARIABLE, "%s", mounts.data);
+    env->failed |= mounts.failed;
+    text_free(&mounts);
     env->prefix = IMAGE_VARIABLE_PREFIX;
     if (count > 0 && effect->workload->ports[0].inside == 0)
         set(env, "PORT", "%u", (unsigned)ports[0].port);

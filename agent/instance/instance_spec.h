@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "agent/core/effect.h"
+#include "agent/desired/image/container.h"
 #include "agent/process/os_cgroup.h"
 #include "agent/process/os_files.h"
 #include "agent/process/os_neighbours.h"
@@ -12,6 +13,7 @@
 #include "agent/shim/shim.h"
 
 #define INSTANCE_PATH_MAX 4096
+#define INSTANCE_PLACE_MAX (sizeof OVERLAY_CONTAINERS "//" + CONTAINER_NAME_MAX)
 /* Of a workload that says nothing: bytes of its log, rotated files included; */
 #define INSTANCE_LOG_BYTES (16u << 20)
 /* processes and threads: no bomb goes further; */
@@ -30,8 +32,8 @@ struct instance_keeper {
 
 struct instance_image { /* the texts that the shim of an image borrows */
     char root[INSTANCE_PATH_MAX], details[INSTANCE_PATH_MAX], filter[INSTANCE_PATH_MAX];
-    char loopback[ADDR_TEXT];
-    struct text volumes;
+    char place[INSTANCE_PLACE_MAX], pushed[INSTANCE_PATH_MAX];
+    struct text volumes, hosts, mounts;
 };
 
 struct instance_spec {

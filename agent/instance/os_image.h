@@ -10,7 +10,15 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
                            struct instance_spec *spec, struct err *err);
 
 /* The address, in host order, that an image with the user @uid and the data @folder has for its
- * localhost. Its jobs and one-off commands have the same. */
-uint32_t os_image_find_loopback(uint32_t uid, const char *folder);
+ * localhost. Its jobs and one-off commands have the same. @container may be NULL. */
+uint32_t os_image_find_loopback(uint32_t uid, const char *folder,
+                                const struct desired_container *container);
+
+/* Where the layers of @workload are in its data folder (agent/overlay/rules.h). */
+const char *os_image_format_place(const struct desired_workload *workload,
+                                  char place[INSTANCE_PLACE_MAX]);
+
+/* Appends the mounts of @workload, as agent-image takes them. */
+void os_image_list_mounts(const struct desired_workload *workload, struct text *lines);
 
 #endif

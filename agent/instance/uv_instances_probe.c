@@ -61,7 +61,7 @@ static void probe_done(void *context, bool success, const char *reason,
 static void examine_program(struct run *run, bool is_only_port, mono_t now)
 {
     uint16_t given = run->known.ports[0].port;
-    struct os_listener found = os_port_find_listener(run->pid, given);
+    struct os_listener found = os_port_find_listener(run->pid, run->is_image, given);
     const struct port_search before = run->search;
     bool has_span = !mono_is_zero(before.at) && found.cpu_us >= before.cpu_us;
     uint64_t used_us = found.cpu_us - before.cpu_us, span_ms = (uint64_t)mono_diff(now, before.at);

@@ -6,7 +6,6 @@
 
 #include "agent/core/event.h"
 #include "agent/desired/results.h"
-#include "agent/instance/os_image.h"
 #include "agent/process/os_port.h"
 #include "agent/instance/uv_instances_inside.h"
 
@@ -180,33 +179,6 @@ void uv_instances_redirect_ports(const struct run *run, const struct desired_wor
                  (unsigned)redirects.items[0].declared, err.text);
         config->report_conflict(config->report_context, run->name, warning);
     }
-}
-
-int uv_instances_redirect_image(const struct run *run, const struct effect_start *effect,
-                                uint32_t uid, struct err *err)
-{
-    struct os_port_redirects redirects = {.loopback = os_image_find_loopback(uid, run->folder)};
-    const struct desired_workload *server = effect->workload;
-    const struct run *serving = run;
-
-    /* A job or a one-off command finds the app's ports at localhost, as with "docker exec". */
-    if (server->data_from != NULL && server->port_count == 0) {
-        server = desired_workload(effect->desired, server->data_from);
-        serving = uv_instances_run(run->owner, run->folder);
-        if (server == NULL || serving == NULL) /* it has no ports itself */
-            serving = run;
-    }
-    for (uint8_t i = 0; server != NULL && i < serving->known.port_count; i++) {
-        const struct value_port *given = &serving->known.ports[i];
-        const struct desired_port *port = desired_port(server, given->name, false);
-
-        if (port != NULL)
-            redirects.items[redirects.count++] = (struct os_port_redirect){
-                port->inside != 0 ? port->inside : given->port, given->port, port->udp};
-    }
-    if (os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, &redirects, err) != ERR_NONE)
-        return err_wrap(err, "redirect the ports of its image");
-    return ERR_NONE;
 }
 
 int uv_instances_admit(const struct run *run, const struct desired *desired,

@@ -52,6 +52,21 @@ int os_layer_open_parent(int top, const char *path, bool make)
     return at;
 }
 
+int os_layer_open_place(const struct overlay_spec *spec)
+{
+    int home = open(spec->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC), all, place = -1;
+
+    if (home < 0 || spec->place == NULL)
+        return home;
+    all = make_directory(home, OVERLAY_CONTAINERS);
+    if (all >= 0 && os_layer_write(all, LAYER_CACHES, spec->caches))
+        place = os_layer_open_parent(home, spec->place, true);
+    if (all >= 0)
+        close(all);
+    close(home);
+    return place;
+}
+
 void os_layer_read(int fd, const char *attribute, char *text, size_t size)
 {
     ssize_t length = fgetxattr(fd, attribute, text, size - 1);
@@ -88,23 +103,30 @@ bool os_layer_has_data(int layer)
     return os_folder_walk(layer, 0, search_data, caches, NULL) != ERR_NONE;
 }
 
+static void read_patterns(int home, const char *name, char patterns[OVERLAY_PATTERNS_MAX])
+{
+    int directory = os_layer_open(home, name);
+
+    patterns[0] = '\0';
+    if (directory < 0)
+        return;
+    os_layer_read(directory, LAYER_CACHES, patterns, OVERLAY_PATTERNS_MAX);
+    close(directory);
+}
+
 void os_layer_read_caches(int home, struct layer_caches *caches)
 {
-    for (size_t i = 0; i < OVERLAY_LAYERS; i++) {
-        int layer = os_layer_open(home, overlay_layer_name(i));
-
-        caches->patterns[i][0] = '\0';
-        if (layer < 0)
-            continue;
-        os_layer_read(layer, LAYER_CACHES, caches->patterns[i], sizeof caches->patterns[i]);
-        close(layer);
-    }
+    for (size_t i = 0; i < OVERLAY_LAYERS; i++)
+        read_patterns(home, overlay_layer_name(i), caches->patterns[i]);
+    read_patterns(home, OVERLAY_CONTAINERS, caches->of_containers);
 }
 
 bool os_layer_is_cache(const struct layer_caches *caches, const char *path)
 {
     size_t layer = 0;
     const char *inside = overlay_split_path(path, &layer);
+    const char *patterns =
+        overlay_measure_place(path) > 0 ? caches->of_containers : caches->patterns[layer];
 
-    return inside != NULL && inside[0] != '\0' && overlay_matches(caches->patterns[layer], inside);
+    return inside != NULL && inside[0] != '\0' && overlay_matches(patterns, inside);
 }

@@ -4,7 +4,7 @@
 #ifndef COVEY_OVERLAY_OS_LAYER_H
 #define COVEY_OVERLAY_OS_LAYER_H
 
-#include "agent/overlay/rules.h"
+#include "agent/overlay/spec.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -23,6 +23,10 @@ int os_layer_open(int dir, const char *name);
  * owner of @top. Returns -1 with errno. */
 int os_layer_open_parent(int top, const char *path, bool make);
 
+/* Opens the directory that holds the layers of @spec, and makes it for a container. Returns -1 with
+ * errno. */
+int os_layer_open_place(const struct overlay_spec *spec);
+
 /* Reads an attribute as a string, which is "" if it is missing or too long. */
 void os_layer_read(int fd, const char *attribute, char *text, size_t size);
 
@@ -38,6 +42,7 @@ bool os_layer_has_data(int layer);
 /* The patterns of the caches in one data folder. */
 struct layer_caches {
     char patterns[OVERLAY_LAYERS][OVERLAY_PATTERNS_MAX];
+    char of_containers[OVERLAY_PATTERNS_MAX]; /* all have the same, because all are images */
 };
 
 void os_layer_read_caches(int home, struct layer_caches *caches);

@@ -15,7 +15,8 @@ enum {
     BYTES_JOB = BYTES_SERVICE + OVERLAY_LAYERS,
 };
 
-int os_locks_format_path(const char *home, const char *name, char path[PATH_MAX], struct err *err)
+int os_locks_format_path(const char *home, const char *place, const char *name, char path[PATH_MAX],
+                         struct err *err)
 {
     const char *instance = strrchr(home, '/');
     const char *instances = instance != NULL ? memrchr(home, '/', (size_t)(instance - home)) : NULL;
@@ -23,14 +24,14 @@ int os_locks_format_path(const char *home, const char *name, char path[PATH_MAX]
     path[0] = '\0';
     if (instances == NULL)
         return err_set(err, ERR_INVALID, "%.100s is not a data folder", home);
-    return os_path_format(path, err, "%.*s/overlays%s/%s", (int)(instances - home), home, instance,
-                          name);
+    return os_path_format(path, err, "%.*s/overlays%s/%s%s", (int)(instances - home), home,
+                          instance, place, name);
 }
 
-int os_locks_open(const char *home, int *locks, struct err *err)
+int os_locks_open(const char *home, const char *place, int *locks, struct err *err)
 {
     char path[PATH_MAX];
-    int rc = os_locks_format_path(home, "lock", path, err);
+    int rc = os_locks_format_path(home, place, "lock", path, err);
 
     *locks = -1;
     if (rc == ERR_NONE)

@@ -8,13 +8,14 @@
 
 #define LOCKS_POLL_MS 10 /* between two looks at a layer that is awaited */
 
-/* Formats STATE/overlays/INSTANCE/@name for the data folder @home. Errors: ERR_LIMIT, ERR_INVALID.
- */
-int os_locks_format_path(const char *home, const char *name, char path[PATH_MAX], struct err *err);
+/* Formats STATE/overlays/INSTANCE/@place@name for the data folder @home. Errors: ERR_LIMIT,
+ * ERR_INVALID. */
+int os_locks_format_path(const char *home, const char *place, const char *name, char path[PATH_MAX],
+                         struct err *err);
 
-/* Opens the lock file of @home. Closing *@locks ends all locks. Errors: ERR_DENIED (the disk is
- * read-only), ERR_IO, ERR_NOSPACE. */
-int os_locks_open(const char *home, int *locks, struct err *err);
+/* Opens the lock file of @place in @home. Closing *@locks ends all locks. Errors: ERR_DENIED (the
+ * disk is read-only), ERR_IO, ERR_NOSPACE. */
+int os_locks_open(const char *home, const char *place, int *locks, struct err *err);
 
 /* Only the process that has the turn may begin to use a layer. A turn and a hold belong to the open
  * file, so a child can take them for its parent. Errors: ERR_IO. */

@@ -83,7 +83,8 @@ int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *
     char work[PATH_MAX];
     struct stat owner;
     int home;
-    int rc = os_locks_format_path(spec->home, overlay_layer_name(layer), work, err);
+    int rc =
+        os_locks_format_path(spec->home, overlay_place(spec), overlay_layer_name(layer), work, err);
 
     if (rc == ERR_NONE)
         rc = os_folder_make(work, 0700, 0700, err);
@@ -91,7 +92,7 @@ int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *
         return rc;
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
         return explain("create a mount namespace", err);
-    home = open(spec->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    home = os_layer_open_place(spec);
     if (home < 0 || os_fstat(home, &owner) != 0)
         rc = err_errno(err, ERR_IO, errno, "open its data folder");
     else if (owner.st_uid != 0)

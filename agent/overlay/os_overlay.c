@@ -1,8 +1,10 @@
 #include "agent/overlay/os_overlay.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -142,7 +144,7 @@ int os_overlay_acquire(const struct overlay_spec *spec, int locks, struct overla
                        struct err *err)
 {
     struct start start = {.locks = locks, .access = access, .began = os_clock_now()};
-    int home = open(spec->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int home = os_layer_open_place(spec);
     int rc;
 
     *access = (struct overlay_access){.mounts = -1};
@@ -167,6 +169,7 @@ int os_overlay_acquire(const struct overlay_spec *spec, int locks, struct overla
 
 struct viewing {
     char home[PATH_MAX]; /* without links, which would lead out of another process' root */
+    char place[PATH_MAX];
     size_t layer;
     int locks;
     int top; /* the overlay or the layer */
@@ -177,7 +180,7 @@ static int attempt_view(void *context, struct err *err)
     struct viewing *v = context;
     bool is_mounted = os_locks_is_held(v->locks, v->layer);
     char path[PATH_MAX];
-    int home = -1;
+    int home = -1, place;
     int rc = os_path_format(path, err, "root%s", v->home);
 
     if (rc == ERR_NONE && is_mounted)
@@ -186,10 +189,13 @@ static int attempt_view(void *context, struct err *err)
         home = os_layer_open(AT_FDCWD, v->home);
     if (rc != ERR_NONE)
         return rc;
+    place = os_layer_open_parent(home, v->place, false);
     /* If the last program has left just now, this finds the main layer in place of the overlay. */
-    v->top = os_layer_open(home, is_mounted ? OVERLAY_MAIN : overlay_layer_name(v->layer));
+    v->top = os_layer_open(place, is_mounted ? OVERLAY_MAIN : overlay_layer_name(v->layer));
     if (v->top < 0)
         rc = err_errno(err, ERR_IO, errno, "open the files beside its code");
+    if (place >= 0)
+        close(place);
     if (home >= 0)
         close(home);
     if (rc == ERR_NONE && is_mounted && os_locks_find_offer(v->locks, v->layer, &(bool){0}) == 0) {
@@ -199,12 +205,16 @@ static int attempt_view(void *context, struct err *err)
     return rc;
 }
 
-int os_overlay_open_view(const char *home, size_t layer, const char *path,
-                         struct overlay_view *view, struct err *err)
+int os_overlay_open_view(const char *home, const char *whole_path, struct overlay_view *view,
+                         struct err *err)
 {
-    struct viewing v = {.layer = layer, .top = -1};
-    int rc = os_locks_open(home, &v.locks, err);
+    struct viewing v = {.top = -1};
+    const char *path = overlay_split_path(whole_path, &v.layer);
+    int rc;
 
+    assert(path != NULL);
+    snprintf(v.place, sizeof v.place, "%.*s", (int)overlay_measure_place(whole_path), whole_path);
+    rc = os_locks_open(home, v.place, &v.locks, err);
     *view = (struct overlay_view){.dir = -1, .locks = v.locks};
     if (rc == ERR_NONE && realpath(home, v.home) == NULL)
         rc = err_errno(err, ERR_IO, errno, "open %s", home);
@@ -212,7 +222,7 @@ int os_overlay_open_view(const char *home, size_t layer, const char *path,
         rc = try_in_turns(v.locks, attempt_view, &v, err);
     if (rc != ERR_NONE)
         return rc;
-    rc = os_locks_hold(v.locks, layer, err);
+    rc = os_locks_hold(v.locks, v.layer, err);
     os_locks_end_turn(v.locks);
     view->dir = os_layer_open_parent(v.top, path, false);
     if (rc == ERR_NONE && view->dir < 0)

@@ -45,17 +45,14 @@ static bool is_same_directory(int a, int b)
 int os_volumes_fill(const struct overlay_spec *spec, struct err *err)
 {
     int root = os_layer_open(AT_FDCWD, spec->build), rc = ERR_NONE;
+    const char *rest = spec->volumes;
+    char path[PATH_MAX];
 
     if (root < 0)
         return err_errno(err, ERR_IO, errno, "open its image");
-    for (const char *line = spec->volumes; rc == ERR_NONE && *line != '\0';) {
-        size_t length = strcspn(line, "\n");
-        char path[PATH_MAX];
-        int volume;
+    while (rc == ERR_NONE && text_next_line(&rest, path, sizeof path)) {
+        int volume = os_root_open(root, path, O_RDONLY | O_DIRECTORY);
 
-        snprintf(path, sizeof path, "%.*s", (int)length, line);
-        line += length + (line[length] == '\n');
-        volume = os_root_open(root, path, O_RDONLY | O_DIRECTORY);
         if (volume < 0) /* agent-image makes it, because it knows the program's user */
             continue;
         if (!is_filled(volume) && !is_same_directory(volume, root) &&

@@ -9,10 +9,21 @@ const char *overlay_layer_name(size_t layer)
     return layer == 0 ? OVERLAY_MAIN : OVERLAY_SECOND;
 }
 
+size_t overlay_measure_place(const char *path)
+{
+    size_t start = strlen(OVERLAY_CONTAINERS "/");
+    const char *end =
+        strncmp(path, OVERLAY_CONTAINERS "/", start) == 0 ? strchr(path + start, '/') : NULL;
+
+    return end != NULL ? (size_t)(end + 1 - path) : 0;
+}
+
 const char *overlay_split_path(const char *path, size_t *layer)
 {
-    size_t length = strcspn(path, "/");
+    size_t length;
 
+    path += overlay_measure_place(path);
+    length = strcspn(path, "/");
     for (size_t i = 0; i < OVERLAY_LAYERS; i++) {
         const char *name = overlay_layer_name(i);
 

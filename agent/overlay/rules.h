@@ -12,6 +12,7 @@
 #define OVERLAY_MAIN "app"              /* the usual layer, and where a program sees the overlay */
 #define OVERLAY_SECOND "app-overlap"    /* the layer of a second version that runs meanwhile */
 #define OVERLAY_REPLACED "app-replaced" /* files that were set aside */
+#define OVERLAY_CONTAINERS "containers" /* has a folder with those three for each container */
 
 #define OVERLAY_LAYERS 2
 #define OVERLAY_PATTERNS_MAX 2048 /* bytes of a list of patterns, terminating zero included */
@@ -22,6 +23,10 @@ const char *overlay_layer_name(size_t layer);
 /* Splits @path, which is relative to a data folder. Returns the path inside its layer ("" for the
  * layer itself) and sets *@layer. NULL: it is in no layer. */
 const char *overlay_split_path(const char *path, size_t *layer);
+
+/* The length of the "containers/NAME/" with which @path begins, or 0. That is the *place* of a
+ * container's layers. Those of any other workload have the place "". */
+size_t overlay_measure_place(const char *path);
 
 /* Whether one of the space-separated @patterns matches @path or a directory above it. A pattern
  * without a slash matches a name at any depth, and another one matches from the top. */

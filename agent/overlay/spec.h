@@ -8,11 +8,17 @@
 struct overlay_spec {
     const char *build;         /* STATE/builds/results/ID; NULL: there is no overlay */
     const char *home;          /* STATE/instances/INSTANCE */
+    const char *place;         /* of its layers in that folder (rules.h); NULL: "" */
     const char *caches, *code; /* patterns for overlay_matches */
     bool is_job;               /* it is stopped if it keeps another version from starting */
     const char *volumes;       /* of an image, one on each line; NULL: the build is no image */
     bool resets;               /* each mount discards the changes to the image's own files */
 };
+
+static inline const char *overlay_place(const struct overlay_spec *spec)
+{
+    return spec->place != NULL ? spec->place : "";
+}
 
 static inline bool overlay_is_of_image(const struct overlay_spec *spec)
 {

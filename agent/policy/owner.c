@@ -167,7 +167,7 @@ int enforcer_admit_process(void *context, const struct desired *desired,
     return is_closed || depends_on_rules(workload) ? rc : ERR_NONE;
 }
 
-int enforcer_admit_build(void *context, const char *app, struct err *err)
+int enforcer_admit_build(void *context, const char *app, bool builds_image, struct err *err)
 {
     struct enforcer *enforcer = context;
     const struct desired *desired = node_newest_state(enforcer->self->node, app);
@@ -177,7 +177,7 @@ int enforcer_admit_build(void *context, const char *app, struct err *err)
 
     if (desired == NULL || !is_needed(enforcer))
         return ERR_NONE;
-    os_users_name_builder(app, name);
+    os_users_name_builder(app, builds_image, name);
     rc = os_users_get(enforcer->self->config->state_dir, name, &uid, err);
     if (rc == ERR_NONE)
         rc = update(enforcer, NULL, err);

@@ -34,7 +34,8 @@ void enforcer_sync(struct enforcer *enforcer); /* call after each step of the no
  * @desired has that workload, and may be NULL. After an error the process must not start. */
 int enforcer_admit_process(void *enforcer, const struct desired *desired,
                            const struct desired_workload *workload, struct err *err);
-int enforcer_admit_build(void *enforcer, const char *app, struct err *err); /* likewise */
+int enforcer_admit_build(void *enforcer, const char *app, bool builds_image,
+                         struct err *err); /* likewise */
 
 /* owner_view.c: fills @view, which is valid until the node's next step. Call policy_view_free after
  * an error too. @starting may be NULL; its uid is ignored. */

@@ -41,7 +41,7 @@ static void add_build_user(struct survey *survey, const struct desired *desired,
     char name[OS_USERS_NAME_MAX];
     uid_t uid;
 
-    os_users_name_builder(w->app, name);
+    os_users_name_builder(w->app, w->image != NULL, name);
     uid = os_users_find(&survey->users, name);
     if (uid != 0)
         policy_list_caller(&survey->lister, (struct policy_caller){uid, true, desired, w});

@@ -18,6 +18,7 @@
 #define PRIVATE_4                                                                                  \
     "10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16, 224.0.0.0/3"
 #define PRIVATE_6 "fc00::/7, fe80::/10, ff00::/8"
+#define CLOSED_MARK "0x00800000" /* of a packet to an image's localhost, for a closed port */
 #define USER "meta skuid"
 /* An image is in the sets with the first id of its block. */
 #define BLOCK "meta skuid & " ID_BLOCK_MASK
@@ -133,15 +134,25 @@ static void put_image_ports(struct text *script)
     text_put(script, "add chain " TABLE " to_image\n");
     text_put(script, RULE "in tcp flags & (syn|ack) == syn goto to_image\n");
     text_put(script, RULE "in meta l4proto udp ct state new fib daddr type local goto to_image\n");
+    text_put(script,
+             RULE "to_image meta mark and " CLOSED_MARK " != 0 socket wildcard 1 goto refuse\n");
     text_put(script, RULE "to_image iifname lo accept\n");
     text_put(script, RULE "to_image meta mark and " DOOR_MARK " != 0 accept\n");
     text_put(script, RULE "to_image ip saddr @machines accept\n");
-    text_put(script, RULE "to_image socket mark %#x goto refuse\n", IMAGE_SOCKET_MARK);
+    text_put(script, RULE "to_image socket mark & %#x != 0 goto refuse\n", IMAGE_SOCKET_MARK);
 }
 
-/* What an image calls localhost is an address of its id block, which no other app may use. */
+/* What an image calls localhost is an address of its id block, which no other app may use. A
+ * program that listens on all addresses answers there too. Whether the image or such a program has
+ * the port shows only when the packet arrives, so one for a closed port is marked. */
 static void put_image_loopbacks(const struct policy_view *view, struct text *script)
 {
+    text_put(script, "add chain " TABLE " own\n");
+    text_put(script, RULE "own " BLOCK " . " PORT " @%s accept\n",
+             policy_set_types[POLICY_SET_GRANTED + POLICY_HERE].name);
+    text_put(script, RULE "own " PORT " @%s meta mark set " CLOSED_MARK "\n",
+             policy_set_types[POLICY_SET_CLOSED + POLICY_HERE].name);
+    text_put(script, RULE "own accept\n");
     for (size_t i = 0; i < view->caller_count; i++) {
         uint32_t uid = view->callers[i].uid;
         struct addr first;
@@ -151,7 +162,7 @@ static void put_image_loopbacks(const struct policy_view *view, struct text *scr
             continue;
         first = addr_from_ipv4_number(id_block_network(uid));
         addr_format_ip(&first, ip);
-        text_put(script, RULE "judge ip daddr %s/24 " BLOCK " == %" PRIu32 " accept\n", ip, uid);
+        text_put(script, RULE "judge ip daddr %s/24 " BLOCK " == %" PRIu32 " goto own\n", ip, uid);
     }
     text_put(script, RULE "judge ip daddr " ID_BLOCK_NETWORK " goto refuse_port\n");
 }

@@ -417,8 +417,7 @@ int os_cgroup_redirect_ports(const struct os_cgroup *c, const char *instance,
     if (c->folder[UNIFIED][0] == '\0')
         return is_empty ? ERR_NONE : err_set(err, ERR_IO, "this machine has no cgroup v2");
     group_path(c, UNIFIED, instance, path);
-    os_port_redirect_clear(path);
-    return is_empty ? ERR_NONE : os_port_redirect_set(path, redirects, err);
+    return os_port_redirect_set(path, redirects, err);
 }
 
 void os_cgroup_refused(const struct os_cgroup *c, const char *instance,

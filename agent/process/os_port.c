@@ -181,15 +181,17 @@ static void add_sockets(struct session_sockets *sockets, pid_t pid)
 }
 
 /* The processes of an image have sessions of their own, but cannot lose their ancestors. */
-static bool belongs_to(pid_t pid, pid_t session)
+static bool belongs_to(pid_t pid, pid_t session, bool is_image)
 {
+    if (!is_image)
+        return pid > 0 && getsid(pid) == session;
     for (int depth = 0; depth < ANCESTORS_MAX && pid > 1; depth++, pid = shim_process_parent(pid))
         if (getsid(pid) == session)
             return true;
     return false;
 }
 
-static void list_sockets(struct session_sockets *sockets, pid_t session)
+static void list_sockets(struct session_sockets *sockets, pid_t session, bool is_image)
 {
     DIR *proc = opendir("/proc");
     const struct dirent *entry;
@@ -199,7 +201,7 @@ static void list_sockets(struct session_sockets *sockets, pid_t session)
     while ((entry = readdir(proc)) != NULL) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
 
-        if (belongs_to(pid, session)) {
+        if (belongs_to(pid, session, is_image)) {
             add_sockets(sockets, pid);
             (void)os_process_add_cpu(pid, &sockets->cpu_us, &sockets->is_busy);
         }
@@ -247,12 +249,12 @@ static void choose_listener(const char *path, const struct session_sockets *sock
     (void)fclose(file);
 }
 
-struct os_listener os_port_find_listener(pid_t session, uint16_t wanted)
+struct os_listener os_port_find_listener(pid_t session, bool is_image, uint16_t wanted)
 {
     struct session_sockets sockets = {0};
     struct os_listener best = {0};
 
-    list_sockets(&sockets, session);
+    list_sockets(&sockets, session, is_image);
     choose_listener("/proc/net/tcp", &sockets, wanted, &best);
     choose_listener("/proc/net/tcp6", &sockets, wanted, &best);
     best.is_busy = sockets.is_busy;

@@ -56,7 +56,7 @@ struct os_listener {
 
 /* Where the processes of @session and their descendants listen for TCP: on @wanted if they do, and
  * otherwise on the lowest port, preferably one that other machines can reach. */
-struct os_listener os_port_find_listener(pid_t session, uint16_t wanted);
+struct os_listener os_port_find_listener(pid_t session, bool is_image, uint16_t wanted);
 
 /* A socket that listens at @address, port @port (0: the kernel chooses). *fd is the caller's and is
  * closed by execve. Errors: ERR_EXISTS somebody else listens there, ERR_IO. */

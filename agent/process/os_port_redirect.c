@@ -11,15 +11,19 @@
 
 #include "agent/image/interface.h"
 
-#define INSTRUCTIONS_MAX 160
+#define INSTRUCTIONS_MAX (192 + 7 * OS_PORT_NEIGHBOURS_MAX)
 #define AT(member) ((int16_t)offsetof(struct bpf_sock_addr, member))
+#define OPTION_AT(member) ((int16_t)offsetof(struct bpf_sockopt, member))
+#define STACK_TOP (-4)
+#define IPV6_ONLY_MARK 0x00400000
 #define ALLOW 1
 #define ALLOW_ANY_PORT 3 /* of a bind: also one below FIRST_OPEN_PORT */
 #define FIRST_OPEN_PORT 1024
 
 /* What the register IP holds for an IPv6 address that stands for no IPv4 address. */
 #define IP_OTHER UINT32_C(0xffffffff)
-#define IP_LOCAL_6 UINT32_C(0xfffffffe) /* :: and ::1 */
+#define IP_LOCAL_6 UINT32_C(0xfffffffe) /* ::1 */
+#define IP_ANY_6 UINT32_C(0xfffffffd)   /* :: */
 
 enum { RESULT, CONTEXT, PORT, SCRATCH, TYPE, IP }; /* the registers, from BPF_REG_0 on */
 
@@ -29,6 +33,7 @@ enum action {
     PEER,     /* it learns the address of the other side */
     OWN_NAME, /* it learns its own */
     CREATE,
+    OPTION, /* it calls setsockopt */
 };
 
 static const struct hook {
@@ -49,6 +54,7 @@ static const struct hook {
     {BPF_CGROUP_INET4_GETSOCKNAME, OWN_NAME, false},
     {BPF_CGROUP_INET6_GETSOCKNAME, OWN_NAME, true},
     {BPF_CGROUP_INET_SOCK_CREATE, CREATE, false},
+    {BPF_CGROUP_SETSOCKOPT, OPTION, false},
 };
 
 #define HOOK_COUNT (sizeof hooks / sizeof hooks[0])
@@ -115,7 +121,7 @@ static void end_if(struct program *p, uint32_t begun)
 
 static void load_ipv6(struct program *p)
 {
-    uint32_t begins_with_zeros, is_mapped, is_short, is_local;
+    uint32_t begins_with_zeros, is_mapped, is_short, is_any, is_local;
 
     assign(p, IP, IP_OTHER);
     load(p, SCRATCH, AT(user_ip6[0]));
@@ -128,8 +134,10 @@ static void load_ipv6(struct program *p)
     end_if(p, is_mapped);
     is_short = begin_if(p, SCRATCH, 0);
     load(p, SCRATCH, AT(user_ip6[3]));
-    emit(p, BPF_ALU | BPF_AND, SCRATCH, 0, 0, ~htonl(1));
-    is_local = begin_if(p, SCRATCH, 0);
+    is_any = begin_if(p, SCRATCH, 0);
+    assign(p, IP, IP_ANY_6);
+    end_if(p, is_any);
+    is_local = begin_if(p, SCRATCH, htonl(1));
     assign(p, IP, IP_LOCAL_6);
     end_if(p, is_local);
     end_if(p, is_short);
@@ -175,9 +183,30 @@ static void move_to_loopback(struct program *p, uint32_t ip, uint32_t result)
     end_if(p, is_tcp);
 }
 
+/* Most programs listen on "::", for IPv4 too. The address of an image is one of IPv4, so a socket
+ * that has declined IPv4 gets a port that nobody knows; its program has a second socket. */
+static void move_any_ipv6(struct program *p)
+{
+    uint32_t is_tcp = begin_if(p, TYPE, SOCK_STREAM), is_any = begin_if(p, IP, IP_ANY_6);
+    uint32_t takes_ipv4;
+
+    emit(p, BPF_LDX | BPF_MEM | BPF_DW, SCRATCH, CONTEXT, AT(sk), 0);
+    emit(p, BPF_LDX | BPF_MEM | BPF_W, SCRATCH, SCRATCH, (int16_t)offsetof(struct bpf_sock, mark),
+         0);
+    takes_ipv4 = begin_if(p, SCRATCH, IMAGE_SOCKET_MARK);
+    store(p, AT(user_ip6[2]), htonl(0xffff));
+    store(p, AT(user_ip6[3]), p->loopback);
+    finish(p, ALLOW_ANY_PORT);
+    end_if(p, takes_ipv4);
+    store(p, AT(user_port), 0);
+    finish(p, ALLOW);
+    end_if(p, is_any);
+    end_if(p, is_tcp);
+}
+
 /* Two images may use one undeclared port, such as 9000 between nginx and PHP. UDP must stay where
  * it is, because a DNS server binds the ports from which it asks other servers. */
-static void bind_undeclared(struct program *p)
+static void bind_undeclared(struct program *p, bool is_ipv6)
 {
     uint32_t has_port, is_low;
 
@@ -185,6 +214,8 @@ static void bind_undeclared(struct program *p)
     move_to_loopback(p, p->loopback, ALLOW_ANY_PORT);
     has_port = begin_unless(p, PORT, 0);
     move_to_loopback(p, INADDR_ANY, ALLOW_ANY_PORT);
+    if (is_ipv6)
+        move_any_ipv6(p);
     /* The Pi's own low ports are not for images, and a refusal would stop most programs. */
     emit(p, BPF_ALU | BPF_END | BPF_TO_BE, PORT, 0, 0, 16);
     is_low = emit(p, BPF_JMP32 | BPF_JGE, PORT, 0, 0, FIRST_OPEN_PORT);
@@ -195,7 +226,8 @@ static void bind_undeclared(struct program *p)
 
 static void finish_unless_local(struct program *p)
 {
-    const uint32_t locals[] = {INADDR_ANY, htonl(INADDR_LOOPBACK), p->loopback, IP_LOCAL_6};
+    const uint32_t locals[] = {INADDR_ANY, htonl(INADDR_LOOPBACK), p->loopback, IP_LOCAL_6,
+                               IP_ANY_6};
     uint32_t tests[sizeof locals / sizeof locals[0]];
 
     for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
@@ -205,8 +237,71 @@ static void finish_unless_local(struct program *p)
         end_if(p, tests[i]);
 }
 
+/* A neighbour has its declared ports under other numbers, and all else at its own address. */
+static void replace_neighbours_port(struct program *p, enum action action)
+{
+    for (size_t i = 0; i < p->redirects->neighbour_count; i++) {
+        const struct os_port_neighbour *neighbour = &p->redirects->neighbours[i];
+        const struct os_port_redirect *port = &neighbour->port;
+        uint32_t has_ip = begin_if(p, IP, htonl(neighbour->loopback));
+        uint32_t has_port = begin_if(p, PORT, htons(action == SEND ? port->declared : port->given));
+        uint32_t has_type = begin_if(p, TYPE, port->udp ? SOCK_DGRAM : SOCK_STREAM);
+
+        store(p, AT(user_port), htons(action == SEND ? port->given : port->declared));
+        finish(p, ALLOW);
+        end_if(p, has_type);
+        end_if(p, has_port);
+        end_if(p, has_ip);
+    }
+}
+
+/* Sets the socket's mark to the value at the top of the stack. */
+static void call_to_mark(struct program *p)
+{
+    emit(p, BPF_LDX | BPF_MEM | BPF_DW, BPF_REG_1, CONTEXT, OPTION_AT(sk), 0);
+    assign(p, BPF_REG_2, SOL_SOCKET);
+    assign(p, BPF_REG_3, SO_MARK);
+    emit(p, BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_4, BPF_REG_10, 0, 0);
+    emit(p, BPF_ALU64 | BPF_ADD, BPF_REG_4, 0, 0, (uint32_t)STACK_TOP);
+    assign(p, BPF_REG_5, sizeof(uint32_t));
+    emit(p, BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_setsockopt);
+}
+
+/* A hook of bind cannot read IPV6_V6ONLY, so this one notes it in the socket's mark. */
+static void note_ipv6_only(struct program *p)
+{
+    uint32_t is_ipv6, is_option, is_short, is_on;
+
+    load(p, SCRATCH, OPTION_AT(level));
+    is_ipv6 = begin_if(p, SCRATCH, IPPROTO_IPV6);
+    load(p, SCRATCH, OPTION_AT(optname));
+    is_option = begin_if(p, SCRATCH, IPV6_V6ONLY);
+    emit(p, BPF_LDX | BPF_MEM | BPF_DW, BPF_REG_2, CONTEXT, OPTION_AT(optval), 0);
+    emit(p, BPF_LDX | BPF_MEM | BPF_DW, BPF_REG_3, CONTEXT, OPTION_AT(optval_end), 0);
+    emit(p, BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_4, BPF_REG_2, 0, 0);
+    emit(p, BPF_ALU64 | BPF_ADD, BPF_REG_4, 0, 0, sizeof(int));
+    is_short = emit(p, BPF_JMP | BPF_JGT | BPF_X, BPF_REG_4, BPF_REG_3, 0, 0);
+    emit(p, BPF_LDX | BPF_MEM | BPF_W, SCRATCH, BPF_REG_2, 0, 0);
+    emit(p, BPF_ST | BPF_MEM | BPF_W, BPF_REG_10, 0, STACK_TOP, IMAGE_SOCKET_MARK);
+    is_on = begin_unless(p, SCRATCH, 0);
+    emit(p, BPF_ST | BPF_MEM | BPF_W, BPF_REG_10, 0, STACK_TOP, IMAGE_SOCKET_MARK | IPV6_ONLY_MARK);
+    end_if(p, is_on);
+    call_to_mark(p);
+    finish(p, ALLOW);
+    end_if(p, is_short);
+    end_if(p, is_option);
+    end_if(p, is_ipv6);
+    /* The kernel then takes the caller's own value, which may be longer than the hook's copy. */
+    store(p, OPTION_AT(optlen), 0);
+    finish(p, ALLOW);
+}
+
 static void compile(struct program *p, const struct hook *hook)
 {
+    if (hook->action == OPTION) {
+        note_ipv6_only(p);
+        return;
+    }
     if (hook->action == CREATE) {
         store(p, (int16_t)offsetof(struct bpf_sock, mark), IMAGE_SOCKET_MARK);
         finish(p, ALLOW);
@@ -219,11 +314,13 @@ static void compile(struct program *p, const struct hook *hook)
         load_ipv6(p);
     else
         load(p, IP, AT(user_ip4));
-    if (hook->action == SEND || hook->action == PEER)
+    if (hook->action == SEND || hook->action == PEER) {
+        replace_neighbours_port(p, hook->action);
         finish_unless_local(p);
+    }
     replace_port(p, hook->action);
     if (hook->action == BIND && p->loopback != 0)
-        bind_undeclared(p);
+        bind_undeclared(p, hook->is_ipv6);
     if (hook->action == SEND) {
         move_to_loopback(p, htonl(INADDR_LOOPBACK), ALLOW);
         move_to_loopback(p, INADDR_ANY, ALLOW);
@@ -233,6 +330,13 @@ static void compile(struct program *p, const struct hook *hook)
 
 /* ---- the kernel ---- */
 
+static enum bpf_prog_type find_program_type(enum action action)
+{
+    if (action == CREATE)
+        return BPF_PROG_TYPE_CGROUP_SOCK;
+    return action == OPTION ? BPF_PROG_TYPE_CGROUP_SOCKOPT : BPF_PROG_TYPE_CGROUP_SOCK_ADDR;
+}
+
 /* The program's descriptor, or -1 and errno. The kernel wants all unused bytes to be zero. */
 static int load_program(const struct os_port_redirects *redirects, const struct hook *hook)
 {
@@ -241,8 +345,7 @@ static int load_program(const struct os_port_redirects *redirects, const struct 
 
     compile(&program, hook);
     memset(&request, 0, sizeof request);
-    request.prog_type =
-        hook->action == CREATE ? BPF_PROG_TYPE_CGROUP_SOCK : BPF_PROG_TYPE_CGROUP_SOCK_ADDR;
+    request.prog_type = find_program_type(hook->action);
     request.expected_attach_type = hook->type;
     request.insns = (uintptr_t)program.code;
     request.insn_cnt = program.count;
@@ -268,18 +371,27 @@ bool os_port_redirects_are_empty(const struct os_port_redirects *redirects)
     return redirects->count == 0 && redirects->loopback == 0;
 }
 
+static bool needs_hook(const struct os_port_redirects *redirects, const struct hook *hook)
+{
+    return redirects->loopback != 0 || (hook->action == BIND && redirects->count > 0);
+}
+
 int os_port_redirect_set(const char *group, const struct os_port_redirects *redirects,
                          struct err *err)
 {
     int folder = open(group, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc = ERR_NONE;
 
+    if (folder < 0 && os_port_redirects_are_empty(redirects))
+        return ERR_NONE;
     if (folder < 0)
         return err_errno(err, ERR_IO, errno, "open its cgroup v2");
     for (size_t i = 0; i < HOOK_COUNT && rc == ERR_NONE; i++) {
         int loaded;
 
-        if (hooks[i].action != BIND && redirects->loopback == 0)
+        if (!needs_hook(redirects, &hooks[i])) {
+            (void)set_hook(folder, hooks[i].type, -1); /* it may have none */
             continue;
+        }
         loaded = load_program(redirects, &hooks[i]);
         if (loaded < 0 || !set_hook(folder, hooks[i].type, loaded))
             rc = err_errno(err, ERR_IO, errno, "attach a BPF program to its cgroup");
@@ -288,15 +400,4 @@ int os_port_redirect_set(const char *group, const struct os_port_redirects *redi
     }
     close(folder);
     return rc;
-}
-
-void os_port_redirect_clear(const char *group)
-{
-    int folder = open(group, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (folder < 0)
-        return;
-    for (size_t i = 0; i < HOOK_COUNT; i++)
-        (void)set_hook(folder, hooks[i].type, -1);
-    close(folder);
 }

@@ -39,10 +39,10 @@ void os_users_name_workload(const struct desired_workload *workload, char name[O
              workload->data_from != NULL ? workload->data_from : workload->name);
 }
 
-void os_users_name_builder(const char *app, char name[OS_USERS_NAME_MAX])
+void os_users_name_builder(const char *app, bool builds_image, char name[OS_USERS_NAME_MAX])
 {
-    snprintf(name, OS_USERS_NAME_MAX, BUILDER "%s%s", app != NULL ? "." : "",
-             app != NULL ? app : "");
+    snprintf(name, OS_USERS_NAME_MAX, "%s%s%s", builds_image ? OS_USERS_PULLER "-build" : BUILDER,
+             app != NULL ? "." : "", app != NULL ? app : "");
 }
 
 /* The file has lines of the form "<workload> <uid>". */

@@ -26,7 +26,7 @@ int os_users_get(const char *state_dir, const char *workload, uid_t *uid, struct
 void os_users_name_workload(const struct desired_workload *workload, char name[OS_USERS_NAME_MAX]);
 
 /* The name for the user of the builds of @app, or of downloads if that is NULL. */
-void os_users_name_builder(const char *app, char name[OS_USERS_NAME_MAX]);
+void os_users_name_builder(const char *app, bool builds_image, char name[OS_USERS_NAME_MAX]);
 
 struct os_user {
     char name[OS_USERS_NAME_MAX];

@@ -62,7 +62,8 @@ int life_start_preparing(struct shim *s, struct err *err)
 
     /* On a read-only disk, a program without data can still run from its build. */
     if (overlay->build != NULL &&
-        os_locks_open(overlay->home, &s->overlay_locks, err) != ERR_NONE && err->code != ERR_DENIED)
+        os_locks_open(overlay->home, overlay_place(overlay), &s->overlay_locks, err) != ERR_NONE &&
+        err->code != ERR_DENIED)
         return err->code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
         return err_errno(err, ERR_IO, errno, "create a socket for %s", s->spec->instance);

@@ -186,7 +186,8 @@ static bool find_overlay(const struct overlay_spec *overlay, char path[PATH_MAX]
     struct stat at_build, at_home;
 
     return overlay->build != NULL &&
-           os_path_format(path, NULL, "%s/" OVERLAY_MAIN, overlay->home) == ERR_NONE &&
+           os_path_format(path, NULL, "%s/%s" OVERLAY_MAIN, overlay->home,
+                          overlay_place(overlay)) == ERR_NONE &&
            os_stat(overlay->build, &at_build) == 0 && os_lstat(path, &at_home) == 0 &&
            at_build.st_dev == at_home.st_dev && at_build.st_ino == at_home.st_ino;
 }

@@ -50,7 +50,7 @@
 #define SHIM_PATHS_MAX 20            /* writable paths */
 #define SHIM_HIDDEN_MAX 2            /* hidden folders */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
-#define SHIM_RUNNER_MAX 24           /* words before the command of an image */
+#define SHIM_RUNNER_MAX 32           /* words before the command of an image */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
 #define SHIM_RECORD_MAX 2048         /* bytes of a record */
 #define SHIM_REQUEST_MAX 256         /* bytes of a request */

@@ -38,6 +38,7 @@ static const struct shim_field fields[] = {
     {"group_line", SHIM_STRING, .offset = AT(sandbox.group_line)},
     {"overlay_build", SHIM_STRING, .offset = AT(sandbox.overlay.build)},
     {"overlay_home", SHIM_STRING, .offset = AT(sandbox.overlay.home)},
+    {"overlay_place", SHIM_STRING, .offset = AT(sandbox.overlay.place)},
     {"overlay_caches", SHIM_STRING, .offset = AT(sandbox.overlay.caches)},
     {"overlay_code", SHIM_STRING, .offset = AT(sandbox.overlay.code)},
     {"overlay_job", SHIM_BOOL, .offset = AT(sandbox.overlay.is_job)},

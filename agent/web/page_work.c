@@ -245,7 +245,7 @@ static void put_image(struct html *html, const struct status *status, const stru
     const struct desired_workload *w =
         is_workload ? desired_workload(status->desired, a->name) : NULL;
 
-    if (w == NULL || w->image == NULL)
+    if (w == NULL || w->image == NULL || w->image->name == NULL)
         return;
     html_put(html, "<p class=\"quiet source\">Runs %s", w->image->name);
     for (const struct desired_port *port = w->ports; port < w->ports + w->port_count; port++)

@@ -332,7 +332,8 @@ static bool has_news(const struct status_app *a)
     bool is_in_rollout = a->changed_by != NULL || a->waived || a->untried;
     bool is_held_up = a->suspended != NULL || a->pending != NULL || a->ready < a->desired;
 
-    return is_in_rollout || is_held_up || a->object != NULL; /* k3s' changes are not marked */
+    return is_in_rollout || is_held_up || a->has_ended ||
+           a->object != NULL; /* k3s' changes are not marked */
 }
 
 json_t *status_json_apps(const struct status *status)
@@ -366,6 +367,8 @@ json_t *status_json_apps(const struct status *status)
             json_object_set_new(item, "waived", json_true());
         if (a->untried)
             json_object_set_new(item, "untried", json_true());
+        if (a->has_ended)
+            json_object_set_new(item, "ended", json_true());
         if (a->run_count > 0)
             json_object_set_new(item, "runs", runs(a));
         if (a->object != NULL) {

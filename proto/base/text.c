@@ -128,6 +128,17 @@ bool text_starts_with(const char *text, const char *start)
     return strncmp(text, start, strlen(start)) == 0;
 }
 
+bool text_next_line(const char **rest, char *line, size_t size)
+{
+    size_t length = strcspn(*rest, "\n");
+
+    if (**rest == '\0')
+        return false;
+    snprintf(line, size, "%.*s", (int)(length < size ? length : size), *rest);
+    *rest += length + ((*rest)[length] == '\n');
+    return true;
+}
+
 size_t text_list_count(const char *const *list)
 {
     size_t count = 0;

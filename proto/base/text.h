@@ -44,6 +44,10 @@ bool text_equals(const char *a, const char *b); /* NULL equals only NULL */
 bool text_ends_with(const char *text, const char *end);
 bool text_starts_with(const char *text, const char *start);
 
+/* Copies the line at *@rest to the @size bytes at @line, without its end and cut off if need be,
+ * and moves on. False: there is none. */
+bool text_next_line(const char **rest, char *line, size_t size);
+
 /* A @list of strings ends with NULL, and NULL is an empty list. */
 size_t text_list_count(const char *const *list);
 bool text_list_has(const char *const *list, const char *text);

@@ -84,7 +84,7 @@ static pid_t start(const char *build, const char *script)
     if (pid != 0)
         return waitpid(pid, &status, WUNTRACED) == pid && WIFSTOPPED(status) ? pid : 0;
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (!drop_capabilities() || os_locks_open(HOME, &locks, &err) != ERR_NONE ||
+    if (!drop_capabilities() || os_locks_open(HOME, "", &locks, &err) != ERR_NONE ||
         os_overlay_acquire(&spec, locks, last, &err) != ERR_NONE ||
         setns(last->mounts, CLONE_NEWNS) != 0 ||
         os_locks_offer(locks, last->layer, false, &err) != ERR_NONE) {
@@ -303,7 +303,7 @@ static void programs_and_backups_share_their_locks(void **state)
 
     (void)state;
     assert_true(run(V1, "echo worker >late"));
-    assert_int_equal(os_overlay_open_view(HOME, 0, "static/db", &view, NULL), ERR_NONE);
+    assert_int_equal(os_overlay_open_view(HOME, "app/static/db", &view, NULL), ERR_NONE);
     assert_int_equal(fcntl(view.dir, F_SETFD, 0), 0);
     snprintf(script, sizeof script, "flock db flock -n -E 7 /dev/fd/%d/db true", view.dir);
     assert_int_equal(setenv("LOCK_TWICE", script, 1), 0);
@@ -405,7 +405,7 @@ static void another_file_system_never_hides_data(void **state)
 
     (void)state;
     assert_int_equal(mount("ramfs", HOME, "ramfs", 0, NULL), 0);
-    assert_int_equal(os_locks_open(HOME, &locks, &err), ERR_NONE);
+    assert_int_equal(os_locks_open(HOME, "", &locks, &err), ERR_NONE);
     assert_int_equal(os_overlay_acquire(&spec, locks, last, &err), ERR_DENIED);
     assert_true(as_root(HOME, "touch app/notes"));
     assert_int_equal(os_overlay_acquire(&spec, locks, last, &err), ERR_IO);

@@ -40,6 +40,7 @@
     "  build ID --state DIR --run DIR --repository DIR --tree TREE [--path PATH]\n"                \
     "           [--env NAME=VALUE]... [--visible DIR]... [--uses ID]... [LIMIT]...\n"              \
     "           [--app APP] [--cache NAME] [--basis TEXT] [--secret TEXT]... -- COMMAND...\n"      \
+    "           in place of the command: --dockerfile PATH [--target STAGE] --program FILE\n"      \
     "  download ID --state DIR --run DIR --url URL --sha256 HEX --name FILE\n"                     \
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
     "  pull ID --state DIR --run DIR --image NAME --architecture NAME --program FILE\n"            \
@@ -101,6 +102,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         {"--format", &order->format, NULL},
         {"--image", &order->image, NULL},
         {"--architecture", &order->architecture, NULL},
+        {"--dockerfile", &order->dockerfile, NULL},
+        {"--target", &order->target, NULL},
         {"--program", &order->program, NULL},
         {"--images", &arguments->images, NULL},
         {"--timeout", NULL, &order->timeout_s},
@@ -146,7 +149,9 @@ static bool is_complete(const struct arguments *arguments)
         return strcmp(arguments->verb, "pull") == 0 && order->architecture != NULL &&
                order->program != NULL;
     if (strcmp(arguments->verb, "build") == 0)
-        return order->repository != NULL && order->tree != NULL && order->command != NULL;
+        return order->repository != NULL && order->tree != NULL &&
+               (order->dockerfile != NULL ? order->program != NULL && order->app != NULL
+                                          : order->command != NULL);
     return strcmp(arguments->verb, "download") == 0 && order->url != NULL &&
            order->sha256 != NULL && order->name != NULL && strchr(order->name, '/') == NULL;
 }
@@ -156,17 +161,13 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
     uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     int i = 2;
 
-    *arguments = (struct arguments){.order = {.cache = "default",
-                                              .timeout_s = JOB_TIMEOUT_DEFAULT_S,
-                                              .memory = memory / 2,
-                                              .disk = JOB_DISK_DEFAULT},
-                                    .images = "",
-                                    .max_bytes = RESULTS_BYTES_DEFAULT};
+    *arguments = (struct arguments){
+        .order = {.cache = "default", .timeout_s = JOB_TIMEOUT_DEFAULT_S, .memory = memory / 2},
+        .images = "",
+        .max_bytes = RESULTS_BYTES_DEFAULT};
     if (argc < 3)
         return false;
     arguments->verb = argv[1];
-    if (strcmp(arguments->verb, "pull") == 0)
-        arguments->order.disk = JOB_DISK_IMAGE;
     if (argv[i][0] != '-')
         arguments->order.id = argv[i++];
     for (; i + 1 < argc && strcmp(argv[i], "--") != 0; i += 2)
@@ -174,6 +175,9 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
             return false;
     if (i + 1 < argc)
         arguments->order.command = (const char *const *)argv + i + 1;
+    if (arguments->order.disk == 0)
+        arguments->order.disk =
+            job_makes_image(&arguments->order) ? JOB_DISK_IMAGE : JOB_DISK_DEFAULT;
     return i + 1 != argc && is_complete(arguments);
 }
 
@@ -228,8 +232,8 @@ static int take_locks(const struct job_order *order, bool prunes, struct err *er
 
 static int make_folders(const char *state_dir, struct err *err)
 {
-    static const char *const parts[] = {"",       "results", "records",    "logs",
-                                        "caches", "jobs",    RESULTS_NOTES};
+    static const char *const parts[] = {"",       "results", "records",     "logs",
+                                        "caches", "jobs",    RESULTS_NOTES, RESULTS_LAYERS};
     char path[PATH_MAX];
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
@@ -273,6 +277,19 @@ static bool is_failure(int rc)
     return rc == ERR_INVALID || rc == ERR_LIMIT || rc == ERR_TIMEOUT;
 }
 
+static int fill_result(struct job *job, uint64_t *bytes, struct err *err)
+{
+    const struct job_order *order = job->order;
+
+    if (job_makes_image(order) && !job->root)
+        return err_set(err, ERR_INVALID, "an image needs an agentd that runs as root");
+    if (order->dockerfile != NULL)
+        return job_build_image(job, bytes, err);
+    if (order->image != NULL)
+        return job_pull(job, bytes, err);
+    return order->command != NULL ? job_build(job, err) : job_download(job, err);
+}
+
 static int make_result(struct job *job, struct result_info *info, struct err *err)
 {
     uint64_t size;
@@ -282,12 +299,10 @@ static int make_result(struct job *job, struct result_info *info, struct err *er
         rc = job_make_folder(job, job->work, err);
     if (rc == ERR_NONE)
         rc = os_folder_space(job->work, &size, &job->usable, err);
-    if (rc == ERR_NONE && job->order->image != NULL)
-        rc = job_pull(job, &info->bytes, err);
-    else if (rc == ERR_NONE)
-        rc = job->order->command != NULL ? job_build(job, err) : job_download(job, err);
+    if (rc == ERR_NONE)
+        rc = fill_result(job, &info->bytes, err);
     (void)os_folder_remove(job->work, NULL);
-    if (rc == ERR_NONE && job->order->image == NULL)
+    if (rc == ERR_NONE && !job_makes_image(job->order))
         rc = finish_result(job, &info->bytes, err);
     if (rc == ERR_NONE)
         return rc;
@@ -349,12 +364,13 @@ static int run_job(const struct job_order *order, struct err *err)
         return ERR_NONE;
     if (!results_folder(order->state_dir, order->id, job.result) ||
         !results_path(order->state_dir, "jobs", job_name_sandbox(order), job.work) ||
-        !results_path(order->state_dir, "caches", order->cache, job.cache))
+        !results_path(order->state_dir, order->dockerfile != NULL ? RESULTS_LAYERS : "caches",
+                      order->cache, job.cache))
         return err_set(err, ERR_IO, "state_dir is too long");
     /* A 32-bit Raspberry Pi OS has a 64-bit kernel, whose name would mislead build scripts. */
     if (sizeof(void *) == 4)
         (void)personality(PER_LINUX32);
-    os_users_name_builder(order->app, user);
+    os_users_name_builder(order->app, order->dockerfile != NULL, user);
     if (order->image != NULL)
         snprintf(user, sizeof user, OS_USERS_PULLER);
     rc = job.root ? os_users_get(order->state_dir, user, &job.uid, err) : ERR_NONE;
@@ -378,6 +394,8 @@ static int prune(const struct arguments *arguments, struct err *err)
     if (rc == ERR_NONE)
         rc = results_prune(state_dir, arguments->keep.size > 0 ? arguments->keep.data : "",
                            recent.size > 0 ? recent.data : "", arguments->max_bytes, err);
+    if (rc == ERR_NONE)
+        rc = results_prune_layers(state_dir, arguments->images, err);
     text_free(&recent);
     return rc;
 }
@@ -390,7 +408,7 @@ static int ask_as_builder(const char *state_dir, char **command)
     struct err err;
     int rc = ERR_NONE;
 
-    os_users_name_builder(NULL, user);
+    os_users_name_builder(NULL, false, user);
     if (geteuid() == 0) {
         rc = os_users_get(state_dir, user, &uid, &err);
         if (rc == ERR_NONE && (setgroups(0, NULL) != 0 || setgid(uid) != 0 || setuid(uid) != 0))

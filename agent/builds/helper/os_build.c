@@ -15,7 +15,7 @@
 
 #define NOT_FOUND_STATUS 127 /* of a shell */
 
-static int copy_sources(struct job *job, struct err *err)
+int job_copy_sources(struct job *job, const char *folder, struct err *err)
 {
     const struct job_order *order = job->order;
     char archive[PATH_MAX];
@@ -24,17 +24,17 @@ static int copy_sources(struct job *job, struct err *err)
         "git",          "--git-dir",        order->repository, "archive", "--worktree-attributes",
         "--format=tar", "--end-of-options", order->tree,       NULL};
     const char *const tar[] = {"tar", "--extract", "--file", archive, NULL};
-    const struct job_command unpack = {.argv = tar, .folder = job->result};
+    const struct job_command unpack = {.argv = tar, .folder = folder};
     int rc = os_path_format(archive, err, "%s/sources.tar", job->work);
 
     if (rc == ERR_NONE)
-        rc = job_make_folder(job, job->result, err);
+        rc = job_make_folder(job, folder, err);
     if (rc == ERR_NONE)
         rc = job_run_git(job, git, archive, "read the sources from the repository", err);
     if (rc == ERR_NONE)
         rc = job_run_tool(job, &unpack, ERR_IO, "copy the sources", err);
     (void)unlink(archive);
-    return rc == ERR_NONE ? finish_programs(job, true, err) : rc;
+    return rc;
 }
 
 /* Compilers do not sync their caches, so a power cut can leave empty files there that would break
@@ -63,9 +63,10 @@ static void note_command(struct job *job)
 {
     struct text line = {0};
 
-    for (const char *const *word = job->order->command; *word != NULL; word++)
+    for (const char *const *word = job->order->command; word != NULL && *word != NULL; word++)
         text_put(&line, "%s%s", word == job->order->command ? "" : " ", *word);
-    if (!line.failed && line.data != NULL && strchr(line.data, '\n') == strrchr(line.data, '\n'))
+    if (!line.failed && line.data != NULL && strcmp(line.data, "true") != 0 &&
+        strchr(line.data, '\n') == strrchr(line.data, '\n'))
         build_log_note(&job->log, "%s", line.data);
     text_free(&line);
 }
@@ -111,17 +112,15 @@ static int explain_kill(const struct job *job, int status, struct err *err)
     return ERR_NONE;
 }
 
-static int run_command(struct job *job, const char *const *env, struct err *err)
+static int run_command(struct job *job, const struct job_command *command, struct err *err)
 {
-    const struct job_command command = {
-        .argv = job->order->command, .folder = job->result, .env = env, .is_build = true};
-    const char *program = command.argv[0];
+    const char *program = command->argv[0];
     char quote[sizeof job->cause.best + 2 * QUOTE_MARK_LEN];
     int status = 0;
     int rc;
 
     note_command(job);
-    rc = job_run(job, &command, &status, err);
+    rc = job_run(job, command, &status, err);
     if (rc == ERR_NOTFOUND && strchr(program, '/') == NULL)
         return err_set(err, ERR_INVALID,
                        "%s is not installed: add its Debian package to build.packages", program);
@@ -145,9 +144,12 @@ static int run_command(struct job *job, const char *const *env, struct err *err)
                    status == NOT_FOUND_STATUS ? " (is its package in build.packages?)" : "");
 }
 
-static int run_with_secrets(struct job *job, struct err *err)
+static int run_with_secrets(struct job *job, const char *const *argv, const char *folder,
+                            struct err *err)
 {
     char *env[JOB_ENV_MAX + 1] = {NULL};
+    const struct job_command command = {
+        .argv = argv, .folder = folder, .env = (const char *const *)env, .is_build = true};
     int rc = ERR_NONE;
 
     for (size_t i = 0; rc == ERR_NONE && job->order->env[i] != NULL; i++) {
@@ -156,9 +158,25 @@ static int run_with_secrets(struct job *job, struct err *err)
             rc = err_set(err, ERR_NOMEM, "start the build: %s", err_text(ERR_NOMEM));
     }
     if (rc == ERR_NONE)
-        rc = run_command(job, (const char *const *)env, err);
+        rc = run_command(job, &command, err);
     for (size_t i = 0; env[i] != NULL; i++)
         free(env[i]);
+    return rc;
+}
+
+int job_run_build(struct job *job, const char *const *argv, const char *folder, struct err *err)
+{
+    char mark[PATH_MAX];
+    int rc = os_path_format(mark, err, "%s.in-use", job->cache);
+
+    if (rc == ERR_NONE)
+        rc = open_cache(job, mark, err);
+    if (rc != ERR_NONE)
+        return rc;
+    job_report("progress", "building");
+    rc = run_with_secrets(job, argv, folder, err);
+    if (rc != ERR_BUSY && os_folder_sync(job->cache, NULL) == ERR_NONE)
+        (void)unlink(mark);
     return rc;
 }
 
@@ -173,7 +191,9 @@ static int prepare_folders(struct job *job, const struct reuse *reuse, struct er
     if (rc == ERR_NONE)
         rc = job_make_folder(job, job->work, err);
     if (rc == ERR_NONE)
-        rc = copy_sources(job, err);
+        rc = job_copy_sources(job, job->result, err);
+    if (rc == ERR_NONE)
+        rc = finish_programs(job, true, err);
     return rc == ERR_NONE && job->reused != NULL ? reuse_fill(job, reuse, err) : rc;
 }
 
@@ -184,14 +204,14 @@ static int run_with_reuse(struct job *job, struct reuse *reuse, struct err *err)
 
     if (job->reused != NULL)
         build_log_note(&job->log, "no dependency has changed, so none is installed");
-    rc = run_with_secrets(job, err);
+    rc = job_run_build(job, job->order->command, job->result, err);
     if (rc == ERR_INVALID && job->reused != NULL && !reuse->copies_all && job->cause.was_denied) {
         build_log_note(&job->log, "the build may write to its dependencies, so it starts again "
                                   "with a copy of them");
         reuse->copies_all = true;
         rc = prepare_folders(job, reuse, err);
         if (rc == ERR_NONE)
-            rc = run_with_secrets(job, err);
+            rc = job_run_build(job, job->order->command, job->result, err);
     }
     if (rc == ERR_NONE)
         reuse_remember(job, reuse);
@@ -201,21 +221,12 @@ static int run_with_reuse(struct job *job, struct reuse *reuse, struct err *err)
 int job_build(struct job *job, struct err *err)
 {
     struct reuse reuse = {0};
-    char mark[PATH_MAX];
-    int rc = os_path_format(mark, err, "%s.in-use", job->cache);
+    int rc = reuse_find(job, &reuse, err);
 
-    if (rc == ERR_NONE)
-        rc = reuse_find(job, &reuse, err);
     if (rc == ERR_NONE)
         rc = prepare_folders(job, &reuse, err);
     if (rc == ERR_NONE)
-        rc = open_cache(job, mark, err);
-    if (rc == ERR_NONE) {
-        job_report("progress", "building");
         rc = run_with_reuse(job, &reuse, err);
-        if (rc != ERR_BUSY && os_folder_sync(job->cache, NULL) == ERR_NONE)
-            (void)unlink(mark);
-    }
     job->reused = NULL;
     reuse_free(&reuse);
     return rc;

@@ -1,5 +1,6 @@
-/* A pull. agent-image does it in the sandbox, as the root of an id block. The files keep the owners
- * that they get there, and each app's overlay maps them to its own block. */
+/* A pull, or the build of a Dockerfile. agent-image does it in the sandbox, as the root of an id
+ * block. The files keep the owners that they get there, and each app's overlay maps them to its own
+ * block. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,11 +43,11 @@ static int run_pull(struct job *job, struct err *err)
                    cause[0] != '\0' ? cause : "the pull has failed");
 }
 
-static int keep_detail(const struct job *job, const char *folder, const char *name, struct err *err)
+static int keep_detail(const char *made, const char *folder, const char *name, struct err *err)
 {
     char path[PATH_MAX];
     struct text content = {0};
-    int rc = os_path_format(path, err, "%s/%s", job->work, name);
+    int rc = os_path_format(path, err, "%s/%s", made, name);
 
     if (rc == ERR_NONE)
         rc = os_file_read(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, IMAGE_CONFIG_MAX, &content, err);
@@ -60,11 +61,11 @@ static int keep_detail(const struct job *job, const char *folder, const char *na
 
 /* Its top is closed, because the image may be private, and may have folders that all can write to.
  * An overlay reads it with root's rights. */
-static int keep_files(const struct job *job, struct err *err)
+static int keep_files(const struct job *job, const char *made, struct err *err)
 {
     char path[PATH_MAX];
     struct stat top;
-    int rc = os_path_format(path, err, "%s/" IMAGE_ROOTFS, job->work);
+    int rc = os_path_format(path, err, "%s/" IMAGE_ROOTFS, made);
 
     if (rc != ERR_NONE)
         return rc;
@@ -74,28 +75,48 @@ static int keep_files(const struct job *job, struct err *err)
     return ERR_NONE;
 }
 
-int job_pull(struct job *job, uint64_t *bytes, struct err *err)
+/* Moves what agent-image has left in the folder @made to the result. */
+static int keep_image(const struct job *job, const char *made, uint64_t *bytes, struct err *err)
 {
-    const struct job_order *order = job->order;
     char details[PATH_MAX];
     int rc;
 
-    if (!job->root)
-        return err_set(err, ERR_INVALID, "an image needs an agentd that runs as root");
-    if (!results_path(order->state_dir, RESULTS_IMAGES, order->id, details))
+    if (!results_path(job->order->state_dir, RESULTS_IMAGES, job->order->id, details))
         return err_set(err, ERR_IO, "state_dir is too long");
-    build_log_note(&job->log, "pulling %s", order->image);
-    rc = run_pull(job, err);
+    rc = os_folder_make(details, 0755, 0755, err);
     if (rc == ERR_NONE)
-        rc = os_folder_make(details, 0755, 0755, err);
+        rc = keep_detail(made, details, IMAGE_CONFIG, err);
     if (rc == ERR_NONE)
-        rc = keep_detail(job, details, IMAGE_CONFIG, err);
+        rc = keep_detail(made, details, IMAGE_VOLUMES, err);
     if (rc == ERR_NONE)
-        rc = keep_detail(job, details, IMAGE_VOLUMES, err);
-    if (rc == ERR_NONE)
-        rc = keep_files(job, err);
+        rc = keep_files(job, made, err);
     if (rc != ERR_NONE)
         return rc;
     *bytes = os_folder_bytes(job->result, SIZE_MAX);
     return os_folder_sync(job->result, err);
+}
+
+int job_pull(struct job *job, uint64_t *bytes, struct err *err)
+{
+    int rc;
+
+    build_log_note(&job->log, "pulling %s", job->order->image);
+    rc = run_pull(job, err);
+    return rc == ERR_NONE ? keep_image(job, job->work, bytes, err) : rc;
+}
+
+/* The image's files are hard links to those of buildah's layers, so they are made in the cache. */
+int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
+{
+    const struct job_order *order = job->order;
+    const char *const argv[] = {order->program, "build", order->dockerfile,
+                                order->target != NULL ? order->target : "", NULL};
+    char context[PATH_MAX];
+    int rc = os_path_format(context, err, "%s/" IMAGE_CONTEXT, job->work);
+
+    if (rc == ERR_NONE)
+        rc = job_copy_sources(job, context, err);
+    if (rc == ERR_NONE)
+        rc = job_run_build(job, argv, job->work, err);
+    return rc == ERR_NONE ? keep_image(job, job->cache, bytes, err) : rc;
 }

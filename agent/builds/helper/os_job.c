@@ -75,7 +75,7 @@ static unsigned kill_leftovers(const struct job *job)
 
 const char *job_name_sandbox(const struct job_order *order)
 {
-    if (order->command == NULL)
+    if (order->tree == NULL)
         return order->id;
     return order->app != NULL ? order->app : order->cache;
 }
@@ -211,13 +211,13 @@ static void set_sandbox(const struct job *job, const struct job_command *command
     snprintf(launch->group, sizeof launch->group, "covey-build:*:%lu:\n", id);
     *sandbox = (struct shim_sandbox){.private_tmp = true,
                                      .read_only = true,
-                                     .bound = job->order->image == NULL,
+                                     .bound = !job_makes_image(job->order),
                                      .passwd_line = launch->passwd,
                                      .group_line = launch->group};
     snprintf(launch->seccomp, sizeof launch->seccomp, "%s/seccomp.bpf", job->order->run_dir);
     /* agentd reports if it could not make the filter, which would refuse an image's setuid files.
      */
-    if (job->order->image == NULL && access(launch->seccomp, R_OK) == 0)
+    if (!job_makes_image(job->order) && access(launch->seccomp, R_OK) == 0)
         sandbox->seccomp = launch->seccomp;
     for (size_t i = 0; command->is_build && job->order->visible[i] != NULL; i++)
         sandbox->paths[count++] = job->order->visible[i];
@@ -235,7 +235,7 @@ static int hide_neighbours(const struct job_order *order, struct launch *launch,
     for (const char *const *id = order->uses; rc == ERR_NONE && *id != NULL; id++)
         rc = os_neighbours_show_result(&launch->neighbours, order->state_dir, *id, &launch->spec,
                                        err);
-    if (rc == ERR_NONE && order->image != NULL)
+    if (rc == ERR_NONE && job_makes_image(order))
         rc = os_neighbours_show_program(&launch->neighbours, order->program, &launch->spec, err);
     return rc;
 }
@@ -253,7 +253,7 @@ static int prepare(const struct job *job, const struct job_command *command, str
     spec->dir = job->work;
     spec->working_dir = command->folder;
     spec->switch_user = job->root;
-    spec->has_id_block = job->order->image != NULL;
+    spec->has_id_block = job_makes_image(job->order);
     spec->uid = owner.st_uid;
     spec->gid = owner.st_gid;
     spec->no_new_privileges = true;

@@ -57,8 +57,14 @@ struct job_order {
 
     const char *image; /* its login, if it has one, is the first secret */
     const char *architecture;
-    const char *program; /* agent-image */
+    const char *dockerfile, *target; /* in place of a command; the target may be NULL */
+    const char *program;             /* agent-image; NULL: the result is no image */
 };
+
+static inline bool job_makes_image(const struct job_order *order)
+{
+    return order->program != NULL;
+}
 
 struct job {
     const struct job_order *order;
@@ -121,5 +127,12 @@ int job_build(struct job *job, struct err *err);
 int job_download(struct job *job, struct err *err);
 /* The same for an image, whose result needs no finish_result. Sets *@bytes to its size. */
 int job_pull(struct job *job, uint64_t *bytes, struct err *err);
+int job_build_image(struct job *job, uint64_t *bytes, struct err *err);
+
+/* os_build.c: copies the sources to the new @folder. */
+int job_copy_sources(struct job *job, const char *folder, struct err *err);
+
+/* Runs @argv in @folder as the command of a build: with the cache and the order's variables. */
+int job_run_build(struct job *job, const char *const *argv, const char *folder, struct err *err);
 
 #endif

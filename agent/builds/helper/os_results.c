@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -259,15 +260,15 @@ static int remove_oldest(const char *state_dir, const char *keep, const char *re
 }
 
 /* Sets @oldest to the cache that was unused for the longest time. False: there is none. */
-static bool find_oldest_cache(const char *state_dir, char oldest[PATH_MAX])
+static bool find_oldest_cache(const char *state_dir, const char *part, char oldest[PATH_MAX])
 {
-    DIR *caches = open_part(state_dir, "caches");
+    DIR *caches = open_part(state_dir, part);
     int64_t used = INT64_MAX;
     struct stat info;
     char path[PATH_MAX];
 
     for (const char *name; (name = next_id(caches)) != NULL;)
-        if (results_path(state_dir, "caches", name, path) && os_lstat(path, &info) == 0 &&
+        if (results_path(state_dir, part, name, path) && os_lstat(path, &info) == 0 &&
             S_ISDIR(info.st_mode) && info.st_mtime < used) {
             used = info.st_mtime;
             memcpy(oldest, path, sizeof path);
@@ -292,7 +293,7 @@ static int remove_caches(const char *state_dir, struct err *err)
     int rc = remove_part(state_dir, "cache", NULL, err); /* release 0.3 had one for all apps */
 
     while (rc == ERR_NONE && results_path(state_dir, "caches", NULL, all) &&
-           find_oldest_cache(state_dir, oldest) &&
+           find_oldest_cache(state_dir, "caches", oldest) &&
            (!has_room(state_dir) || os_folder_bytes(all, SIZE_MAX) > RESULTS_CACHE_BYTES))
         rc = remove_cache(state_dir, oldest, err);
     return rc;
@@ -312,4 +313,43 @@ int results_prune(const char *state_dir, const char *keep, const char *recent, u
     if (rc == ERR_NONE)
         rc = remove_oldest(state_dir, keep, recent, max_bytes, err);
     return rc == ERR_NONE ? remove_caches(state_dir, err) : rc;
+}
+
+/* A cache is named after its workload. Only an app's rebuild adds a revision to that name. */
+static bool is_in_use(const char *state_dir, const char *name, const char *images, time_t used)
+{
+    DIR *all = open_part(state_dir, RESULTS_LAYERS);
+    size_t length = strcspn(name, ".");
+    char entry[RESULTS_ID_MAX + 2], path[PATH_MAX];
+    bool is_replaced = false;
+    struct stat info;
+
+    for (const char *other; (other = next_id(all)) != NULL;)
+        is_replaced |= strcspn(other, ".") == length && strncmp(other, name, length) == 0 &&
+                       results_path(state_dir, RESULTS_LAYERS, other, path) &&
+                       os_lstat(path, &info) == 0 && S_ISDIR(info.st_mode) && info.st_mtime > used;
+    if (all != NULL)
+        closedir(all);
+    snprintf(entry, sizeof entry, ",%.*s=", (int)length, name);
+    return !is_replaced && (strstr(images, entry) != NULL ||
+                            os_clock_wall_ms() / 1000 - used < RESULTS_LAYERS_IDLE_S);
+}
+
+int results_prune_layers(const char *state_dir, const char *images, struct err *err)
+{
+    DIR *all = open_part(state_dir, RESULTS_LAYERS);
+    char path[PATH_MAX];
+    struct stat info;
+    int rc = ERR_NONE;
+
+    for (const char *name; rc == ERR_NONE && (name = next_id(all)) != NULL;)
+        if (results_path(state_dir, RESULTS_LAYERS, name, path) && os_lstat(path, &info) == 0 &&
+            S_ISDIR(info.st_mode) && !is_in_use(state_dir, name, images, info.st_mtime))
+            rc = remove_cache(state_dir, path, err);
+    if (all != NULL)
+        closedir(all);
+    while (rc == ERR_NONE && !has_room(state_dir) &&
+           find_oldest_cache(state_dir, RESULTS_LAYERS, path))
+        rc = remove_cache(state_dir, path, err);
+    return rc;
 }

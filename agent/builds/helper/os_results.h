@@ -7,6 +7,7 @@
  *   recent-images the images that each workload has run last (os_recent_images.h)
  *   logs/ID       the output of the last job
  *   caches/NAME/  $HOME of the builds of one app, for compiler and module caches
+ *   layers/NAME/  $HOME of the builds of one workload's Dockerfile, with their earlier steps
  *   jobs/NAME/    temporary files of a running build or download
  *
  * A result counts only if its record says "ready". The record is written after the result is on the
@@ -27,6 +28,8 @@
     500 /* results and failures that results_prune leaves, besides the kept                        \
          */
 #define RESULTS_NOTES "notes"
+#define RESULTS_LAYERS "layers"
+#define RESULTS_LAYERS_IDLE_S (7 * 24 * 3600) /* for which those of a removed workload stay */
 #define RESULTS_IMAGES "images"
 #define RESULTS_CACHE_BYTES (UINT64_C(1) << 30)
 
@@ -69,5 +72,9 @@ int results_remove(const char *state_dir, const char *id, struct err *err);
  * ERR_IO, ERR_NOMEM. */
 int results_prune(const char *state_dir, const char *keep, const char *recent, uint64_t max_bytes,
                   struct err *err);
+
+/* Removes the layers that no workload of @images (",WORKLOAD=ID" each) will use again, and more
+ * while the disk is nearly full. Errors: those of os_folder_remove. */
+int results_prune_layers(const char *state_dir, const char *images, struct err *err);
 
 #endif

@@ -10,6 +10,7 @@
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/update/recreate.h"
 #include "agent/core/work/update/update_copy.h"
+#include "agent/desired/image/container.h"
 
 #define MOVE_CHECK_MS 500 /* interval between checks of a move that waits for a commit */
 
@@ -154,6 +155,32 @@ static struct supervise_policy build_policy(const struct desired_workload *w)
 
 /* ---- the desired run ---- */
 
+/* Whether the present version of @instance has exited with 0, and is not to run again. */
+static bool has_finished(const struct instance *instance)
+{
+    const struct process *process = instance->process;
+    bool is_present_version = process->judge_generation == 0 || /* an earlier agentd started it */
+                              process->judge_generation == instance->workload->generation;
+
+    return process->machine.state == SUPERVISE_COMPLETED && is_present_version &&
+           process_exit_code(&process->machine.last_exit) == 0;
+}
+
+/* What is awaited of the workload @name, or NULL. A container may be done instead of ready, and one
+ * that runs once must be. Containers share a data folder, so they are on this node. */
+static const char *find_awaited(const struct work *work, const char *name)
+{
+    const struct instance *instance = instance_find_replica(work, name, 0);
+    const struct desired_container *container =
+        instance != NULL && instance->workload != NULL ? instance->workload->container : NULL;
+
+    if (container != NULL && has_finished(instance))
+        return NULL;
+    if (container != NULL && container->spec->runs_once)
+        return "finish";
+    return work_ready(work, name) ? NULL : "be ready";
+}
+
 /* Whether @process has its data and its dependencies; if not, @reason may say why. */
 static bool has_dependencies(struct work *work, struct process *process,
                              char reason[VALUE_REASON_MAX])
@@ -176,9 +203,11 @@ static bool has_dependencies(struct work *work, struct process *process,
         if (!depends_ready(work, *object, reason, VALUE_REASON_MAX))
             return false;
     for (; name != NULL && *name != NULL; name++) {
-        if (work_ready(work, *name))
+        const char *awaited = find_awaited(work, *name);
+
+        if (awaited == NULL)
             continue;
-        snprintf(reason, VALUE_REASON_MAX, "waits for %s to be ready", *name);
+        snprintf(reason, VALUE_REASON_MAX, "waits for %s to %s", *name, awaited);
         return false;
     }
     return true;
@@ -206,6 +235,9 @@ static bool is_start_allowed(struct work *work, struct process *process)
     }
     if (reason[0] != '\0' && !is_alive) /* a running process shows no wait reason */
         process_set_reason(process, code, "%s", reason);
+    else if (process->machine.state == SUPERVISE_COMPLETED &&
+             process_has_reason(process, REASON_WAITS)) /* no start follows that would clear it */
+        process->reason[0] = '\0';
     return is_allowed;
 }
 

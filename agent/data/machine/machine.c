@@ -83,7 +83,8 @@ bool data_is_ready(const struct data_machine *machine, const char *instance, nod
     for (size_t i = 0; status != NULL && i < status->instance_count; i++)
         if (node_id_equal(status->instances[i].node, node) &&
             strcmp(status->instances[i].name, instance) == 0)
-            ready = status->instances[i].value.state == VALUE_READY;
+            ready = status->instances[i].value.state == VALUE_READY ||
+                    status->instances[i].value.state == VALUE_COMPLETED;
     status_free(status);
     return ready;
 }

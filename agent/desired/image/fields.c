@@ -9,6 +9,7 @@
 
 #define USER_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 #define USER_MAX 32
+#define VARIABLE_MAX 128
 #define VOLUME_MAX 200
 
 const char *const image_temporary_folders[] = {"/tmp",     "/run",      "/var/tmp",
@@ -37,6 +38,15 @@ static bool is_user(const char *text)
 
     return user > 0 && user <= USER_MAX && has_group == (group > 0) && group <= USER_MAX &&
            text[user + has_group + group] == '\0';
+}
+
+/* Programs in images also have variables such as discovery.type. */
+static bool is_variable(const char *text)
+{
+    size_t length = strlen(text);
+
+    return length > 0 && length <= VARIABLE_MAX && strspn(text, USER_CHARACTERS) == length &&
+           strchr("0123456789.-", text[0]) == NULL;
 }
 
 /* A colon is refused because it is most likely Docker's HOST:CONTAINER. */
@@ -93,6 +103,11 @@ const struct schema_format format_image_user = {
     .expected = "USER or USER:GROUP, as names in the image or as numbers",
     .pattern = "^[A-Za-z0-9_.-]{1,32}(:[A-Za-z0-9_.-]{1,32})?$",
     .check = is_user,
+};
+const struct schema_format format_image_variable = {
+    .expected = "letters, digits and _, not beginning with a digit, such as LOG_LEVEL",
+    .pattern = "^[A-Za-z_][A-Za-z0-9_.-]{0,127}$",
+    .check = is_variable,
 };
 const struct schema_format format_volume = {
     .expected = "a folder of the image outside /tmp and /run, such as /data",

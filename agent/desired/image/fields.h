@@ -9,9 +9,12 @@
 
 /* The first word of a command that the manifest leaves to the image. */
 #define IMAGE_ENTRYPOINT "(entrypoint)"
+/* A word of an image's command or health check that stands for the value of a variable: this, the
+ * variable's name, and ")". So a secret stays out of the command lines of Covey's own processes. */
+#define IMAGE_VARIABLE_WORD "(variable "
 
-extern const struct schema_format format_image, format_image_user, format_volume,
-    format_published_port;
+extern const struct schema_format format_image, format_image_user, format_image_variable,
+    format_volume, format_published_port;
 
 struct image_port {
     uint16_t number; /* inside the image */

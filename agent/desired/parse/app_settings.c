@@ -187,6 +187,9 @@ static void check_recipe_section(const struct object *object, const char *sectio
     object_uses(object, "spec.processes or spec.source", SCHEMA_0_6);
     if (!check_map(object, entries))
         return;
+    for (size_t i = 0; strcmp(section, "source") == 0 && recipe_container_keys[i] != NULL; i++)
+        if (tree_get(entries, recipe_container_keys[i]) != NULL)
+            object_uses(object, "a setting for a Compose file or a Dockerfile", SCHEMA_0_7);
     for (const struct tree_node *entry = entries->first; entry != NULL; entry = entry->next)
         if (recipe_keys_check_name(section, entry->key, &why) != ERR_NONE ||
             recipe_keys_check_value(section, entry->key, entry, &why) != ERR_NONE)

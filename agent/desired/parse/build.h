@@ -275,11 +275,18 @@ int images_finish(struct build *build); /* follows each spec.imageFrom */
 /* spec.image and the fields that go with it, after the ports. */
 int workload_read_image(const struct object *object, const struct kind_workload *spec,
                         struct workload_item *item);
+/* Needs room for one more result. containers_finish comes after sharing_finish. */
+int workload_read_container(const struct object *object, const struct kind_workload *spec,
+                            struct workload_item *item);
+int containers_finish(struct build *build);
 
 /* spec.build, spec.buildFrom and spec.downloads. results_finish adds them to the generations. */
 int workload_read_results(const struct object *object, const struct kind_workload *spec,
                           struct workload_item *item);
 int results_finish(struct build *build);
+/* Makes @result a plain copy of the folder @source, which @field names. */
+int workload_read_copy(const struct object *object, const char *field, const char *source,
+                       struct desired_result *result);
 
 /* After secrets_finish: which nodes can open all the secrets that @item names, its generation and
  * its digest with the sealed values in them. */

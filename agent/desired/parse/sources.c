@@ -175,8 +175,11 @@ static int scan_spec(struct sources *sources, const char *file, const struct tre
                      struct err *err)
 {
     const char *written = find_written(spec);
+    const char *project = tree_text(tree_get(spec, "container"), "source");
+    int rc = written != NULL ? add_source(sources, file, written, true, err) : ERR_NONE;
 
-    return written != NULL ? add_source(sources, file, written, true, err) : ERR_NONE;
+    return rc == ERR_NONE && project[0] != '\0' ? add_source(sources, file, project, true, err)
+                                                : rc;
 }
 
 /* An app's settings have a spec for each of its workloads. */
@@ -200,7 +203,8 @@ static int scan_document(struct sources *sources, const char *file, const struct
 static bool mentions_build(const struct desired_file *file)
 {
     return utf16_has_bom(file->data, file->size) ||
-           memmem(file->data, file->size, "build", strlen("build")) != NULL;
+           memmem(file->data, file->size, "build", strlen("build")) != NULL ||
+           memmem(file->data, file->size, "container", strlen("container")) != NULL;
 }
 
 int sources_scan(struct sources *sources, const struct desired_file *file, struct err *err)

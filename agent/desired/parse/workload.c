@@ -7,6 +7,7 @@
 #include "agent/desired/image/fields.h"
 #include "agent/desired/lifecycle/earlier_steps.h"
 #include "agent/desired/parse/files.h"
+#include "agent/desired/yaml/formats.h"
 #include "proto/base/array.h"
 #include "proto/base/text.h"
 #include "proto/record/value.h"
@@ -76,6 +77,11 @@ static int read_env(const struct object *object, const struct kind_workload *spe
         if (rc == 0)
             rc = workload_check_variables(object, spec, path, pairs[i].value, false);
         snprintf(path, sizeof path, "spec.env[%zu].name", i);
+        if (rc == 0 && !workload_has_image(spec) && !format_env_name.check(env[i].name))
+            rc = object_error(object, path,
+                              "only an image can have a variable with . or - in its "
+                              "name; expected %s",
+                              format_env_name.expected);
         if (rc == 0 && !workload_has_image(spec) && /* images have their own uses for these names */
             workload_env_reserved(env[i].name, spec->ports.count > 0, spec->files.count > 0))
             rc = object_error(object, path, "%s is set by agentd: remove it", env[i].name);
@@ -406,7 +412,7 @@ int workloads_finish(struct build *build)
     struct desired_workload *workloads;
     size_t count = 0;
 
-    if (images_finish(build) == 0 && sharing_finish(build) == 0)
+    if (images_finish(build) == 0 && sharing_finish(build) == 0 && containers_finish(build) == 0)
         results_finish(build);
     for (const struct workload_item *item = build->workload_items; item != NULL; item = item->next)
         count++;

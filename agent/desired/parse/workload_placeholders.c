@@ -108,7 +108,7 @@ int workload_check_variables(const struct object *object, const struct kind_work
 {
     char better[sizeof "${port:}" + VALUE_PORT_NAME_MAX];
 
-    if (spec->apart_from != NULL)
+    if (spec->apart_from != NULL || spec->container != NULL) /* it gets no such variables */
         return 0;
     for (const char *at = strchr(text, '$'); at != NULL; at = strchr(at + 1, '$')) {
         bool enclosed = at[1] == '{' || at[1] == '(';

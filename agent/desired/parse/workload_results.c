@@ -90,7 +90,14 @@ static int read_command(const struct object *object, const struct kind_workload 
 
     if (words == NULL)
         return report_no_memory(&object->build->report);
-    if (written[0][0] == '\0' || strchr(written[0], ' ') != NULL)
+    if ((count > 0) == (spec->build->dockerfile != NULL))
+        return object_error(object, "spec.build.command", "%s",
+                            count > 0
+                                ? "expected either command or dockerfile"
+                                : "is missing: the program and its arguments, such as [make]");
+    if (count > 0 && spec->build->target != NULL)
+        return object_error(object, "spec.build.target", "only a dockerfile has a target");
+    if (count > 0 && (written[0][0] == '\0' || strchr(written[0], ' ') != NULL))
         return object_error(object, "spec.build.command[0]",
                             "expected the name of a program; write its arguments as further "
                             "entries, or use [sh, -ec, \"...\"]");
@@ -192,7 +199,7 @@ static int read_env(const struct object *object, const struct kind_workload *spe
     return rc;
 }
 
-static int read_source(const struct object *object, const char *written,
+static int read_source(const struct object *object, const char *field, const char *written,
                        struct desired_result *result)
 {
     struct build *build = object->build;
@@ -200,8 +207,7 @@ static int read_source(const struct object *object, const char *written,
     const char *objection = sources_resolve(object->file, written, folder, marker);
 
     if (objection != NULL)
-        return object_error(object, "spec.build.source", "\"%s\" %s", report_quote(written, quoted),
-                            objection);
+        return object_error(object, field, "\"%s\" %s", report_quote(written, quoted), objection);
     for (size_t i = 0; i < build->source_count; i++) {
         const struct desired_file *file = build->sources[i];
 
@@ -211,7 +217,7 @@ static int read_source(const struct object *object, const char *written,
         result->tree = build_text(build, build->arena, "%.*s", (int)file->size, file->data);
         return 0;
     }
-    return object_error(object, "spec.build.source",
+    return object_error(object, field,
                         "the repository has no folder %s: put the sources there and add them to "
                         "Git, or name their folder here",
                         folder);
@@ -235,7 +241,7 @@ static int list_downloads(const struct object *object, const struct desired_work
 
     if (used == NULL)
         return report_no_memory(&object->build->report);
-    for (size_t k = 1; k < w->result_count; k++) {
+    for (size_t k = 1; k < w->result_count && w->image == NULL; k++) {
         bool named = false;
 
         for (const char *const *word = result->command; *word != NULL; word++)
@@ -267,9 +273,12 @@ static void hash_build(struct desired_result *result, const char *revision)
         hash = mix_text(hash64_mix(hash, 1), revision);
     if (result->cache_revision != NULL)
         hash = mix_text(hash64_mix(hash, 2), result->cache_revision);
+    if (result->dockerfile != NULL)
+        hash = mix_text(mix_text(hash, result->dockerfile),
+                        result->target != NULL ? result->target : "");
     /* Only a build that an earlier release could have made is shared between apps. */
     if (result->download_count + result->secret_count > 0 || revision != NULL ||
-        result->cache_revision != NULL)
+        result->cache_revision != NULL || result->dockerfile != NULL)
         hash = mix_text(hash, result->app);
     result->inputs = hash;
     hash = mix_packages(hash + urls, result->runtime_packages);
@@ -282,8 +291,8 @@ static int read_build(const struct object *object, const struct kind_workload *s
     const struct desired_workload *w = &item->workload;
     struct desired_result *result = &item->results[0];
     const struct kind_build *written = spec->build;
-    int rc =
-        read_source(object, written->source != NULL ? written->source : SOURCES_DEFAULT, result);
+    int rc = read_source(object, "spec.build.source",
+                         written->source != NULL ? written->source : SOURCES_DEFAULT, result);
 
     if (rc == 0)
         rc = read_command(object, spec, result);
@@ -301,9 +310,27 @@ static int read_build(const struct object *object, const struct kind_workload *s
     result->app = w->app;
     result->owner = w->name;
     result->cache_revision = written->cache_revision;
-    result->writable = written->writable;
+    if (written->writable != NULL)
+        result->writable = written->writable;
+    result->dockerfile = written->dockerfile;
+    result->target = written->target;
     hash_build(result, written->revision);
     return 0;
+}
+
+int workload_read_copy(const struct object *object, const char *field, const char *source,
+                       struct desired_result *result)
+{
+    static const char *const nothing[] = {"true", NULL};
+    int rc = read_source(object, field, source, result);
+
+    result->command = nothing;
+    result->timeout_s = RESULT_TIMEOUT_S;
+    result->app = object->app;
+    result->owner = object->document->metadata->name;
+    if (rc == 0)
+        hash_build(result, "pushed files");
+    return rc;
 }
 
 /* ---- spec.downloads ---- */
@@ -453,6 +480,8 @@ int workload_read_results(const struct object *object, const struct kind_workloa
                             "a %s has no release step: give it to a Workload that uses this one's "
                             "%s",
                             w->cron ? "CronWorkload" : "pair", w->cron ? "build" : "service");
+    if (w->image != NULL) /* workload_read_image has made room for it */
+        return spec->build != NULL ? read_build(object, spec, item) : 0;
     if (first + spec->downloads.count == 0)
         return 0;
     if (spec->build != NULL && spec->build_from != NULL)
@@ -505,7 +534,7 @@ static int share_build(struct build *build, struct workload_item *item)
 
     while (owner != NULL && strcmp(owner->workload.name, name) != 0)
         owner = owner->next;
-    if (owner == NULL || owner->workload.spec->build == NULL)
+    if (owner == NULL || owner->workload.spec->build == NULL || owner->workload.image != NULL)
         return report_add(&build->report, ERR_INVALID, item->workload.file, item->build_from_line,
                           BUILD_FROM ": there is no workload %s with a spec.build", name);
     item->results[0] = owner->results[0];
@@ -533,8 +562,9 @@ int results_finish(struct build *build)
         int rc = w->spec->build_from != NULL ? share_build(build, item) : 0;
         uint64_t sum = 0;
 
+        /* The revision of a mount says whether its part of the pushed files has changed. */
         for (size_t i = 0; i < w->result_count; i++)
-            sum += w->results[i].inputs;
+            sum += &w->results[i] != result_find_pushed(w) ? w->results[i].inputs : 0;
         if (w->result_count > 0)
             w->generation = hash64_mix(w->generation, sum);
         if (rc == 0)

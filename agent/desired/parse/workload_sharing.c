@@ -42,7 +42,7 @@ int workload_read_sharing(const struct object *object, const struct kind_workloa
     return needs_add(object, &item->needs, FIELD, "Workload", spec->data_from, NULL, false);
 }
 
-/* A data folder has one set of owners, and holds the changes to one image. */
+/* A data folder has one set of owners, and without containers holds the changes to one image. */
 static bool has_same_image(const struct desired_workload *a, const struct desired_workload *b)
 {
     if (a->image == NULL || b->image == NULL)
@@ -57,7 +57,9 @@ static const char *find_objection(const struct desired_workload *w,
         return "belongs to another app; put both into one folder below apps/";
     if (owner->data_from != NULL)
         return "has dataFrom itself; name the workload that owns the folder";
-    if (!has_same_image(w, owner))
+    if ((w->spec->container != NULL) != (owner->spec->container != NULL))
+        return "and this one must both have spec.container, or neither";
+    if (w->spec->container == NULL && !has_same_image(w, owner))
         return "has another image than this one; to share it, write imageFrom";
     if (owner->pair != NULL)
         return "is a pair, whose folders are replaced when its standby follows";

@@ -9,10 +9,14 @@
 /* A folder's name gets into shell commands. */
 #define FOLDER_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
+#define CONTAINER_KEYS "way", "composeFile", "dockerfile", "profiles", "skip", "web"
+
 const char *const recipe_sections[] = {"processes", "source", NULL};
 
-static const char *const source_keys[] = {"folder", "frontEnd", "version",    "install",
-                                          "build",  "proxy",    "submodules", NULL};
+static const char *const source_keys[] = {"folder",     "frontEnd",     "version",
+                                          "install",    "build",        "proxy",
+                                          "submodules", CONTAINER_KEYS, NULL};
+const char *const recipe_container_keys[] = {CONTAINER_KEYS, NULL};
 
 int recipe_keys_check_name(const char *section, const char *name, struct err *err)
 {
@@ -49,8 +53,14 @@ static bool is_folder(const char *text)
 /* What source.@name must be, if @text is not that; else NULL. */
 static const char *check_source(const char *name, const char *text)
 {
+    static const char *const ways[] = {"compose", "dockerfile", "language", NULL};
+
     if (strcmp(name, "folder") == 0 || strcmp(name, "frontEnd") == 0)
         return is_folder(text) ? NULL : "a folder of the app such as apps/web, or . for its top";
+    if (strcmp(name, "way") == 0)
+        return text_list_has(ways, text) ? NULL : "compose, dockerfile or language";
+    if (strcmp(name, "dockerfile") == 0)
+        return is_folder(text) ? NULL : "a file of the app, such as docker/Dockerfile";
     if (strcmp(name, "proxy") == 0)
         return strcmp(text, "true") == 0 ? NULL : "true";
     if (strcmp(name, "submodules") == 0)

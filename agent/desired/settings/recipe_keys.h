@@ -8,7 +8,8 @@
 #define RECIPE_FOLDER_MAX 64 /* bytes of the path of an app's part, terminating zero included */
 #define RECIPE_TYPE_MAX 20   /* characters in the type of a process */
 
-extern const char *const recipe_sections[]; /* ends with NULL */
+extern const char *const recipe_sections[];       /* ends with NULL */
+extern const char *const recipe_container_keys[]; /* likewise: those of source that came with 0.7 */
 
 /* Both take one of those sections. Errors: ERR_USAGE, with what was expected. */
 int recipe_keys_check_name(const char *section, const char *name, struct err *err);

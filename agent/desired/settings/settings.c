@@ -176,7 +176,9 @@ const struct tree_node *settings_apply(struct patcher *patcher, const struct tre
     const struct tree_node *spec = tree_get(settings, "spec");
     const struct tree_node *entry = tree_get(tree_get(spec, section), settings_name_of(root));
     bool is_workload = strcmp(section, "workloads") == 0;
-    const struct tree_node *env = is_workload ? tree_get(spec, "env") : NULL;
+    /* agentctl has put the variables where the Compose file names them. */
+    bool takes_variables = is_workload && tree_get(tree_get(root, "spec"), "container") == NULL;
+    const struct tree_node *env = takes_variables ? tree_get(spec, "env") : NULL;
     const struct tree_node *stop = is_workload ? find_stop(settings) : NULL;
     const struct tree_node *mention = entry != NULL ? entry : env != NULL ? env : stop;
 
@@ -231,7 +233,9 @@ static struct tree_node derive_spec(struct patcher *patcher, const struct tree_n
         if (is_inherited(field->name, spec, shares_data))
             patch_append(patcher, &derived, field->name,
                          drop_server_files(patcher, tree_get(spec, field->name)));
-    if (tree_get(spec, "build") != NULL)
+    if (tree_get(tree_get(spec, "build"), "dockerfile") != NULL)
+        append_text(patcher, &derived, "imageFrom", settings_name_of(first));
+    else if (tree_get(spec, "build") != NULL)
         append_text(patcher, &derived, "buildFrom", settings_name_of(first));
     if (shares_data)
         append_text(patcher, &derived, "dataFrom", settings_name_of(first));

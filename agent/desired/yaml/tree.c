@@ -28,6 +28,7 @@ struct builder {
     struct frame stack[TREE_DEPTH_MAX];
     size_t depth;
     size_t nodes;
+    const char *anchor, *tag;       /* of the next node */
     struct tree_document *document; /* being read */
     struct err *err;
 };
@@ -161,6 +162,9 @@ static int link_node(struct builder *b, struct tree_node *node)
         return err_set(b->err, ERR_LIMIT, "%s:%d: more than %d values in one file: split it",
                        b->file, node->line, TREE_NODES_MAX);
     b->document->value_count++;
+    node->anchor = b->anchor;
+    node->tag = b->tag;
+    b->anchor = b->tag = NULL;
     if (b->depth == 0) {
         b->document->root = node;
         return 0;
@@ -188,9 +192,17 @@ static bool wants_key(const struct builder *b)
     return top->node->kind == TREE_MAP && top->key == NULL;
 }
 
+static const char *keep_name(struct builder *b, const yaml_char_t *name)
+{
+    return name != NULL ? arena_text(b->arena, (const char *)name, strlen((const char *)name))
+                        : NULL;
+}
+
 static int note_decoration(struct builder *b, int line, const yaml_char_t *anchor,
                            const yaml_char_t *tag)
 {
+    b->anchor = keep_name(b, anchor);
+    b->tag = keep_name(b, tag);
     if (anchor != NULL)
         return note_problem(b, line,
                             "anchors (&name) are not supported: write the value out "

@@ -24,6 +24,7 @@ struct tree_node {
     const char *text; /* scalar: zero-terminated, no other zero inside; alias: its name */
     const char *key;  /* of this node in its map; NULL elsewhere */
     int key_line;
+    const char *anchor, *tag;      /* each may be NULL; only other programs' documents have them */
     size_t count;                  /* list, map: children */
     const struct tree_node *first; /* list, map: first child, in the order of the file */
     const struct tree_node *next;  /* next child of the same parent */

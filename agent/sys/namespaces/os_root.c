@@ -2,7 +2,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/openat2.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -21,4 +26,25 @@ int os_root_open(int root, const char *path, int flags)
             break;
     }
     return (int)fd;
+}
+
+int os_root_make_folder(int root, const char *path, uid_t uid, gid_t gid)
+{
+    int at = os_root_open(root, "/", O_RDONLY | O_DIRECTORY);
+    char walked[PATH_MAX];
+
+    snprintf(walked, sizeof walked, "%s", path);
+    for (char *name = walked; at >= 0 && *(name += strspn(name, "/")) != '\0';) {
+        char *end = name + strcspn(name, "/"), after = *end;
+        bool has_failed;
+
+        *end = '\0';
+        has_failed =
+            mkdirat(at, name, 0755) == 0 && fchownat(at, name, uid, gid, AT_SYMLINK_NOFOLLOW) != 0;
+        close(at);
+        at = has_failed ? -1 : os_root_open(root, walked, O_RDONLY | O_DIRECTORY);
+        *end = after;
+        name = end;
+    }
+    return at;
 }

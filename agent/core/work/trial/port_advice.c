@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/work/trial/state.h"
+#include "agent/desired/image/container.h"
 #include "agent/desired/results.h"
 
 void port_advice_take_probe(const struct work *work, struct process *process,
@@ -52,14 +53,36 @@ static void describe_image(const char *app, unsigned port, struct problem *probl
     }
 }
 
+/* A Compose file or a Dockerfile. */
+static void describe_pushed_image(const struct desired_workload *w, const char *node, unsigned port,
+                                  struct problem *problem)
+{
+    char web[CONTAINER_NAME_MAX + sizeof ":65535"] = "none";
+
+    if (port == 0) {
+        problem_describe(problem, "%s has opened no port yet", w->app);
+        advice_set(&problem->next, "It may still be starting. If it is no web server, run: {}");
+    } else {
+        problem_describe(problem, "%s listens on port %u, and not on its web port", w->app, port);
+        advice_set(&problem->next, "Run: {}");
+        snprintf(web, sizeof web, "%s%s%u", w->container != NULL ? w->container->spec->name : "",
+                 w->container != NULL ? ":" : "", port);
+    }
+    advice_add_command(&problem->next, "ssh covey@%s.local settings %s set source.web=%s", node,
+                       w->app, web);
+}
+
 static void describe(const struct work *work, const struct instance *instance,
                      struct problem *problem)
 {
     const struct missed_port *missed = &instance_newest(instance)->trial->missed;
-    const char *app = instance->workload->app, *node = work->core->config.head.name;
+    const struct desired_workload *w = instance->workload;
+    const char *app = w->app, *node = work->core->config.head.name;
     unsigned port = missed->other_port;
 
-    if (instance->workload->image != NULL) {
+    if (w->image != NULL && (w->container != NULL || w->image->dockerfile != NULL)) {
+        describe_pushed_image(w, node, port, problem);
+    } else if (w->image != NULL) {
         describe_image(app, port, problem);
     } else if (port == 0) {
         problem_describe(problem, "%s has opened no port yet", app);

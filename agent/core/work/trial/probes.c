@@ -253,6 +253,7 @@ void probes_examine(const struct work *work, struct instance *instance, bool dis
     if (!examine_visit(work, process, may_fail, item) &&
         !examine_liveness(work, process, may_fail, item))
         return;
+    item->detail_at = 0; /* the text has been replaced */
     item->at = item->why == WHY_REFUSED ? now : (mono_t){0};
     item->since = mono_max(item->since, instance->placed_at);
     snprintf(item->log, sizeof item->log, "%s", process->name);

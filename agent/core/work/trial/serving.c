@@ -98,6 +98,7 @@ void serving_examine_listener(const struct work *work, const struct instance *in
             item->why = WHY_LOOPBACK;
             item->at = work->core->now;
         }
+        item->detail_at = 0;
         snprintf(item->text, sizeof item->text,
                  "%.45s listens on port %u only at loopback, which other machines cannot reach. "
                  "Bind to $HOST, or set listen: local",

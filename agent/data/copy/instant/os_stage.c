@@ -258,7 +258,7 @@ static int open_shared(const struct look_source *source, const struct look_entry
                                   .locks = -1};
     if (inside != NULL && inside[0] != '\0' && source->has_layers) {
         os_overlay_close_view(view);
-        rc = os_overlay_open_view(source->path, layer, inside, view, err);
+        rc = os_overlay_open_view(source->path, entry->path, view, err);
     }
     shared->dir = view->dir;
     return rc == ERR_NONE && view->dir < 0 ? ERR_NOTFOUND : rc;

@@ -107,8 +107,14 @@ static int write_configuration(const char *path, const struct rsync_serve *serve
              "munge symlinks = %s\n%sexclude =",
              serve->is_copy ? "yes" : "no",
              geteuid() == 0 ? "use chroot = yes\nuid = 0\ngid = 0\n" : "use chroot = no\n");
-    for (size_t i = 0; i < OVERLAY_LAYERS; i++)
+    for (size_t i = 0; i < OVERLAY_LAYERS; i++) {
+        char of_containers[sizeof OVERLAY_CONTAINERS "/*/" OVERLAY_SECOND];
+
+        snprintf(of_containers, sizeof of_containers, OVERLAY_CONTAINERS "/*/%s",
+                 overlay_layer_name(i));
         put_caches(&text, overlay_layer_name(i), serve->caches->patterns[i]);
+        put_caches(&text, of_containers, serve->caches->of_containers);
+    }
     text_put(&text, "\n");
     rc = text.failed
              ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))

@@ -10,10 +10,12 @@
 #include "agent/desired/results.h"
 
 #define FROM "spec.imageFrom"
+#define RESULTS_MAX 2 /* the image, and the pushed files of a container */
 #define PUBLISHED "spec.publishedPorts"
 #define NOT_PRIVILEGED "an image has no privileges on the Pi, and sees only its own files"
 
 static const char *const tools[] = {"skopeo", "umoci", "crun", NULL};
+static const char *const build_tools[] = {"buildah", "crun", NULL};
 
 /* Where both the program and a newer image have changed a file, the image's version wins here. */
 static const char *const code[] = {"/bin",  "/sbin", "/lib*",  "/usr",  "/etc",  "/opt",
@@ -43,6 +45,7 @@ static int check_without_image(const struct object *object, const struct kind_wo
         {spec->published_ports != NULL, PUBLISHED,
          "only a workload with spec.image can have this; for another, set listen: all"},
         {spec->resets_image_files, "spec.resetImageFiles", why},
+        {spec->container != NULL, "spec.container", why},
         {spec->volumes != NULL, "spec.volumes",
          "only a workload with spec.image can have this; other programs keep their data in $HOME"},
     };
@@ -66,9 +69,16 @@ static bool has_backup_commands(const struct kind_backup *backup)
 static int check_with_image(const struct object *object, const struct desired_workload *w)
 {
     const struct kind_workload *spec = w->spec;
+    const struct kind_build *build = spec->build;
+    bool is_built = spec->image == NULL && spec->image_from == NULL;
     const struct refusal list[] = {
-        {spec->build != NULL || spec->build_from != NULL || spec->downloads.count > 0, "spec.image",
-         "expected either image, or build, buildFrom and downloads"},
+        {(build != NULL && !is_built) || spec->build_from != NULL || spec->downloads.count > 0,
+         is_built ? "spec.build.dockerfile" : "spec.image",
+         "expected either an image, or build, buildFrom and downloads"},
+        {build != NULL && (build->packages != NULL || build->writable != NULL), "spec.build",
+         "a dockerfile has neither packages nor writable"},
+        {is_built && spec->image_pull_secret != NULL, "spec.imagePullSecret",
+         "only spec.image is pulled with a login"},
         {spec->image_from != NULL && (spec->image != NULL || spec->image_pull_secret != NULL), FROM,
          "expected either imageFrom, or image and imagePullSecret"},
         {w->packages != NULL, "spec.packages",
@@ -210,7 +220,8 @@ static int make_result(const struct object *object, const struct image_name *nam
 
 bool workload_has_image(const struct kind_workload *spec)
 {
-    return spec->image != NULL || spec->image_from != NULL;
+    return spec->image != NULL || spec->image_from != NULL ||
+           (spec->build != NULL && spec->build->dockerfile != NULL);
 }
 
 int workload_read_image(const struct object *object, const struct kind_workload *spec,
@@ -228,11 +239,18 @@ int workload_read_image(const struct object *object, const struct kind_workload 
     rc = publish_ports(object, item);
     if (rc != 0)
         return rc;
-    item->results = arena_alloc(object->build->arena, sizeof *item->results);
+    item->results = arena_array(object->build->arena, RESULTS_MAX, sizeof *item->results);
     if (item->results == NULL)
         return report_no_memory(&object->build->report);
     item->workload.results = item->workload.image = item->results;
     item->workload.result_count = 1;
+    rc = spec->container != NULL ? workload_read_container(object, spec, item) : 0;
+    if (rc != 0)
+        return rc;
+    if (spec->build != NULL) { /* workload_read_results completes it */
+        item->results[0] = (struct desired_result){.packages = build_tools, .writable = &writable};
+        return 0;
+    }
     if (spec->image_from != NULL) {
         item->build_from_line = tree_line(object->root, FROM);
         return 0;
@@ -257,10 +275,10 @@ static int share_image(struct build *build, struct workload_item *item)
 
     while (owner != NULL && strcmp(owner->workload.name, w->spec->image_from) != 0)
         owner = owner->next;
-    if (owner == NULL || owner->workload.spec->image == NULL ||
-        strcmp(owner->workload.app, w->app) != 0)
+    if (owner == NULL || owner->workload.image == NULL ||
+        owner->workload.spec->image_from != NULL || strcmp(owner->workload.app, w->app) != 0)
         return report_add(&build->report, ERR_INVALID, w->file, item->build_from_line,
-                          FROM ": the app %s has no workload %s with a spec.image", w->app,
+                          FROM ": the app %s has no workload %s with an image of its own", w->app,
                           w->spec->image_from);
     item->results[0] = owner->results[0];
     return 0;

@@ -79,6 +79,10 @@ static void link_text(struct search *search, const struct desired_workload *w, c
     for (size_t at = 0; reference_next(text, at, &reference, NULL) == 1; at = reference.end)
         if (reference.kind == REFERENCE_SERVICE)
             add_link(search, desired_workload(search->build->desired, reference.name));
+    /* Whoever pushes a Compose file writes its texts, but only the owner's config has references.
+     */
+    if (w->container != NULL)
+        return;
     link_local_ports(search, w, text);
     if (names_targets(text))
         search->links->to_all = true;
@@ -92,7 +96,7 @@ static enum author find_author(const struct build *build, const struct desired_w
     char path[DESIRED_PATH_MAX], settings[DESIRED_PATH_MAX];
     const struct desired_file *file;
 
-    if (w->spec->build == NULL && w->spec->build_from == NULL)
+    if (w->spec->build == NULL && w->spec->build_from == NULL && w->container == NULL)
         return AUTHOR_OWNER;
     generated_path(w->app, path);
     settings_path(w->app, settings);

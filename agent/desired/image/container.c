@@ -1,0 +1,184 @@
+#include "agent/desired/image/container.h"
+
+#include <string.h>
+
+#include "agent/desired/yaml/formats.h"
+#include "proto/base/text.h"
+
+#define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+#define ADDRESS_BYTES "0123456789abcdefABCDEF.:"
+#define ADDRESS_MAX 45
+
+const char *const container_mount_types[] = {"volume", "project", "file", "tmpfs", "image", NULL};
+
+static bool is_name(const char *text)
+{
+    size_t length = strlen(text);
+
+    return length > 0 && length <= CONTAINER_NAME_MAX && strspn(text, NAME_BYTES) == length &&
+           text[0] != '.';
+}
+
+/* A mount travels to agent-image as one line, with tabs between its parts. */
+static bool is_relative_path(const char *text)
+{
+    return strlen(text) <= CONTAINER_PATH_MAX && strpbrk(text, "\t\n") == NULL &&
+           format_has_plain_parts(text);
+}
+
+static bool is_mount_path(const char *text)
+{
+    return text[0] == '/' && is_relative_path(text + 1);
+}
+
+static bool is_mount_source(const char *text)
+{
+    return strcmp(text, ".") == 0 || is_relative_path(text);
+}
+
+static bool is_hosts_entry(const char *text)
+{
+    size_t address = strspn(text, ADDRESS_BYTES);
+
+    return address > 0 && address <= ADDRESS_MAX && text[address] == ' ' &&
+           is_name(text + address + 1);
+}
+
+const struct schema_format format_container_name = {
+    .expected = "at most 63 letters, digits, '-', '.' and '_', such as db",
+    .pattern = "^[A-Za-z0-9_-][A-Za-z0-9_.-]{0,62}$",
+    .check = is_name,
+};
+const struct schema_format format_mount_path = {
+    .expected = "an absolute path of at most 200 bytes, without . or .., such as /data",
+    .pattern = "^/.+$",
+    .check = is_mount_path,
+};
+const struct schema_format format_mount_source = {
+    .expected = "a name or a relative path of at most 200 bytes, without ..",
+    .pattern = "^[^/].*$",
+    .check = is_mount_source,
+};
+const struct schema_format format_hosts_entry = {
+    .expected = "an IP address, a space and a name, such as 192.168.1.5 nas",
+    .pattern = "^[0-9a-fA-F.:]+ [A-Za-z0-9_.-]+$",
+    .check = is_hosts_entry,
+};
+
+void container_mount_format(const struct kind_mount *mount, struct text *lines)
+{
+    text_put(lines, "%s\t%s%s\t%s\t%s\n", container_mount_types[mount->type],
+             mount->is_read_only ? "r" : "w", mount->revision != NULL ? "p" : "",
+             mount->source != NULL ? mount->source : "", mount->path);
+}
+
+bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX],
+                          struct kind_mount *mount)
+{
+    const char *type, *flags;
+
+    if (!text_next_line(rest, line, CONTAINER_MOUNT_LINE_MAX))
+        return false;
+    type = strsep(&line, "\t");
+    flags = strsep(&line, "\t");
+    *mount = (struct kind_mount){.source = strsep(&line, "\t")};
+    mount->path = line;
+    if (line == NULL || !text_list_has(container_mount_types, type))
+        return false;
+    while (strcmp(container_mount_types[mount->type], type) != 0)
+        mount->type++;
+    mount->is_read_only = strchr(flags, 'r') != NULL;
+    mount->revision = strchr(flags, 'p');
+    return true;
+}
+
+static const struct schema_field mount_fields[] = {
+    {.name = "type",
+     .type = SCHEMA_CHOICE,
+     .choices = container_mount_types,
+     .offset = offsetof(struct kind_mount, type),
+     .help = "volume: a folder that is filled from the image while it is empty; project: a file or "
+             "folder that pushes can fill; file: one of spec.files; tmpfs: a folder in memory; "
+             "image: the image's own folder, inside another mount"},
+    {.name = "path",
+     .type = SCHEMA_TEXT,
+     .required = true,
+     .format = &format_mount_path,
+     .offset = offsetof(struct kind_mount, path),
+     .help = "where the container sees it"},
+    {.name = "source",
+     .type = SCHEMA_TEXT,
+     .format = &format_mount_source,
+     .offset = offsetof(struct kind_mount, source),
+     .help = "the volume's name, or the path in the project or in spec.files"},
+    {.name = "revision",
+     .type = SCHEMA_TEXT,
+     .format = &format_not_empty,
+     .offset = offsetof(struct kind_mount, revision),
+     .help = "any text; with it, each start brings this path of container.source to the project, "
+             "and a new text restarts the container"},
+    {.name = "readOnly",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct kind_mount, is_read_only),
+     .help = "the container cannot write there"},
+    {.name = NULL},
+};
+
+static const struct schema_table mount_table = {
+    .size = sizeof(struct kind_mount),
+    .fields = mount_fields,
+};
+
+static const struct schema_field container_fields[] = {
+    {.name = "name",
+     .type = SCHEMA_TEXT,
+     .required = true,
+     .format = &format_container_name,
+     .offset = offsetof(struct kind_container, name),
+     .help = "the other containers reach its ports under this name, and what it writes outside its "
+             "mounts is in containers/NAME of the data folder"},
+    {.name = "aliases",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_ALIASES_MAX,
+     .format = &format_container_name,
+     .offset = offsetof(struct kind_container, aliases),
+     .help = "further names by which they reach it"},
+    {.name = "hostname",
+     .type = SCHEMA_TEXT,
+     .format = &format_container_name,
+     .offset = offsetof(struct kind_container, hostname),
+     .help = "its own host name; default: its name"},
+    {.name = "hosts",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_ALIASES_MAX,
+     .format = &format_hosts_entry,
+     .offset = offsetof(struct kind_container, hosts),
+     .help = "further lines of its /etc/hosts"},
+    {.name = "source",
+     .type = SCHEMA_TEXT,
+     .format = &format_not_empty,
+     .offset = offsetof(struct kind_container, source),
+     .help = "the folder with the project's pushed files, as in build.source"},
+    {.name = "mounts",
+     .type = SCHEMA_LIST,
+     .high = CONTAINER_MOUNTS_MAX,
+     .table = &mount_table,
+     .offset = offsetof(struct kind_container, mounts),
+     .help = "what it sees in place of the image's files; list an outer path before an inner one"},
+    {.name = "revision",
+     .type = SCHEMA_TEXT,
+     .format = &format_not_empty,
+     .offset = offsetof(struct kind_container, revision),
+     .help = "any text; a new one restarts the container"},
+    {.name = "runsOnce",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct kind_container, runs_once),
+     .help = "the containers that depend on it wait until it has exited with 0; use it with "
+             "restartPolicy: OnFailure"},
+    {.name = NULL},
+};
+
+const struct schema_table kind_container_table = {
+    .size = sizeof(struct kind_container),
+    .fields = container_fields,
+};

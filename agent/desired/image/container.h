@@ -1,0 +1,69 @@
+/* spec.container, by which several images run on one data folder (docs/design/images.md). */
+#ifndef COVEY_DESIRED_IMAGE_CONTAINER_H
+#define COVEY_DESIRED_IMAGE_CONTAINER_H
+
+#include "agent/desired/yaml/schema.h"
+#include "proto/base/text.h"
+
+#define CONTAINERS_MAX 32        /* of one data folder */
+#define CONTAINER_NAME_MAX 63    /* bytes of a name or an alias */
+#define CONTAINER_ALIASES_MAX 16 /* and entries of its hosts */
+#define CONTAINER_MOUNTS_MAX 32  /* of one container */
+#define CONTAINER_PATH_MAX 200   /* bytes of either path of a mount */
+
+/* Folders of the data folder, with the sources of those two types of mounts. */
+#define CONTAINER_VOLUMES "volumes"
+#define CONTAINER_PROJECT "project"
+
+enum container_mount_type {
+    CONTAINER_MOUNT_VOLUME,
+    CONTAINER_MOUNT_PROJECT,
+    CONTAINER_MOUNT_FILE,
+    CONTAINER_MOUNT_TMPFS,
+    CONTAINER_MOUNT_IMAGE,
+};
+
+extern const char *const container_mount_types[]; /* their names; the list ends with NULL */
+
+struct kind_mount {
+    uint32_t type; /* enum container_mount_type */
+    const char *path, *source;
+    const char *revision; /* not NULL: the source has pushed files */
+    bool is_read_only;
+};
+
+struct kind_container {
+    const char *name, *hostname, *source, *revision;
+    const char *const *aliases, *const *hosts;
+    struct schema_list mounts; /* struct kind_mount */
+    bool runs_once;
+};
+
+extern const struct schema_table kind_container_table;
+extern const struct schema_format format_container_name, format_mount_path, format_mount_source,
+    format_hosts_entry;
+
+/* A mount as a line of text, in which agentd passes it to other programs. */
+#define CONTAINER_MOUNT_LINE_MAX (2 * CONTAINER_PATH_MAX + 32)
+void container_mount_format(const struct kind_mount *mount, struct text *lines);
+
+/* Reads the line at *@rest into @mount, which borrows from @line, and moves on. False: there is
+ * none. Of a revision, it keeps only whether there is one. */
+bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX],
+                          struct kind_mount *mount);
+
+/* A container as all workloads of its data folder know it. */
+struct desired_container {
+    const struct kind_container *spec;
+    const char *server;                    /* the workload that keeps it running */
+    const struct desired_container *group; /* those of the folder by name, with this one */
+    size_t group_count;
+};
+
+/* Its place in the group, which decides its address. */
+static inline uint32_t container_number(const struct desired_container *container)
+{
+    return (uint32_t)(container - container->group);
+}
+
+#endif

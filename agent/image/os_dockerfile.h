@@ -1,0 +1,13 @@
+/* Builds a Dockerfile with buildah. The caller is the root of an id block, in a build's sandbox. */
+#ifndef COVEY_IMAGE_OS_DOCKERFILE_H
+#define COVEY_IMAGE_OS_DOCKERFILE_H
+
+#include "proto/base/err.h"
+
+/* Builds the stage @target, or for "" the last one, from IMAGE_CONTEXT of the working directory.
+ * The variables with IMAGE_VARIABLE_PREFIX are its arguments. Leaves in $HOME what a pull would,
+ * and the earlier steps for the next build. Sets *@status to buildah's, which has then printed why
+ * it failed. Errors: ERR_INVALID, ERR_IO, ERR_NOMEM. */
+int dockerfile_build(const char *dockerfile, const char *target, int *status, struct err *err);
+
+#endif

@@ -1,0 +1,22 @@
+/* Reads buildah's store of images, which has the layout of containers/storage with the driver
+ * "overlay". buildah itself can only copy an image's files, and that would write all of them to the
+ * card for each push. */
+#ifndef COVEY_IMAGE_OS_STORE_H
+#define COVEY_IMAGE_OS_STORE_H
+
+#include <jansson.h>
+
+#include "proto/base/err.h"
+
+#define STORE_ID_TEXT 65 /* bytes of the id of an image or a layer, terminating zero included */
+
+/* Fills the new @folder with hard links to the files of the image @id, and sets *@config to its
+ * configuration, which the caller releases. Errors: ERR_IO, ERR_LIMIT, ERR_NOSPACE. */
+int store_export(const char *store, const char *id, const char *folder, json_t **config,
+                 struct err *err);
+
+/* A new list of the ids of the steps that the text @used does not name, newest first. An image that
+ * was pulled is no step. */
+json_t *store_list_unused(const char *store, const char *used);
+
+#endif
