@@ -61,6 +61,7 @@ agent/main.+agent/no_tls.
 tools/agentctl/lib tools/agentctl/manifest
 tools/agentctl/branch tools/agentctl/catalog/catalog.
 tools/agentctl/data tools/agentctl/deploy tools/agentctl/shell
+tools/agentctl/compose
 tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin
 tools/agentctl/offsite

@@ -138,12 +138,6 @@ needs-short-scheme:
 
 # These apply if no recipe can tell what to run.
 unclear:
-  - files: [Dockerfile, Containerfile, compose.yaml, compose.yml, docker-compose.yaml, docker-compose.yml]
-    note: |
-      Covey builds no images, and finds no command in \p that it can use. You can:
-        run the program without a container, with a Procfile or the settings below
-        run a published program as a download (docs/reference/building.md, docs/reference/compose.md)
-        run a published image: ssh covey@PI image add APP IMAGE
   - files: ["*/requirements.txt", "*/pyproject.toml", "*/go.mod", "*/Cargo.toml", "*/composer.json", "*/package.json"]
     except: not-the-app
     note: 'If the app is in the folder \d, run: ssh covey@PI settings APP set source.folder=\d'

@@ -1,6 +1,9 @@
 # What a push advises about an app that has failed, and has never run. The rules read the file "manifest", and "build.log"
 # or "process.log". A log is the app's text, so a group that gets into a command matches only plain characters.
-detect: [{files: [manifest], pattern: '^# Do not edit: each push derives'}]
+detect:
+  - files: [manifest]
+    pattern: '^# Do not edit: each push derives'
+    unless: [{files: [manifest], pattern: '^# Do not edit: each push derives.*\((Compose|Dockerfile)\)'}]
 
 # In each of these steps, the first rule that matches counts.
 failures:

@@ -50,4 +50,10 @@ add_test(NAME agentctl.kept_way
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_kept_way.py $<TARGET_FILE:agentctl>)
 set_tests_properties(agentctl.kept_way PROPERTIES LABELS journey SKIP_RETURN_CODE 77 TIMEOUT ${COVEY_TEST_TIMEOUT})
 
+add_executable(test_plan_compose plan_compose.c ../lib/compose_fixture.c)
+target_link_libraries(test_plan_compose PRIVATE covey_agentctl)
+add_test(NAME unit.agentctl_compose
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_compose.py $<TARGET_FILE:test_plan_compose>)
+set_tests_properties(unit.agentctl_compose PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+
 covey_schedule()

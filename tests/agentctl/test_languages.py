@@ -126,7 +126,7 @@ class Languages(Imports):
                   lacks="cannot tell what to run")
 
     def test_an_unclear_app_is_told_its_choices(self) -> None:
-        self.refuses({"Dockerfile": ""}, "(?s)builds no images.*Procfile.*image add")
+        self.refuses({"Dockerfile": ""}, "(?s)containers need a push.*Procfile.*way=dockerfile")
         self.refuses({"api/go.mod": "", "jobs/go.mod": ""}, "settings shop set source.folder=api")
         self.refuses({**PAGE, "Procfile.txt": "web: a"}, "git mv Procfile.txt Procfile")
         self.refuses({**PAGE, "package.json": "{,}"}, "not valid JSON")

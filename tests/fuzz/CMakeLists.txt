@@ -55,6 +55,7 @@ covey_fuzz_target(env_file LINKS covey_agentctl)
 covey_fuzz_target(setting_key LINKS covey_agentctl)
 covey_fuzz_target(ssh_keys LINKS covey_agentctl)
 covey_fuzz_target(app LINKS covey_agentctl)
+covey_fuzz_target(compose SOURCES ../lib/compose_fixture.c LINKS covey_agentctl)
 covey_fuzz_target(settings LINKS covey_agentctl)
 
 add_test(NAME fuzz.targets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_targets.sh)

@@ -208,6 +208,48 @@ def dnsmasq(address: str = "192.0.2.1") -> Image:
                                    "ExposedPorts": ports("53/tcp", "53/udp")})
 
 
+# ---- databases ----
+
+POSTGRES_ENTRYPOINT = """#!/bin/sh
+set -e
+if [ "$(id -u)" = 0 ]; then
+    chown git:git "$PGDATA"
+    chmod 700 "$PGDATA"
+    exec gosu git "$0" "$@"
+fi
+[ -s "$PGDATA/PG_VERSION" ] || initdb --username=postgres --locale=C --auth=trust
+exec "$@"
+"""
+
+
+@functools.cache
+def redis() -> Image:
+    """It listens on all addresses, with a second socket for IPv6."""
+    layer = Layer().program("redis-server").program("redis-cli").folder("/data")
+    return Image([base(), layer], {"Cmd": ["redis-server", "--protected-mode", "no"],
+                                   "WorkingDir": "/data", "ExposedPorts": ports("6379/tcp"),
+                                   "Volumes": ports("/data")})
+
+
+@functools.cache
+def postgres() -> Image:
+    """It also has redis-cli, for a client of both."""
+    programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+    shared = Path("/usr/share/postgresql", programs.parent.name)
+    layer = Layer().program("gosu").program("redis-cli").file("/entrypoint.sh", POSTGRES_ENTRYPOINT)
+    for path in (programs / "postgres", programs / "initdb", programs / "psql",
+                 programs.parent / "lib/plpgsql.so", programs.parent / "lib/dict_snowball.so"):
+        layer.program(str(path), str(path))
+    for path in (*shared.rglob("*"), Path("/usr/share/zoneinfo/UTC")):
+        if path.is_file() and "man" not in path.parts:
+            layer.add(str(path), path.read_bytes(), mode=0o644)
+    return Image([base(), layer.folder("/var/lib/postgresql/data", owner=1000)], {
+        "Entrypoint": ["/entrypoint.sh"], "Cmd": ["postgres", "-h", "*", "-k", "/tmp"],
+        "Env": [f"PATH={programs}:/usr/bin:/bin", "PGDATA=/var/lib/postgresql/data"],
+        "ExposedPorts": ports("5432/tcp"), "Volumes": ports("/var/lib/postgresql/data"),
+        "StopSignal": "SIGINT"})
+
+
 # ---- Gitea: s6 runs it as the user git, with all its files in one volume ----
 
 GITEA_ENTRYPOINT = """#!/bin/sh

@@ -30,12 +30,6 @@ open("ping", "w").write("music in " + os.environ["ND_MUSICFOLDER"])
 http.server.HTTPServer((os.environ["ND_ADDRESS"], int(os.environ["ND_PORT"])),
                        http.server.SimpleHTTPRequestHandler).serve_forever()
 """
-VISITS = """import os, flask, redis
-app = flask.Flask(__name__)
-store = redis.from_url(os.environ["REDIS_URL"])
-app.add_url_rule("/ready", "ready", lambda: "")
-app.add_url_rule("/", "count", lambda: f"{os.environ['GREETING']} {store.incr('visits')}")
-"""
 
 
 class Pi(own_mounts.Pi):
@@ -98,27 +92,6 @@ class Recipes(data_lab.DataTest):
 
     def curl_port(self, port: int) -> list[str]:
         return ["curl", "-sS", "-m", "100", "--noproxy", "*", f"http://{self.address}:{port}/"]
-
-    def test_the_compose_page(self):
-        page = (ROOT / "docs/reference/compose.md").read_text()
-        *_, manifest, seal = re.findall(r"^```\w*\n(.*?)^```", page, re.S | re.M)
-        self.flock.write({"apps/visits/src/app.py": VISITS,
-                          "apps/visits/src/requirements.txt": "flask\ngunicorn\nredis\n"})
-        command, _, sealed = seal.strip().partition(" > ")
-        secret = self.flock.must(self.pi1, *command.partition(" agentctl ")[2].split(),
-                                 input="GREETING='Visit number'\n").stdout
-        commit = self.flock.write({"apps/visits/visits.yaml": manifest, sealed: secret})
-        pushed = self.flock.push_head()
-        self.assertEqual(pushed.returncode, 0, pushed.stderr)
-        self.assertNotIn("warning", pushed.stderr)
-        self.wait_for(commit)
-        before = int(self.answers(r"^Visit number (\d+)", *self.curl_port(8020))[1])
-        refused = self.flock.inside("client", "redis-cli", "-h", self.kept("redis").address, "ping",
-                                    check=False)
-        self.assertNotIn("PONG", refused.stdout)
-        self.flock.must(self.pi1, "restart", "redis")
-        after = int(self.answers(r"^Visit number (\d+)", *self.curl_port(8020))[1])
-        self.assertGreater(after, before)
 
     def test_dns(self):
         self.push("dns")

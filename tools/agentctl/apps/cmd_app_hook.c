@@ -21,6 +21,7 @@
 #include "tools/agentctl/apps/summary.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/branch/os_precedence.h"
+#include "tools/agentctl/compose/compose.h"
 #include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
@@ -92,14 +93,15 @@ static int add_cluster_objects(const struct git_repo *cluster, const char *own, 
 static void compare_with_replaced(const struct git_repo *cluster, const char *head,
                                   struct import *import, char lost[COMMIT_TEXT])
 {
-    char source[IMPORT_PATH_SIZE], replaced[COMMIT_TEXT];
+    char source[IMPORT_PATH_SIZE], pins[DESIRED_PATH_MAX], replaced[COMMIT_TEXT];
     const struct git_call call = {
         .args = {"log", "-1", ("--format=%H %(trailers:key=" IMPORT_TRAILER ",valueonly)"), head,
-                 "--", source}};
+                 "--", source, pins}};
     struct child_result last;
     bool continues = false, goes_back = false;
 
     snprintf(source, sizeof source, "apps/%s/src", import->name);
+    snprintf(pins, sizeof pins, ":(exclude)%s/" COMPOSE_PINS, source); /* commands change it too */
     lost[0] = import->precedes[0] = '\0';
     if (import_run_git(cluster, &call, "", &last, NULL) == ERR_NONE && last.output_size > 0 &&
         sscanf(last.output, "%40s %40s", lost, replaced) == 2) {
@@ -157,11 +159,20 @@ static void name_dropped(const struct context *context, const char *app,
     json_decref(status);
 }
 
-/* Sets @commit to what is to be pushed, or to @head if the app runs with these files already. */
+struct accepted {
+    char commit[COMMIT_TEXT];
+    bool is_first;   /* the app is new */
+    bool is_running; /* it runs these files already, so no commit was made */
+    bool has_unused_dockerfile;
+};
+
+/* Sets accepted->commit to what is to be pushed, or to @head if the app runs with these files
+ * already. */
 static int make_commit(const struct context *context, const struct git_repo *cluster,
-                       const char *head, struct import *import, char commit[COMMIT_TEXT],
-                       bool *is_first, struct err *err)
+                       const char *head, struct import *import, struct accepted *accepted,
+                       struct err *err)
 {
+    char *commit = accepted->commit;
     struct import_changes changes;
     struct git_addition addition = {.changes = changes.list, .subject = changes.message};
     char text[sizeof changes.message + LINE_SIZE], lost[COMMIT_TEXT];
@@ -170,7 +181,8 @@ static int make_commit(const struct context *context, const struct git_repo *clu
     compare_with_replaced(cluster, head, import, lost);
     rc = import_plan(cluster, head, import, &changes, err);
     addition.count = changes.count;
-    *is_first = changes.is_first;
+    accepted->is_first = changes.is_first;
+    accepted->has_unused_dockerfile = changes.has_unused_dockerfile;
     memcpy(commit, head, COMMIT_TEXT);
     if (rc == ERR_NONE && changes.is_first && getenv(LIMITED_KEY_VARIABLE) != NULL)
         rc = check_not_removed(cluster, head, import->name, changes.source, err);
@@ -238,12 +250,6 @@ static void print_conflicts(const struct context *context, const char *app, int6
     json_decref(events);
 }
 
-struct accepted {
-    char commit[COMMIT_TEXT];
-    bool is_first;   /* the app is new */
-    bool is_running; /* it runs these files already, so no commit was made */
-};
-
 /* Makes the commit anew until the cluster's repository takes it. Errors: as deploy. */
 static int submit(const struct context *context, const struct git_repo *cluster,
                   struct import *import, struct precedence *precedence, bool follows,
@@ -262,8 +268,7 @@ static int submit(const struct context *context, const struct git_repo *cluster,
                            "the cluster has no commit yet, and so no virtual IP. Run agentctl "
                            "bootstrap on a Pi, and push again");
         if (rc == ERR_NONE)
-            rc = make_commit(context, cluster, head, import, accepted->commit, &accepted->is_first,
-                             err);
+            rc = make_commit(context, cluster, head, import, accepted, err);
         if (rc != ERR_NONE)
             return rc;
         if (accepted->is_first)
@@ -313,6 +318,12 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
         apps_print_urls(context, desired, import->name, accepted.is_first);
         desired_free(desired);
     }
+    if (verdict_has_failed(verdict) && accepted.has_unused_dockerfile)
+        fprintf(stderr,
+                VERDICT_PREFIX
+                "to build its Dockerfile instead, run: ssh covey@%s settings %s set "
+                "source.way=dockerfile\n",
+                import->platform.host, import->name);
     return verdict_has_failed(verdict) ? ERR_DEGRADED : ERR_NONE;
 }
 
@@ -332,7 +343,7 @@ static int cmd_app_hook(const struct context *context, int argc, char **argv)
     char path[PATH_MAX];
     const struct git_repo own = {.path = path, .in_hook = true};
     struct git_repo cluster = {.in_hook = true};
-    struct import import = {.name = getenv(APP_VARIABLE)};
+    struct import import = {.name = getenv(APP_VARIABLE), .context = context};
     json_t *repository = NULL, *architectures;
     struct text leftovers = {0}, restore = {0};
     struct err err;

@@ -9,6 +9,7 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/config_import.h"
 #include "tools/agentctl/apps/change/first_push.h"
+#include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/deploy/secret_file.h"
@@ -46,6 +47,7 @@ json_t *apps_list_variables(const json_t *before, const struct desired *desired,
     json_t *variables = json_object();
     char path[DESIRED_PATH_MAX];
     struct arena arena = {0};
+    bool is_compose = regenerate_is_compose(before, app);
     const char *settings;
 
     settings_path(app, path);
@@ -59,7 +61,8 @@ json_t *apps_list_variables(const json_t *before, const struct desired *desired,
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
-        for (size_t k = 0; strcmp(w->app, app) == 0 && k < w->env.count; k++)
+        /* A container's variables are derived from those. */
+        for (size_t k = 0; strcmp(w->app, app) == 0 && !is_compose && k < w->env.count; k++)
             json_object_set_new(variables, w->env.pairs[k].name,
                                 json_string(w->env.pairs[k].value));
     }
@@ -75,12 +78,12 @@ static int read_settings(const struct context *context, struct settings *s, bool
     return first_push_check_app(s->before, s->desired, s->app, may_begin, err);
 }
 
-static void print_waiting(const struct settings *s)
+static void print_own(const struct settings *s, const char *purpose)
 {
     json_t *variables = apps_list_variables(s->before, s->desired, s->app), *value;
     const char *name;
 
-    printf("# %s, for its first push\n", s->app);
+    printf("# %s, for its %s\n", s->app, purpose);
     json_object_foreach(variables, name, value) printf("%s=%s\n", name, json_string_value(value));
     json_decref(variables);
 }
@@ -88,7 +91,9 @@ static void print_waiting(const struct settings *s)
 static void print_settings(const struct settings *s)
 {
     if (!apps_has_workloads(s->desired, s->app))
-        print_waiting(s);
+        print_own(s, "first push");
+    else if (regenerate_is_compose(s->before, s->app))
+        print_own(s, "Compose file");
     for (size_t i = 0; i < s->desired->workload_count; i++) {
         const struct desired_workload *w = &s->desired->workloads[i];
 
@@ -133,7 +138,8 @@ static void print_variable_list(const struct context *context, const struct sett
         if (!is_own(s, &s->desired->workloads[i]))
             continue;
         workload = describe_workload(&s->desired->workloads[i]);
-        remove_differing(shared, json_object_get(workload, "variables"));
+        if (!regenerate_is_compose(s->before, s->app))
+            remove_differing(shared, json_object_get(workload, "variables"));
         json_array_append_new(workloads, workload);
     }
     print_document(
@@ -161,7 +167,8 @@ static int edit_file(struct settings *s, const struct desired_workload *w, const
     if (generated != NULL)
         rc = apps_prepare_settings(s->before, s->app, generated, &text, err);
     if (rc == ERR_NONE && generated != NULL)
-        rc = settings_file_set_variable(&text, path, generated, name, value, err);
+        rc = settings_file_set_variable(
+            &text, path, w != NULL && w->container != NULL ? "" : generated, name, value, err);
     else if (rc == ERR_NONE)
         rc = manifest_set_variable(&text, path, name, value, err);
     if (rc == ERR_NONE &&
@@ -289,8 +296,11 @@ static int import_variables(const struct context *context, const struct settings
                             struct err *err)
 {
     json_t *present = apps_list_variables(s->before, s->desired, s->app);
-    int rc = config_import_read(context, s->app, present, s->values, s->secrets, err);
+    json_t *clear = regenerate_list_clear_variables(context, s->before, s->app);
+    const struct config_import import = {s->app, present, clear, s->values, s->secrets};
+    int rc = config_import_read(context, &import, err);
 
+    json_decref(clear);
     json_decref(present);
     return rc;
 }

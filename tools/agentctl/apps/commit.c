@@ -70,6 +70,7 @@ int apps_plan_push(const struct context *context, const char *head, const char *
     char source[COMMIT_TEXT + IMPORT_PATH_SIZE];
     const struct git_call find = {.args = {"rev-parse", "--verify", source}};
 
+    import->context = context;
     snprintf(source, sizeof source, "%.40s:apps/%s/src", commit, import->name);
     if (rc == ERR_NONE && access(repo.path, R_OK | X_OK) != 0)
         rc = err_set(err, ERR_DENIED,

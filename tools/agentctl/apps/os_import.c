@@ -103,3 +103,13 @@ int import_read_texts(const struct git_repo *repo, const char *tree, const char 
     text_free(&names);
     return rc;
 }
+
+void import_changes_free(struct import_changes *changes)
+{
+    text_free(&changes->manifest);
+    text_free(&changes->settings);
+    text_free(&changes->steps);
+    text_free(&changes->pins);
+    text_free(&changes->secret);
+    json_decref(changes->clear_variables);
+}

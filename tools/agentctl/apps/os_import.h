@@ -12,9 +12,12 @@
 #define IMPORT_PATH_SIZE (2 * APP_NAME_MAX + 16)
 #define IMPORT_LISTING_MAX ((size_t)32 << 20) /* bytes of the list of an app's files */
 
+struct context;
+
 struct import {
     const char *name;
-    char commit[COMMIT_TEXT];   /* of the app */
+    const struct context *context; /* NULL: there is no agent to ask */
+    char commit[COMMIT_TEXT];      /* of the app */
     char tree[COMMIT_TEXT];     /* its files, which the cluster's repository must be able to read */
     char precedes[COMMIT_TEXT]; /* the commit that it replaces, if that descends from it; or "" */
     struct git_commit info;
@@ -23,21 +26,32 @@ struct import {
     bool is_repeated;     /* another commit came first, and the notes were printed already */
     bool converts;        /* an edited manifest becomes a generated one and settings */
     bool is_rollback;     /* only the manifest is wanted, and only if it is Covey's */
+    bool renews_images;   /* it takes what the tags of a Compose file stand for now */
 };
 
 struct import_changes {
-    struct git_change list[4];
+    struct git_change list[5];
     size_t count;
-    bool is_first;       /* the app had no manifest */
-    bool is_unchanged;   /* the cluster has these files already */
-    bool is_converted;   /* its manifest had no checksum, and gets one */
-    bool awaits_upgrade; /* it gets the manifest of release 0.4 */
+    bool is_first;              /* the app had no manifest */
+    bool is_unchanged;          /* the cluster has these files already */
+    bool is_converted;          /* its manifest had no checksum, and gets one */
+    bool has_unused_dockerfile; /* it runs by the recipe for its language all the same */
+    bool awaits_upgrade;        /* it gets the manifest of release 0.4 */
     char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 7 * COMMIT_TEXT];
     char source[IMPORT_PATH_SIZE], manifest_path[DESIRED_PATH_MAX], settings_path[DESIRED_PATH_MAX];
     char tree[COMMIT_TEXT]; /* the app's files without its submodules */
     char steps_path[DESIRED_PATH_MAX];
     struct text manifest, settings, steps;
+
+    /* These are for an app that runs in containers. */
+    struct text pins;  /* the file COMPOSE_PINS */
+    bool has_new_pins; /* that differs from the one before */
+    char secret_path[DESIRED_PATH_MAX];
+    struct text secret;      /* with the values of a pushed .env */
+    json_t *clear_variables; /* the set of those that its manifest has in clear */
 };
+
+void import_changes_free(struct import_changes *changes);
 
 /* Runs Git, which must succeed. Free @result with child_result_free, also after an error. @what
  * completes "cannot …". */
@@ -90,6 +104,5 @@ int import_add_steps(const struct git_repo *repo, const char *head, const struct
  * release step would be lost); ERR_VERSION. */
 int import_plan(const struct git_repo *repo, const char *head, const struct import *import,
                 struct import_changes *changes, struct err *err);
-void import_changes_free(struct import_changes *changes);
 
 #endif

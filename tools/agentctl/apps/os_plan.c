@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/git/os_git_sources.h"
+#include "tools/agentctl/apps/containers/os_containers.h"
 #include "tools/agentctl/apps/os_origin.h"
 #include "tools/agentctl/manifest/kept_way.h"
 #include "tools/agentctl/manifest/link_advice.h"
@@ -30,13 +31,19 @@ struct planner {
     const struct tree_node *deployed_settings; /* likewise, before a command changes them */
     bool has_data;                             /* the manifest gives the app a data folder */
     struct version old, next;
-    struct origin origin; /* of a manifest without a checksum */
+    struct container_push container; /* its way, and the manifest for another than the language's */
+    struct origin origin;            /* of a manifest without a checksum */
     struct arena arena;
 };
 
 static const char *text_of(const struct text *text)
 {
     return text->size > 0 ? text->data : "";
+}
+
+static const char *name_host(const struct planner *p)
+{
+    return p->platform.host[0] != '\0' ? p->platform.host : EXAMPLE_HOST;
 }
 
 static int parse_file(struct planner *p, const char *path, const struct tree_document **documents,
@@ -138,6 +145,11 @@ static int require_recipe(const struct planner *p, struct err *err)
     if (p->next.manifest.size > 0)
         return ERR_NONE;
     print_notes(p);
+    if (p->container.has_dockerfile)
+        return err_set(err, p->next.why.code,
+                       "%.300s. To build its Dockerfile instead, run: ssh covey@%s settings %s set "
+                       "source.way=dockerfile",
+                       p->next.why.text, name_host(p), p->import->name);
     return err_set(err, p->next.why.code,
                    "%.300s. Or write %s yourself in the cluster's repository, with build: "
                    "{source: src, …}",
@@ -219,7 +231,7 @@ static int plan_first(struct planner *p, struct err *err)
     changes->is_first = true;
     changes->awaits_upgrade = p->platform.edition == EDITION_0_4;
     take_manifest(p);
-    if (changes->awaits_upgrade || p->settings != NULL)
+    if (changes->awaits_upgrade || p->settings != NULL || changes->settings.size > 0)
         return ERR_NONE;
     rc = begin_settings(p, err);
     settings_file_write(&changes->settings, p->import->name, p->next.manifest.data, NULL);
@@ -339,8 +351,7 @@ static int plan_kept(struct planner *p, struct err *err)
         fprintf(stderr,
                 VERDICT_PREFIX "note: to let %s follow the app and keep your edits, convert it: "
                                "ssh covey@%s config %s convert, or agentctl import DIR --convert\n",
-                path, p->platform.host[0] != '\0' ? p->platform.host : EXAMPLE_HOST,
-                p->import->name);
+                path, name_host(p), p->import->name);
     if (omits_release(p))
         return err_set(err, ERR_CONFLICT,
                        "the Procfile's release step would not run, because your own manifest of "
@@ -451,12 +462,43 @@ static int keep_way(struct planner *p, struct err *err)
     return ERR_NONE;
 }
 
+/* For another way than the language's, this replaces the recipe's version of the app. */
+static int choose_way(struct planner *p, struct err *err)
+{
+    int rc;
+
+    p->container =
+        (struct container_push){p->repo,
+                                p->head,
+                                p->import,
+                                p->manifest,
+                                member_string(p->files, p->changes->settings_path),
+                                p->settings,
+                                &p->platform,
+                                .recipe = p->next.manifest.size > 0 ? &p->next.plan : NULL};
+    /* Its owner has taken the manifest over, so nothing may refuse the push. */
+    if (p->manifest[0] != '\0' && !generated_has_checksum(p->manifest, strlen(p->manifest))) {
+        p->container.way = way_of_manifest(p->manifest);
+        return ERR_NONE;
+    }
+    rc = containers_plan(&p->container, p->changes, err);
+    p->changes->has_unused_dockerfile =
+        p->container.has_dockerfile && p->container.way == WAY_BY_LANGUAGE;
+    if (rc != ERR_NONE || p->container.way == WAY_BY_LANGUAGE)
+        return rc;
+    free_version(&p->next);
+    p->next = (struct version){.manifest = p->container.generated};
+    p->next.plan.language = p->container.way == WAY_BY_COMPOSE ? WAY_COMPOSE : WAY_DOCKERFILE;
+    return ERR_NONE;
+}
+
 static int plan_update(struct planner *p, struct err *err)
 {
+    bool is_by_language = p->container.way == WAY_BY_LANGUAGE;
     enum generated_state state = generated_state(p->manifest, strlen(p->manifest));
     int rc = read_version(p, p->head, p->changes->source, &p->old, err);
 
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && is_by_language)
         rc = keep_way(p, err);
     if (rc != ERR_NONE)
         return rc;
@@ -466,7 +508,22 @@ static int plan_update(struct planner *p, struct err *err)
                        "%s was edited, and generating it again would lose that. Undo the edit and "
                        "make it in %s (docs/reference/settings.md)",
                        p->changes->manifest_path, p->changes->settings_path);
+    if (!is_by_language && state == GENERATED_INTACT)
+        take_manifest(p);
+    if (!is_by_language)
+        return ERR_NONE;
     return state == GENERATED_INTACT ? plan_generated(p, err) : plan_without_checksum(p, err);
+}
+
+/* A first push has added the settings already, unless its .env has changed them. */
+static void add_imported_variables(struct import_changes *changes)
+{
+    bool has_settings = changes->list[changes->count - 1].path == changes->settings_path;
+
+    if (changes->settings.size > 0 && !has_settings)
+        add_file(changes, changes->settings_path, &changes->settings);
+    if (changes->secret.size > 0)
+        add_file(changes, changes->secret_path, &changes->secret);
 }
 
 /* A setting of the build names the source too, and may come before the first push. */
@@ -507,10 +564,14 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
         rc = err_set(err, ERR_INVALID,
                      "this is a cluster's repository, not an app: push it to flock.git");
     if (rc == ERR_NONE)
+        rc = choose_way(&p, err);
+    if (rc == ERR_NONE)
         rc = git_find_sources(repo, head, &sources, err);
     if (rc == ERR_NONE)
         rc = is_deployed(&p, &sources) ? plan_update(&p, err) : plan_first(&p, err);
-    if (changes->manifest.failed || changes->settings.failed)
+    if (rc == ERR_NONE && p.container.way == WAY_BY_COMPOSE)
+        add_imported_variables(changes);
+    if (changes->manifest.failed || changes->settings.failed || changes->secret.failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && brings_code)
         rc = import_add_steps(repo, head, import, changes, err);
@@ -527,11 +588,4 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     arena_free(&p.arena);
     json_decref(p.files);
     return rc;
-}
-
-void import_changes_free(struct import_changes *changes)
-{
-    text_free(&changes->manifest);
-    text_free(&changes->settings);
-    text_free(&changes->steps);
 }

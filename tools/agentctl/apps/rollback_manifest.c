@@ -5,6 +5,7 @@
 
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/apps/os_import.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/manifest/setting.h"
@@ -27,7 +28,9 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
                               struct err *err)
 {
     json_t *now = NULL, *then = NULL;
+    const char *old, *kept; /* the settings */
     char path[DESIRED_PATH_MAX];
+    bool has_old_values;
     int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, &now, NULL, err);
 
     snprintf(path, sizeof path, "/v1/files?rev=%.40s", manifest->to);
@@ -38,9 +41,12 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     manifest->change = find_change(member_string(json_object_get(then, "files"), path),
                                    member_string(json_object_get(now, "files"), path));
     settings_path(manifest->app, path);
+    old = member_string(json_object_get(then, "files"), path);
+    kept = member_string(json_object_get(now, "files"), path);
+    has_old_values =
+        regenerate_is_compose(then, manifest->app) && !regenerate_has_same_variables(old, kept);
     if (manifest->change != MANIFEST_CONVERTED &&
-        !setting_agree_for_recipe(member_string(json_object_get(then, "files"), path),
-                                  member_string(json_object_get(now, "files"), path)))
+        (has_old_values || !setting_agree_for_recipe(old, kept)))
         manifest->change = MANIFEST_RECONFIGURED;
     json_decref(then);
     json_decref(now);

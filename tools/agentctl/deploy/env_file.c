@@ -39,6 +39,13 @@ static bool find_statement(struct reader *r)
     return *r->at != '\0';
 }
 
+bool env_file_is_empty(const char *text)
+{
+    struct reader r = {.at = text, .counted = text};
+
+    return !find_statement(&r);
+}
+
 static int read_key(struct reader *r)
 {
     const char *key = r->at;

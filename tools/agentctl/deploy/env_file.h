@@ -19,4 +19,7 @@
 int env_file_parse(const char *name, const char *text, json_t *values, struct text *warnings,
                    struct err *err);
 
+/* Whether @text has only comments, which env_file_parse takes for a mistake. */
+bool env_file_is_empty(const char *text);
+
 #endif

@@ -362,6 +362,8 @@ static const char *describe_wait(const struct progress *p)
         return message;
     if (member_is(wait, "code", "NotReady") && may_be_starting(p))
         return "it is starting";
+    if (member_is(wait, "code", "Node"))
+        return "another Pi is still building or checking it";
     if (colon != NULL && (member_is(wait, "code", "Build") || member_is(wait, "code", "Gate")))
         return colon + 1 + strspn(colon + 1, " "); /* after the commit's id and state */
     return message;

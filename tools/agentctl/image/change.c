@@ -13,6 +13,8 @@
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/file_sets.h"
+#include "tools/agentctl/apps/change/regenerate.h"
+#include "tools/agentctl/compose/way.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/image/image.h"
 #include "tools/agentctl/manifest/manifest.h"
@@ -198,6 +200,13 @@ static int check_app(struct request *r, struct err *err)
         return check_new_app(r, is_image_app, err);
     if (is_image_app)
         return ERR_NONE;
+    if (way_of_manifest(read_manifest(r->before, r->app)) != WAY_BY_LANGUAGE)
+        return err_set(
+            err, ERR_CONFLICT,
+            "%s is a pushed app, so change its Compose file or Dockerfile, and push. For "
+            "what its tags stand for now, run: %s %s%s",
+            r->app, w != NULL && w->container != NULL ? "image update" : "rebuild", r->app,
+            w != NULL && w->container != NULL ? "" : " --no-cache");
     if (w != NULL && w->image != NULL)
         return err_set(err, ERR_CONFLICT,
                        "%s is your own manifest, so change it there, and push. For the newest "
@@ -325,10 +334,31 @@ static int commit_request(struct request *r)
     return status;
 }
 
+static int change_image(struct request *r, const char *image)
+{
+    struct err err;
+    int rc = check_app(r, &err);
+
+    if (rc == ERR_NONE)
+        rc = describe_image(r, image, &err);
+    if (rc == ERR_NONE)
+        rc = edit_files(r, r->before, &err);
+    return rc == ERR_NONE ? commit_request(r) : fail(&err);
+}
+
+/* The note on a newer image names a service's workload, which stands for its app here. */
+static const char *find_compose_app(const struct request *r)
+{
+    const struct desired_workload *w = desired_workload(r->desired, r->app);
+
+    return w != NULL && regenerate_is_compose(r->before, w->app) ? w->app : NULL;
+}
+
 int image_change(const struct context *context, enum image_verb verb, const char *app,
                  const char *image, char *const *arguments)
 {
     struct request r = {context, verb, app, arguments, .files = json_object()};
+    bool is_plain = arguments == NULL && !image_has_setting_option(context);
     json_t *repository = NULL;
     struct err err;
     int status, rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD,
@@ -343,13 +373,12 @@ int image_change(const struct context *context, enum image_verb verb, const char
         rc = err_set(&err, ERR_VERSION,
                      "images need Covey 0.7 on every Pi, and one is older or has not reported its "
                      "version. Upgrade first: agentctl upgrade --all");
-    if (rc == ERR_NONE)
-        rc = check_app(&r, &err);
-    if (rc == ERR_NONE)
-        rc = describe_image(&r, image, &err);
-    if (rc == ERR_NONE)
-        rc = edit_files(&r, r.before, &err);
-    status = rc == ERR_NONE ? commit_request(&r) : fail(&err);
+    if (rc != ERR_NONE)
+        status = fail(&err);
+    else if (verb == IMAGE_UPDATE && image == NULL && is_plain && find_compose_app(&r) != NULL)
+        status = image_renew(context, r.before, find_compose_app(&r));
+    else
+        status = change_image(&r, image);
     image_release_free(&r.release);
     desired_free(r.desired);
     free(r.sealed_login);

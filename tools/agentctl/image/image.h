@@ -2,24 +2,11 @@
 #ifndef COVEY_AGENTCTL_IMAGE_IMAGE_H
 #define COVEY_AGENTCTL_IMAGE_IMAGE_H
 
+#include "tools/agentctl/apps/containers/registry.h"
 #include "tools/agentctl/image/image_release.h"
 #include "tools/agentctl/lib/agentctl.h"
 
-/* ---- describe.c ---- */
-
-struct image_query {
-    const struct image_name *name;
-    const char *login;                       /* USER:PASSWORD, or NULL */
-    const struct desired *desired;           /* may be NULL */
-    const struct desired_workload *workload; /* whose login and nodeSelector count; may be NULL */
-    const char *node;                        /* the only Pi that it is for, or NULL */
-};
-
-/* Has the agent ask the registry. *@description has "image" (the pinned name), "config" and
- * "bytes"; the caller releases it, also after an error. Errors: ERR_INVALID (it has no variant for
- * one of the Pis), and those of client_request. */
-int image_describe(const struct context *context, const struct image_query *query,
-                   json_t **description, struct err *err);
+/* ---- login.c ---- */
 
 /* Sets *@login to USER:PASSWORD for --login, which secret_free frees, or leaves it NULL. */
 int image_read_login(const struct context *context, char **login, struct err *err);
@@ -31,6 +18,9 @@ enum image_verb { IMAGE_ADD, IMAGE_UPDATE, IMAGE_SET };
 /* change.c. @image may be NULL. @arguments, for the image's entrypoint, is NULL or ends with it. */
 int image_change(const struct context *context, enum image_verb verb, const char *app,
                  const char *image, char *const *arguments);
+
+/* renew.c: image update for an app with a Compose file, on top of @before. */
+int image_renew(const struct context *context, json_t *before, const char *app);
 
 /* show.c */
 int image_list(const struct context *context);
@@ -52,6 +42,9 @@ void image_report_success(const struct image_report *report);
 void image_report_failure(const struct image_report *report);
 
 /* ---- options.c ---- */
+
+/* Whether there is an option that changes more than the image. */
+bool image_has_setting_option(const struct context *context);
 
 /* Applies --port. Errors: ERR_USAGE, ERR_LIMIT. */
 int image_apply_web_port(const struct context *context, struct image_release *release,

@@ -239,3 +239,14 @@ int image_apply_setting_options(const struct context *context, const struct imag
         rc = set_arguments(&editor, err);
     return rc;
 }
+
+bool image_has_setting_option(const struct context *context)
+{
+    static const char *const others[] = {"--no-wait", "--key", NULL};
+    const struct command_line *line = context->line;
+
+    for (size_t i = 0; i < line->option_count; i++)
+        if (!line->options[i].global && !text_list_has(others, line->options[i].option->name))
+            return true;
+    return false;
+}

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/desired/image/container.h"
 #include "agent/image/interface.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/id.h"
@@ -74,6 +75,39 @@ static int cmd_files(const struct context *context, int argc, char **argv)
     return run_transfer(context, argv[0], argv[1], argv[2]);
 }
 
+/* This program does not see the mounts of a container, so it goes to the source of the innermost
+ * one that has @path. */
+static int enter_image(const char *home, char path[PATH_MAX], struct err *err)
+{
+    const char *mounts = getenv(IMAGE_MOUNTS_VARIABLE);
+    char line[CONTAINER_MOUNT_LINE_MAX], root[PATH_MAX], wanted[PATH_MAX];
+    struct kind_mount mount;
+    int rc = os_path_format(wanted, err, "/%s", path + strspn(path, "/"));
+
+    snprintf(root, sizeof root, "%s", getenv(IMAGE_ROOT_VARIABLE));
+    while (rc == ERR_NONE && mounts != NULL && container_mount_next(&mounts, line, &mount)) {
+        const char *inside =
+            text_starts_with(wanted, mount.path) ? wanted + strlen(mount.path) : "-";
+        bool is_volume = mount.type == CONTAINER_MOUNT_VOLUME;
+
+        if (strcspn(inside, "/") > 0)
+            continue;
+        if (mount.type == CONTAINER_MOUNT_IMAGE) {
+            snprintf(root, sizeof root, "%s", getenv(IMAGE_ROOT_VARIABLE));
+            memcpy(path, wanted, sizeof wanted);
+        } else if (is_volume || mount.type == CONTAINER_MOUNT_PROJECT) {
+            rc = os_path_format(root, err, "%s/%s", home,
+                                is_volume ? CONTAINER_VOLUMES : CONTAINER_PROJECT);
+            if (rc == ERR_NONE)
+                rc = os_path_format(path, err, "%s%s", mount.source, inside);
+        } else {
+            rc = err_set(err, ERR_INVALID, "%s exists only in the memory of the running container",
+                         mount.path);
+        }
+    }
+    return rc == ERR_NONE ? app_transfer_enter_image(root, path, err) : rc;
+}
+
 static void advise_if_read_only(void)
 {
     const char *instance = getenv("INSTANCE");
@@ -101,7 +135,7 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
     is_in_home = strcmp(argv[1], "~") == 0 || text_starts_with(argv[1], "~/");
     rc = os_path_format(path, &err, "%s%s", is_in_home ? transfer.home : "", argv[1] + is_in_home);
     if (rc == ERR_NONE && !is_in_home && getenv(IMAGE_ROOT_VARIABLE) != NULL)
-        rc = app_transfer_enter_image(getenv(IMAGE_ROOT_VARIABLE), path, &err);
+        rc = enter_image(transfer.home, path, &err);
     transfer.path = path;
     transfer.stream = is_put ? STDIN_FILENO : STDOUT_FILENO;
     if (rc == ERR_NONE)

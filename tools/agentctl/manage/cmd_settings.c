@@ -5,6 +5,7 @@
 
 #include "agent/desired/policy/policy.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/apps/os_import.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
@@ -124,20 +125,12 @@ static int check_job(const struct request *r, const struct setting *setting, con
 static int generate_again(const struct request *r, const json_t *base, const char *settings,
                           struct err *err)
 {
-    const char *commit = member_string(base, "commit");
     struct import import = {.name = r->app, .settings = settings};
-    struct import_changes changes = {0};
     char path[DESIRED_PATH_MAX];
-    int rc;
 
     generated_path(r->app, path);
     import.is_repeated = json_object_get(r->files, path) != NULL;
-    rc = apps_plan_push(r->context, commit, commit, &import, &changes, err);
-    if (rc == ERR_NONE && json_object_set_new(r->files, changes.manifest_path,
-                                              json_string(changes.manifest.data)) != 0)
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    import_changes_free(&changes);
-    return rc;
+    return regenerate_app(r->context, base, &import, r->files, err);
 }
 
 static bool changes_recipe(const struct request *r)

@@ -260,8 +260,8 @@ void manifest_write(const char *name, const struct recipe_plan *plan, struct tex
     }
     settings_path(name, settings);
     text_put(&body,
-             "# Do not edit: each push derives this file from the app's source (%s).\n"
-             "# Your settings belong in %s.\n",
+             MANIFEST_HEADER "%s).\n"
+                             "# Your settings belong in %s.\n",
              plan->language, settings);
     put_documents(name, plan, &body);
     if (body.failed)

@@ -6,6 +6,9 @@
 
 #define APP_NAME_MAX 40 /* leaves room for the type of a process in a workload's name */
 
+/* A generated manifest has this, the name of its language or its way, and ")". A stored format. */
+#define MANIFEST_HEADER "# Do not edit: each push derives this file from the app's source ("
+
 /* Errors: ERR_INVALID (@name cannot be that of an app that is pushed). */
 int manifest_check_name(const char *name, struct err *err);
 

@@ -6,6 +6,7 @@
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/file_sets.h"
+#include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/branch/os_precedence.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -244,6 +245,8 @@ static int prepare(const struct context *context, const struct file_change *chan
     if (rc == ERR_NONE)
         rc = edit_base(change, attempt->base, err);
     attempt->files = json_copy(change->files);
+    if (rc == ERR_NONE)
+        rc = regenerate_for_variables(context, attempt->base, attempt->files, err);
     if (rc == ERR_NONE)
         rc = keep_used_logins(context, change, attempt, err);
     if (rc == ERR_NONE)

@@ -17,13 +17,13 @@
 #define NAME_START "%.40s-dotenv-"
 
 /* A .env file was written for another computer. NULL: the variable is taken. */
-static const char *find_objection(const char *name, const json_t *present)
+static const char *find_objection(const char *name, const struct config_import *import)
 {
     static const char *const own[] = {"HOME", "HOST", "METRICS_PORT", "PATH", "PORT", NULL};
 
-    if (text_list_has(own, name) || text_starts_with(name, "PORT_"))
+    if (import->clear == NULL && (text_list_has(own, name) || text_starts_with(name, "PORT_")))
         return "Covey sets it";
-    if (strstr(member_string(present, name), "${service:") != NULL)
+    if (strstr(member_string(import->present, name), "${service:") != NULL)
         return "it leads to a server of this cluster. To replace it, unset it first";
     return NULL;
 }
@@ -46,7 +46,7 @@ static int check_variable(const char *name, const json_t *value, struct err *err
     return ERR_NONE;
 }
 
-static int choose_variables(json_t *all, const json_t *present, struct err *err)
+static int choose_variables(json_t *all, const struct config_import *import, struct err *err)
 {
     const char *name;
     json_t *value;
@@ -54,7 +54,7 @@ static int choose_variables(json_t *all, const json_t *present, struct err *err)
 
     json_object_foreach_safe(all, next, name, value)
     {
-        const char *objection = find_objection(name, present);
+        const char *objection = find_objection(name, import);
 
         if (check_variable(name, value, err) != ERR_NONE)
             return err->code;
@@ -68,32 +68,70 @@ static int choose_variables(json_t *all, const json_t *present, struct err *err)
     return ERR_NONE;
 }
 
-int config_import_read(const struct context *context, const char *app, const json_t *present,
+int config_import_seal(const struct context *context, const char *app, json_t *imported,
                        json_t *values, json_t *secrets, struct err *err)
 {
     /* Each import has a new name: an earlier one may still have other variables, and a build runs
      * again only if the text of a variable changes. */
     uint64_t unique = hash64_mix((uint64_t)os_clock_wall_ms(), (uint64_t)getpid());
     char secret[NODE_NAME_MAX + 1], path[DESIRED_PATH_MAX], *document = NULL;
-    json_t *imported = json_object(), *value;
+    json_t *sealed = json_object(), *value;
     const char *name;
-    int rc = secret_read_env_file("-", imported, err);
+    int rc = ERR_NONE;
 
     snprintf(secret, sizeof secret, NAME_START "%08x", app, (unsigned)unique);
     snprintf(path, sizeof path, FOLDER "%s.yaml", app, secret);
-    if (rc == ERR_NONE)
-        rc = choose_variables(imported, present, err);
-    if (rc == ERR_NONE)
-        rc = secret_seal_values(context, secret, imported, &document, err);
-    if (rc == ERR_NONE && json_object_set_new(secrets, path, json_string(document)) != 0)
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     json_object_foreach(imported, name, value)
     {
-        if (rc == ERR_NONE &&
-            json_object_set_new(values, name, json_sprintf("${secret:%s/%s}", secret, name)) != 0)
+        /* ${NAME:-default} in a Compose file must see that a value is empty. */
+        bool is_empty = json_string_length(value) == 0;
+        json_t *text = is_empty ? json_string("") : json_sprintf("${secret:%s/%s}", secret, name);
+
+        if (json_object_set_new(values, name, text) != 0 ||
+            (!is_empty && json_object_set(sealed, name, value) != 0))
             rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
+    if (rc == ERR_NONE && json_object_size(sealed) > 0)
+        rc = secret_seal_values(context, secret, sealed, &document, err);
+    if (document != NULL && json_object_set_new(secrets, path, json_string(document)) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     free(document);
+    json_decref(sealed);
+    return rc;
+}
+
+/* Moves the variables of @imported that are among @clear to @values. */
+static void keep_clear(json_t *imported, const json_t *clear, json_t *values)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+
+    json_object_foreach_safe(imported, next, name, value)
+    {
+        if (json_object_get(clear, name) == NULL)
+            continue;
+        fprintf(stderr,
+                VERDICT_PREFIX "%s is not sealed, because it names an image, a port or a path\n",
+                name);
+        json_object_set(values, name, value);
+        json_object_del(imported, name);
+    }
+}
+
+int config_import_read(const struct context *context, const struct config_import *import,
+                       struct err *err)
+{
+    json_t *imported = json_object();
+    int rc = secret_read_env_file("-", imported, err);
+
+    if (rc == ERR_NONE)
+        rc = choose_variables(imported, import, err);
+    if (rc == ERR_NONE) {
+        keep_clear(imported, import->clear, import->values);
+        rc = config_import_seal(context, import->app, imported, import->values, import->secrets,
+                                err);
+    }
     json_decref(imported);
     return rc;
 }

@@ -5,10 +5,21 @@
 
 #include "tools/agentctl/lib/agentctl.h"
 
-/* Reads the file from standard input. Adds the new value of each variable to @values, and the file
- * of their secret to @secrets, by path. @present has the variables of @app. Errors: ERR_INVALID,
- * and those of secret_read_env_file and secret_seal_values. */
-int config_import_read(const struct context *context, const char *app, const json_t *present,
+struct config_import {
+    const char *app;
+    const json_t *present; /* its variables */
+    const json_t *clear;   /* the set of those that are not sealed; NULL: it has no Compose file */
+    json_t *values;        /* gets the new value of each variable, by name */
+    json_t *secrets;       /* gets the document of the secret, by its path */
+};
+
+/* Reads a .env file from standard input, and seals its variables. It prints those that it leaves
+ * out. Errors: those of secret_read_env_file and secret_seal_values. */
+int config_import_read(const struct context *context, const struct config_import *import,
+                       struct err *err);
+
+/* Seals the variables of @imported, with results as above. */
+int config_import_seal(const struct context *context, const char *app, json_t *imported,
                        json_t *values, json_t *secrets, struct err *err);
 
 /* Adds to @files, the changes to @base, the removal of each such secret of @app that nothing names

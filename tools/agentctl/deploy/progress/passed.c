@@ -43,6 +43,11 @@ static void print_exceptions(const struct passed_push *push, const json_t *statu
                     pending[0] != '\0'
                         ? pending
                         : "no process has started with this version and become ready");
+        else if (member_true(item, "ended")) /* a worker that gives up may end so too */
+            fprintf(stderr,
+                    VERDICT_PREFIX "%s has ended with exit code 0, and stays off. If it should "
+                                   "run, see its log\n",
+                    name);
     }
 }
 

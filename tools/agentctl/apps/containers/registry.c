@@ -1,19 +1,14 @@
-/* What a registry says about an image. */
-#include <stdio.h>
-#include <stdlib.h>
+#include "tools/agentctl/apps/containers/registry.h"
+
 #include <string.h>
-#include <unistd.h>
 
 #include "tools/agentctl/branch/branch.h"
-#include "tools/agentctl/deploy/secret_file.h"
-#include "tools/agentctl/image/image.h"
-
-#define PASSWORD_MAX 4096
 
 static bool is_concerned(const struct image_query *query, const json_t *member)
 {
     const char *name = member_string(member, "name");
-    const struct desired_node *listed = desired_node(query->desired, name);
+    const struct desired_node *listed =
+        query->desired != NULL ? desired_node(query->desired, name) : NULL;
 
     if (member_is(member, "architecture", "") || member_is(member, "role", "witness"))
         return false;
@@ -39,7 +34,8 @@ static json_t *list_architectures(const struct context *context, const struct im
     return found;
 }
 
-static int check_variants(const json_t *description, const json_t *architectures, struct err *err)
+static int check_variants(const struct image_query *query, const json_t *description,
+                          const json_t *architectures, struct err *err)
 {
     const char *lacking =
         json_string_value(json_array_get(json_object_get(description, "lacks"), 0));
@@ -48,7 +44,8 @@ static int check_variants(const json_t *description, const json_t *architectures
     if (lacking == NULL)
         return ERR_NONE;
     if (json_object_get(description, "config") != NULL)
-        advice = "To run it only on a Pi that fits, add --node PI";
+        advice = query->to_choose_node != NULL ? query->to_choose_node
+                                               : "To run it only on a Pi that fits, add --node PI";
     else if (strcmp(lacking, "armhf") == 0 &&
              strstr(member_string(description, "platforms"), "arm64"))
         advice = "It needs the 64-bit Raspberry Pi OS";
@@ -82,38 +79,8 @@ int image_describe(const struct context *context, const struct image_query *quer
                                query->workload != NULL ? query->workload->name : NULL),
                      description, err);
     if (rc == ERR_NONE)
-        rc = check_variants(*description, architectures, err);
+        rc = check_variants(query, *description, architectures, err);
     json_decref(architectures);
     return rc == ERR_NONE ? rc
                           : err_wrap(err, "%.100s", image_name_format_tagged(query->name, name));
-}
-
-int image_read_login(const struct context *context, char **login, struct err *err)
-{
-    const char *user = option_value(context, "--login");
-    char *password = NULL;
-    size_t length = 0;
-    int rc;
-
-    if (user == NULL)
-        return ERR_NONE;
-    if (user[0] == '\0' || strchr(user, ':') != NULL)
-        return err_set(err, ERR_USAGE,
-                       "--login takes only the user's name. The password or token is read from "
-                       "standard input, where other users of the Pi cannot see it");
-    if (isatty(STDIN_FILENO)) {
-        rc = secret_prompt("the password or token", &password, &length, err);
-    } else {
-        fprintf(stderr, "Reading the password or token of %s from standard input.\n", user);
-        rc = secret_file_read_text("-", PASSWORD_MAX, &password, &length, NULL, err);
-    }
-    if (rc != ERR_NONE)
-        return rc;
-    password[strcspn(password, "\r\n")] = '\0';
-    if (password[0] == '\0')
-        rc = err_set(err, ERR_USAGE, "--login needs the password or token on standard input");
-    else if (asprintf(login, "%s:%s", user, password) < 0)
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    secret_free(password, length);
-    return rc;
 }

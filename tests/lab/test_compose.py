@@ -1,0 +1,244 @@
+"""docs/guides/compose.md: a pushed Compose file or Dockerfile is an app. The cases build on each
+other."""
+
+import os
+import re
+from pathlib import Path
+from unittest import mock
+
+import debian_images as images
+import flock
+from app_lab import Files, server
+from debian_images import Layer
+from image_lab import ImageTest
+
+COMPOSE = """
+services:
+  front:
+    image: {nginx}
+    ports: ["8080:80"]
+    volumes: ["./nginx.conf:/etc/nginx/nginx.conf:ro", "assets:/srv/assets:ro"]
+    depends_on: [app]
+  app:
+    build: {{context: app, args: [MAKER=ann]}}
+    environment: {{TOKEN: "${{TOKEN}}", GREETING: "${{GREETING:-hello}}"}}
+    volumes: ["assets:/www/assets", "./conf:/conf", "./uploads:/uploads", "/conf/own"]
+    tmpfs: /scratch
+    secrets: [api-key]
+    stop_signal: SIGKILL
+    depends_on: {{seed: {{condition: service_completed_successfully}}}}
+  seed:
+    image: {redis}
+    command: redis-cli -h db setnx token ${{TOKEN}}
+    depends_on: [db]
+  quits: {{image: "{redis}", command: "true"}}
+  db:
+    image: {redis}
+    command: redis-server --protected-mode no --appendonly yes
+    ports: ["${{DB_PORT}}:6379"]
+    volumes: ["db:/data"]
+    container_name: cache
+volumes: {{assets: , db: }}
+secrets: {{api-key: {{file: secrets/key.txt}}}}
+"""
+NGINX = images.NGINX_CONFIG.replace("location /uploads/ { dav_methods PUT; autoindex on; }", """
+        location / { proxy_pass http://app:80; }
+        location /assets/ { root /srv; }
+        location /edition { return 200 first; }""")
+# BusyBox's server listens on "::", as most programs do.
+DOCKERFILE = """\
+# syntax=docker/dockerfile:1
+FROM --platform=$BUILDPLATFORM scratch AS base
+ADD base.tar /
+FROM base AS maker
+ARG MAKER
+RUN <<EOF
+mkdir -p /made/assets /made/gone
+echo "by $MAKER" > /made/assets/logo
+cat /proc/sys/kernel/random/uuid > /made/step
+id -u > /made/user
+cat /proc/self/uid_map > /made/users
+EOF
+FROM base
+COPY --link --from=maker /made /www
+RUN rm -r /www/gone /bin/vi && mkdir -p /conf/own && echo image > /conf/own/word
+COPY . /src
+RUN cp -r /src/www/. /www && chmod +x /www/cgi-bin/*
+CMD ["httpd", "-f", "-p", "80", "-h", "/www"]
+"""
+ASK = """#!/bin/sh
+printf 'Content-Type: text/plain\\r\\n\\r\\n'
+printf 'get token\\r\\nquit\\r\\n' | nc db 6379 | tr -d '\\r' | sed -n 2p
+"""
+SOURCE: Files = {"Dockerfile": DOCKERFILE, ".dockerignore": "*.log\n", "build.log": "",
+                 "www/index.html": "one", "www/cgi-bin/token": ASK}
+
+
+class Compose(ImageTest):
+    @classmethod
+    def prepare(cls) -> None:
+        cls.compose = COMPOSE.format(nginx=cls.registry.push("nginx:1", images.nginx()),
+                                     redis=cls.registry.push("redis:1", images.redis()))
+
+    def add_base(self, app: str, folder: str) -> None:
+        own = self.commit(app, {f"{folder}/.keep": ""})
+        Path(own, folder, "base.tar").write_bytes(images.base().archive)
+
+    def push_project(self, app: str, token: str) -> str:
+        self.add_base(app, "app")
+        self.config(app, "seal", "API_KEY", input="made-up-key")
+        return self.push(app, {"compose.yaml": self.compose, "nginx.conf": NGINX,
+                               ".env": f"TOKEN={token}\r\nDB_PORT=6380\r\nUNUSED=x\r\n",
+                               "conf/a": "pushed", "conf/b": "pushed", "conf/c": "pushed",
+                               **{f"app/{path}": text for path, text in SOURCE.items()}})
+
+    def list_processes(self, app: str) -> dict[str, int]:
+        names = (app, f"{app}-app", f"{app}-db")
+        return {name: self.pi1.instances(name)[f"{name}.0"]["pid"] for name in names}
+
+    def list_restarted(self, before: dict[str, int]) -> list[str]:
+        return [name for name, pid in self.list_processes("shop").items() if pid != before[name]]
+
+    def ask_published(self, port: int) -> str:
+        return self.flock.inside("client", "redis-cli", "-h", self.address, "-p", str(port), "get",
+                                 "token", check=False).stdout.strip()
+
+    def test_1_one_push_runs_all_services(self) -> None:
+        said = self.push_project("shop", "made-up-1")
+        self.assertIn("shop runs by compose.yaml, because it has that file", said)
+        self.assertIn("shop.local leads to port 80 of front", said)
+        self.assertEqual(re.findall(r"(\S+) has ended with exit code 0", said), ["shop-quits"])
+        self.assertNotIn("warning", said)
+        self.assertEqual([self.get("shop", path)
+                          for path in ("/", "/assets/logo", "/cgi-bin/token")],
+                         ["one", "by ann\n", "made-up-1\n"])
+        self.assertEqual(self.sh("shop-app",
+                                 "cat /run/secrets/api-key /conf/own/word; ls /src /www"),
+                         "made-up-keyimage\n/src:\nDockerfile\nbase.tar\nwww\n\n/www:\nassets\n"
+                         "cgi-bin\nindex.html\nstep\nuser\nusers")
+        self.assertEqual(self.sh("shop-app", "wget -qO- front/edition; ls /bin/vi; true"), "first")
+        self.assertEqual(self.sh("shop-seed", "redis-cli -h cache get token"), "made-up-1")
+        self.assertIn("Read-only", self.sh("shop", "touch /srv/assets/x 2>&1; true"))
+        self.assertEqual(self.get("shop", "/user"), "0\n")
+        self.assertNotEqual(self.get("shop", "/users").split()[1], "0")
+        self.assertNotIn("made-up", self.in_cluster("log", "--patch", "main"))
+        flock.eventually(lambda: self.ask_published(6380) == "made-up-1", "6380 is not published")
+        self.await_all_good()
+
+    def test_2_two_apps_have_a_db_on_one_pi(self) -> None:
+        self.shell("settings", "blog", "set",
+                   f"nodeSelector={{covey.dev/node: {self.home('shop').name}}}")
+        said = self.push_project("blog", "made-up-2")
+        self.assertIn("6380:6379 is not published, because another app has that number", said)
+        self.assertEqual([self.get(app, "/cgi-bin/token") for app in ("shop", "blog")],
+                         ["made-up-1\n", "made-up-2\n"])
+        other = self.sh("shop-app", "grep ' db' /etc/hosts").split()[0]
+        given = self.pi1.instances("shop")["shop.0"]["ports"]["http"]
+        for endpoint in f"{other}:6379", f"localhost:{given}":
+            self.assertIn("refused", self.sh("blog-app", f"wget -O- {endpoint} 2>&1; true"))
+        self.shell("destroy", "blog", "--yes")
+
+    def test_3_a_change_of_the_code_needs_no_registry_and_restarts_no_database(self) -> None:
+        self.registry.stop()
+        self.addCleanup(self.registry.start)
+        step, before = self.get("shop", "/step"), self.list_processes("shop")
+        self.push("shop", {"app/www/index.html": "two"})
+        self.assertEqual((self.get("shop"), self.get("shop", "/step")), ("two", step))
+        self.assertEqual(self.list_restarted(before), ["shop", "shop-app"])
+
+        before = self.list_processes("shop")
+        self.push("shop", {"nginx.conf": NGINX.replace("first", "second"), "README": "words"})
+        self.assertEqual(self.get("shop", "/edition"), "second")
+        self.assertEqual(self.list_restarted(before), ["shop"])
+
+    def test_4_a_push_and_the_app_change_the_same_folder(self) -> None:
+        self.sh("shop-app",
+                "cd /conf; echo own >a; echo own >b; echo own >d; echo kept >/uploads/x")
+        self.push("shop", {"conf/a": "newer", "conf/c": None})
+        self.assertEqual(self.sh("shop-app", "cd /conf; grep -s . a b c d; true").split(),
+                         ["a:newer", "b:own", "d:own"])
+        self.assertIn("the push has replaced conf/a", self.shell("logs", "shop-app").stdout)
+        aside = self.home("shop").state.glob("instances/shop.0/project-replaced/*/conf/a")
+        self.assertEqual([path.read_text() for path in aside], ["own\n"])
+        self.assertEqual(self.shell("files", "shop-app", "get", "/uploads/x").stdout, "kept\n")
+
+    def test_5_a_service_behind_the_proxy_that_does_not_start_is_rolled_back(self) -> None:
+        broken = DOCKERFILE.replace('"80"', '"81"')
+        self.shell("timeout", "30")
+        self.assertIn("rolled back", self.push("shop", {"app/Dockerfile": broken}, succeeds=False))
+        self.expect("shop", "/", "two")
+        said = self.push("shop", {"app/Dockerfile": DOCKERFILE + "RUN echo no good; exit 3\n"},
+                         succeeds=False)
+        self.assertIn("no good", said)
+        self.push("shop", {"app/Dockerfile": DOCKERFILE})
+        self.shell("timeout", "120")
+
+    def test_6_variables_images_and_rollbacks(self) -> None:
+        self.assertIn("no service gets OTHER",
+                      self.config("shop", "set", "GREETING=hi", "OTHER=1").stderr)
+        self.assertEqual(self.sh("shop-app", "echo $GREETING $OTHER"), "hi")
+        self.assertIn("DB_PORT is not sealed",
+                      self.config("shop", "import", input="DB_PORT=6380\nGREETING=hey\n").stderr)
+        self.registry.push("redis:1", images.redis().changed(Layer().file("/newer", "")))
+        self.push("shop", {"app/www/index.html": "three"})
+        self.assertNotIn("newer", self.sh("shop-db", "ls /"))
+        self.image("update", "shop")
+        self.assertIn("newer", self.sh("shop-db", "ls /"))
+        self.config("shop", "set", "GREETING=last")
+        self.shell("rollback", "shop")
+        self.assertNotIn("newer", self.sh("shop-db", "ls /"))
+        self.assertEqual((self.get("shop"), self.sh("shop-app", "echo $GREETING")),
+                         ("three", "last"))
+        self.assertEqual(self.get("shop", "/cgi-bin/token"), "made-up-1\n")
+
+    def test_7_a_limited_key_gains_nothing_of_the_pi(self) -> None:
+        def push_limited(compose: str, succeeds: bool) -> str:
+            with mock.patch.dict(os.environ, FORCED="push-only shop"):
+                return self.push("shop", {"compose.yaml": compose}, succeeds=succeeds)
+
+        for old, new, reason in (("./uploads:", "/etc:", "sees no folder of the Pi"),
+                                 ("container_name: cache", "privileged: true", "no privileges"),
+                                 ('"${TOKEN}"', '"$${secret:other/key}"', "only the app's config")):
+            self.assertRegex(push_limited(self.compose.replace(old, new), False),
+                             rf"compose.yaml:\d+: .*{reason}")
+        wider = self.compose.replace('["${DB_PORT}:6379"]', '["${DB_PORT}:6379", "7000:7000"]')
+        self.assertIn("7000:7000 is not published", push_limited(wider, True))
+        self.config("shop", "set", "GREETING=again")
+        self.assertNotIn("7000", self.in_cluster("show", "main:apps/shop/shop.yaml"))
+        self.assertEqual(self.ask_published(6380), "made-up-1")
+
+        self.sh("shop-app", "ln -s /etc /conf/link")
+        said = push_limited(wider.replace("./uploads:", "./conf/link:"), False)
+        self.assertIn("its mount at /uploads", said)
+        self.push("shop", {"compose.yaml": self.compose})
+
+    def test_8_the_files_of_a_service_stay_its_own_under_another_web_service(self) -> None:
+        self.sh("shop", "echo front >/mine")
+        self.sh("shop-app", "echo app >/mine")
+        self.shell("settings", "shop", "set", "source.skip=front", "source.web=app:80")
+        self.assertEqual((self.get("shop"), self.sh("shop", "cat /mine")), ("three", "app"))
+        self.shell("settings", "shop", "unset", "source.skip", "source.web")
+        self.assertEqual(self.sh("shop", "cat /mine"), "front")
+
+    def test_9_a_dockerfile_alone_and_the_rule_for_the_way(self) -> None:
+        self.add_base("solo", ".")
+        self.config("solo", "set", "MAKER=bea")
+        said = self.push("solo", {**SOURCE, "Dockerfile": DOCKERFILE + "STOPSIGNAL SIGKILL\n"})
+        self.assertIn("solo runs by Dockerfile", said)
+        self.assertEqual(self.get("solo", "/assets/logo"), "by bea\n")
+        self.assertEqual(self.sh("solo", "echo $MAKER $PORT"), "bea 80")
+        self.shell("settings", "solo", "set", "jobs.tidy.schedule=@daily", "jobs.tidy.command=true")
+
+        said = self.push("plain", {**server("1"), "Procfile": "web: python3 serve\n",
+                                   "Dockerfile": "FROM scratch\n"})
+        self.assertIn("because a Procfile or its settings name its processes", said)
+        self.assertIn("because it has run so before",
+                      self.push("plain", {"Procfile": "web: python3 ./serve\n",
+                                          "compose.yaml": "x"}))
+        said = self.push("odd", {"Procfile": "web: exit 1\n", "Dockerfile": "FROM scratch\n"},
+                         succeeds=False)
+        self.assertIn("to build its Dockerfile instead", said)
+
+
+if __name__ == "__main__":
+    flock.main()

@@ -1,0 +1,126 @@
+#include "tests/lib/compose_fixture.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/desired/desired.h"
+#include "agent/desired/parse/sources.h"
+#include "tools/agentctl/compose/compose.h"
+
+#define DIGEST "sha256:0000000000000000000000000000000000000000000000000000000000000000"
+#define ID "0000000000000000000000000000000000000000"
+#define MANIFEST "apps/app/app.yaml"
+#define CLUSTER "apiVersion: covey.dev/v1\nkind: Cluster\nmetadata: {name: home}\n"
+#define FILES_MAX 64
+
+struct fixture {
+    const json_t *request;
+    json_t *descriptions;
+};
+
+static const char *read_file(void *context, const char *path)
+{
+    const struct fixture *fixture = context;
+
+    return json_string_value(json_object_get(json_object_get(fixture->request, "files"), path));
+}
+
+static int describe(void *context, const struct image_name *name, const json_t **description,
+                    struct err *err)
+{
+    const struct fixture *fixture = context;
+    struct image_name pinned = *name;
+    char text[IMAGE_NAME_MAX];
+    json_t *config =
+        json_object_get(json_object_get(fixture->request, "images"), image_name_format(name, text));
+    json_t *made;
+
+    strcpy(pinned.digest, DIGEST);
+    made = json_pack("{s:s, s:O*}", "image", image_name_format(&pinned, text), "config", config);
+    *description = made;
+    return json_array_append_new(fixture->descriptions, made) == 0
+               ? ERR_NONE
+               : err_set(err, ERR_NOMEM, "no memory");
+}
+
+static const char *refuse_port(void *context, struct image_port port)
+{
+    (void)context;
+    return port.published == 9999 ? "another app has that number" : NULL;
+}
+
+/* Adds "invalid" to @answer unless the parser of commits takes the manifest. */
+static void check_manifest(const struct text *manifest, json_t *answer)
+{
+    struct desired_file files[FILES_MAX] = {{MANIFEST, manifest->data, manifest->size},
+                                            {"cluster.yaml", CLUSTER, strlen(CLUSTER)}};
+    struct sources sources = {0};
+    struct desired *desired = NULL;
+    size_t count = 2;
+    struct err err;
+
+    (void)sources_scan(&sources, &files[0], &err);
+    for (size_t i = 0; i < sources.count && count < FILES_MAX; i++)
+        files[count++] = (struct desired_file){sources.items[i].marker, ID, strlen(ID)};
+    if (desired_parse(ID, files, count, &desired, NULL, &err) != ERR_NONE)
+        json_object_set_new(answer, "invalid", json_string_nocheck(err.text));
+    desired_free(desired);
+    sources_free(&sources);
+}
+
+static json_t *list_files(json_t *files)
+{
+    json_t *listing = json_object(), *content;
+    const char *path;
+
+    json_object_foreach(files, path, content) json_object_set_new(
+        listing, path,
+        json_sprintf("100644 blob %llx",
+                     (unsigned long long)hash64_string(json_string_value(content))));
+    return listing;
+}
+
+json_t *compose_fixture_plan(const json_t *request)
+{
+    const char *source = json_string_value(json_object_get(request, "source"));
+    struct fixture fixture = {request, json_array()};
+    struct compose_input input = {.app = "app",
+                                  .host = "pi1.local",
+                                  .listing = list_files(json_object_get(request, "files")),
+                                  .variables = json_object(),
+                                  .reads_env_file = true,
+                                  .context = &fixture,
+                                  .read = read_file,
+                                  .describe = describe,
+                                  .refuse_port = refuse_port};
+    const struct tree_document *settings = NULL;
+    struct compose_output output;
+    struct arena arena = {0};
+    json_t *answer = json_object();
+    struct err err;
+    int rc;
+
+    json_object_update(input.variables, json_object_get(request, "variables"));
+    if (source != NULL &&
+        tree_parse(&arena, "", source, strlen(source), &settings, NULL) == ERR_NONE)
+        input.source = settings != NULL ? settings->root : NULL;
+    rc = json_is_true(json_object_get(request, "dockerfile"))
+             ? compose_plan_dockerfile(&input, &output, &err)
+             : compose_plan(&input, &output, &err);
+    json_object_set_new(answer, "notes",
+                        json_string_nocheck(output.notes.size > 0 ? output.notes.data : ""));
+    if (rc == ERR_NONE) {
+        json_object_update_new(answer,
+                               json_pack("{s:s, s:O, s:O}", "manifest", output.manifest.data,
+                                         "clear", output.clear, "private", output.private));
+        check_manifest(&output.manifest, answer);
+    } else {
+        json_object_set_new(answer, "error", json_string_nocheck(err.text));
+    }
+    compose_output_free(&output);
+    arena_free(&arena);
+    json_decref(input.listing);
+    json_decref(input.variables);
+    json_decref(fixture.descriptions);
+    return answer;
+}

@@ -1,0 +1,14 @@
+/* Plans a Compose file or a Dockerfile from files in memory, with a registry that has every image.
+ */
+#ifndef COVEY_TESTS_LIB_COMPOSE_FIXTURE_H
+#define COVEY_TESTS_LIB_COMPOSE_FIXTURE_H
+
+#include <jansson.h>
+
+/* @request has the "files" of the app "app" by path, and may have its "variables", its settings'
+ * "source" as YAML, the "images" that have a configuration, and "dockerfile": true for that way.
+ * The answer has "notes" and either "error" or "manifest". With a manifest, it has "invalid" if the
+ * cluster would refuse it, and the variables of a pushed .env in "clear" and "private". */
+json_t *compose_fixture_plan(const json_t *request);
+
+#endif

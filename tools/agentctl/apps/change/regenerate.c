@@ -1,0 +1,102 @@
+#include "tools/agentctl/apps/change/regenerate.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/settings/settings.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/compose/compose.h"
+#include "tools/agentctl/compose/way.h"
+
+static const char *read_file(const json_t *base, const char *path)
+{
+    return member_string(json_object_get(base, "files"), path);
+}
+
+int regenerate_app(const struct context *context, const json_t *base, struct import *import,
+                   json_t *files, struct err *err)
+{
+    const char *commit = member_string(base, "commit");
+    struct import_changes changes = {0};
+    char pins[DESIRED_PATH_MAX];
+    int rc = apps_plan_push(context, commit, commit, import, &changes, err);
+
+    snprintf(pins, sizeof pins, "%s/" COMPOSE_PINS, changes.source);
+    if (rc == ERR_NONE && (json_object_set_new(files, changes.manifest_path,
+                                               json_string(changes.manifest.data)) != 0 ||
+                           (changes.has_new_pins &&
+                            json_object_set_new(files, pins, json_string(changes.pins.data)) != 0)))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    import_changes_free(&changes);
+    return rc;
+}
+
+bool regenerate_is_compose(const json_t *base, const char *app)
+{
+    char path[DESIRED_PATH_MAX];
+    const char *manifest;
+
+    generated_path(app, path);
+    manifest = read_file(base, path);
+    return way_of_manifest(manifest) == WAY_BY_COMPOSE &&
+           generated_state(manifest, strlen(manifest)) == GENERATED_INTACT;
+}
+
+static uint64_t hash_variables(const char *settings)
+{
+    const struct tree_document *documents = NULL;
+    struct arena arena = {0};
+    uint64_t hash = 0;
+
+    if (tree_parse(&arena, "", settings, strlen(settings), &documents, NULL) == ERR_NONE)
+        hash = tree_hash(tree_get(tree_get(settings_find(documents), "spec"), "env"));
+    arena_free(&arena);
+    return hash;
+}
+
+bool regenerate_has_same_variables(const char *settings, const char *other)
+{
+    return hash_variables(settings) == hash_variables(other);
+}
+
+int regenerate_for_variables(const struct context *context, const json_t *base, json_t *files,
+                             struct err *err)
+{
+    json_t *changed = json_copy(files), *text;
+    const char *path;
+    int rc = ERR_NONE;
+
+    json_object_foreach(changed, path, text)
+    {
+        char app[NODE_NAME_MAX + 1], expected[DESIRED_PATH_MAX];
+        struct import import = {.name = app, .settings = json_string_value(text)};
+
+        if (rc != ERR_NONE || import.settings == NULL || !desired_app_of_path(path, app))
+            continue;
+        settings_path(app, expected);
+        if (strcmp(path, expected) == 0 && regenerate_is_compose(base, app) &&
+            !regenerate_has_same_variables(import.settings, read_file(base, path)))
+            rc = regenerate_app(context, base, &import, files, err);
+    }
+    json_decref(changed);
+    return rc;
+}
+
+json_t *regenerate_list_clear_variables(const struct context *context, const json_t *base,
+                                        const char *app)
+{
+    const char *commit = member_string(base, "commit");
+    struct import import = {.name = app, .is_repeated = true};
+    struct import_changes changes = {0};
+    char path[DESIRED_PATH_MAX];
+    json_t *names = NULL;
+    struct err err;
+
+    settings_path(app, path);
+    import.settings = read_file(base, path);
+    if (regenerate_is_compose(base, app) &&
+        apps_plan_push(context, commit, commit, &import, &changes, &err) == ERR_NONE)
+        names = json_incref(changes.clear_variables);
+    import_changes_free(&changes);
+    return names;
+}

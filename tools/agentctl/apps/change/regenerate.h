@@ -1,0 +1,27 @@
+/* Generates a pushed app's manifest again, for a command that changes what it is derived from. */
+#ifndef COVEY_AGENTCTL_APPS_CHANGE_REGENERATE_H
+#define COVEY_AGENTCTL_APPS_CHANGE_REGENERATE_H
+
+#include "tools/agentctl/apps/os_import.h"
+
+/* @base is an answer to GET /v1/files, and @files has the changes to it. */
+
+/* Adds what a push of the app's files in @base would generate with import->settings. Errors: those
+ * of apps_plan_push. */
+int regenerate_app(const struct context *context, const json_t *base, struct import *import,
+                   json_t *files, struct err *err);
+
+/* Does that for each app with a Compose file whose variables @files changes. */
+int regenerate_for_variables(const struct context *context, const json_t *base, json_t *files,
+                             struct err *err);
+
+bool regenerate_is_compose(const json_t *base, const char *app);
+
+/* Whether the texts of two settings files have the same variables. */
+bool regenerate_has_same_variables(const char *settings, const char *other);
+
+/* A new set of the variables that the Compose file of @app needs in clear. NULL: it has none. */
+json_t *regenerate_list_clear_variables(const struct context *context, const json_t *base,
+                                        const char *app);
+
+#endif

@@ -1,0 +1,61 @@
+/* Derives an app's manifest from its Compose file or its Dockerfile (docs/design/compose.md). All
+ * in this folder is pure: files and registries are reached through the caller's functions. */
+#ifndef COVEY_AGENTCTL_COMPOSE_COMPOSE_H
+#define COVEY_AGENTCTL_COMPOSE_COMPOSE_H
+
+#include <jansson.h>
+
+#include "agent/desired/image/fields.h"
+#include "agent/desired/image/name.h"
+#include "agent/desired/yaml/tree.h"
+#include "agent/desired/yaml/values.h"
+#include "proto/base/text.h"
+
+#define COMPOSE_FILE_MAX ((size_t)1 << 20) /* bytes of each file that is read */
+#define COMPOSE_PINS ".covey-images.json"  /* in the cluster's copy of the app's files */
+
+struct compose_input {
+    const char *app;
+    const char *host;               /* of a Pi, for suggested commands */
+    const struct tree_node *source; /* that section of the app's settings, or NULL */
+    json_t *listing;                /* "MODE ID" for the path of each of the app's files */
+    json_t *variables;              /* of its config; a sealed one is a reference */
+    bool reads_env_file;            /* a pushed .env has the variables that those lack */
+    bool is_worker;                 /* its source opens no port, as far as the recipes can tell */
+
+    void *context;
+    /* The file as UTF-8 with LF, which the context keeps; NULL: it cannot be read. */
+    const char *(*read)(void *context, const char *path);
+    /* Sets *@description, which is borrowed, to {"image": the name with its digest, "config"}. */
+    int (*describe)(void *context, const struct image_name *name, const json_t **description,
+                    struct err *err);
+    /* NULL, or else why the port cannot be published. */
+    const char *(*refuse_port)(void *context, struct image_port port);
+};
+
+struct compose_output {
+    struct text manifest;
+    struct text notes;  /* lines for the person who pushes; after ERR_INVALID, the reasons */
+    struct text unused; /* the names of the config's variables that reach no service */
+    /* What the app takes from the pushed .env, by name: the values that a manifest must have in
+     * clear, and the others. */
+    json_t *clear, *private;
+    json_t *in_manifest;             /* the set of all variables that must not be sealed */
+    char env_file[DESIRED_PATH_MAX]; /* the path of that file; "": the app does not use it */
+};
+
+/* The path of the app's Compose file, or of its Dockerfile. False: it has none. */
+bool compose_find_file(const struct compose_input *input, char path[DESIRED_PATH_MAX]);
+bool compose_find_dockerfile(const struct compose_input *input, char path[DESIRED_PATH_MAX]);
+
+/* The caller frees @output, also after an error. Errors: ERR_INVALID, ERR_NOMEM. */
+int compose_plan(const struct compose_input *input, struct compose_output *output, struct err *err);
+int compose_plan_dockerfile(const struct compose_input *input, struct compose_output *output,
+                            struct err *err);
+
+/* Whether the Compose file builds nothing and serves no pages. It asks no registry. */
+bool compose_has_only_servers(const struct compose_input *input);
+
+void compose_output_free(struct compose_output *output);
+
+#endif
