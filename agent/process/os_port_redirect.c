@@ -11,7 +11,7 @@
 
 #include "agent/image/interface.h"
 
-#define INSTRUCTIONS_MAX (192 + 7 * OS_PORT_NEIGHBOURS_MAX)
+#define INSTRUCTIONS_MAX (256 + 7 * OS_PORT_NEIGHBOURS_MAX)
 #define AT(member) ((int16_t)offsetof(struct bpf_sock_addr, member))
 #define OPTION_AT(member) ((int16_t)offsetof(struct bpf_sockopt, member))
 #define STACK_TOP (-4)
@@ -19,6 +19,7 @@
 #define ALLOW 1
 #define ALLOW_ANY_PORT 3 /* of a bind: also one below FIRST_OPEN_PORT */
 #define FIRST_OPEN_PORT 1024
+#define BLOCK_NETWORK_MASK UINT32_C(0xffffff00) /* of the addresses of one app (id_block.h) */
 
 /* What the register IP holds for an IPv6 address that stands for no IPv4 address. */
 #define IP_OTHER UINT32_C(0xffffffff)
@@ -144,6 +145,14 @@ static void load_ipv6(struct program *p)
     end_if(p, begins_with_zeros);
 }
 
+static void load_ip(struct program *p, bool is_ipv6)
+{
+    if (is_ipv6)
+        load_ipv6(p);
+    else
+        load(p, IP, AT(user_ip4));
+}
+
 /* Replaces the port, and ends the program, if it is one of the redirects. */
 static void replace_port(struct program *p, enum action action)
 {
@@ -255,6 +264,41 @@ static void replace_neighbours_port(struct program *p, enum action action)
     }
 }
 
+/* Servers trust 127.0.0.1, as PostgreSQL's image does without a password. So a connection to a
+ * container's name comes from the caller's own address. It fails for a socket that is bound. */
+static void bind_source(struct program *p, bool is_ipv6)
+{
+    union {
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+        uint32_t words[sizeof(struct sockaddr_in6) / sizeof(uint32_t)];
+    } own = {.words = {0}};
+    const int16_t top = -(int16_t)sizeof own;
+    const uint32_t network = htonl(BLOCK_NETWORK_MASK);
+    uint32_t is_in_block;
+
+    if (is_ipv6) {
+        own.v6.sin6_family = AF_INET6;
+        own.v6.sin6_addr.s6_addr32[2] = htonl(0xffff);
+        own.v6.sin6_addr.s6_addr32[3] = p->loopback;
+    } else {
+        own.v4.sin_family = AF_INET;
+        own.v4.sin_addr.s_addr = p->loopback;
+    }
+    load_ip(p, is_ipv6);
+    emit(p, BPF_ALU | BPF_AND, IP, 0, 0, network);
+    is_in_block = begin_if(p, IP, p->loopback & network);
+    for (size_t i = 0; i < sizeof own.words / sizeof own.words[0]; i++)
+        emit(p, BPF_ST | BPF_MEM | BPF_W, BPF_REG_10, 0, (int16_t)(top + 4 * (int)i), own.words[i]);
+    emit(p, BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_6, CONTEXT, 0, 0); /* a call keeps that one */
+    emit(p, BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_2, BPF_REG_10, 0, 0);
+    emit(p, BPF_ALU64 | BPF_ADD, BPF_REG_2, 0, 0, (uint32_t)top);
+    assign(p, BPF_REG_3, is_ipv6 ? sizeof own.v6 : sizeof own.v4);
+    emit(p, BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_bind);
+    emit(p, BPF_ALU64 | BPF_MOV | BPF_X, CONTEXT, BPF_REG_6, 0, 0);
+    end_if(p, is_in_block);
+}
+
 /* Sets the socket's mark to the value at the top of the stack. */
 static void call_to_mark(struct program *p)
 {
@@ -308,12 +352,11 @@ static void compile(struct program *p, const struct hook *hook)
         return;
     }
     p->ip_offset = hook->is_ipv6 ? AT(user_ip6[3]) : AT(user_ip4);
+    if (hook->type == BPF_CGROUP_INET4_CONNECT || hook->type == BPF_CGROUP_INET6_CONNECT)
+        bind_source(p, hook->is_ipv6);
     load(p, PORT, AT(user_port));
     load(p, TYPE, AT(type));
-    if (hook->is_ipv6)
-        load_ipv6(p);
-    else
-        load(p, IP, AT(user_ip4));
+    load_ip(p, hook->is_ipv6);
     if (hook->action == SEND || hook->action == PEER) {
         replace_neighbours_port(p, hook->action);
         finish_unless_local(p);
