@@ -27,8 +27,9 @@
 
 #define ARGUMENTS_MAX 128 /* of the Dockerfile */
 #define WORDS_MAX (ARGUMENTS_MAX + 32)
-#define STEP_PREFIX "--> "  /* buildah prints this and the id of each step's image */
-#define UNUSED_STEPS_MAX 16 /* removing them takes time, so it waits for this many */
+#define STEP_PREFIX "--> "               /* buildah prints this and the id of each step's image */
+#define STEP_DUMP " &imagebuilder.Step{" /* follows an error, with all arguments of the build */
+#define UNUSED_STEPS_MAX 16              /* removing them takes time, so it waits for this many */
 #define REMOVAL_MS (600 * 1000)
 
 struct command {
@@ -165,6 +166,10 @@ static void follow_output(FILE *output, struct text *steps)
     size_t size = 0;
 
     while (getline(&line, &size, output) > 0) {
+        char *dump = strstr(line, STEP_DUMP);
+
+        if (dump != NULL)
+            memcpy(dump, "\n", sizeof "\n");
         if (text_starts_with(line, STEP_PREFIX))
             text_put(steps, "%s", line);
         if (!text_starts_with(line, STEP_PREFIX) || strstr(line, "Using cache") != NULL)

@@ -54,6 +54,7 @@ static const struct access_row rows[] = {
     {"image", .verb = "update", .right = RIGHT_ADMIN, .options = IMAGE_OPTIONS,
      .usage = "APP [IMAGE]", .summary = "give it a newer image"},
     {"image", .verb = "set", .right = RIGHT_ADMIN, .options = IMAGE_OPTIONS},
+    {"rebuild", .right = RIGHT_ADMIN, .options = "--no-cache --no-wait"},
     {"releases", .right = RIGHT_VIEW, .scope = SCOPE_APP, .is_like_git = true,
      .usage = "APP", .summary = "list an app's releases"},
     {"rollback", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,

@@ -15,7 +15,8 @@ int data_require_kept(const struct listing_item *item, struct err *err)
     if (item->data != LISTING_KEEP)
         return err_set(err, ERR_CONFLICT,
                        "%s does not stay with its data. Add data: keep to the spec of %s and push, "
-                       "then run this again",
+                       "then run this again. If it shares a folder, as the services of a Compose "
+                       "file do, name the app instead",
                        item->name, item->workload);
     return ERR_NONE;
 }

@@ -376,7 +376,7 @@ int image_change(const struct context *context, enum image_verb verb, const char
     if (rc != ERR_NONE)
         status = fail(&err);
     else if (verb == IMAGE_UPDATE && image == NULL && is_plain && find_compose_app(&r) != NULL)
-        status = image_renew(context, r.before, find_compose_app(&r));
+        status = image_renew(context, r.before, r.desired, find_compose_app(&r));
     else
         status = change_image(&r, image);
     image_release_free(&r.release);

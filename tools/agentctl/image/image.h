@@ -20,7 +20,8 @@ int image_change(const struct context *context, enum image_verb verb, const char
                  const char *image, char *const *arguments);
 
 /* renew.c: image update for an app with a Compose file, on top of @before. */
-int image_renew(const struct context *context, json_t *before, const char *app);
+int image_renew(const struct context *context, json_t *before, const struct desired *desired,
+                const char *app);
 
 /* show.c */
 int image_list(const struct context *context);

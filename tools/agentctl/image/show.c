@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/kinds.h"
+#include "agent/desired/results.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/image/image.h"
@@ -168,7 +169,13 @@ int image_show(const struct context *context, const char *app_or_image)
 
     if (w != NULL && w->spec->image != NULL)
         query.workload = w;
-    rc = image_name_parse(query.workload != NULL ? w->spec->image : app_or_image, &name, &err);
+    if (w != NULL && w->image != NULL && w->image->dockerfile != NULL)
+        rc = err_set(&err, ERR_NOTFOUND,
+                     "%s is built from a Dockerfile. For the images that are pulled, see: image "
+                     "list",
+                     w->name);
+    else
+        rc = image_name_parse(query.workload != NULL ? w->spec->image : app_or_image, &name, &err);
     if (query.workload != NULL && name.tag[0] != '\0')
         name.digest[0] = '\0';
     if (rc == ERR_NONE)

@@ -46,9 +46,11 @@ static bool is_app_starting(const struct work *work, const struct desired_worklo
     if (other == NULL || other == w)
         return false;
     for (; other != w; other = other->next_in_app) {
+        /* A proxy is not ready while the service behind it fails. */
+        bool is_in_front = other->container != NULL && text_list_has(other->depends_on, w->name);
         struct survey survey;
 
-        if (other->cron || other->replicas == 0 || work_ready(work, other->name))
+        if (other->cron || other->replicas == 0 || is_in_front || work_ready(work, other->name))
             continue;
         survey = survey_workload(work, other->name);
         /* If it has run, the installation is for another app. */

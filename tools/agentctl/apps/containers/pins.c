@@ -2,9 +2,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "tools/agentctl/apps/containers/registry.h"
 #include "tools/agentctl/compose/compose.h"
+#include "tools/agentctl/deploy/verdict.h"
 
 int pins_open(struct pins *pins, const struct git_repo *repo, const char *head,
               const struct import *import, const char *node, struct err *err)
@@ -48,6 +50,15 @@ static int ask_registry(const struct pins *pins, const struct image_name *name, 
     return rc;
 }
 
+static void print_if_newer(const struct pins *pins, const char *key, const json_t *pin)
+{
+    const char *old = member_string(json_object_get(pins->before, key), "image");
+    const char *digest = strchr(member_string(pin, "image"), '@');
+
+    if (old[0] != '\0' && digest != NULL && !member_is(pin, "image", old))
+        fprintf(stderr, VERDICT_PREFIX "%s has a newer image: %.19s\n", key, digest + 1);
+}
+
 int pins_describe(struct pins *pins, const struct image_name *name, const json_t **description,
                   struct err *err)
 {
@@ -57,8 +68,10 @@ int pins_describe(struct pins *pins, const struct image_name *name, const json_t
 
     if (pin == NULL && !pins->import->renews_images)
         pin = json_incref(json_object_get(pins->before, key));
-    if (pin == NULL)
+    if (pin == NULL) {
         rc = ask_registry(pins, name, &pin, err);
+        print_if_newer(pins, key, pin);
+    }
     if (rc == ERR_NONE && json_object_set_new(pins->used, key, pin) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     *description = json_object_get(pins->used, key);
