@@ -182,8 +182,9 @@ struct effect_port {
 
 struct effect_prerequisite {
     uint64_t key;                /* comes back in NODE_PREREQUISITE */
-    const char *const *packages; /* NULL-terminated; NULL: it is a mount or a result */
+    const char *const *packages; /* NULL-terminated; NULL: it is one of these, or a result */
     const char *mount;
+    const char *device; /* an entry of spec.devices */
 };
 
 struct effect_prerequisites {

@@ -347,7 +347,7 @@ enum prerequisite_state {
     PREREQUISITE_FAILED,  /* the commit may be at fault: an unknown package, a missing mount */
 };
 
-struct prerequisite { /* a list of packages, or a mount */
+struct prerequisite { /* a list of packages, a mount or a device */
     uint64_t key;
     enum prerequisite_state state;
     char reason[VALUE_REASON_MAX];     /* why it is not met */

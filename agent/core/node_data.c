@@ -140,7 +140,7 @@ int node_check_programs(const struct node *node, const struct desired_workload *
     struct desired_workload programs = *workload;
     char reason[VALUE_REASON_MAX] = "";
 
-    programs.mounts = NULL;
+    programs.mounts = programs.devices = NULL;
     if (prerequisites_check(&node->work, &programs, reason, sizeof reason) != PREREQUISITE_MET)
         return err_set(err, ERR_BUSY, "%s: %s", workload->name, reason);
     return ERR_NONE;

@@ -192,7 +192,7 @@ struct status_app {
     uint32_t desired; /* replicas; for cron 0 */
     uint32_t ready;
     bool off; /* nothing of it shall run (replicas: 0; suspend: true), and nothing does */
-    bool has_ended; /* a container has exited with 0, and no other waits for that */
+    bool has_ended;                /* a container has exited with 0, and no other waits for that */
     const char *changed_by;        /* the commit that has it on trial on this node, or NULL */
     bool waived;                   /* a CronWorkload that this commit adds, and does not try */
     bool untried;                  /* this version has not passed a health check yet */

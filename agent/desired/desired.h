@@ -243,10 +243,10 @@ struct desired_workload {
                                can; NULL: of none */
     const char *const *secrets;  /* NULL-terminated names of those; NULL: none */
     const char *const *packages; /* NULL-terminated Debian packages, at least one; or NULL */
-    const char *const *mounts;   /* NULL-terminated mount points that it requires; or NULL */
-    const struct desired_result *results; /* its build, then its downloads: results.h */
+    const char *const *mounts, *const *devices; /* that it requires; NULL-terminated, or NULL */
+    const struct desired_result *results;       /* its build, then its downloads: results.h */
     size_t result_count;
-    const struct desired_result *image;  /* its first result, if that is an image; else NULL */
+    const struct desired_result *image; /* its first result, if that is an image; else NULL */
     const struct desired_container *container; /* image/container.h; or NULL */
     const char *data_from; /* the workload whose data folder, node and user it shares; or NULL */
     bool shares_lease;     /* it runs only while that workload has its lease on this node */

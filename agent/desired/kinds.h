@@ -211,7 +211,7 @@ struct kind_workload {
     const struct kind_network_policy *network_policy; /* policy/policy.h */
     const struct kind_lifecycle *lifecycle;
     const struct kind_logs *logs;
-    const char *const *packages, *const *mounts;
+    const char *const *packages, *const *mounts, *const *devices;
     const char *data_from;
     const struct kind_build *build; /* kinds_build.h */
     const char *build_from;

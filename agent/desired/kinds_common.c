@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "agent/desired/hardware/device.h"
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
 #include "agent/desired/kinds_build.h"
@@ -267,6 +268,14 @@ static const struct schema_field process_fields[] = {
      .since = SCHEMA_0_2,
      .offset = offsetof(struct kind_workload, mounts),
      .help = "mount points, such as /media/usb: it runs only while a disk is mounted on each"},
+    {.name = "devices",
+     .type = SCHEMA_TEXTS,
+     .high = DEVICES_MAX,
+     .format = &format_device,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, devices),
+     .help = "devices of the node that nodeSelector names: it gets their groups, and runs only "
+             "while all are there"},
     {.name = "dataFrom",
      .type = SCHEMA_TEXT,
      .format = &format_name,

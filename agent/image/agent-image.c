@@ -18,7 +18,7 @@
     "  pull IMAGE ARCHITECTURE          unpacks it in the working directory\n"                     \
     "  build DOCKERFILE TARGET          builds an image in $HOME; TARGET may be empty\n"           \
     "  run --root DIR --details DIR --volumes LINES --hostname NAME --hosts LINES\n"               \
-    "      --data DIR [--mounts LINES] [--pushed DIR]\n"                                           \
+    "      --data DIR [--mounts LINES] [--devices LINES] [--pushed DIR]\n"                         \
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
     "      [--stop-signal image] -- COMMAND...\n"                                                  \
     "  enter --pid PID -- COMMAND...\n"
@@ -155,6 +155,7 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
                                           .hosts = find_option(arguments, "--hosts"),
                                           .data = find_option(arguments, "--data"),
                                           .mounts = find_option(arguments, "--mounts"),
+                                          .devices = find_option(arguments, "--devices"),
                                           .pushed = find_option(arguments, "--pushed"),
                                           .filter = find_option(arguments, "--filter"),
                                           .user = find_option(arguments, "--user"),

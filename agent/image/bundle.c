@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/hardware/device.h"
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
 #include "agent/image/distribution.h"
@@ -287,6 +288,17 @@ static void add_own_mounts(json_t *mounts, const char *lines)
     }
 }
 
+/* Only the Pi's root could make new device files, and a pseudo-terminal works only in its own. */
+static void add_devices(json_t *mounts, const char *lines)
+{
+    char line[2 * DEVICE_PATH_MAX];
+    struct device device;
+
+    while (text_next_line(&lines, line, sizeof line))
+        if (device_parse(line, &device))
+            add_mount(mounts, device.inside, "bind", device.path, "rbind");
+}
+
 static json_t *make_mounts(const struct bundle_order *order)
 {
     json_t *mounts = json_array();
@@ -303,6 +315,8 @@ static json_t *make_mounts(const struct bundle_order *order)
     add_mount(mounts, "/etc/hosts", "bind", BUNDLE_FOLDER "/hosts", "bind");
     add_mount(mounts, "/etc/hostname", "bind", BUNDLE_FOLDER "/hostname", "bind");
     add_mount(mounts, "/etc/resolv.conf", "bind", BUNDLE_FOLDER "/resolv.conf", "bind");
+    if (order->devices != NULL)
+        add_devices(mounts, order->devices);
     if (order->mounts != NULL)
         add_own_mounts(mounts, order->mounts);
     if (order->files != NULL)

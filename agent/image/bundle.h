@@ -40,6 +40,7 @@ struct bundle_order {
     const char *root, *hostname;
     const char *cwd, *files, *filter; /* each may be NULL; the filter is in base64 */
     const char *mounts;               /* for container_mount_next, or NULL */
+    const char *devices;              /* lines for device_parse, or NULL */
 };
 
 /* The value for which @word stands (IMAGE_VARIABLE_WORD) among the "NAME=VALUE" of @variables, or

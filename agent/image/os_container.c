@@ -63,6 +63,16 @@ static int find_user(int root, const char *wanted, struct bundle_user *user, str
     return rc;
 }
 
+/* The shim has given those to this process. */
+static void add_device_groups(struct bundle_user *user)
+{
+    gid_t groups[BUNDLE_GROUPS_MAX];
+    int count = getgroups(BUNDLE_GROUPS_MAX, groups);
+
+    for (int i = 0; i < count && user->group_count < BUNDLE_GROUPS_MAX; i++)
+        user->groups[user->group_count++] = groups[i];
+}
+
 /* A volume that the image lacks has nothing to be filled with. It belongs to the program's user. */
 static int make_volume(int root, const char *path, const struct bundle_user *user, struct err *err)
 {
@@ -158,6 +168,7 @@ static int write_bundle(const struct container_order *order, const json_t *confi
     int rc = order->filter != NULL ? read_filter(order->filter, &filter, err) : ERR_NONE;
 
     wishes.filter = filter;
+    wishes.devices = order->devices;
     if (rc == ERR_NONE)
         rc = bundle_make(&wishes, &bundle, err);
     if (rc == ERR_NONE && !write_names(order))
@@ -188,6 +199,7 @@ static int prepare(const struct container_order *order, int *stop_signal, struct
     else
         rc = find_user(root, order->user != NULL ? order->user : distribution_text(config, "User"),
                        &user, err);
+    add_device_groups(&user);
     if (rc == ERR_NONE)
         rc = make_volumes(root, order->volumes, &user, err);
     if (rc == ERR_NONE && mkdir(BUNDLE_FOLDER, 0700) != 0)

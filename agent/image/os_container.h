@@ -20,6 +20,7 @@ struct container_order { /* strings are borrowed */
     const char *hosts;                       /* lines of its /etc/hosts */
     const char *data;                        /* its data folder */
     const char *mounts, *pushed;             /* for os_mounts.h; each may be NULL */
+    const char *devices;                     /* lines for device_parse, or NULL */
     const char *filter, *user, *cwd, *files; /* each may be NULL */
     bool has_image_stop_signal;              /* SIGTERM becomes the image's StopSignal */
     const char *const *command;

@@ -11,9 +11,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/desired/hardware/device.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/results.h"
 #include "agent/instance/os_image.h"
+#include "agent/sys/hardware/os_device.h"
 #include "agent/sys/os_child.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_file.h"
@@ -162,6 +164,32 @@ static int add_groups(const char *const *names, struct shim_spec *spec, struct e
             is_number ? (uint32_t)strtoul(*names, NULL, 10) : entry->gr_gid;
     }
     return ERR_NONE;
+}
+
+static void add_group_once(struct shim_spec *spec, uint32_t gid)
+{
+    for (size_t i = 0; i < spec->group_count; i++)
+        if (spec->groups[i] == gid)
+            return;
+    if (spec->group_count < SHIM_GROUPS_MAX)
+        spec->groups[spec->group_count++] = gid;
+}
+
+/* A device that is missing is left out. The hooks of a restore need none, and any other process is
+ * stopped for it anyway (core/work/prerequisites.c). */
+static void add_devices(const char *const *devices, struct instance_spec *spec)
+{
+    for (size_t i = 0; i < text_list_count(devices); i++) {
+        struct os_device found;
+        struct device device;
+
+        if (!device_parse(devices[i], &device) ||
+            os_device_inspect(device.path, &found, NULL) != ERR_NONE)
+            continue;
+        for (size_t k = 0; k < found.group_count; k++)
+            add_group_once(&spec->shim, found.groups[k]);
+        text_put(&spec->image.devices, "%s\n", devices[i]);
+    }
 }
 
 /* Both processes of a hand-over have the same. The files of a folder that @holds_data get a new
@@ -434,6 +462,7 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
     shim->gid = owner.gid;
     if (keeper->root)
         find_groups(workload->user, shim);
+    add_devices(workload->devices, spec);
     rc = add_groups(workload->security.groups, shim, err);
     if (rc == ERR_NONE) /* also with dataFrom: exec probes take their user from its owner */
         rc = make_folder(keeper, effect->instance, workload->data_from == NULL, spec, err);
@@ -466,5 +495,6 @@ void instance_spec_free(struct instance_spec *spec)
     text_free(&spec->image.volumes);
     text_free(&spec->image.hosts);
     text_free(&spec->image.mounts);
+    text_free(&spec->image.devices);
     os_neighbours_free(&spec->neighbours);
 }

@@ -33,7 +33,7 @@ struct instance_keeper {
 struct instance_image { /* the texts that the shim of an image borrows */
     char root[INSTANCE_PATH_MAX], details[INSTANCE_PATH_MAX], filter[INSTANCE_PATH_MAX];
     char place[INSTANCE_PLACE_MAX], pushed[INSTANCE_PATH_MAX];
-    struct text volumes, hosts, mounts;
+    struct text volumes, hosts, mounts, devices;
 };
 
 struct instance_spec {

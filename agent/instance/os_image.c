@@ -160,6 +160,7 @@ static void set_runner(const struct instance_keeper *keeper, const struct effect
     add_option(shim, "--hosts", image->hosts.data);
     add_option(shim, "--data", spec->folder);
     add_option(shim, "--mounts", image->mounts.data);
+    add_option(shim, "--devices", image->devices.data);
     add_option(shim, "--pushed", result_find_pushed(w) != NULL ? image->pushed : NULL);
     add_option(shim, "--filter", shim->sandbox.seccomp);
     add_option(shim, "--user", w->spec->image_user);
@@ -203,7 +204,8 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
         rc = list_volumes(owner, image, err);
     list_hosts(effect, shim->uid, &image->hosts);
     os_image_list_mounts(effect->workload, &image->mounts);
-    if (rc == ERR_NONE && (image->volumes.failed || image->hosts.failed || image->mounts.failed))
+    if (rc == ERR_NONE && (image->volumes.failed || image->hosts.failed || image->mounts.failed ||
+                           image->devices.failed))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = os_neighbours_show(&spec->neighbours, image->details, shim, err);

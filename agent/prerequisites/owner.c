@@ -1,5 +1,6 @@
 #include "agent/prerequisites/owner.h"
 
+#include "agent/prerequisites/uv_devices.h"
 #include "agent/prerequisites/uv_mounts.h"
 
 #define SUBJECT "packages"
@@ -44,6 +45,9 @@ void provider_set(struct provider *provider, const struct effect_prerequisites *
     if (uv_mounts_create(provider->self->loop, needed, post, &provider->mounts, &err) != ERR_NONE)
         journal_report(provider->journal, EFFECT_ERROR, "node",
                        "required mounts cannot be checked until the next commit: %s", err.text);
+    if (uv_devices_watch(provider->self->loop, needed, post, &provider->devices, &err) != ERR_NONE)
+        journal_report(provider->journal, EFFECT_ERROR, "node",
+                       "devices cannot be checked until the next commit: %s", err.text);
     provider->installs.queue = &provider->jobs->queue;
     provider->jobs->owners[JOB_CHECK] = provider->jobs->owners[JOB_INSTALL] =
         (struct job_owner){on_start, on_report, provider};
@@ -58,5 +62,7 @@ void provider_close(struct provider *provider)
 {
     uv_mounts_close(provider->mounts);
     provider->mounts = NULL;
+    uv_devices_close(provider->devices);
+    provider->devices = NULL;
     installs_free(&provider->installs);
 }

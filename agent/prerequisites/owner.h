@@ -1,5 +1,5 @@
 /* Provides what workloads need on this node before they start: it has agent-packages install their
- * packages, and watches their mounts. Loop thread only. */
+ * packages, and watches their mounts and devices. Loop thread only. */
 #ifndef COVEY_PREREQUISITES_OWNER_H
 #define COVEY_PREREQUISITES_OWNER_H
 
@@ -18,6 +18,7 @@ struct provider {
 
     struct installs installs;
     struct uv_mounts *mounts;
+    struct uv_devices *devices;
 };
 
 void provider_set(struct provider *provider, const struct effect_prerequisites *needed);

@@ -51,15 +51,20 @@ static bool is_in(const char *cgroup)
     return strlen(cgroup) >= len && strcmp(cgroup + strlen(cgroup) - len, text + 3) == 0;
 }
 
-/* From here on it has all capabilities, but only for what belongs to its block. */
+/* From here on it has all capabilities, but only for what belongs to its block. The groups of
+ * its devices follow the block's own. */
 static int become_root_of_block(const struct shim_spec *s)
 {
-    int users = os_user_namespace_open((struct id_mapping){0, s->uid, s->gid, ID_BLOCK_SIZE});
+    int users = os_user_namespace_open(
+        (struct id_mapping){0, s->uid, s->gid, ID_BLOCK_SIZE, s->groups, s->group_count});
+    gid_t groups[SHIM_GROUPS_MAX];
 
     if (users < 0 || setns(users, CLONE_NEWUSER) != 0)
         return -1;
     close(users);
-    if (setgroups(0, NULL) != 0 || setresgid(0, 0, 0) != 0)
+    for (size_t i = 0; i < s->group_count; i++)
+        groups[i] = ID_BLOCK_SIZE + (gid_t)i;
+    if (setgroups(s->group_count, groups) != 0 || setresgid(0, 0, 0) != 0)
         return -1;
     return setresuid(0, 0, 0);
 }

@@ -28,7 +28,10 @@ build:
   - - when: pinned
       install: ${download:python}/bin/python3 -m venv .venv
       build: export CC=gcc CXX=g++
+    - {when: python-modules, install: python3 -m venv --system-site-packages .venv, packages: python3, buildPackages: python3-venv}
     - {install: python3 -m venv .venv, packages: python3, buildPackages: python3-venv}
+  - - all: [{when: pinned}, {when: python-modules}]
+      note: "Debian's Python modules work only with Debian's Python, and this app asks for another version"
   # The build has no Git history from which these could take the app's version.
   - - files: [pyproject.toml, setup.py, setup.cfg]
       pattern: 'setuptools.scm|hatch.vcs'

@@ -7,7 +7,22 @@ detect:
 
 # In each of these steps, the first rule that matches counts.
 failures:
-  - - files: [build.log]
+  - - files: [process.log]
+      pattern: '([Pp]ermission denied|EACCES)[^/]*(/dev/[A-Za-z0-9_/.:-]*[A-Za-z0-9])'
+      note: 'It may not open a device. On the Pi that has it, allow that: ssh covey@PI settings APP set devices=\2'
+    - files: [process.log]
+      pattern: '(/dev/[A-Za-z0-9_/.:-]*[A-Za-z0-9])[^/]*[Pp]ermission denied'
+      note: 'It may not open a device. On the Pi that has it, allow that: ssh covey@PI settings APP set devices=\1'
+    - files: [process.log]
+      pattern: 'can not open gpiochip|No access to /dev/mem'
+      note: 'It may not use the pins. On the Pi that has them, allow that: ssh covey@PI settings APP set devices=/dev/gpiochip0,/dev/gpiomem'
+    - files: [process.log]
+      pattern: 'No module named .(gpiozero|lgpio|picamera2|libcamera|smbus2?|spidev)\b'
+      note: 'Take the module \1 from Debian: ssh covey@PI settings APP set packages=python3-\1'
+    - files: [build.log, process.log]
+      pattern: 'Failed (to build|building wheel for) .?lgpio|BadPinFactory'
+      note: 'Take its driver for the pins from Debian: ssh covey@PI settings APP set packages=python3-lgpio devices=/dev/gpiochip0'
+    - files: [build.log]
       pattern: 'cannot tell what to run: the build made [0-9]+ programs \(([A-Za-z0-9_./ -]+)'
       note: |
         Its programs are: \1

@@ -201,7 +201,7 @@ services:
                  "volumes: ['/srv:/s']": "outside the app",
                  "volumes: ['../x:/s']": "outside the app",
                  "volumes: ['C:\\x:/s']": "outside the app", "volumes: ['v:/s']": "have no v",
-                 "devices: [/dev/x]": "no device", "enviroment: {}": "did you mean environment",
+                 "devices: [/dev/x]": "not been given", "enviroment: {}": "did you mean environment",
                  "ports: ['80:x']": "is no port", "ports: 80": "expected a list",
                  "depends_on: [c]": "the file lacks", "command: \"a 'b\"": "no end",
                  "environment: ['A=${']": "no valid variable", "mem_limit: much": "a size",
@@ -302,6 +302,35 @@ services:
         for more, is_named in ("", True), (", environment: [A=2]", False):
             answer = ask({**files, "compose.yaml": f"services: {{api: {{build: api{more}}}}}"})
             self.assertEqual("those of api/.env.example" in answer["notes"], is_named)
+
+    def test_a_service_gets_only_the_devices_of_the_setting(self):
+        text = ("services: {a: {image: x, devices: ['/dev/ttyUSB0:/dev/ttyACM0:rwm', /dev/dri]},"
+                " b: {image: x, devices: [{source: /dev/snd}]}}")
+        notes = ask({"compose.yaml": text}, source="devices: [/dev/dri]")["notes"]
+        self.assertIn("set devices=/dev/dri,/dev/ttyUSB0:/dev/ttyACM0,/dev/snd\n", notes)
+        granted = ["/dev/serial/by-id/usb-A-0:0:/dev/ttyACM0", "/dev/dri", "/dev/snd"]
+        answer = ask({"compose.yaml": text}, source=json.dumps({"devices": granted}))
+        self.assertEqual([spec["devices"] for spec in list_specs(answer).values()],
+                         [granted[:2], granted[2:]])
+        self.assertIn("name the Pi that has them", answer["invalid"])
+
+    def test_changes_that_cut_an_app_off_from_its_data_are_named(self):
+        text = ("services: {db: {image: 'postgres:16', environment: [POSTGRES_PASSWORD=one],"
+                " volumes: ['data:/data', './files:/files']}}\nvolumes: {data: , new: }")
+        first = ask({"compose.yaml": text}, images=POSTGRES)["manifest"]
+        for old, new, warning in (("", "", None), ("'data:", "'new:", "~/volumes/data"),
+                                  ("./files", "./other", "~/project/files"),
+                                  ("=one", "=two", "keeps the password of its first start"),
+                                  ("{db:", "{sql:", "~/containers/db")):
+            notes = ask({"compose.yaml": text.replace(old, new)}, images=POSTGRES,
+                        previous=first)["notes"]
+            self.assertEqual(notes.count("warning"), 1 if warning else 0, notes)
+            self.assertIn(warning or "", notes)
+
+    def test_a_variable_that_the_file_overrides_is_unused(self):
+        text = "services: {a: {image: x, env_file: .env, environment: [HOST=db]}}"
+        answer = ask({"compose.yaml": text}, variables={"HOST": "far", "NAME": "x"})
+        self.assertEqual(answer["unused"], "HOST")
 
     def test_a_link_leads_to_a_service_of_the_file(self):
         start = "services:\n  db: {image: x, container_name: mongo}\n  web: {image: x, "

@@ -77,6 +77,8 @@ covey_short_form(instants Instants.test_files_that_are_saved_in_place
 covey_short_form(images Images.test_1_one_command_for_each_of_three_images_on_port_80
   Images.test_2_an_image_is_not_root_and_is_apart_from_others)
 covey_short_form(compose Compose.test_1_one_push_runs_all_services)
+covey_short_form(devices Devices.test_1_a_denied_device_is_answered_with_the_setting
+                 Devices.test_2_it_waits_for_its_device_and_gets_the_new_one)
 covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)

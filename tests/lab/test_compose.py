@@ -117,6 +117,8 @@ class Compose(ImageTest):
                          "made-up-keyimage\n/src:\nDockerfile\nbase.tar\nwww\n\n/www:\nassets\n"
                          "cgi-bin\nindex.html\nstep\nuser\nusers")
         self.assertEqual(self.sh("shop-app", "wget -qO- front/edition; ls /bin/vi; true"), "first")
+        own = self.sh("shop-seed", "grep ' seed' /etc/hosts").split()[0]
+        self.assertIn(f" addr={own}:", self.sh("shop-seed", "redis-cli -h db client info"))
         self.assertEqual(self.sh("shop-seed", "redis-cli -h cache get token"), "made-up-1")
         self.assertIn("Read-only", self.sh("shop", "touch /srv/assets/x 2>&1; true"))
         self.assertEqual(self.get("shop", "/user"), "0\n")
@@ -170,6 +172,8 @@ class Compose(ImageTest):
         said = self.push("shop", {"app/Dockerfile": DOCKERFILE + "RUN echo no good; exit 3\n"},
                          succeeds=False)
         self.assertIn("no good", said)
+        said = self.push("shop", {"app/Dockerfile": DOCKERFILE + 'CMD ["false"]\n'}, succeeds=False)
+        self.assertRegex(said, r"shop-app.0 on \w+ failed \d times")
         self.push("shop", {"app/Dockerfile": DOCKERFILE})
         self.shell("timeout", "120")
 
@@ -182,7 +186,8 @@ class Compose(ImageTest):
         self.registry.push("redis:1", images.redis().changed(Layer().file("/newer", "")))
         self.push("shop", {"app/www/index.html": "three"})
         self.assertNotIn("newer", self.sh("shop-db", "ls /"))
-        self.image("update", "shop")
+        self.assertRegex(self.image("update", "shop"),
+                         "(?s)redis:1 has a newer image.*rebuild shop-app --no-cache")
         self.assertIn("newer", self.sh("shop-db", "ls /"))
         self.config("shop", "set", "GREETING=last")
         self.shell("rollback", "shop")
@@ -227,6 +232,10 @@ class Compose(ImageTest):
         self.assertIn("solo runs by Dockerfile", said)
         self.assertEqual(self.get("solo", "/assets/logo"), "by bea\n")
         self.assertEqual(self.sh("solo", "echo $MAKER $PORT"), "bea 80")
+        step = self.get("solo", "/step")
+        self.shell("rebuild", "solo", "--no-cache")
+        self.assertNotEqual(self.get("solo", "/step"), step)
+        self.assertIn("built from a Dockerfile", self.image("show", "solo", succeeds=False))
         self.shell("settings", "solo", "set", "jobs.tidy.schedule=@daily", "jobs.tidy.command=true")
 
         said = self.push("plain", {**server("1"), "Procfile": "web: python3 serve\n",

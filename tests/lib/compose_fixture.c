@@ -88,6 +88,8 @@ json_t *compose_fixture_plan(const json_t *request)
                                   .host = "pi1.local",
                                   .listing = list_files(json_object_get(request, "files")),
                                   .variables = json_object(),
+                                  .previous =
+                                      json_string_value(json_object_get(request, "previous")),
                                   .reads_env_file = true,
                                   .context = &fixture,
                                   .read = read_file,
@@ -104,9 +106,13 @@ json_t *compose_fixture_plan(const json_t *request)
     if (source != NULL &&
         tree_parse(&arena, "", source, strlen(source), &settings, NULL) == ERR_NONE)
         input.source = settings != NULL ? settings->root : NULL;
+    input.devices = tree_get(input.source, "devices");
     rc = json_is_true(json_object_get(request, "dockerfile"))
              ? compose_plan_dockerfile(&input, &output, &err)
              : compose_plan(&input, &output, &err);
+    text_put(&output.notes, "%s", output.warnings.size > 0 ? output.warnings.data : "");
+    json_object_set_new(answer, "unused",
+                        json_string(output.unused.size > 0 ? output.unused.data : ""));
     json_object_set_new(answer, "notes",
                         json_string_nocheck(output.notes.size > 0 ? output.notes.data : ""));
     if (rc == ERR_NONE) {

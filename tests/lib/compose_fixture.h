@@ -6,9 +6,10 @@
 #include <jansson.h>
 
 /* @request has the "files" of the app "app" by path, and may have its "variables", its settings'
- * "source" as YAML, the "images" that have a configuration, and "dockerfile": true for that way.
- * The answer has "notes" and either "error" or "manifest". With a manifest, it has "invalid" if the
- * cluster would refuse it, and the variables of a pushed .env in "clear" and "private". */
+ * "source" and "devices" as one YAML map "source", the "images" that have a configuration, the
+ * "previous" manifest, and "dockerfile": true for that way. The answer has "notes", the "unused"
+ * variables, and either "error" or "manifest". With a manifest, it has "invalid" if the cluster
+ * would refuse it, and the variables of a pushed .env in "clear" and "private". */
 json_t *compose_fixture_plan(const json_t *request);
 
 #endif

@@ -66,7 +66,7 @@ static bool writes_astray(const struct work *work, const struct process *process
         return true;
     effect_folder_name(process->judge, process->name, folder);
     claim = data_find(work->data, folder);
-    return prerequisites_lost_disk(work, process->judge) ||
+    return prerequisites_are_lost(work, process->judge) ||
            (claim != NULL && !data_is_own(work->data, claim) &&
             (process->judge->data_from != NULL || data_binds(work->data, claim, process->judge)));
 }

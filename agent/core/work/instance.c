@@ -440,7 +440,7 @@ static void update_process(struct work *work, struct process *process)
     if (rc != ERR_NONE) {
         process->elsewhere = MONO_NEVER;
         generation = alive ? process->machine.run_generation : instance->workload->generation;
-        if (alive && prerequisites_lost_disk(work, process->judge))
+        if (alive && prerequisites_are_lost(work, process->judge))
             generation = ~generation; /* stops it, and the next start has to wait */
     } else {
         generation = settle_references(work, process, generation);

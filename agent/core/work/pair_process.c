@@ -52,7 +52,7 @@ void pair_view_process(const struct work *work, const struct pair_copy *copy,
      * address has changed. */
     if (instance->next != NULL ||
         (view->process != PAIR_PROCESS_NONE &&
-         (process->stranded || prerequisites_lost_disk(work, process->judge))))
+         (process->stranded || prerequisites_are_lost(work, process->judge))))
         view->process = PAIR_PROCESS_FOREIGN;
     view->run = process->machine.starts;
     view->exited_ok = exit->kind == SUPERVISE_EXIT_CODE && exit->value == 0;

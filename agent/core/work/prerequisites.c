@@ -1,6 +1,6 @@
-/* Prerequisites: the packages, mounts and results that workloads need on this node. This file
- * decides which are needed and who must wait for them. agent/prerequisites installs the packages
- * and watches the mounts; builds.c asks for the results. */
+/* Prerequisites: the packages, mounts, devices and results that workloads need on this node. This
+ * file decides which are needed and who must wait for them. agent/prerequisites installs the
+ * packages and watches the mounts and devices; builds.c asks for the results. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -29,6 +29,11 @@ static uint64_t packages_key(const char *const *packages)
 static uint64_t mount_key(const char *path)
 {
     return hash64_mix(2, hash64_string(path));
+}
+
+static uint64_t device_key(const char *device)
+{
+    return hash64_mix(3, hash64_string(device));
 }
 
 static struct prerequisite *find_prerequisite(const struct work *work, uint64_t key)
@@ -69,7 +74,7 @@ static void add_packages(struct effect_prerequisite *list, size_t *count,
 {
     if (packages != NULL)
         add_needed(list, count,
-                   (struct effect_prerequisite){packages_key(packages), packages, NULL});
+                   (struct effect_prerequisite){packages_key(packages), .packages = packages});
 }
 
 static void add_results(const struct work *work, const struct desired *desired,
@@ -97,7 +102,7 @@ static size_t count_declared(const struct desired *desired)
 
         count += w->packages != NULL;
         count += 3 * w->result_count; /* each with two lists of packages */
-        count += text_list_count(w->mounts);
+        count += text_list_count(w->mounts) + text_list_count(w->devices);
     }
     return count;
 }
@@ -110,12 +115,17 @@ static size_t list_needed(const struct work *work, struct effect_prerequisite *l
 
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
+        const char *const *device = w->devices;
 
-        if ((w->packages == NULL && w->mounts == NULL) || !may_run_here(work, w))
+        if ((w->packages == NULL && w->mounts == NULL && device == NULL) || !may_run_here(work, w))
             continue;
         add_packages(list, &count, w->packages);
         for (const char *const *path = w->mounts; path != NULL && *path != NULL; path++)
-            add_needed(list, &count, (struct effect_prerequisite){mount_key(*path), NULL, *path});
+            add_needed(list, &count,
+                       (struct effect_prerequisite){mount_key(*path), .mount = *path});
+        for (; device != NULL && *device != NULL; device++)
+            add_needed(list, &count,
+                       (struct effect_prerequisite){device_key(*device), .device = *device});
     }
     add_results(work, desired, list, &count);
     for (const struct group *group = work->commits->groups; group != NULL; group = group->next)
@@ -298,6 +308,24 @@ enum prerequisite_state prerequisites_check_result(const struct work *work,
     return tools != PREREQUISITE_UNKNOWN ? tools : PREREQUISITE_INSTALLING;
 }
 
+/* A data claim can place a workload against its nodeSelector. A device of the same name on that
+ * node is another device. */
+static enum prerequisite_state
+check_devices(const struct work *work, const struct desired_workload *w, char *reason, size_t size)
+{
+    size_t count = text_list_count(w->devices);
+    enum prerequisite_state state = PREREQUISITE_MET;
+
+    if (count > 0 &&
+        !desired_selects(w, work->core->config.head.name, flock_self(work->flock)->labels)) {
+        snprintf(reason, size, "its devices are on another Pi than its data: see agentctl data");
+        return PREREQUISITE_FAILED;
+    }
+    for (size_t i = 0; state == PREREQUISITE_MET && i < count; i++)
+        state = read_state(work, device_key(w->devices[i]), reason, size);
+    return state;
+}
+
 enum prerequisite_state prerequisites_check_node(const struct work *work,
                                                  const struct desired_workload *w, char *reason,
                                                  size_t size)
@@ -308,6 +336,8 @@ enum prerequisite_state prerequisites_check_node(const struct work *work,
         state = read_state(work, packages_key(w->packages), reason, size);
     for (size_t i = 0; state == PREREQUISITE_MET && w->mounts != NULL && w->mounts[i] != NULL; i++)
         state = read_state(work, mount_key(w->mounts[i]), reason, size);
+    if (state == PREREQUISITE_MET)
+        state = check_devices(work, w, reason, size);
     for (size_t i = 0; state == PREREQUISITE_MET && i < w->result_count; i++)
         state = prerequisites_check_result(work, &w->results[i], reason, size);
     return state;
@@ -360,11 +390,16 @@ bool prerequisites_awaits_packages(const struct work *work, const struct desired
     return awaits_list(work, w->packages) || prerequisites_awaits_tools(work, w);
 }
 
-bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w)
+bool prerequisites_are_lost(const struct work *work, const struct desired_workload *w)
 {
-    if (w != NULL && fillers_include(work->flock, w))
+    char discarded[VALUE_REASON_MAX];
+
+    if (w == NULL)
+        return false;
+    if (fillers_include(work->flock, w) ||
+        check_devices(work, w, discarded, sizeof discarded) == PREREQUISITE_FAILED)
         return true;
-    for (size_t i = 0; w != NULL && w->mounts != NULL && w->mounts[i] != NULL; i++) {
+    for (size_t i = 0; w->mounts != NULL && w->mounts[i] != NULL; i++) {
         const struct prerequisite *known = find_prerequisite(work, mount_key(w->mounts[i]));
 
         if (known != NULL && known->state == PREREQUISITE_FAILED)

@@ -384,8 +384,9 @@ enum prerequisite_state prerequisites_check(const struct work *work,
 enum prerequisite_state prerequisites_check_node(const struct work *work,
                                                  const struct desired_workload *w, char *reason,
                                                  size_t size);
-/* Whether @w, which may be NULL, is known to lack a mount, or is a filler (filler.h). */
-bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w);
+/* Whether @w, which may be NULL, is known to lack a mount or a device, or is a filler (filler.h).
+ */
+bool prerequisites_are_lost(const struct work *work, const struct desired_workload *w);
 /* Whether packages are being installed for the builds of @w; for those or for @w itself. */
 bool prerequisites_awaits_tools(const struct work *work, const struct desired_workload *w);
 bool prerequisites_awaits_packages(const struct work *work, const struct desired_workload *w);

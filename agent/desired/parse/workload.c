@@ -365,6 +365,7 @@ int workload_read(const struct object *object, bool cron)
         .apart_from = spec->apart_from,
         .packages = text_list_count(spec->packages) > 0 ? spec->packages : NULL,
         .mounts = spec->mounts,
+        .devices = spec->devices,
     };
     workload_read_process(spec, &item->workload);
     workload_check_process(object, &item->workload);
@@ -425,6 +426,7 @@ int workloads_finish(struct build *build)
             read_earlier_steps(build, &item->workload);
         apply_default_data(build->desired, &item->workload);
         workload_check_failover(build, &item->workload);
+        workload_check_devices(build, &item->workload);
         workloads[count++] = item->workload;
     }
     array_sort(workloads, count, sizeof *workloads, offsetof(struct desired_workload, name));

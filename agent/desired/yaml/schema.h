@@ -16,7 +16,7 @@
 
 #define SCHEMA_PATH_MAX 192   /* bytes of "spec.env[3].value" */
 #define SCHEMA_TEXT_MAX 65536 /* bytes of one text */
-#define SCHEMA_FIELDS_MAX 48  /* fields of a table, those of its base included */
+#define SCHEMA_FIELDS_MAX 64  /* fields of a table, those of its base included */
 
 enum schema_type {
     SCHEMA_CONSTANT, /* choices[0]; stored nowhere */

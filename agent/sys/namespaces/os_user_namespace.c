@@ -10,17 +10,26 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "proto/base/text.h"
 
 #define PROC_PATH_MAX 48
+#define MAP_MAX 4096 /* the kernel takes no more */
+#define MAP_LINE "%" PRIu32 " %" PRIu32 " %" PRIu32 "\n"
 
-static bool write_map(pid_t pid, const char *map, struct id_mapping mapping, uint32_t outside)
+static bool write_maps(pid_t pid, struct id_mapping mapping)
 {
-    char path[PROC_PATH_MAX], line[48];
+    char path[PROC_PATH_MAX], map[MAP_MAX];
+    uint32_t next = mapping.inside + mapping.count;
 
-    snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, map);
-    snprintf(line, sizeof line, "%" PRIu32 " %" PRIu32 " %" PRIu32, mapping.inside, outside,
-             mapping.count);
-    return os_file_set(AT_FDCWD, path, line);
+    snprintf(path, sizeof path, "/proc/%d/uid_map", (int)pid);
+    snprintf(map, sizeof map, MAP_LINE, mapping.inside, mapping.uid, mapping.count);
+    if (!os_file_set(AT_FDCWD, path, map))
+        return false;
+    snprintf(path, sizeof path, "/proc/%d/gid_map", (int)pid);
+    snprintf(map, sizeof map, MAP_LINE, mapping.inside, mapping.gid, mapping.count);
+    for (size_t i = 0; i < mapping.group_count; i++)
+        text_join(map, sizeof map, "", MAP_LINE, next++, mapping.groups[i], UINT32_C(1));
+    return os_file_set(AT_FDCWD, path, map);
 }
 
 /* Only a process can make a namespace, and only one outside it can write its maps. */
@@ -42,8 +51,7 @@ int os_user_namespace_open(struct id_mapping mapping)
         return -1;
     }
     snprintf(path, sizeof path, "/proc/%d/ns/user", (int)pid);
-    if (write_map(pid, "uid_map", mapping, mapping.uid) &&
-        write_map(pid, "gid_map", mapping, mapping.gid))
+    if (write_maps(pid, mapping))
         fd = open(path, O_RDONLY | O_CLOEXEC);
     errnum = errno;
     (void)kill(pid, SIGKILL);

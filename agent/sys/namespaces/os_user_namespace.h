@@ -2,12 +2,15 @@
 #ifndef COVEY_SYS_NAMESPACES_OS_USER_NAMESPACE_H
 #define COVEY_SYS_NAMESPACES_OS_USER_NAMESPACE_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 struct id_mapping {
     uint32_t inside;   /* the first of @count users, and of as many groups */
     uint32_t uid, gid; /* what that id is outside */
     uint32_t count;
+    const uint32_t *groups; /* further ones outside, which follow that range inside */
+    size_t group_count;
 };
 
 /* Makes a namespace without a process, for setns or an idmapped mount. It needs root. Returns its

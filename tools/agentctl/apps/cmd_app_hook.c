@@ -320,9 +320,8 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
     }
     if (verdict_has_failed(verdict) && accepted.has_unused_dockerfile)
         fprintf(stderr,
-                VERDICT_PREFIX
-                "to build its Dockerfile instead, run: ssh covey@%s settings %s set "
-                "source.way=dockerfile\n",
+                VERDICT_PREFIX "to build its Dockerfile instead, run: ssh covey@%s settings %s set "
+                               "source.way=dockerfile\n",
                 import->platform.host, import->name);
     return verdict_has_failed(verdict) ? ERR_DEGRADED : ERR_NONE;
 }

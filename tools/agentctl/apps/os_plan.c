@@ -89,6 +89,7 @@ static int read_cluster(struct planner *p, struct err *err)
     p->settings = settings_find(settings);
     p->platform.processes = find_section(p->settings, "processes");
     p->platform.source = find_section(p->settings, "source");
+    p->platform.has_python_modules = settings_file_names_python_modules(p->settings);
     first = settings_find_target(manifest, "workloads", p->import->name);
     p->has_data =
         first != NULL && strcmp(tree_text(tree_get(first, "spec"), "data"), "scratch") != 0;

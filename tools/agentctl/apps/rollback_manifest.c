@@ -43,8 +43,8 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     settings_path(manifest->app, path);
     old = member_string(json_object_get(then, "files"), path);
     kept = member_string(json_object_get(now, "files"), path);
-    has_old_values =
-        regenerate_is_compose(then, manifest->app) && !regenerate_has_same_variables(old, kept);
+    has_old_values = regenerate_is_compose(then, manifest->app) &&
+                     !regenerate_has_same_inputs(manifest->app, old, kept);
     if (manifest->change != MANIFEST_CONVERTED &&
         (has_old_values || !setting_agree_for_recipe(old, kept)))
         manifest->change = MANIFEST_RECONFIGURED;

@@ -16,12 +16,14 @@
 
 struct compose_input {
     const char *app;
-    const char *host;               /* of a Pi, for suggested commands */
-    const struct tree_node *source; /* that section of the app's settings, or NULL */
-    json_t *listing;                /* "MODE ID" for the path of each of the app's files */
-    json_t *variables;              /* of its config; a sealed one is a reference */
-    bool reads_env_file;            /* a pushed .env has the variables that those lack */
-    bool is_worker;                 /* its source opens no port, as far as the recipes can tell */
+    const char *host;                /* of a Pi, for suggested commands */
+    const struct tree_node *source;  /* that section of the app's settings, or NULL */
+    const struct tree_node *devices; /* that setting, or NULL */
+    const char *previous;            /* the manifest that this one replaces, or NULL */
+    json_t *listing;                 /* "MODE ID" for the path of each of the app's files */
+    json_t *variables;               /* of its config; a sealed one is a reference */
+    bool reads_env_file;             /* a pushed .env has the variables that those lack */
+    bool is_worker;                  /* its source opens no port, as far as the recipes can tell */
 
     void *context;
     /* The file as UTF-8 with LF, which the context keeps; NULL: it cannot be read. */
@@ -35,8 +37,9 @@ struct compose_input {
 
 struct compose_output {
     struct text manifest;
-    struct text notes;  /* lines for the person who pushes; after ERR_INVALID, the reasons */
-    struct text unused; /* the names of the config's variables that reach no service */
+    struct text notes;    /* lines for the person who pushes; after ERR_INVALID, the reasons */
+    struct text warnings; /* lines for whoever makes the change, also by a command */
+    struct text unused;   /* the names of the config's variables that reach no service */
     /* What the app takes from the pushed .env, by name: the values that a manifest must have in
      * clear, and the others. */
     json_t *clear, *private;

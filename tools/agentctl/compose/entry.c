@@ -21,7 +21,8 @@ void compose_begin(struct compose *c, const struct compose_input *input,
                           .used = json_object(),
                           .unset = json_object(),
                           .needed_in_clear = json_object(),
-                          .passed_over = json_object()};
+                          .passed_over = json_object(),
+                          .lacking_devices = json_object()};
 }
 
 void compose_end(struct compose *c)
@@ -35,6 +36,7 @@ void compose_end(struct compose *c)
     json_decref(c->unset);
     json_decref(c->needed_in_clear);
     json_decref(c->passed_over);
+    json_decref(c->lacking_devices);
     text_free(&c->faults);
     text_free(&c->to_skip);
     arena_free(&c->arena);
@@ -44,6 +46,7 @@ void compose_output_free(struct compose_output *output)
 {
     text_free(&output->manifest);
     text_free(&output->notes);
+    text_free(&output->warnings);
     text_free(&output->unused);
     json_decref(output->clear);
     json_decref(output->private);
@@ -247,6 +250,21 @@ void compose_note(struct compose *c, const struct entry *entry, const char *form
     va_start(args, format);
     put_line(c, entry, &c->output->notes, format, args);
     va_end(args);
+}
+
+void compose_warn(struct compose *c, const char *format, ...)
+{
+    struct text line = {0}, *all = &c->output->warnings;
+    va_list args;
+
+    text_put(&line, "warning: ");
+    va_start(args, format);
+    put_line(c, NULL, &line, format, args);
+    va_end(args);
+    c->lacks_memory |= line.failed;
+    if (!line.failed && (all->size == 0 || strstr(all->data, line.data) == NULL))
+        text_put(all, "%s", line.data);
+    text_free(&line);
 }
 
 void compose_pass_over(struct compose *c, const char *key)

@@ -17,8 +17,20 @@ static void take_config(struct compose *c, json_t *values)
     json_t *all = interpolate_list_all(c);
 
     (void)json_object_update(values, all);
-    (void)json_object_update(c->used, all);
     json_decref(all);
+}
+
+/* The file's own values win over those of the config, which then reach no service. */
+static void note_used(struct compose *c, json_t *values)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(values, name, value)
+    {
+        if (text_equals(interpolate_find(c, name), json_string_value(value)))
+            (void)json_object_set_new(c->used, name, json_true());
+    }
 }
 
 /* The file may name the app's variables. Its own are those that parsing replaces or adds. */
@@ -126,6 +138,8 @@ void environment_read(struct compose *c)
         if (text != NULL)
             (void)json_object_set_new(values, pair->key, json_string_nocheck(text));
     }
+    if (entry_get(service, "env_file") != NULL)
+        note_used(c, values);
     if (json_object_size(values) > DESIRED_ENV_MAX)
         drop_empty(c, values);
     json_object_foreach(values, name, value) add_variable(c, name, json_string_value(value));

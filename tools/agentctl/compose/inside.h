@@ -60,6 +60,7 @@ struct compose {
     json_t *used, *unset;    /* sets of variables */
     json_t *needed_in_clear; /* those that a manifest must have in clear, but cannot */
     json_t *passed_over;     /* the set of keys that have no effect here */
+    json_t *lacking_devices; /* the set of entries that the setting "devices" lacks */
     struct text faults;      /* lines */
     size_t fault_count;
     struct text to_skip;     /* the services that cannot run here, with commas between them */
@@ -106,6 +107,7 @@ void compose_refuse(struct compose *c, const struct entry *entry, const char *fo
     __attribute__((format(printf, 3, 4)));
 void compose_note(struct compose *c, const struct entry *entry, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+void compose_warn(struct compose *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void compose_offer_skip(struct compose *c); /* c->current needs what no container gets */
 void compose_pass_over(struct compose *c, const char *key);
 
@@ -161,13 +163,15 @@ void keys_check_service(struct compose *c);
 /* Refuses the keys of @map that are in neither list, and passes over those of the second. */
 void keys_check_map(struct compose *c, const struct entry *map, const char *const *read,
                     const char *const *passed_over);
+void devices_read(struct compose *c);
 void environment_read(struct compose *c);
 /* @word, or if it has a reference, a word that stands for a new variable with that value. */
 json_t *environment_make_word(struct compose *c, const char *word);
 void mounts_read(struct compose *c);
 void ports_read(struct compose *c);
 void process_read(struct compose *c);
-void process_read_health(struct compose *c); /* after its image and the web port */
+void process_read_health(struct compose *c);                  /* after its image and the web port */
+uint16_t process_find_database_port(const struct service *s); /* of its image; 0: it is none */
 void source_read_build(struct compose *c);
 /* Returns its new spec.build. @dockerfile must be below @context. */
 json_t *source_begin_build(struct compose *c, const char *context, const char *dockerfile);
@@ -181,6 +185,8 @@ void order_write(struct compose *c);   /* after the workloads have their names *
 
 void ports_choose_web(struct compose *c);
 bool ports_serve_pages(struct compose *c); /* a service other than a developer's tool does */
+void compare_with_previous(struct compose *c);
+void devices_report(struct compose *c);
 void environment_report(struct compose *c);
 /* The file of @folder in which the app's makers list its variables, or NULL. */
 const char *environment_find_example(struct compose *c, const char *folder);

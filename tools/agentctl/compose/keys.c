@@ -10,7 +10,7 @@
 /* clang-format off */
 static const char *const read_keys[] = {
     "build", "cap_add", "command", "configs", "container_name", "cpus", "depends_on", "deploy",
-    "entrypoint", "env_file", "environment", "expose", "extends", "external_links", "extra_hosts",
+    "devices", "entrypoint", "env_file", "environment", "expose", "extends", "external_links", "extra_hosts",
     "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode", "networks",
     "pids_limit", "ports", "profiles", "restart", "scale", "secrets", "stop_grace_period",
     "stop_signal", "tmpfs", "ulimits", "user", "volumes", "volumes_from", "working_dir", NULL};
@@ -29,9 +29,8 @@ static const struct {
     const char *key, *why;
 } refused_keys[] = {
     {"privileged", NO_PRIVILEGES},
-    {"devices", "a container sees no device of the Pi"},
-    {"device_cgroup_rules", "a container sees no device of the Pi"},
-    {"gpus", "a container sees no device of the Pi"},
+    {"device_cgroup_rules", "a container sees only the devices that it lists"},
+    {"gpus", "a container sees only the devices that it lists"},
     {"pid", "a container sees only its own processes"},
     {"ipc", "a container shares no memory with others"},
     {"uts", "a container has its own host name"},
@@ -146,8 +145,8 @@ static const char *find_refusal(const char *key)
 static void check_shapes(struct compose *c, const struct entry *service)
 {
     static const char *const lists[] = {
-        "cap_add",  "configs", "env_file", "expose",  "external_links", "links", "ports",
-        "profiles", "secrets", "tmpfs",    "volumes", "volumes_from",   NULL};
+        "cap_add",  "configs", "env_file", "expose",  "external_links", "links",   "ports",
+        "profiles", "secrets", "tmpfs",    "volumes", "volumes_from",   "devices", NULL};
     static const char *const maps[] = {"depends_on", "environment", "networks", "ulimits", NULL};
 
     for (const struct entry *entry = service->first; entry != NULL; entry = entry->next) {

@@ -134,6 +134,8 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
         add_project_path(c, wish, in_home);
     } else if (text_list_has(clocks, source)) {
         compose_pass_over(c, "the Pi's time zone (set the variable TZ)");
+    } else if (text_starts_with(source, "/dev/")) {
+        compose_refuse(c, wish->entry, "list %.80s under devices, in place of volumes", source);
     } else if (text_ends_with(source, "docker.sock") || text_ends_with(source, "podman.sock")) {
         compose_refuse(c, wish->entry, "there is no Docker on the Pis, and so no %.60s", source);
         compose_offer_skip(c);

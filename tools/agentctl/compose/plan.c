@@ -61,8 +61,7 @@ static void check_skipped(struct compose *c, const struct entry *services, const
         const char *name = compose_format(c, "%.*s", (int)(length = strcspn(list, ", ")), list);
 
         if (entry_get(services, name) == NULL)
-            compose_note(c, NULL,
-                         "warning: the setting source.skip names %.60s, which is no service", name);
+            compose_warn(c, "the setting source.skip names %.60s, which is no service", name);
     }
 }
 
@@ -179,6 +178,7 @@ static void read_services(struct compose *c)
     for_each_service(c, environment_read);
     for_each_service(c, process_read);
     for_each_service(c, mounts_read);
+    for_each_service(c, devices_read);
     for_each_service(c, ports_read);
     c->asks_registries = c->fault_count == 0 && json_object_size(c->needed_in_clear) == 0;
     for_each_service(c, source_read_image);
@@ -189,6 +189,8 @@ static void read_services(struct compose *c)
     for_each_service(c, order_write);
     tie_to_web(c);
     mention_own_database(c);
+    compare_with_previous(c);
+    devices_report(c);
     environment_report(c);
 }
 

@@ -260,25 +260,30 @@ static bool may_choose_port(const struct service *s)
 /* The image of a database also runs its clients, such as mongoimport, which open no port. */
 static bool runs_server(const struct service *s)
 {
-    static const char *const programs[] = {
-        "postgres", "mysqld",    "mariadbd",        "redis-server", "valkey-server",
-        "mongod",   "memcached", "rabbitmq-server", NULL};
+    static const char *const programs[] = {"postgres",     "mysqld",          "mariadbd",
+                                           "redis-server", "valkey-server",   "mongod",
+                                           "memcached",    "rabbitmq-server", NULL};
     const char *first = json_string_value(json_array_get(json_object_get(s->spec, "args"), 0));
     bool has_entrypoint = json_object_get(s->spec, "command") != NULL;
 
     return !has_entrypoint && (first == NULL || first[0] == '-' || text_list_has(programs, first));
 }
 
-/* An app that starts before its database takes connections often exits, and its push would fail. 0:
- * the image is no such server, or its port is not known. */
-static uint16_t find_server_port(const struct service *s)
+uint16_t process_find_database_port(const struct service *s)
 {
     static const uint16_t servers[] = {5432, 3306, 6379, 27017, 5672, 11211};
 
     for (size_t i = 0; i < sizeof servers / sizeof servers[0]; i++)
         if (image_exposes(s->config, servers[i]))
-            return runs_server(s) && !may_choose_port(s) ? servers[i] : 0;
+            return servers[i];
     return 0;
+}
+
+/* An app that starts before its database takes connections often exits, and its push would fail. 0:
+ * the service is no such server, or its port is not known. */
+static uint16_t find_server_port(const struct service *s)
+{
+    return runs_server(s) && !may_choose_port(s) ? process_find_database_port(s) : 0;
 }
 
 void process_read_health(struct compose *c)

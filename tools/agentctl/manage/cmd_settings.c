@@ -10,6 +10,7 @@
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/apps/change/first_push.h"
+#include "tools/agentctl/manage/settings_devices.h"
 #include "tools/agentctl/manifest/setting.h"
 #include "tools/agentctl/manifest/settings_file.h"
 
@@ -30,6 +31,7 @@ struct request {
     json_t *files;               /* the changes */
     struct assignment *assignments;
     size_t count;
+    struct device_home home; /* if it sets devices */
 };
 
 static const char *read_file(const json_t *commit, const char *path)
@@ -133,12 +135,33 @@ static int generate_again(const struct request *r, const json_t *base, const cha
     return regenerate_app(r->context, base, &import, r->files, err);
 }
 
+static bool sets_field(const struct assignment *a, const char *name)
+{
+    return a->yaml.size > 0 && text_equals(a->setting.keys[SETTING_SECTION], "workloads") &&
+           text_equals(a->setting.keys[SETTING_FIELD], name);
+}
+
 static bool changes_recipe(const struct request *r)
 {
-    for (size_t i = 0; i < r->count; i++)
-        if (setting_is_for_recipe(&r->assignments[i].setting))
+    for (const struct assignment *a = r->assignments; a < r->assignments + r->count; a++) {
+        bool adds_modules = sets_field(a, "packages") && !a->setting.is_for_image &&
+                            strstr(a->yaml.data, RECIPE_PYTHON_PREFIX) != NULL;
+        bool changes_grant = text_equals(a->setting.keys[SETTING_FIELD], "devices") &&
+                             regenerate_is_compose(r->before, r->app);
+
+        if (setting_is_for_recipe(&a->setting) || adds_modules || changes_grant)
             return true;
+    }
     return false;
+}
+
+static int select_node(const struct request *r, struct text *file, struct err *err)
+{
+    const char *const keys[] = {"spec", "workloads", r->home.workload, "nodeSelector", NULL};
+    char selector[NODE_NAME_MAX + sizeof "{covey.dev/node: ''}"];
+
+    snprintf(selector, sizeof selector, "{covey.dev/node: '%s'}", r->home.node);
+    return settings_file_set(file, r->path, keys, selector, err);
 }
 
 /* Fills the files of the struct request @editor, on top of @base. */
@@ -154,6 +177,8 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
         rc = apps_prepare_settings(base, r->app, generated, &file, err);
     for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
         rc = apply_assignment(r, &r->assignments[i], generated, &file, err);
+    if (rc == ERR_NONE && r->home.node[0] != '\0')
+        rc = select_node(r, &file, err);
     for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
         rc = check_job(r, &r->assignments[i].setting, file.data, err);
     if (rc == ERR_NONE && json_object_set_new(r->files, r->path, json_string(file.data)) != 0)
@@ -206,12 +231,6 @@ static int parse_assignment(const struct request *r, bool sets, char *word, stru
     return rc;
 }
 
-static bool sets_field(const struct assignment *a, const char *name)
-{
-    return a->yaml.size > 0 && text_equals(a->setting.keys[SETTING_SECTION], "workloads") &&
-           text_equals(a->setting.keys[SETTING_FIELD], name);
-}
-
 /* A new package restarts no workload, but a program finds its libraries and extensions only when it
  * starts. Returns the exit status. */
 static int restart_for_packages(const struct request *r, const struct assignment *a)
@@ -229,6 +248,25 @@ static int restart_for_packages(const struct request *r, const struct assignment
         return command_named("restart")->run(r->context, 1, words);
     fprintf(stderr, VERDICT_PREFIX "once the packages are installed, run: restart %s\n", name);
     return 0;
+}
+
+/* Devices are this Pi's, unless the same command names another. */
+static int find_device_home(struct request *r, struct err *err)
+{
+    const struct assignment *devices = NULL, *selector = NULL;
+
+    for (const struct assignment *a = r->assignments; a < r->assignments + r->count; a++) {
+        if (sets_field(a, "devices"))
+            devices = a;
+        if (sets_field(a, "nodeSelector"))
+            selector = a;
+    }
+    if (selector != NULL && devices == NULL)
+        return devices_check_selector(r->desired, selector->setting.keys[SETTING_OBJECT], err);
+    if (selector != NULL || devices == NULL)
+        return ERR_NONE;
+    return devices_find_home(r->context, r->desired, r->app, devices->setting.keys[SETTING_OBJECT],
+                             devices->yaml.data, &r->home, err);
 }
 
 static int commit_request(const struct context *context, struct request *r, const char *subject)
@@ -250,9 +288,21 @@ static int commit_request(const struct context *context, struct request *r, cons
     for (size_t i = 0; i < r->count; i++)
         if (strcmp(r->assignments[i].setting.keys[SETTING_SECTION], "routes") != 0)
             change.is_for_routes = false;
+    if (rc == ERR_NONE)
+        rc = find_device_home(r, &err);
     if (rc != ERR_NONE || edit_settings(r, r->before, &err) != ERR_NONE)
         return fail(&err);
+    status = r->home.is_kept_off ? 0 : devices_fetch_data(context, &r->home);
+    if (status != 0)
+        return status;
     status = change_deploy(context, &change);
+    if (status == 0 && r->home.is_kept_off)
+        return devices_fetch_data(context, &r->home);
+    if (status == 0 && r->home.node[0] != '\0')
+        fprintf(stderr,
+                VERDICT_PREFIX "%s now runs only on %s. To undo both: settings %s unset devices "
+                               "nodeSelector\n",
+                r->home.workload, r->home.node, r->app);
     if (status == 0)
         first_push_print_note(r->desired, r->app);
     if (status == err_exit_status(ERR_DEGRADED))
@@ -420,11 +470,13 @@ const struct command settings_command = {
             "  source.submodules  skip, to leave them out\n\n"
             "VALUE is text, a list such as a,b, or YAML in brackets or braces. A command is\n"
             "a line for bash. null removes a generated field, and unset brings it back.\n"
-            "Packages are added to those that are set, and restart their workload.\n\n"
+            "Packages are added to those that are set, and restart their workload.\n"
+            "devices are those of the Pi that runs this command, and the app moves there.\n\n"
             "Over ssh, quote a value with spaces twice: \"backup.schedule='0 3 * * *'\"\n",
     .examples = "  agentctl settings shop set resources.limits.memory=256Mi\n"
                 "  agentctl settings shop set readinessProbe.httpGet.path=/health\n"
                 "  agentctl settings shop set packages=imagemagick,ffmpeg\n"
+                "  agentctl settings meter set devices=/dev/gpiochip0,/dev/i2c-1\n"
                 "  agentctl settings shop set jobs.mail.schedule=@daily jobs.mail.command=./mail\n"
                 "  agentctl settings shop set processes.worker=./worker.sh\n"
                 "  agentctl settings shop unset jobs.mail\n"

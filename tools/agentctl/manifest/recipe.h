@@ -23,6 +23,8 @@ enum recipe_addition {
     RECIPE_ADDS_PROXY = 1 << 2,
 };
 
+#define RECIPE_PYTHON_PREFIX "python3-" /* of Debian's packages with modules */
+
 struct recipe_platform {
     int debian;                  /* the release whose toolchains are assumed: 12 or 13 */
     const json_t *architectures; /* Debian's name for that of each Pi, or NULL */
@@ -30,7 +32,8 @@ struct recipe_platform {
     bool has_0_5;               /* a Pi runs that release, which knows no current copies */
     char host[RECIPE_HOST_MAX]; /* of a Pi, for suggested commands; "": none is known */
     const struct tree_node *processes, *source; /* those sections of the app's settings, or NULL */
-    unsigned omitted; /* enum recipe_addition: the app gets these only by a setting */
+    bool has_python_modules; /* the settings name Debian packages with such modules */
+    unsigned omitted;        /* enum recipe_addition: the app gets these only by a setting */
 };
 
 struct recipe_plan {

@@ -174,6 +174,8 @@ static bool is_the_case(const struct app *app, const char *when)
         return rule_count_32_bit_nodes(app->platform) > 0;
     if (strcmp(when, "front-end") == 0)
         return app->is_front_end;
+    if (strcmp(when, "python-modules") == 0)
+        return app->platform->has_python_modules;
     if (strcmp(when, "processes") == 0)
         return app->names_processes;
     return (strcmp(when, "pinned") == 0) == (app->plan->toolchain != NULL);

@@ -82,6 +82,7 @@ const char *setting_translate(const char *word)
         {{"health", "healthcheck", "healthPath", "healthCheckPath"}, "readinessProbe.httpGet.path"},
         {{"scale", "instances"}, "replicas"},
         {{"apt", "Aptfile"}, "packages"},
+        {{"device", "gpio", "serial", "usb", "camera"}, "devices"},
         {{"port"}, "ports"},
         {{"domain", "domains"}, "hosts"},
         {{"cron", "job", "schedule"}, "jobs.NAME.schedule"},

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/agentctl/manifest/manifest.h"
+#include "tools/agentctl/manifest/recipe.h"
 #include "tools/agentctl/manifest/yaml_text.h"
 
 static const char *const env_keys[] = {"spec", "env", NULL};
@@ -277,4 +278,27 @@ int settings_file_set_variable(struct text *file, const char *path, const char *
                         : settings_file_set(file, path, env_keys, removal.data, err);
     text_free(&removal);
     return rc;
+}
+
+/* Python's own tools are in such packages too. */
+bool settings_file_names_python_modules(const struct tree_node *settings)
+{
+    static const char *const tools[] = {"dev", "venv", "pip", "setuptools", "wheel", NULL};
+    const struct tree_node *own = patch_first(tree_get(tree_get(settings, "spec"), "workloads"));
+
+    for (; own != NULL; own = own->next)
+        for (const struct tree_node *item = patch_first(tree_get(own, "packages")); item != NULL;
+             item = item->next)
+            if (item->text != NULL && text_starts_with(item->text, RECIPE_PYTHON_PREFIX) &&
+                !text_list_has(tools, item->text + strlen(RECIPE_PYTHON_PREFIX)))
+                return true;
+    return false;
+}
+
+const struct tree_node *settings_file_find_devices(const struct tree_node *settings,
+                                                   const char *app)
+{
+    const struct tree_node *workloads = tree_get(tree_get(settings, "spec"), "workloads");
+
+    return tree_get(tree_get(workloads, app), "devices");
 }

@@ -31,6 +31,11 @@ int settings_file_unset_cluster(struct text *file, const char *path, const char 
 int settings_file_set_variable(struct text *file, const char *path, const char *generated,
                                const char *name, const char *value, struct err *err);
 
+/* These read a Settings document, which may be NULL. */
+bool settings_file_names_python_modules(const struct tree_node *settings); /* among its packages */
+const struct tree_node *settings_file_find_devices(const struct tree_node *settings,
+                                                   const char *app);
+
 /* ---- settings_extract.c ---- */
 
 /* The versions of a manifest whose edits become settings. */

@@ -7,6 +7,7 @@
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/compose/compose.h"
 #include "tools/agentctl/compose/way.h"
+#include "tools/agentctl/manifest/settings_file.h"
 
 static const char *read_file(const json_t *base, const char *path)
 {
@@ -42,21 +43,22 @@ bool regenerate_is_compose(const json_t *base, const char *app)
            generated_state(manifest, strlen(manifest)) == GENERATED_INTACT;
 }
 
-static uint64_t hash_variables(const char *settings)
+static uint64_t hash_inputs(const char *settings, const char *app)
 {
     const struct tree_document *documents = NULL;
     struct arena arena = {0};
     uint64_t hash = 0;
 
     if (tree_parse(&arena, "", settings, strlen(settings), &documents, NULL) == ERR_NONE)
-        hash = tree_hash(tree_get(tree_get(settings_find(documents), "spec"), "env"));
+        hash = hash64_mix(tree_hash(tree_get(tree_get(settings_find(documents), "spec"), "env")),
+                          tree_hash(settings_file_find_devices(settings_find(documents), app)));
     arena_free(&arena);
     return hash;
 }
 
-bool regenerate_has_same_variables(const char *settings, const char *other)
+bool regenerate_has_same_inputs(const char *app, const char *settings, const char *other)
 {
-    return hash_variables(settings) == hash_variables(other);
+    return hash_inputs(settings, app) == hash_inputs(other, app);
 }
 
 int regenerate_for_variables(const struct context *context, const json_t *base, json_t *files,
@@ -75,7 +77,7 @@ int regenerate_for_variables(const struct context *context, const json_t *base, 
             continue;
         settings_path(app, expected);
         if (strcmp(path, expected) == 0 && regenerate_is_compose(base, app) &&
-            !regenerate_has_same_variables(import.settings, read_file(base, path)))
+            !regenerate_has_same_inputs(app, import.settings, read_file(base, path)))
             rc = regenerate_app(context, base, &import, files, err);
     }
     json_decref(changed);

@@ -17,8 +17,8 @@ int regenerate_for_variables(const struct context *context, const json_t *base, 
 
 bool regenerate_is_compose(const json_t *base, const char *app);
 
-/* Whether the texts of two settings files have the same variables. */
-bool regenerate_has_same_variables(const char *settings, const char *other);
+/* Whether the texts of two settings files have the same variables and devices. */
+bool regenerate_has_same_inputs(const char *app, const char *settings, const char *other);
 
 /* A new set of the variables that the Compose file of @app needs in clear. NULL: it has none. */
 json_t *regenerate_list_clear_variables(const struct context *context, const json_t *base,

@@ -250,13 +250,16 @@ static int import_env_file(const struct container_push *push, struct compose_inp
             settings_file_write(&changes->settings, input->app, "", NULL);
         rc = set_variables(values, input, changes, err);
     }
+    if (rc == ERR_NONE && !push->import->is_repeated && json_object_size(values) > 0)
+        fprintf(stderr,
+                VERDICT_PREFIX "%s stays out of the cluster's repository. The app's config gains "
+                               "%zu of its variables\n",
+                first->env_file, json_object_size(values));
     if (rc == ERR_NONE && !push->import->is_repeated)
-        fprintf(
-            stderr,
-            VERDICT_PREFIX "%s stays out of the cluster's repository. The app's config gains "
-                           "%zu of its variables, and no push changes one that it has. To change "
-                           "them, run: cat %s | ssh covey@%s config %s import\n",
-            first->env_file, json_object_size(values), first->env_file, input->host, input->app);
+        fprintf(stderr,
+                VERDICT_PREFIX "a push changes no variable that the config has. To change them, "
+                               "run: cat %s | ssh covey@%s config %s import\n",
+                first->env_file, input->host, input->app);
     json_decref(values);
     json_decref(secrets);
     return rc;
@@ -287,10 +290,12 @@ static void print_notes(const struct import *import, const struct compose_output
         return;
     if (is_push(import) || rc != ERR_NONE)
         print_prefixed(VERDICT_PREFIX, output->notes.data);
+    if (rc == ERR_NONE)
+        print_prefixed(VERDICT_PREFIX, output->warnings.data);
     if (rc == ERR_NONE && output->unused.size > 0)
         fprintf(stderr,
                 VERDICT_PREFIX
-                "note: no service gets %.300s. The Compose file must name a variable, "
+                "note: no service gets %.300s. The Compose file must pass a variable on, "
                 "as in \"NAME: ${NAME}\"\n",
                 output->unused.data);
 }
@@ -344,17 +349,19 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
 {
     const struct recipe_plan *recipe = push->recipe;
     struct lookup lookup = {push, changes->tree, .texts = json_object()};
-    struct compose_input input = {.app = push->import->name,
-                                  .host = push->platform->host[0] != '\0' ? push->platform->host
-                                                                          : EXAMPLE_HOST,
-                                  .source = push->platform->source,
-                                  .listing = json_object(),
-                                  .variables = list_variables(push->settings),
-                                  .is_worker = recipe != NULL && recipe->web.size == 0,
-                                  .context = &lookup,
-                                  .read = read_text,
-                                  .describe = describe,
-                                  .refuse_port = refuse_port};
+    struct compose_input input = {
+        .app = push->import->name,
+        .host = push->platform->host[0] != '\0' ? push->platform->host : EXAMPLE_HOST,
+        .source = push->platform->source,
+        .devices = settings_file_find_devices(push->settings, push->import->name),
+        .previous = push->manifest,
+        .listing = json_object(),
+        .variables = list_variables(push->settings),
+        .is_worker = recipe != NULL && recipe->web.size == 0,
+        .context = &lookup,
+        .read = read_text,
+        .describe = describe,
+        .refuse_port = refuse_port};
     int rc = list_files(push->repo, changes->tree, input.listing, err);
 
     if (rc == ERR_NONE)
