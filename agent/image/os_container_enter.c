@@ -128,8 +128,10 @@ static int run_child(const json_t *process, const char **command, int *status, s
     int ended = 0;
 
     if (child == 0) {
-        for (const char **word = command; *word != NULL; word++)
-            *word = bundle_fill_word(json_object_get(process, "env"), *word);
+        size_t count = text_list_count(command);
+
+        for (size_t i = 0; i < count; i++)
+            command[i] = bundle_fill_word(json_object_get(process, "env"), command[i]);
         execvp(command[0], (char *const *)command);
         fprintf(stderr, "%s cannot run in the image: %s\n", command[0], strerror(errno));
         _exit(NOT_FOUND);

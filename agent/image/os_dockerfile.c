@@ -245,7 +245,7 @@ static void remove_unused_steps(struct command *command, const char *steps)
 
 int dockerfile_build(const char *dockerfile, const char *target, int *status, struct err *err)
 {
-    const char *home = getenv("HOME") != NULL ? getenv("HOME") : "";
+    const char *variable = getenv("HOME"), *home = variable != NULL ? variable : "";
     struct command command = {0};
     struct text steps = {0};
     json_t *names = json_array();

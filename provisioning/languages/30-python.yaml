@@ -28,7 +28,6 @@ build:
   - - when: pinned
       install: ${download:python}/bin/python3 -m venv .venv
       build: export CC=gcc CXX=g++
-    - {when: python-modules, install: python3 -m venv --system-site-packages .venv, packages: python3, buildPackages: python3-venv}
     - {install: python3 -m venv .venv, packages: python3, buildPackages: python3-venv}
   - - all: [{when: pinned}, {when: python-modules}]
       note: "Debian's Python modules work only with Debian's Python, and this app asks for another version"
@@ -116,6 +115,9 @@ build:
           find . -name '.?*' -prune -o -name '*.egg-info' -prune -o -type f -cnewer "$TMPDIR/installing" \
             ! -name '*.pyc' ! -name '*.lock' -print | grep -q .
         then echo 'from *' >>"$TMPDIR/dependencies"; fi
+  # Only now, because pip would take any module of the Pi for installed, without its programs.
+  - - all: [{when: debian}, {when: python-modules}]
+      value: sed -i 's/^include-system-site-packages.*/include-system-site-packages = true/' .venv/pyvenv.cfg
   - - {setting: build, value: '( \1 )'}
   - - {all: [collected-files], value: 'cp \p "$TMPDIR/committed.json"'}
   # Settings often insist on these variables, which collectstatic does not use.

@@ -19,8 +19,11 @@ failures:
     - files: [process.log]
       pattern: 'No module named .(gpiozero|lgpio|picamera2|libcamera|smbus2?|spidev)\b'
       note: 'Take the module \1 from Debian: ssh covey@PI settings APP set packages=python3-\1'
-    - files: [build.log, process.log]
-      pattern: 'Failed (to build|building wheel for) .?lgpio|BadPinFactory'
+    - files: [build.log]
+      pattern: 'Failed (to build|building wheel for) .?lgpio'
+      note: 'Remove lgpio from its requirements, and take it from Debian: ssh covey@PI settings APP set packages=python3-lgpio'
+    - files: [process.log]
+      pattern: 'BadPinFactory'
       note: 'Take its driver for the pins from Debian: ssh covey@PI settings APP set packages=python3-lgpio devices=/dev/gpiochip0'
     - files: [build.log]
       pattern: 'cannot tell what to run: the build made [0-9]+ programs \(([A-Za-z0-9_./ -]+)'

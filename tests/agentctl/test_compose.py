@@ -168,7 +168,8 @@ services:
   c: {extends: {file: more/base.yaml, service: base}}
 """, {"more/compose.yaml": "services: {d: {image: x, volumes: ['./d:/d']}}",
       "more/base.yaml": "services: {base: {image: x, volumes: ['../c:/c']}}",
-      "compose.override.yaml": "services:\n  a: {volumes: ['./new:/d'], command: new, user: !reset null,"
+      "compose.override.yaml": "services:\n  a: {volumes: ['./new:/d'], "
+                               "command: new, user: !reset null,"
                                " environment: !override [Z=z]}"})
         self.assertEqual(summarize_ours(specs["a"]),
                          {"env": {"Z": "z"}, "words": ["new"], "paths": {"/d", "/e"}, "user": ""})
@@ -178,7 +179,8 @@ services:
                          ["new", "one", "c", "more/d"])
 
     def test_settings_choose_files_profiles_and_services(self):
-        files = {"deploy/a.yml": "services: {a: {image: x, volumes: ['./d:/d']}, p: {image: x, profiles: [q]},"
+        files = {"deploy/a.yml": "services: {a: {image: x, volumes: ['./d:/d']}, "
+                                 "p: {image: x, profiles: [q]},"
                                  " s: {image: x, privileged: true}}",
                  "b.yml": "services: {a: {volumes: ['./e:/e'], depends_on: [s]}}"}
         specs = self.plan("no", files,
@@ -201,7 +203,8 @@ services:
                  "volumes: ['/srv:/s']": "outside the app",
                  "volumes: ['../x:/s']": "outside the app",
                  "volumes: ['C:\\x:/s']": "outside the app", "volumes: ['v:/s']": "have no v",
-                 "devices: [/dev/x]": "not been given", "enviroment: {}": "did you mean environment",
+                 "devices: [/dev/x]": "not been given",
+                 "enviroment: {}": "did you mean environment",
                  "ports: ['80:x']": "is no port", "ports: 80": "expected a list",
                  "depends_on: [c]": "the file lacks", "command: \"a 'b\"": "no end",
                  "environment: ['A=${']": "no valid variable", "mem_limit: much": "a size",
@@ -228,7 +231,8 @@ class Services(Case):
     def test_mounts(self):
         spec = self.plan_one(
             "volumes: ['./app:/app/', '/app/node_modules', '/own', 'vol:/v:ro,z', '~/x:/x',\n"
-            "      {type: bind, source: ./a.conf, target: /etc/a, read_only: true}]\n    tmpfs: '/t:size=1m'",
+            "      {type: bind, source: ./a.conf, target: /etc/a, read_only: true}]\n"
+            "    tmpfs: '/t:size=1m'",
             {"app/main": "", "a.conf": ""}, "volumes: {vol: }")
         self.assertEqual(list_mounts(spec), [
             ("project", "app", "/app", False), ("image", None, "/app/node_modules", False),
@@ -269,7 +273,8 @@ services:
                          [None, ["53:53/udp", "7:17", "8:18"], ["8081:8080"]])
         for reason in "80:8000 is not", "reach its port 9229", "9999:1 is not":
             self.assertIn(reason, self.answer["notes"])
-        for reason in "api at app.local:53/udp, app.local:7, app.local:8.", "app-api.publishedPorts":
+        for reason in ("api at app.local:53/udp, app.local:7, app.local:8.",
+                       "app-api.publishedPorts"):
             self.assertIn(reason, self.answer["notes"])
 
     def test_behind_a_proxy_that_is_left_out(self):
@@ -295,7 +300,8 @@ services:
 
     def test_a_worker_may_not_end(self):
         specs = self.plan("services: {mail-worker: {image: x}, seed: {image: x}}")
-        self.assertEqual([spec.get("restartPolicy") for spec in specs.values()], [None, "OnFailure"])
+        self.assertEqual([spec.get("restartPolicy") for spec in specs.values()],
+                         [None, "OnFailure"])
 
     def test_a_build_that_lacks_its_env_file_is_named(self):
         files = {"api/Dockerfile": "FROM x", "api/.env.example": "A=1"}
@@ -306,7 +312,7 @@ services:
     def test_a_service_gets_only_the_devices_of_the_setting(self):
         text = ("services: {a: {image: x, devices: ['/dev/ttyUSB0:/dev/ttyACM0:rwm', /dev/dri]},"
                 " b: {image: x, devices: [{source: /dev/snd}]}}")
-        notes = ask({"compose.yaml": text}, source="devices: [/dev/dri]")["notes"]
+        notes = ask({"compose.yaml": text}, source="devices: [/dev/dri, /dev/ttyUSB0]")["notes"]
         self.assertIn("set devices=/dev/dri,/dev/ttyUSB0:/dev/ttyACM0,/dev/snd\n", notes)
         granted = ["/dev/serial/by-id/usb-A-0:0:/dev/ttyACM0", "/dev/dri", "/dev/snd"]
         answer = ask({"compose.yaml": text}, source=json.dumps({"devices": granted}))
@@ -331,6 +337,14 @@ services:
         text = "services: {a: {image: x, env_file: .env, environment: [HOST=db]}}"
         answer = ask({"compose.yaml": text}, variables={"HOST": "far", "NAME": "x"})
         self.assertEqual(answer["unused"], "HOST")
+
+    def test_a_file_for_development_gets_advice(self):
+        files = {"Dockerfile": "FROM x", "package.json": "{}", "compose.prod.yml": ""}
+        for volumes, is_hidden in (".:/app", True), (".:/app, /app/node_modules", False):
+            text = f"services: {{web: {{build: ., volumes: [{volumes}]}}}}"
+            notes = ask({**files, "compose.yaml": text})["notes"]
+            self.assertEqual("its mount at /app hides" in notes, is_hidden)
+            self.assertIn("source.composeFile=compose.yaml,compose.prod.yml", notes)
 
     def test_a_link_leads_to_a_service_of_the_file(self):
         start = "services:\n  db: {image: x, container_name: mongo}\n  web: {image: x, "
@@ -362,7 +376,8 @@ services:
         self.assertEqual(spec["terminationGracePeriodSeconds"], 2)
 
     def test_builds(self):
-        specs = self.plan("services: {a: {build: {context: s, dockerfile: d/F, target: T, args: [A, U]},"
+        specs = self.plan("services: {a: {build: {context: s, dockerfile: d/F, target: T, "
+                          "args: [A, U]},"
                           " image: own}, b: {image: own}}",
                           {"s/d/F": "FROM x AS t\nHEALTHCHECK --interval=5s CMD ok\nFROM y"},
                           variables={"A": "1"})
@@ -379,7 +394,8 @@ services:
                  "FROM x\nEXPOSE 5432": None}
         for dockerfile, port in cases.items():
             answer = ask({"Dockerfile": dockerfile}, dockerfile=True,
-                         images={"docker.io/library/nginx:latest": {"ExposedPorts": {"80/tcp": {}}}})
+                         images={"docker.io/library/nginx:latest":
+                                 {"ExposedPorts": {"80/tcp": {}}}})
             self.assertNotIn("invalid", answer)
             ports = {port["name"]: port["port"] for port in list_specs(answer)["app"]["ports"]}
             self.assertEqual(ports.get("http"), port, dockerfile)

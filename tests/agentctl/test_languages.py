@@ -121,6 +121,15 @@ class Languages(Imports):
         self.gets({**DJANGO, "a/urls.py": "path('a/', admin.site.urls)", "a/local.example.py": ""},
                   "(?s)run shop .* manage.py createsuperuser.*local.example.py is an example")
 
+    def test_debian_s_modules_are_shown_only_after_pip(self) -> None:
+        def named(package: str) -> Files:
+            return {**python("flask"), "Procfile": "web: x",
+                    **settings(workloads={"shop": {"packages": [package]}})}
+
+        self.gets(named("python3-gpiozero"), "(?s)pip install -r.*site-packages = true",
+                  lacks="--system-site-packages")
+        self.gets(named("python3-dev"), "pip install -r", lacks="system-site-packages")
+
     def test_a_job_keeps_the_only_program(self) -> None:
         self.gets({"go.mod": "", **settings(processes={"web": None})}, r'ln -s "\$1" .web',
                   lacks="cannot tell what to run")

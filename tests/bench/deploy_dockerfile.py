@@ -1,5 +1,5 @@
 """tests/bench/deploy --dockerfile: one line of an app with a Dockerfile changes. The peer is podman
-build and a restart by hand. Its base has Debian's Python, with about as many files as a slim image."""
+build and a restart by hand. Its base has Debian's Python, about as large as a slim image."""
 
 import argparse
 import subprocess

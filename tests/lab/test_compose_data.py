@@ -31,7 +31,8 @@ sql 'create table if not exists numbers (n int primary key)'
 until [ "$(redis-cli -h redis ping)" = PONG ]; do :; done
 touch /files/numbers /tmp/index.html
 n=$(sql 'select coalesce(max(n), 0) from numbers')
-echo $n $(redis-cli -h redis incrby n 0) $(sed -n '$p' /files/numbers | grep . || echo 0) >/tmp/start
+in_file=$(sed -n '$p' /files/numbers | grep . || echo 0)
+echo $n $(redis-cli -h redis incrby n 0) $in_file >/tmp/start
 redis-cli -h redis set n $n >/dev/null
 echo $n >>/files/numbers
 ln -sf /files/numbers /tmp/numbers

@@ -108,6 +108,8 @@ class Devices(ImageTest):
         self.stick.pull_out()
         self.await_reason("meter", f"the device {self.stick.link} is missing")
         self.assertNotEqual(self.pi1.status()["health"], "ok")
+        eventually(lambda: "is missing" in self.shell("status", "meter", check=False).stdout,
+                   self.pi1.headline)
         self.stick.plug_in("audio")
         self.assert_reads("second")
         self.stick.plug_in()
@@ -120,7 +122,8 @@ class Devices(ImageTest):
         self.assertIs(self.home("meter"), self.pi2)
         self.flock.must(self.pi2, "undrain", "pi2")
 
-        said = self.shell("settings", "meter", "set", "nodeSelector.covey.dev/node=pi1", check=False)
+        said = self.shell("settings", "meter", "set", "nodeSelector.covey.dev/node=pi1",
+                          check=False)
         self.assertIn("meter has devices", said.stderr)
         self.assertIn("kept on another Pi", self.grant("meter", self.stick.link, succeeds=False))
         self.shell("stop", "meter")
@@ -161,6 +164,20 @@ class Devices(ImageTest):
                           "securityContext.supplementalGroups=video").stderr
         self.assertIn("camera has the group video but no nodeSelector", said)
         self.expect("camera", "/x", "1 None")
+
+    def test_6_a_device_moves_away_from_a_dead_pi(self) -> None:
+        dead = self.home("late")
+        other = self.flock.other(dead)
+        self.shell("data", "backup", "late")
+        self.flock.await_votes()
+        self.flock.power_off(dead)
+        eventually(lambda: f"{dead.name} is not responding" in other.headline(), other.headline)
+        self.shell("stop", "late", pi=other.name)
+        self.assertIn("run: restore late", self.grant("late", "/dev/null", other.name))
+        self.shell("restore", "late", pi=other.name)
+        self.shell("start", "late", pi=other.name)
+        self.assertIs(self.home("late"), other)
+        self.assertGreater(int(self.sh("late", "wc -l <written", other.name)), 2)
 
 
 if __name__ == "__main__":

@@ -31,7 +31,7 @@ static void test_an_app_keeps_its_way_unless_a_setting_changes_it(void **state)
 
     (void)state;
     for (unsigned bits = 0; bits < 64; bits++)
-        for (size_t way = 0; way_names[way] != NULL; way++) {
+        for (size_t way = 0; way < sizeof manifests / sizeof manifests[0]; way++) {
             struct way_facts facts = make_facts(bits);
 
             facts.manifest = manifests[way];

@@ -67,12 +67,27 @@ void devices_read(struct compose *c)
                                         json_string(grant));
             continue;
         }
-        compose_refuse(c, item, "the app has not been given the device %s", wanted.path);
-        compose_offer_skip(c);
         if (strcmp(wanted.path, wanted.inside) == 0)
             text = compose_format(c, "%s", wanted.path);
-        (void)json_object_set_new(c->lacking_devices, text, json_true());
+        compose_refuse(
+            c, item, "the app has not been given the device %s. Set it, or remove this line", text);
+        compose_offer_skip(c);
+        (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
     }
+}
+
+/* Whether the setting has that device, but without the name that a service wants for it. */
+static bool lacks_inside_name(const struct compose *c, const char *granted)
+{
+    const json_t *path;
+    const char *text;
+
+    json_object_foreach(c->lacking_devices, text, path)
+    {
+        if (text_equals(json_string_value(path), granted))
+            return true;
+    }
+    return false;
 }
 
 void devices_report(struct compose *c)
@@ -85,7 +100,8 @@ void devices_report(struct compose *c)
         return;
     for (const struct tree_node *item = patch_first(c->input->devices); item != NULL;
          item = item->next)
-        text_put(&list, "%s,", item->text != NULL ? item->text : "");
+        if (item->text != NULL && !lacks_inside_name(c, item->text))
+            text_put(&list, "%s,", item->text);
     json_object_foreach(c->lacking_devices, text, unused) text_put(&list, "%s,", text);
     if (!list.failed)
         compose_refuse(

@@ -35,9 +35,10 @@ struct service {
     const char *name;
     const char *workload;
     const struct entry *entry;
-    json_t *spec;    /* of its Workload */
-    json_t *config;  /* of its image, as far as that is known */
-    const char *tag; /* under which other services can name what it builds; or NULL */
+    json_t *spec;        /* of its Workload */
+    json_t *config;      /* of its image, as far as that is known */
+    const char *context; /* the folder from which it is built, or NULL */
+    const char *tag;     /* under which other services can name what it builds; or NULL */
     struct image_port ports[COMPOSE_PORTS_MAX]; /* .published 0: only for this host */
     const struct entry *port_entries[COMPOSE_PORTS_MAX];
     size_t port_count;
@@ -60,7 +61,7 @@ struct compose {
     json_t *used, *unset;    /* sets of variables */
     json_t *needed_in_clear; /* those that a manifest must have in clear, but cannot */
     json_t *passed_over;     /* the set of keys that have no effect here */
-    json_t *lacking_devices; /* the set of entries that the setting "devices" lacks */
+    json_t *lacking_devices; /* the path of each entry that the setting "devices" lacks */
     struct text faults;      /* lines */
     size_t fault_count;
     struct text to_skip;     /* the services that cannot run here, with commas between them */

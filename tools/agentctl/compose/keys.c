@@ -71,7 +71,9 @@ static void check_key(struct compose *c, const struct entry *entry, const char *
 void keys_check_map(struct compose *c, const struct entry *map, const char *const *read,
                     const char *const *passed_over)
 {
-    if (map != NULL && map->kind != TREE_MAP) {
+    if (map == NULL)
+        return;
+    if (map->kind != TREE_MAP) {
         compose_refuse(c, map, "expected indented lines of the form \"name: value\"");
         return;
     }

@@ -274,6 +274,26 @@ static void add_usual_override(struct compose *c)
     }
 }
 
+/* Docker reads such a file only if it is named, and so does Covey. */
+static void mention_production_file(struct compose *c)
+{
+    static const char *const kinds[] = {"prod.yml", "prod.yaml", "production.yml",
+                                        "production.yaml", NULL};
+    int stem = (int)(strrchr(c->file, '.') - c->file);
+
+    for (const char *const *kind = kinds; *kind != NULL; kind++) {
+        const char *path = compose_format(c, "%.*s.%s", stem, c->file, *kind);
+
+        if (path_is_file(c->input, path))
+            compose_note(
+                c, NULL,
+                "%s is not used. To add it, run this; or name it alone, if it is "
+                "complete: %s",
+                path,
+                compose_suggest(c, compose_format(c, "source.composeFile=%s,%s", c->file, path)));
+    }
+}
+
 static void read_pushed_variables(struct compose *c)
 {
     const char *path = path_resolve(c, c->folder, ".env");
@@ -309,8 +329,10 @@ void load_project(struct compose *c)
     c->folder = path_folder(c, c->file);
     read_pushed_variables(c);
     c->top = complete_file(c, read_file(c, NULL, c->file, c->folder));
-    if (chosen == NULL)
+    if (chosen == NULL) {
         add_usual_override(c);
+        mention_production_file(c);
+    }
     for (const char *comma = chosen != NULL ? strchr(chosen, ',') : NULL; comma != NULL;
          comma = strchr(comma + 1, ','))
         add_override(c, compose_format(c, "%.*s", (int)strcspn(comma + 1, ","), comma + 1));

@@ -255,7 +255,7 @@ static void read_volumes_from(struct compose *c, const struct entry *item)
                                  compose_format(c, "%.*s", (int)strcspn(text, ":"), text))
                      : NULL;
 
-    if (entry_get(other, "volumes") == NULL) {
+    if (other == NULL || entry_get(other, "volumes") == NULL) {
         compose_refuse(c, item, "volumes_from needs a service that lists volumes");
         return;
     }
@@ -361,6 +361,35 @@ static void settle_unnamed(json_t *spec)
         (void)json_object_del(container, "mounts");
 }
 
+/* These installers put the dependencies beside the code. With Docker, a developer installs them
+ * there on the PC too. */
+static void note_hidden_build(struct compose *c)
+{
+    const json_t *mounts =
+        json_object_get(json_object_get(c->current->spec, "container"), "mounts");
+    const char *context = c->current->context;
+
+    if (context == NULL || !(path_is_file(c->input, path_resolve(c, context, "package.json")) ||
+                             path_is_file(c->input, path_resolve(c, context, "composer.json"))))
+        return;
+    for (size_t i = 0; i < json_array_size(mounts); i++) {
+        const json_t *mount = json_array_get(mounts, i), *next = json_array_get(mounts, i + 1);
+        const char *path = json_string_value(json_object_get(mount, "path"));
+        bool is_context = json_object_get(mount, "revision") != NULL &&
+                          text_equals(json_string_value(json_object_get(mount, "source")),
+                                      context[0] != '\0' ? context : ".");
+        bool has_exception =
+            next != NULL &&
+            path_below(json_string_value(json_object_get(next, "path")), path) != NULL;
+
+        if (is_context && !has_exception)
+            compose_note(c, c->current->entry,
+                         "warning: its mount at %s hides what the build has installed there, such "
+                         "as node_modules. If it is only for development, remove it",
+                         path);
+    }
+}
+
 void mounts_read(struct compose *c)
 {
     const struct entry *service = c->current->entry;
@@ -381,4 +410,5 @@ void mounts_read(struct compose *c)
     read_files(c, "secrets", SECRETS_FOLDER);
     read_files(c, "configs", "/");
     settle_unnamed(c->current->spec);
+    note_hidden_build(c);
 }

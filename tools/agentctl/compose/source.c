@@ -103,6 +103,7 @@ void source_read_build(struct compose *c)
     if (dockerfile != NULL && path_below(dockerfile, context) != NULL) {
         take_build(c, entry, context, dockerfile);
         note_missing_env(c, context);
+        c->current->context = context;
         c->current->tag = image != NULL ? image->text : NULL;
     } else if (dockerfile != NULL) {
         compose_refuse(c, entry, "%.100s must be inside the build's context", dockerfile);

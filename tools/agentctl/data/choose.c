@@ -112,7 +112,7 @@ const char *choose_node(const struct listing_item *item, const char *wanted, con
         err_set(err, ERR_CONFLICT,
                 "no live node matches the nodeSelector of %s and can decrypt its secrets. Replace "
                 "the SD card (agentctl node replace %s), give another node the label, or seal its "
-                "secrets again",
+                "secrets again. For an app with devices, see docs/guides/devices.md",
                 name, own[0] != '\0' ? own : "NODE");
     return any;
 }

@@ -363,7 +363,7 @@ static const char *describe_wait(const struct progress *p)
     if (member_is(wait, "code", "NotReady") && may_be_starting(p))
         return "it is starting";
     if (member_is(wait, "code", "Node"))
-        return "another Pi is still building or checking it";
+        return "another Pi has not found it ready yet";
     if (colon != NULL && (member_is(wait, "code", "Build") || member_is(wait, "code", "Gate")))
         return colon + 1 + strspn(colon + 1, " "); /* after the commit's id and state */
     return message;

@@ -160,7 +160,7 @@ int image_show(const struct context *context, const char *app_or_image)
 {
     struct desired *desired = fetch_desired(context, "/v1/files", NULL, NULL);
     const struct desired_workload *w = desired_workload(desired, app_or_image);
-    struct image_name name;
+    struct image_name name = {0};
     struct image_query query = {&name, .desired = desired};
     json_t *description = NULL;
     char *login = NULL;

@@ -130,14 +130,17 @@ static const char *judge(const json_t *selected, json_t **detail)
 
     for (const char *const *state = states; *state != NULL; state++) {
         bool is_partial = strcmp(*state, "down") == 0 && still_serves(selected);
-        const char *own = is_partial ? "degraded" : *state;
+        const char *own = is_partial ? "degraded" : *state, *reason;
 
         workload = find_problem(workloads, *state);
         if (workload == NULL)
             continue;
+        reason = member_string(
+            member_find(json_object_get(workload, "instances"), "state", "waiting"), "reason");
         *detail =
-            json_sprintf("is %s: its workload %s has %s", own, member_string(workload, "name"),
-                         member_string(json_object_get(workload, "problem"), "message"));
+            json_sprintf("is %s: its workload %s has %s%s%s", own, member_string(workload, "name"),
+                         member_string(json_object_get(workload, "problem"), "message"),
+                         reason[0] != '\0' ? "; " : "", reason);
         return own;
     }
     if (crashing != NULL) {

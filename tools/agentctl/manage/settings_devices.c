@@ -72,14 +72,17 @@ static int check_devices(const struct tree_node *list, const char *node, bool is
     return rc;
 }
 
-static bool has_data_elsewhere(const json_t *status, const struct device_home *home)
+static void find_data(const json_t *status, struct device_home *home)
 {
     char instance[INSTANCE_MAX];
-    const json_t *folder;
+    const json_t *folder, *holder;
 
     snprintf(instance, sizeof instance, "%s.0", home->workload);
     folder = member_find(json_object_get(status, "data"), "instance", instance);
-    return member_true(folder, "kept") && !member_is(folder, "node", home->node);
+    holder = member_find(json_object_get(status, "nodes"), "name", member_string(folder, "node"));
+    home->has_data_elsewhere =
+        member_true(folder, "kept") && !member_is(folder, "node", home->node);
+    home->is_holder_off = holder == NULL || member_is(holder, "state", "dead");
 }
 
 /* Its owner has chosen its Pis in another way than by one name. */
@@ -110,7 +113,7 @@ int devices_find_home(const struct context *context, const struct desired *desir
                                         : w->name);
         snprintf(home->node, sizeof home->node, "%s",
                  member_string(json_object_get(status, "self"), "name"));
-        home->has_data_elsewhere = has_data_elsewhere(status, home);
+        find_data(status, home);
         home->is_kept_off = w != NULL && !desired_selects(w, home->node, NULL);
         rc = check_devices(list->root, home->node, w != NULL && w->image != NULL, err);
     }
@@ -142,6 +145,13 @@ int devices_fetch_data(const struct context *context, struct device_home *home)
 
     if (!home->has_data_elsewhere)
         return 0;
+    if (home->is_holder_off) {
+        fprintf(stderr,
+                VERDICT_PREFIX "the Pi with the data of %s is off. If it is off for good, run: "
+                               "restore %s\n",
+                home->workload, home->workload);
+        return home->is_kept_off ? 0 : err_exit_status(ERR_CONFLICT);
+    }
     fprintf(stderr, VERDICT_PREFIX "%s moves to %s, with its data\n", home->workload, home->node);
     return command_named("data")->run(context, 3, words);
 }

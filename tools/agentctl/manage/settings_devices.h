@@ -8,7 +8,7 @@
 struct device_home {
     char workload[NODE_NAME_MAX + 1]; /* that gets the nodeSelector */
     char node[NODE_NAME_MAX + 1];     /* this Pi; "": the workload's labels choose its Pis */
-    bool has_data_elsewhere;
+    bool has_data_elsewhere, is_holder_off;
     bool is_kept_off; /* by its present nodeSelector, so that its data can move only afterwards */
 };
 

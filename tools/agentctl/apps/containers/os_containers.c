@@ -147,7 +147,7 @@ static void print_way(const struct compose_input *input, const struct way_facts 
         snprintf(what, sizeof what, "a Compose file");
     if (choice.way == WAY_BY_DOCKERFILE && !compose_find_dockerfile(input, what))
         snprintf(what, sizeof what, "a Dockerfile");
-    for (size_t way = 0; way_names[way] != NULL; way++)
+    for (size_t way = 0; way < sizeof has / sizeof has[0]; way++)
         if (has[way] && way != choice.way)
             text_join(others, sizeof others, ", or ", "%s", way_names[way]);
     if (choice.way == WAY_BY_LANGUAGE && others[0] == '\0')
