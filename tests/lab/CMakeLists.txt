@@ -35,7 +35,8 @@ set_tests_properties(
   lab.restore_points_older lab.revisions_upgrade
   PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 set_tests_properties(lab.current lab.system lab.offsite_recover lab.restore_points
-                     lab.restore_points_faults lab.undo PROPERTIES TIMEOUT 1800)
+                     lab.restore_points_faults lab.undo lab.compose lab.compose_data
+                     PROPERTIES TIMEOUT 1800)
 
 # covey_whole_commands(NAME WORD): the test lab.NAME runs the cases that WORD stands for.
 function(covey_whole_commands name word)

@@ -217,7 +217,10 @@ if [ "$(id -u)" = 0 ]; then
     chmod 700 "$PGDATA"
     exec gosu git "$0" "$@"
 fi
-[ -s "$PGDATA/PG_VERSION" ] || initdb --username=postgres --locale=C --auth=trust
+if [ ! -s "$PGDATA/PG_VERSION" ]; then
+    initdb --username=postgres --locale=C --auth=trust
+    echo "host all all all trust" >>"$PGDATA/pg_hba.conf"
+fi
 exec "$@"
 """
 

@@ -65,6 +65,12 @@ class Ledger(ImageTest):
         eventually(lambda: self.read_last() > before + 5, "the writer does not write")
         return self.read_last()
 
+    def await_copied_writes(self, holder: flock.Pi) -> int:
+        last = self.await_writes()
+        eventually(lambda: has_number(holder.state / "data/current/ledger.0", last),
+                   holder.headline, LONG_S)
+        return last
+
     def assert_one_instant(self) -> int:
         self.home("ledger")
         start = eventually(lambda: self.get("ledger", "/start", "--fail"), "there is no start",
@@ -91,6 +97,7 @@ class Ledger(ImageTest):
 
     def test_3_a_move_loses_nothing(self) -> None:
         other = self.flock.other(self.home("ledger"))
+        self.await_copied_writes(other)  # a move does not wait long for the first, whole copy
         before = self.await_writes()
         self.shell("data", "move", "ledger", other.name)
         self.assertGreaterEqual(self.assert_one_instant(), before)
@@ -100,9 +107,7 @@ class Ledger(ImageTest):
         self.shell("settings", "ledger", "set", "backup.failoverAfterSeconds=30")
         dead = self.home("ledger")
         other = self.flock.other(dead)
-        before = self.await_writes()
-        eventually(lambda: has_number(other.state / "data/current/ledger.0", before),
-                   other.headline, LONG_S)
+        before = self.await_copied_writes(other)
         self.await_all_good()
         self.flock.await_votes()
         self.registry.stop()
