@@ -10,19 +10,21 @@
 /* clang-format off */
 static const char *const read_keys[] = {
     "build", "cap_add", "command", "configs", "container_name", "cpus", "depends_on", "deploy",
-    "devices", "entrypoint", "env_file", "environment", "expose", "extends", "external_links", "extra_hosts",
-    "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode", "networks",
-    "pids_limit", "ports", "profiles", "restart", "scale", "secrets", "stop_grace_period",
-    "stop_signal", "tmpfs", "ulimits", "user", "volumes", "volumes_from", "working_dir", NULL};
+    "devices", "entrypoint", "env_file", "environment", "expose", "extends", "external_links",
+    "extra_hosts", "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode",
+    "networks", "pids_limit", "ports", "profiles", "restart", "scale", "secrets",
+    "stop_grace_period", "stop_signal", "tmpfs", "ulimits", "user", "volumes", "volumes_from",
+    "working_dir", NULL};
 
 /* These concern Docker itself, or tighten a sandbox, or tune what Covey decides. */
 static const char *const idle_keys[] = {
-    "annotations", "attach", "blkio_config", "cap_drop", "cgroup_parent", "cpu_count", "cpu_percent",
-    "cpu_period", "cpu_quota", "cpu_rt_period", "cpu_rt_runtime", "cpu_shares", "cpuset", "develop",
-    "dns", "dns_opt", "dns_search", "domainname", "group_add", "init", "isolation", "label_file",
-    "labels", "logging", "mac_address", "mem_reservation", "mem_swappiness", "memswap_limit",
-    "oom_kill_disable", "oom_score_adj", "platform", "pull_policy", "pull_refresh_after", "read_only",
-    "security_opt", "shm_size", "stdin_open", "storage_opt", "sysctls", "tty", NULL};
+    "annotations", "attach", "blkio_config", "cap_drop", "cgroup_parent", "cpu_count",
+    "cpu_percent", "cpu_period", "cpu_quota", "cpu_rt_period", "cpu_rt_runtime", "cpu_shares",
+    "cpuset", "develop", "dns", "dns_opt", "dns_search", "domainname", "group_add", "init",
+    "isolation", "label_file", "labels", "logging", "mac_address", "mem_reservation",
+    "mem_swappiness", "memswap_limit", "oom_kill_disable", "oom_score_adj", "platform",
+    "pull_policy", "pull_refresh_after", "read_only", "security_opt", "shm_size", "stdin_open",
+    "storage_opt", "sysctls", "tty", NULL};
 /* clang-format on */
 
 static const struct {
