@@ -13,6 +13,7 @@ foreach(script IN ITEMS reach report upgrade software shutdown wifi ssh-key from
   install(PROGRAMS provisioning/others/${script}.sh DESTINATION ${own} RENAME agent-${script})
 endforeach()
 install(PROGRAMS agent/prerequisites/agent-packages.sh DESTINATION ${own} RENAME agent-packages)
+install(PROGRAMS agent/disks/agent-disk.sh DESTINATION ${own} RENAME agent-disk)
 install(PROGRAMS agent/system/agent-system.sh DESTINATION ${own} RENAME agent-system)
 
 foreach(name IN ITEMS agentd covey-shutdown covey-wifi)

@@ -30,6 +30,7 @@ packages_of() {
             python3-aiosmtpd python3-lmdb python3-plyvel python3-tinydb \
             python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
+            ntfs-3g exfatprogs exfat-fuse \
             lego pebble busybox-static nginx redis-server util-linux-extra
         echo docker-registry gosu s6
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt

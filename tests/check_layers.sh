@@ -45,7 +45,7 @@ agent/data/listing. agent/k3s/k3s.h
 agent/data/restore
 agent/runtime
 agent/web agent/instance agent/vip agent/jobs
-agent/git agent/logs agent/folders agent/prerequisites agent/k3s/storage
+agent/git agent/logs agent/folders agent/disks agent/prerequisites agent/k3s/storage
 agent/logs/ship agent/link agent/persist agent/builds
 agent/trust agent/data/copy agent/certificates
 agent/k3s/install agent/k3s/manifest
@@ -61,9 +61,9 @@ agent/main.+agent/no_tls.
 tools/agentctl/lib tools/agentctl/manifest
 tools/agentctl/branch tools/agentctl/catalog/catalog.
 tools/agentctl/data tools/agentctl/deploy tools/agentctl/shell
-tools/agentctl/compose
+tools/agentctl/compose tools/agentctl/hardware/disk_view.
 tools/agentctl/apps tools/agentctl/inspect
-tools/agentctl/admin
+tools/agentctl/admin tools/agentctl/hardware
 tools/agentctl/offsite
 tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s
 tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
@@ -75,7 +75,7 @@ tools/agentctl tools/schema workloads'
 export RESTRICTED='
 store/: proto/base/|store/
 agent/shim/: proto/base/|agent/(overlay|shim|sys)/
-agent/web/: proto/base/|agent/desired/(policy/policy|results)\.h|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
+agent/web/: proto/base/|agent/desired/(hardware/storage|policy/policy|results)\.h|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
 tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/image/interface\.h|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|sys/hardware|k3s/(storage|install))/os_|tools/'

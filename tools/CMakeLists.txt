@@ -20,7 +20,7 @@ covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/catalog_files.c FORMAT table SYMBO
                   HEADER tools/agentctl/manifest/embedded.h FILES ${catalog})
 covey_layer(agentctl SOURCES ${embedded}
   FOLDERS agentctl agentctl/admin agentctl/apps agentctl/catalog agentctl/data agentctl/db agentctl/deploy agentctl/deploy/progress agentctl/doctor
-          agentctl/image agentctl/inspect agentctl/k3s agentctl/lib agentctl/manage agentctl/manifest agentctl/manifest/image agentctl/offsite agentctl/shell
+          agentctl/hardware agentctl/image agentctl/inspect agentctl/k3s agentctl/lib agentctl/manage agentctl/manifest agentctl/manifest/image agentctl/offsite agentctl/shell
           agentctl/apps/change agentctl/apps/containers agentctl/compose agentctl/branch agentctl/upgrade
           agentctl/lib/jobs agentctl/lib/wait agentctl/offsite/recovery agentctl/page agentctl/points agentctl/restore
   LINKS covey_commit covey_listing covey_restore covey_offsite covey_mdns covey_git covey_process covey_net covey_join covey_keys

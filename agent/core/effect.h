@@ -184,6 +184,7 @@ struct effect_prerequisite {
     uint64_t key;                /* comes back in NODE_PREREQUISITE */
     const char *const *packages; /* NULL-terminated; NULL: it is one of these, or a result */
     const char *mount;
+    bool is_folder;     /* .mount is a host folder, and needs the mount on which that lies */
     const char *device; /* an entry of spec.devices */
 };
 

@@ -22,6 +22,7 @@
 #include "proto/base/mono.h"
 #include "proto/lease/lease.h"
 #include "proto/lease/voters.h"
+#include "proto/record/hardware/value_disks.h"
 #include "proto/record/proxied.h"
 #include "proto/record/system/value_system.h"
 #include "proto/record/value.h"
@@ -177,6 +178,7 @@ enum node_event_type {
     NODE_RESTART,      /* restart: start a workload, or one instance, of this node again */
     NODE_RUN,          /* cron.workload: run this CronWorkload now (node_requested_run) */
     NODE_FOLDER,       /* folder: the state of a data folder on this node */
+    NODE_DISKS,        /* disks: this node's disks, and the workloads that use them */
     NODE_CLAIMS,       /* claims: EFFECT_CLAIMS is on the disk, or failed */
     NODE_ASSIGN,   /* assign: the operator chose .node and .folder for .instance; NODE_NONE: none */
     NODE_HOLD,     /* hold: keep an instance stopped on this node, or end that */
@@ -371,6 +373,11 @@ struct node_event_probe {
     bool is_computing;   /* the probe has failed, and the program keeps a core or a disk busy */
 };
 
+struct node_event_disks {
+    struct value_disks disks;
+    struct value_on_disks used;
+};
+
 struct node_event_trouble {
     const char *subject; /* "disk", "remote", "app/web.0"; each has one problem at a time */
     const char *what;    /* the message, unchanged while the problem lasts; NULL: resolved */
@@ -508,6 +515,7 @@ struct node_event {
         struct value_services services;
         struct node_event_hosts hosts;
         struct data_folder folder;
+        struct node_event_disks disks;
         struct node_event_claims claims;
         struct data_claim assign;
         struct node_event_hold hold;

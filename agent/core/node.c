@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/disks.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/data/current.h"
@@ -322,6 +323,9 @@ void node_dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_FOLDER:
         work_folder(work, &event->folder);
+        break;
+    case NODE_DISKS:
+        disks_publish(flock, &event->disks);
         break;
     case NODE_CLAIMS:
         data_stored(&node->data, &event->claims);

@@ -226,6 +226,16 @@ enum start_verdict { START_UNDECIDED, START_PASSED, START_FAILED };
 enum start_verdict node_judge_start(const struct node *node, mono_t now, const char *instance,
                                     uint32_t epoch);
 
+/* ---- disks, as data/disks.h describes them ---- */
+
+bool node_knows_claims(const struct node *node); /* it has caught up with the other nodes */
+bool node_is_on_trial(const struct node *node, const char *workload);
+/* Whether this node keeps the data of @instance on a disk that works. */
+bool node_is_on_disk(const struct node *node, const char *instance);
+bool node_can_store(const struct node *node, const struct desired_workload *workload);
+bool node_has_disk_elsewhere(const struct node *node,
+                             const char *disk); /* it is plugged in there */
+
 /* ---- current copies, as data/current.h and work/current/current.h describe them ---- */
 
 /* Whether the folder of @instance, wherever it is, is to have one. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/disks.h"
 #include "agent/core/data/replaced.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/flock/obstacles.h"
@@ -58,10 +59,20 @@ int64_t node_newest_copy(const struct node *node, node_id member, uint64_t folde
     return data_newest_copy(&node->data, member, folder);
 }
 
-static struct backup_holder describe_holder(const struct node *node, const struct peer *peer,
-                                            uint64_t folder, mono_t now)
+static const struct desired_workload *find_folder_owner(const struct node *node, uint64_t folder)
 {
-    bool can_store = !problem_is_disk_failure(flock_disk_problem(&node->flock, peer));
+    for (size_t i = 0; i < node->data.claims.count; i++)
+        if (node->data.claims.items[i].folder == folder)
+            return node_workload_of(node, node->data.claims.items[i].instance);
+    return NULL;
+}
+
+static struct backup_holder describe_holder(const struct node *node, const struct peer *peer,
+                                            const struct desired_workload *w, uint64_t folder,
+                                            mono_t now)
+{
+    bool can_store = !problem_is_disk_failure(flock_disk_problem(&node->flock, peer)) &&
+                     disks_can_store(&node->flock, peer->id, w);
     bool present = peer->self || (flock_present(peer) && can_store);
 
     return (struct backup_holder){.id = peer->id,
@@ -75,17 +86,19 @@ struct backup_holder *node_backup_holders(const struct node *node, uint64_t fold
                                           size_t *count)
 {
     struct backup_holder *holders = calloc(node->flock.peer_count, sizeof *holders);
+    const struct desired_workload *w = find_folder_owner(node, folder);
 
     *count = 0;
     for (size_t i = 0; holders != NULL && i < node->flock.peer_count; i++) {
         const struct peer *peer = &node->flock.peers[i];
 
         if (!peer->self && peer->head.role != VALUE_ROLE_WITNESS &&
-            versions_schema(peer->head.version) >= SCHEMA_0_2)
-            holders[(*count)++] = describe_holder(node, peer, folder, now);
+            versions_schema(peer->head.version) >= SCHEMA_0_2 &&
+            disks_have_place(&node->flock, peer->id, w))
+            holders[(*count)++] = describe_holder(node, peer, w, folder, now);
     }
     if (holders != NULL && *count == 0)
-        holders[(*count)++] = describe_holder(node, flock_self(&node->flock), folder, now);
+        holders[(*count)++] = describe_holder(node, flock_self(&node->flock), w, folder, now);
     return holders;
 }
 
@@ -141,6 +154,7 @@ int node_check_programs(const struct node *node, const struct desired_workload *
     char reason[VALUE_REASON_MAX] = "";
 
     programs.mounts = programs.devices = NULL;
+    programs.storage = NULL;
     if (prerequisites_check(&node->work, &programs, reason, sizeof reason) != PREREQUISITE_MET)
         return err_set(err, ERR_BUSY, "%s: %s", workload->name, reason);
     return ERR_NONE;
@@ -174,6 +188,40 @@ bool node_takes_work(const struct node *node, node_id member)
 bool node_yields(const struct node *node)
 {
     return node->flock.yields;
+}
+
+/* ---- disks ---- */
+
+bool node_knows_claims(const struct node *node)
+{
+    return node->data.caught_up && node->data.synced;
+}
+
+bool node_is_on_trial(const struct node *node, const char *workload)
+{
+    const struct desired_workload *w = desired_workload(node->desired, workload);
+
+    return w != NULL && commits_find_trial(&node->commits, w) != NULL;
+}
+
+bool node_is_on_disk(const struct node *node, const char *instance)
+{
+    char workload[INSTANCE_MAX];
+    struct value_disk disk;
+
+    snprintf(workload, sizeof workload, "%.*s", (int)strcspn(instance, "."), instance);
+    return disks_find_used(&node->flock, node->core.config.self, workload, &disk) &&
+           disk.state == VALUE_DISK_SOUND;
+}
+
+bool node_can_store(const struct node *node, const struct desired_workload *workload)
+{
+    return disks_can_store(&node->flock, node->core.config.self, workload);
+}
+
+bool node_has_disk_elsewhere(const struct node *node, const char *disk)
+{
+    return disks_find_plugged(&node->flock, disk, node->core.config.self) != NULL;
 }
 
 /* ---- systems ---- */

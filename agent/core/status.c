@@ -48,6 +48,7 @@ void status_free(struct status *status)
     free(status->troubles);
     free(status->installs);
     free(status->data);
+    free(status->disks);
     free(status->pairs);
     free(status->revisions);
     free(status->pushes);

@@ -15,6 +15,7 @@
 #include "proto/base/advice.h"
 #include "proto/base/id.h"
 #include "proto/record/deploy/value_app_release.h"
+#include "proto/record/hardware/value_disks.h"
 #include "proto/record/value.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
@@ -256,6 +257,7 @@ enum status_data_problem {
     STATUS_DATA_UNUSED,    /* it is kept, and another node has a second folder */
     STATUS_DATA_MISPLACED, /* it is kept on a node that its document excludes */
     STATUS_DATA_SAME_CARD, /* it is kept, and all its copies are on its own node */
+    STATUS_DATA_ONE_DISK,  /* it is kept on a disk, and nothing else has a copy of it */
     STATUS_DATA_NO_BACKUP, /* it is kept, and its manifest neither has nor declines a backup */
     STATUS_DATA_LEFT_BEHIND, /* it has no data setting and runs without files that it wrote */
     STATUS_DATA_UNSET,       /* it has files and no data setting */
@@ -284,8 +286,16 @@ struct status_data {
     struct problem details;
     bool moves; /* it is to leave its drained node, or is on its way */
     struct status_current current;
-    struct debian system;    /* that has written it; unknown without spec.dataFormat */
-    const char *upgraded_by; /* the node that is upgrading it, or NULL */
+    struct debian system;         /* that has written it; unknown without spec.dataFormat */
+    const char *upgraded_by;      /* the node that is upgrading it, or NULL */
+    char disk[NODE_NAME_MAX + 1]; /* on which it is; "": the card */
+};
+
+struct status_added_disk { /* of cluster.yaml */
+    const char *node_name; /* that has it, or had it last; NULL: none says so */
+    bool is_node_present;
+    struct value_disk value;
+    struct value_on_disks used; /* of that node */
 };
 
 struct status_pair {
@@ -332,6 +342,8 @@ struct status {
     size_t trouble_count;
     struct status_data *data; /* sorted by instance */
     size_t data_count;
+    struct status_added_disk *disks; /* in the order of cluster.yaml */
+    size_t disk_count;
     struct status_pair *pairs; /* sorted by name */
     size_t pair_count;
     const struct desired *desired;         /* that is applied, or NULL */

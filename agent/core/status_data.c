@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/disks.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/current/current.h"
@@ -79,6 +80,54 @@ static const char *compare_unused(const struct data *data, const struct data_cla
     return ", which may have writes that the copy lacked";
 }
 
+/* A member that is off may have a disk. */
+static bool has_only_one_disk(const struct data *data, const struct data_claim *claim,
+                              const struct desired_workload *w)
+{
+    for (size_t i = 0; i < data->flock->peer_count; i++) {
+        const struct peer *peer = &data->flock->peers[i];
+
+        if (!node_id_equal(peer->id, claim->node) &&
+            (status_lacks_records(peer) || disks_have_place(data->flock, peer->id, w)))
+            return false;
+    }
+    return storage_of(w).disk != NULL;
+}
+
+static void describe_one_disk(const struct data *data, const struct desired_workload *w,
+                              struct status_data *out)
+{
+    if (data->core->desired->offsite != NULL || w->backup.suspend)
+        return;
+    out->problem = STATUS_DATA_ONE_DISK;
+    problem_describe(&out->details,
+                     "%s and its restore points are only on the disk %s of %s, and would be lost "
+                     "with it",
+                     out->claim->instance, out->disk, out->claim->node_name);
+    advice_set(&out->details.next, "Give another Pi a disk with {}, or run: {}");
+    advice_add_command(&out->details.next, "agentctl disk add LABEL");
+    advice_add_command(&out->details.next, "agentctl add offsite DESTINATION");
+}
+
+static void describe_without_disk(const struct data *data, const struct desired_workload *w,
+                                  struct status_data *out)
+{
+    const struct flock *flock = data->flock;
+
+    out->problem = STATUS_DATA_MISPLACED;
+    problem_describe(&out->details, "%s stays with its data on %s, which lacks the disk for it",
+                     out->claim->instance, out->claim->node_name);
+    for (const struct peer *peer = flock->peers; peer < flock->peers + flock->peer_count; peer++)
+        if (flock_present(peer) && is_selected(peer, w) && disks_suit(flock, peer->id, w)) {
+            advice_set(&out->details.next, "To move both: {}");
+            advice_add_command(&out->details.next, "agentctl data move %s %s", out->claim->instance,
+                               peer->head.name);
+            return;
+        }
+    advice_set(&out->details.next, "Plug one in, and run: {}");
+    advice_add_command(&out->details.next, "agentctl disk add LABEL");
+}
+
 static void describe_kept(const struct data *data, const struct status *status,
                           const struct desired_workload *w, struct status_data *out)
 {
@@ -112,17 +161,21 @@ static void describe_kept(const struct data *data, const struct status *status,
                          compare_unused(data, claim, unused));
         advice_set(&out->details.next, "Both are kept: {} lists them for you to choose");
         advice_add_command(&out->details.next, "agentctl data");
+    } else if (holder != NULL && flock_present(holder) && !disks_suit(data->flock, holder->id, w)) {
+        describe_without_disk(data, w, out);
     } else if (holder != NULL && !is_selected(holder, w)) {
         out->problem = STATUS_DATA_MISPLACED;
         problem_describe(&out->details, "%s stays with its data on %s, which its manifest excludes",
                          claim->instance, claim->node_name);
         advice_set(&out->details.next, "To move both: {}");
         advice_add_command(&out->details.next, "agentctl data move %s NODE", claim->instance);
+    } else if (out->disk[0] != '\0' && has_only_one_disk(data, claim, w)) {
+        describe_one_disk(data, w, out);
     } else if (w->backup.schedule != NULL && has_only_local_copies(data, claim)) {
         out->problem = STATUS_DATA_SAME_CARD;
-        problem_describe(&out->details,
-                         "The copies of %s are only on %s, the same SD card as the data",
-                         claim->instance, claim->node_name);
+        problem_describe(&out->details, "The copies of %s are only on %s, the same %s as the data",
+                         claim->instance, claim->node_name,
+                         out->disk[0] != '\0' ? "disk" : "SD card");
         advice_set(&out->details.next, "Keep one elsewhere: {}");
         advice_add_command(&out->details.next, "sudo agentctl data export %s --to data.tar.gz",
                            claim->instance);
@@ -212,6 +265,40 @@ static void describe_system(const struct data *data, struct status_data *out)
     out->upgraded_by = upgrader != NULL ? upgrader->head.name : NULL;
 }
 
+/* A node into which it is plugged comes before one that has had it. */
+static struct status_added_disk find_added_disk(const struct flock *flock, const char *name)
+{
+    const struct peer *plugged = disks_find_plugged(flock, name, NODE_NONE);
+    struct status_added_disk found = {.value.state = VALUE_DISK_MISSING};
+
+    for (const struct peer *peer = flock->peers; peer < flock->peers + flock->peer_count; peer++)
+        if ((plugged == NULL || peer == plugged) &&
+            disks_find(flock, peer->id, name, &found.value)) {
+            found.node_name = peer->head.name;
+            found.is_node_present = flock_present(peer);
+            if (!flock_read(flock, peer->id, VALUE_ON_DISKS_KEY, &value_on_disks_codec,
+                            &found.used))
+                found.used.count = 0;
+            break;
+        }
+    snprintf(found.value.name, sizeof found.value.name, "%s", name);
+    return found;
+}
+
+static int fill_disks(const struct work *work, struct status *status)
+{
+    const struct desired_map disks = storage_list_disks(work->core->desired);
+
+    if (disks.count == 0)
+        return ERR_NONE;
+    status->disks = calloc(disks.count, sizeof *status->disks);
+    if (status->disks == NULL)
+        return ERR_NOMEM;
+    for (size_t i = 0; i < disks.count; i++)
+        status->disks[status->disk_count++] = find_added_disk(work->flock, disks.pairs[i].name);
+    return ERR_NONE;
+}
+
 int status_fill_data(const struct work *work, struct status *status)
 {
     const struct data *data = work->data;
@@ -224,6 +311,7 @@ int status_fill_data(const struct work *work, struct status *status)
         struct status_data *out = &status->data[status->data_count];
         uint32_t replica;
         const struct desired_workload *w = data_workload(data, claim->instance, &replica);
+        struct value_disk disk;
 
         if (claim->state == DATA_RELEASED || (w == NULL && claim->state == DATA_RENAMED))
             continue;
@@ -233,6 +321,8 @@ int status_fill_data(const struct work *work, struct status *status)
         if (w != NULL && w->data_format != NULL)
             describe_system(data, out);
         describe_current(work, out);
+        if (w != NULL && disks_find_used(work->flock, claim->node, w->name, &disk))
+            memcpy(out->disk, disk.name, sizeof out->disk);
         if (w == NULL) {
             out->problem = STATUS_DATA_ORPHAN;
             problem_describe(&out->details,
@@ -248,5 +338,5 @@ int status_fill_data(const struct work *work, struct status *status)
         }
         problem_write(&out->details, out->text, sizeof out->text);
     }
-    return ERR_NONE;
+    return fill_disks(work, status);
 }

@@ -158,6 +158,8 @@ int agent_enter(void *context, struct err *err)
     if (rc != ERR_NONE)
         journal_report(&agent->journal, EFFECT_ERROR, "node",
                        "the previous workloads cannot be found: %s", err->text);
+    disks_open(&agent->disks);
+    relocator_open(&agent->relocator);
     folders_open(&agent->folders);
     server_watch_open(&agent->servers, &agent->self, &agent->queue, &agent->journal,
                       agent->executor.instances);

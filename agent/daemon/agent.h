@@ -4,6 +4,7 @@
  *   runtime/        the journal, the event queue and the node's shared state
  *   persist/        reads and writes the persistent state
  *   folders/        the data folders and their claims
+ *   disks/          mounts and watches the disks of cluster.yaml
  *   link/           datagrams, the TCP link to the peers and the timer
  *   trust/          keys, joining and admitting nodes
  *   repository      the cluster's commits
@@ -22,6 +23,7 @@
  *   copier          copies data folders, and makes backups
  *   executor        executes the effects of the node's state machine
  *   data            moves, restores and removes data folders
+ *   relocator       moves data between the card and a disk
  *   offsite         schedules the off-site backups
  *   upgrade         replaces the running agentd
  *   updater         finds replaced libraries, and takes part in system updates
@@ -38,6 +40,7 @@
 #include "agent/daemon/server_watch.h"
 #include "agent/daemon/space/space_guard.h"
 #include "agent/data/owner_offsite.h"
+#include "agent/data/roots/owner.h"
 #include "agent/door/owner.h"
 #include "agent/system/owner.h"
 
@@ -47,6 +50,7 @@ struct agent {
     struct queue queue;
     struct persist persist;
     struct folders folders;
+    struct disks disks;
     struct wire wire;
     struct trust trust;
     struct repository repository;
@@ -65,6 +69,7 @@ struct agent {
     struct copier copier;
     struct executor executor;
     struct data_runner data;
+    struct relocator relocator;
     struct offsite_runner offsite;
     struct uv_jobs jobs;
     struct job_table job_table;
@@ -75,7 +80,7 @@ struct agent {
     char agentctl[4096], shim[4096], seccomp[4096], publisher[4096], shipper[4096],
         k3s_keeper[4096], applier[4096]; /* programs */
     char data_program[4096], packages_program[4096], build_program[4096], cert_program[4096];
-    char system_program[4096], image_program[4096];
+    char system_program[4096], image_program[4096], disk_program[4096];
     char files_dir[4096 + 8]; /* of workloads */
     bool power_save_reported;
     char interface_problem[VALUE_REASON_MAX]; /* "" if the interface exists */

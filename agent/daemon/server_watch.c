@@ -7,6 +7,7 @@
 #include "agent/core/node_troubles.h"
 #include "agent/folders/owner_reports.h"
 #include "agent/runtime/task.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/shorten.h"
 
@@ -32,8 +33,8 @@ static void read_problem(struct reading *reading, const char *instance)
     char path[PATH_MAX], line[PROBLEM_BYTES_MAX + 1] = "", clean[sizeof line];
     size_t len;
 
-    if (os_path_format(path, NULL, "%s/instances/%s/.covey-problem",
-                       reading->watch->self->config->state_dir, instance) != ERR_NONE)
+    if (os_data_path(path, NULL, reading->watch->self->config->state_dir,
+                     "instances/%s/.covey-problem", instance) != ERR_NONE)
         return;
     (void)os_file_read_into(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, line, PROBLEM_BYTES_MAX);
     shorten_line(clean, sizeof clean, line);

@@ -66,6 +66,18 @@ static void stop_data(void *context)
     stop_worker(&agent->data.worker, stop_fetcher, agent);
 }
 
+static void stop_disk_workers(void *context)
+{
+    struct agent *agent = context;
+
+    for (size_t i = 0; i < DISK_WORK_KINDS; i++)
+        if (agent->self.disk_workers[i] != NULL) {
+            stop_worker(&agent->self.disk_workers[i], stop_disk_workers, agent);
+            return;
+        }
+    stop_data(agent);
+}
+
 /* Stops the workers before the HTTP servers, so that requests that wait for a worker still get
  * their replies. The git worker stops before the store's, so that what it has read is stored. */
 void agent_close(struct agent *agent)
@@ -80,6 +92,8 @@ void agent_close(struct agent *agent)
     job_table_close(&agent->job_table);
     executor_close(&agent->executor, !agent->released);
     folders_close(&agent->folders);
+    relocator_close(&agent->relocator);
+    disks_close(&agent->disks);
     server_watch_close(&agent->servers);
     space_guard_close(&agent->space);
     updater_close(&agent->updater);
@@ -102,7 +116,7 @@ void agent_close(struct agent *agent)
     for (int i = 0; i < 3; i++)
         uv_close((uv_handle_t *)&agent->signals[i], NULL);
     stop_worker(&agent->disk.worker, self_closed, NULL);
-    stop_worker(&agent->hooks.worker, stop_data, agent);
+    stop_worker(&agent->hooks.worker, stop_disk_workers, agent);
 }
 
 static void on_left(uv_timer_t *timer)
@@ -163,6 +177,7 @@ void agent_free(struct agent *agent)
     wire_leave(&agent->wire);
     uv_sync_free(agent->repository.sync);
     os_fence_drop(agent->executor.fence);
+    relocator_free(&agent->relocator);
     data_machine_free(&agent->data.machine);
     persist_free(&agent->persist);
     history_recorder_free(&agent->recorder);

@@ -102,6 +102,8 @@ static void on_periodic(uv_timer_t *timer)
     if (agent->self.node != NULL) {
         job_queue_set_obstacles(&agent->jobs.queue, node_obstacles(agent->self.node),
                                 os_clock_now());
+        disks_check(&agent->disks);
+        relocator_check(&agent->relocator);
         data_machine_check(&agent->data.machine);
         remotes_check(&agent->repository.remotes);
     }
@@ -186,6 +188,7 @@ static int open_all(struct agent *agent, int fd_page, struct err *err)
     find_program("agent-ship", "/usr/libexec/covey/agent-ship", agent->shipper);
     find_program("agent-k3s", "/usr/libexec/covey/agent-k3s", agent->k3s_keeper);
     find_program("agent-data", "/usr/libexec/covey/agent-data", agent->data_program);
+    find_program("agent-disk", "/usr/libexec/covey/agent-disk", agent->disk_program);
     find_program("agent-packages", "/usr/libexec/covey/agent-packages", agent->packages_program);
     find_program("agent-system", "/usr/libexec/covey/agent-system", agent->system_program);
     find_program("agent-build", "/usr/libexec/covey/agent-build", agent->build_program);
@@ -267,6 +270,14 @@ static enum system_agent find_agent_state(void *agent)
     return upgrade->failure[0] != '\0' ? SYSTEM_AGENT_FAILED : SYSTEM_AGENT_RUNS;
 }
 
+static void on_disks_changed(void *context)
+{
+    struct agent *agent = context;
+
+    folders_scan_all(&agent->folders);
+    copier_publish(&agent->copier);
+}
+
 /* Sets the pointers and callbacks between the modules. */
 static void connect_modules(struct agent *a, const char *path, char **argv,
                             const struct os_trial *trial)
@@ -279,6 +290,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->persist = (struct persist){self, journal, queue, .damaged = disk_watch_note_damage,
                                   .context = &a->disk};
     a->folders = (struct folders){self, journal, queue, .worker = &a->persist.store};
+    a->disks =
+        (struct disks){self, journal, queue, a->disk_program, on_disks_changed, .context = a};
     a->wire = (struct wire){self,
                             journal,
                             queue,
@@ -375,6 +388,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->api.app_lists = (struct app_lists){.table = &a->job_table};
     a->api.k3s = a->k3s;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
+    a->relocator = (struct relocator){self, journal, &a->disks, .data = &a->data};
+    a->api.relocator = &a->relocator;
     a->api.data = a->executor.data = &a->data.machine;
     a->offsite = (struct offsite_runner){self, journal, queue, jobs, .table = &a->job_table};
     a->api.offsite = &a->offsite;

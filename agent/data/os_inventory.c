@@ -12,6 +12,7 @@
 #include "agent/folders/os_folders.h"
 #include "agent/folders/reports.h"
 #include "agent/query_limits/server_files.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -73,7 +74,7 @@ static json_t *add_folder(const struct inventory *inventory, const char *path, c
     if (id != 0)
         data_folder_format(id, folder);
     entry = json_pack("{s:s, s:s, s:s, s:s}", "name", instance, "kind", kind, "folder", folder,
-                      "path", path + strlen(inventory->state_dir) + 1);
+                      "path", os_data_relative(inventory->state_dir, path));
     if (json_array_append_new(inventory->entries, entry) != 0)
         return NULL;
     json_object_set_new(entry, "time", listing_time(measure(inventory, path, entry)));
@@ -121,7 +122,7 @@ static void add_instance(const struct inventory *inventory, const char *path)
 static void add_aside(const struct inventory *inventory, const char *path)
 {
     char instance[DATA_INSTANCE_MAX], name[24];
-    const char *rest = path + strlen(inventory->state_dir) + strlen("/data/aside/");
+    const char *rest = os_data_relative(inventory->state_dir, path) + strlen("data/aside/");
     json_t *entry;
     int end = 0;
 
@@ -185,11 +186,11 @@ json_t *os_inventory_list(const char *state_dir, const char *points, struct err 
         if (is_listed(&inventory, &copies[i]))
             add_copy(&inventory, &copies[i]);
     free(copies);
-    (void)os_folder_glob(state_dir, "instances/*", GLOB_ONLYDIR, &found, NULL);
+    (void)os_data_glob(state_dir, "instances/*", GLOB_ONLYDIR, &found, NULL);
     for (size_t i = 0; i < found.gl_pathc; i++)
         add_instance(&inventory, found.gl_pathv[i]);
     globfree(&found);
-    (void)os_folder_glob(state_dir, "data/aside/*/*", GLOB_ONLYDIR, &found, NULL);
+    (void)os_data_glob(state_dir, "data/aside/*/*", GLOB_ONLYDIR, &found, NULL);
     for (size_t i = 0; i < found.gl_pathc; i++)
         add_aside(&inventory, found.gl_pathv[i]);
     globfree(&found);
@@ -220,8 +221,8 @@ void os_inventory_find(const char *state_dir, json_t *entries, const char *name,
         const char *source = found.path;
 
         if (strcmp(found.name, name) == 0 && copy_source_shared(source) &&
-            os_path_format(top, NULL, "%s/%s%s", state_dir, source,
-                           copy_source_is_copy(source) ? "/files" : "") == ERR_NONE &&
+            os_data_path(top, NULL, state_dir, "%s%s", source,
+                         copy_source_is_copy(source) ? "/files" : "") == ERR_NONE &&
             os_tree_stat(top, path, &info))
             json_object_set_new(entry, "file", describe_file(&info));
     }
@@ -233,10 +234,10 @@ static int stage_folder(const char *state_dir, const char *path, const char *sta
                         struct err *err)
 {
     char from[PATH_MAX], to[PATH_MAX];
-    int rc = os_path_format(from, err, "%s/%s", state_dir, path);
+    int rc = os_data_path(from, err, state_dir, "%s", path);
 
     if (rc == ERR_NONE)
-        rc = os_path_format(to, err, "%s/data/staging/%s", state_dir, staged);
+        rc = os_data_path(to, err, state_dir, "data/staging/%s", staged);
     if (rc != ERR_NONE)
         return rc;
     (void)os_folder_make_parents(to, 0700, false, NULL); /* the rename reports a failure */
@@ -263,7 +264,7 @@ void os_inventory_sweep(const char *state_dir)
 {
     glob_t found;
 
-    (void)os_folder_glob(state_dir, "data/staging/*", GLOB_ONLYDIR, &found, NULL);
+    (void)os_data_glob(state_dir, "data/staging/*", GLOB_ONLYDIR, &found, NULL);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const char *name = strrchr(found.gl_pathv[i], '/') + 1;
         const char *prefixed = strchr(name, '_');

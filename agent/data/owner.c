@@ -5,6 +5,7 @@
 #include "agent/data/os_inventory.h"
 #include "agent/data/owner_current.h"
 #include "agent/runtime/task.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_clock.h"
 
 _Static_assert(ALERTS_INTERVAL_MS == DATA_CHECK_MS, "the daemon checks both at one tick");
@@ -65,6 +66,11 @@ static void ask(void *io, node_id node, const char *query, data_answered *done, 
 
 /* ---- folders ---- */
 
+struct worker *data_choose_worker(const struct data_runner *runner, const char *instance)
+{
+    return self_choose_worker(runner->self, instance, DISK_WORK_LONG, runner->worker);
+}
+
 static int assign(void *io, const char *instance, node_id node, uint64_t folder, data_done *done,
                   void *context, struct err *err)
 {
@@ -77,10 +83,16 @@ static int install(void *io, const char *instance, const char *staged, uint64_t 
                    data_done *done, void *context, struct err *err)
 {
     const struct data_runner *runner = io;
+    const char *state_dir = runner->machine.state_dir;
     char path[PATH_MAX];
+    int rc = ERR_NONE;
 
-    if (staged != NULL && os_staged_path(runner->machine.state_dir, staged, path, err) != ERR_NONE)
-        return err->code;
+    if (text_equals(staged, DATA_OWN_FOLDER))
+        rc = os_data_path(path, err, state_dir, "instances/%s", instance);
+    else if (staged != NULL)
+        rc = os_staged_path(state_dir, staged, path, err);
+    if (rc != ERR_NONE)
+        return rc;
     return folders_install(runner->folders, instance, staged != NULL ? path : NULL, folder, done,
                            context, err);
 }
@@ -125,8 +137,10 @@ static int discard(void *io, const char *path, const char *staged, data_done *do
                    struct err *err)
 {
     const struct discard task = {io, path, staged, done, .context = context};
+    const char *instance = strchr(staged, '_') != NULL ? strchr(staged, '_') + 1 : staged;
 
-    return task_start(task.runner->worker, run_discard, on_discarded, &task, sizeof task, err);
+    return task_start(data_choose_worker(io, instance), run_discard, on_discarded, &task,
+                      sizeof task, err);
 }
 
 /* ---- copies ---- */
@@ -135,8 +149,17 @@ static int copy(void *io, node_id from, node_id to, const struct copy_request *r
                 const struct copy_watcher *watcher, struct copy_job **job, struct err *err)
 {
     const struct data_runner *runner = io;
+    const char *state_dir = runner->machine.state_dir;
+    struct copy_request placed = *request;
+    char source[PATH_MAX];
 
-    return copier_start(runner->copier, from, to, request, watcher, job, err);
+    /* The machine knows only the state directory, and what is staged may be on a disk. */
+    if (text_starts_with(request->source, state_dir) &&
+        os_data_path(source, NULL, state_dir, "%s", request->source + strlen(state_dir) + 1) ==
+            ERR_NONE &&
+        strlen(source) < sizeof placed.source)
+        memcpy(placed.source, source, strlen(source) + 1);
+    return copier_start(runner->copier, from, to, &placed, watcher, job, err);
 }
 
 static int run_hook(void *io, enum copy_hook hook, const char *instance,
@@ -214,5 +237,6 @@ void data_runner_enter(struct data_runner *runner)
                                             .name = self->name,
                                             .state_dir = self->config->state_dir,
                                             .stopping = &self->stopping,
+                                            .relocating = runner->copier->relocating,
                                             .queue = &jobs->queue};
 }

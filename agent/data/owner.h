@@ -25,6 +25,9 @@ int data_runner_open(struct data_runner *runner, struct err *err);
 void data_runner_enter(
     struct data_runner *runner); /* once the node exists, before its first step */
 
+/* For a task on the data of @instance, or with NULL on that of all. */
+struct worker *data_choose_worker(const struct data_runner *runner, const char *instance);
+
 /* The "expected" argument of listing_make (listing.h). NULL: out of memory, or no @status. */
 json_t *data_expected(const struct self *self, const struct status *status);
 

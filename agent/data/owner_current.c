@@ -8,6 +8,7 @@
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/folders/os_folders.h"
 #include "agent/runtime/task.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_file.h"
 
 /* ---- looking at a folder ---- */
@@ -26,8 +27,7 @@ static void run_scan(void *value, struct store *store)
     char path[PATH_MAX];
 
     (void)store;
-    if (os_path_format(path, NULL, "%s/instances/%s", scan->state_dir, scan->instance) !=
-            ERR_NONE ||
+    if (os_data_path(path, NULL, scan->state_dir, "instances/%s", scan->instance) != ERR_NONE ||
         os_fingerprint_read(path, &scan->fingerprint, NULL) != ERR_NONE)
         scan->fingerprint = 0;
 }
@@ -46,7 +46,8 @@ int data_scan_folder(void *io, const char *instance, data_scanned *done, void *c
     struct scan scan = {runner->machine.state_dir, .done = done, .context = context};
 
     snprintf(scan.instance, sizeof scan.instance, "%s", instance);
-    return task_start(runner->worker, run_scan, on_scanned, &scan, sizeof scan, err);
+    return task_start(data_choose_worker(runner, instance), run_scan, on_scanned, &scan,
+                      sizeof scan, err);
 }
 
 /* ---- changing a copy ---- */
@@ -83,8 +84,9 @@ static void finish_change(void *context, int rc, const struct err *err)
         copier_publish_current(runner->copier);
     change->done(change->context, rc, err);
     /* The other side of a copy that was used is of no use. */
-    (void)task_start(runner->worker, run_sweep, NULL, (const void *)&runner->machine.state_dir,
-                     sizeof runner->machine.state_dir, NULL);
+    (void)task_start(data_choose_worker(runner, NULL), run_sweep, NULL,
+                     (const void *)&runner->machine.state_dir, sizeof runner->machine.state_dir,
+                     NULL);
     free(change);
 }
 
@@ -117,8 +119,8 @@ static int start_change(const struct change *wanted, const char *instance, struc
         return err_errno(err, ERR_NOMEM, ENOMEM, "change the current copy of %s", instance);
     *change = *wanted;
     snprintf(change->instance, sizeof change->instance, "%s", instance);
-    rc = task_start(change->runner->worker, run_change, on_prepared, (const void *)&change,
-                    sizeof(struct change *), err);
+    rc = task_start(data_choose_worker(change->runner, instance), run_change, on_prepared,
+                    (const void *)&change, sizeof(struct change *), err);
     if (rc != ERR_NONE)
         free(change);
     return rc;
@@ -158,8 +160,8 @@ int data_use_current(void *io, const char *instance, const struct value_current 
 static int adopt_folder(struct change *change)
 {
     char folder[PATH_MAX];
-    int rc = os_path_format(folder, &change->err, "%s/instances/%s",
-                            change->runner->machine.state_dir, change->instance);
+    int rc = os_data_path(folder, &change->err, change->runner->machine.state_dir, "instances/%s",
+                          change->instance);
 
     return rc == ERR_NONE ? os_current_adopt(&change->dir, folder, &change->copy, &change->err)
                           : rc;

@@ -14,6 +14,7 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_zone.h"
 #include "proto/base/shorten.h"
+#include "proto/base/trouble_subjects.h"
 #include "proto/base/unicode.h"
 
 #define OFFSITE_TIMEOUT_S 86400 /* of one attempt; the next one reuses what was uploaded */
@@ -25,8 +26,8 @@ static const struct problem no_problem;
 static void publish_trouble(struct offsite_runner *runner, enum offsite_trouble trouble,
                             const struct problem *problem)
 {
-    static const char *const subjects[] = {"offsite/backup", "offsite/setup", "offsite/damage",
-                                           "offsite/restore"};
+    static const char *const subjects[] = {TROUBLE_OFFSITE_BACKUP, TROUBLE_OFFSITE_SETUP,
+                                           "offsite/damage", "offsite/restore"};
     unsigned bit = 1U << trouble;
 
     if (problem->what[0] == '\0' && (runner->troubles & bit) == 0)

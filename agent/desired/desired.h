@@ -239,11 +239,11 @@ struct desired_workload {
     const char *const *depends_objects; /* likewise "Kind/name" of the other kinds */
     const char *const *sealed_for; /* NULL-terminated names of the nodes that can open every secret
                                       that it names; NULL: it names none */
-    const char *apart_from; /* the name of the workload whose backup it is: it runs elsewhere, if it
-                               can; NULL: of none */
+    const char *apart_from;      /* the workload whose backup it is, and which it avoids; or NULL */
     const char *const *secrets;  /* NULL-terminated names of those; NULL: none */
     const char *const *packages; /* NULL-terminated Debian packages, at least one; or NULL */
     const char *const *mounts, *const *devices; /* that it requires; NULL-terminated, or NULL */
+    const struct desired_storage *storage;      /* hardware/storage.h; or NULL */
     const struct desired_result *results;       /* its build, then its downloads: results.h */
     size_t result_count;
     const struct desired_result *image; /* its first result, if that is an image; else NULL */

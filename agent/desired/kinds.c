@@ -1,5 +1,6 @@
 #include "agent/desired/kinds.h"
 
+#include "agent/desired/hardware/storage.h"
 #include "agent/desired/offsite.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
@@ -321,6 +322,14 @@ static const struct schema_field cluster_spec_fields[] = {
      .no_diff = true,
      .offset = offsetof(struct kind_cluster, variables),
      .help = "values of ${var:NAME} in every workload"},
+    {.name = "disks",
+     .type = SCHEMA_MAP,
+     .high = DISKS_MAX,
+     .keys = &format_name,
+     .format = &format_disk_uuid,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_cluster, disks),
+     .help = "the UUIDs of disks, by name; the node that has one mounts it in /media/covey"},
     {.name = "stickyVirtualIPs",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_5,

@@ -57,7 +57,7 @@ struct kind_cluster {
     struct schema_list nodes; /* struct desired_node */
     const struct kind_sync *sync;
     const struct kind_defaults *defaults;
-    struct desired_map variables;
+    struct desired_map variables, disks;
     const char *logs_to;
     const struct desired_offsite *offsite;
     const char *const *proxies;
@@ -211,8 +211,8 @@ struct kind_workload {
     const struct kind_network_policy *network_policy; /* policy/policy.h */
     const struct kind_lifecycle *lifecycle;
     const struct kind_logs *logs;
-    const char *const *packages, *const *mounts, *const *devices;
-    const char *data_from;
+    const char *const *packages, *const *mounts, *const *devices, *const *folders;
+    const char *data_from, *disk;
     const struct kind_build *build; /* kinds_build.h */
     const char *build_from;
     struct schema_list downloads; /* struct kind_download */

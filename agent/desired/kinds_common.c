@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/hardware/device.h"
+#include "agent/desired/hardware/storage.h"
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
 #include "agent/desired/kinds_build.h"
@@ -276,6 +277,13 @@ static const struct schema_field process_fields[] = {
      .offset = offsetof(struct kind_workload, devices),
      .help = "devices of the node that nodeSelector names: it gets their groups, and runs only "
              "while all are there"},
+    {.name = "folders",
+     .type = SCHEMA_TEXTS,
+     .high = HOST_FOLDERS_MAX,
+     .format = &format_host_folder,
+     .since = SCHEMA_0_7,
+     .offset = offsetof(struct kind_workload, folders),
+     .help = "existing folders of its node, which it sees as its own; read-only without :rw"},
     {.name = "dataFrom",
      .type = SCHEMA_TEXT,
      .format = &format_name,

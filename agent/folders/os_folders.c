@@ -11,6 +11,7 @@
 
 #include "agent/folders/os_marks.h"
 #include "agent/overlay/os_layer.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -67,14 +68,22 @@ struct paths {
 static int format_paths(struct paths *paths, const char *state_dir, const char *instance,
                         struct err *err)
 {
-    int rc = os_path_format(paths->folder, err, "%s/instances/%s", state_dir, instance);
+    int rc = os_data_path(paths->folder, err, state_dir, "instances/%s", instance);
 
     if (rc == ERR_NONE)
         rc = os_path_format(paths->replaced, err, "%s/data/replaced/%s", state_dir, instance);
     if (rc == ERR_NONE)
         rc = os_path_format(paths->sole, err, "%s/data/sole/%s", state_dir, instance);
-    return rc == ERR_NONE ? os_path_format(paths->id, err, "%s/data/ids/%s", state_dir, instance)
-                          : rc;
+    return rc == ERR_NONE ? os_data_path(paths->id, err, state_dir, "data/ids/%s", instance) : rc;
+}
+
+/* A folder on a disk that does not work only seems to be missing. */
+static int find_for_change(struct paths *paths, const char *state_dir, const char *instance,
+                           struct err *err)
+{
+    int rc = os_data_check(state_dir, instance, err);
+
+    return rc == ERR_NONE ? format_paths(paths, state_dir, instance, err) : rc;
 }
 
 /* ---- what a folder holds ---- */
@@ -185,12 +194,12 @@ static bool is_listed(const struct data_folder *list, size_t count, const char *
     return false;
 }
 
-void os_folders_list(const char *state_dir, struct data_folder **list, size_t *count)
+static void list_root(const char *state_dir, const char *root, struct data_folder **list,
+                      size_t *count)
 {
     char path[PATH_MAX];
-    DIR *dir = os_path_format(path, NULL, "%s/instances", state_dir) == ERR_NONE
-                   ? open_directory(path)
-                   : NULL;
+    DIR *dir =
+        os_path_format(path, NULL, "%s/instances", root) == ERR_NONE ? open_directory(path) : NULL;
     const struct dirent *entry;
     size_t found = 0;
 
@@ -199,7 +208,8 @@ void os_folders_list(const char *state_dir, struct data_folder **list, size_t *c
     while (found < FOLDERS_MAX && (entry = readdir(dir)) != NULL) {
         struct data_folder *grown;
 
-        if (!data_instance_valid(entry->d_name))
+        if (!data_instance_valid(entry->d_name) ||
+            (root == state_dir && os_data_is_on_disk(state_dir, entry->d_name)))
             continue;
         found++;
         if (is_listed(*list, *count, entry->d_name))
@@ -212,6 +222,21 @@ void os_folders_list(const char *state_dir, struct data_folder **list, size_t *c
         memcpy(grown[(*count)++].instance, entry->d_name, strlen(entry->d_name));
     }
     closedir(dir);
+}
+
+void os_folders_list(const char *state_dir, struct data_folder **list, size_t *count)
+{
+    list_root(state_dir, state_dir, list, count);
+}
+
+void os_folders_list_disks(const char *state_dir, struct data_folder **list, size_t *count)
+{
+    glob_t roots;
+
+    (void)os_folder_glob(state_dir, DATA_ROOT_LINKS "/*", 0, &roots, NULL);
+    for (size_t i = 0; i < roots.gl_pathc; i++)
+        list_root(state_dir, roots.gl_pathv[i], list, count);
+    globfree(&roots);
 }
 
 /* ---- changing folders ---- */
@@ -240,7 +265,7 @@ int os_folders_identify(const char *state_dir, const char *instance, uint64_t id
 {
     struct data_folder folder;
     struct paths paths;
-    int rc = format_paths(&paths, state_dir, instance, err);
+    int rc = find_for_change(&paths, state_dir, instance, err);
 
     os_folders_read(state_dir, instance, &folder);
     if (rc != ERR_NONE || folder.id != previous)
@@ -253,7 +278,7 @@ int os_folders_allow_empty(const char *state_dir, const char *instance, uint64_t
                            struct err *err)
 {
     struct paths paths;
-    int rc = format_paths(&paths, state_dir, instance, err);
+    int rc = find_for_change(&paths, state_dir, instance, err);
 
     return rc == ERR_NONE && read_id(paths.id, NULL) == id ? write_id(paths.id, id, IDLE, err) : rc;
 }
@@ -262,7 +287,7 @@ int os_folders_set_sole(const char *state_dir, const char *instance, uint64_t id
                         struct err *err)
 {
     struct paths paths;
-    int rc = format_paths(&paths, state_dir, instance, err);
+    int rc = find_for_change(&paths, state_dir, instance, err);
 
     if (rc != ERR_NONE || read_id(paths.id, NULL) != id)
         return rc;
@@ -281,8 +306,8 @@ static int move_aside(const char *state_dir, const struct data_folder *folder, c
     int rc;
 
     do
-        rc = os_path_format(to, err, "%s/data/aside/%s/%" PRId64, state_dir, folder->instance,
-                            seconds++);
+        rc =
+            os_data_path(to, err, state_dir, "data/aside/%s/%" PRId64, folder->instance, seconds++);
     while (rc == ERR_NONE && os_lstat(to, &info) == 0);
     if (rc == ERR_NONE)
         rc = os_path_format(id_path, err, "%s.id", to);
@@ -322,7 +347,7 @@ static int set_aside(const char *state_dir, const char *instance, const char *re
     struct data_folder folder;
     struct paths paths;
     struct stat info;
-    int rc = format_paths(&paths, state_dir, instance, err);
+    int rc = find_for_change(&paths, state_dir, instance, err);
 
     if (rc == ERR_NONE)
         rc = remove_durably(paths.sole, err);
@@ -347,7 +372,7 @@ int os_folders_set_aside(const char *state_dir, const char *instance, struct err
 int64_t os_folders_last_aside(const char *state_dir, const char *instance)
 {
     char path[PATH_MAX];
-    DIR *dir = os_path_format(path, NULL, "%s/data/aside/%s", state_dir, instance) == ERR_NONE
+    DIR *dir = os_data_path(path, NULL, state_dir, "data/aside/%s", instance) == ERR_NONE
                    ? open_directory(path)
                    : NULL;
     int64_t last = 0;
@@ -369,8 +394,7 @@ uint64_t os_folders_aside_id(const char *state_dir, const char *instance, const 
 {
     char path[PATH_MAX];
 
-    return os_path_format(path, NULL, "%s/data/aside/%s/%s.id", state_dir, instance, name) ==
-                   ERR_NONE
+    return os_data_path(path, NULL, state_dir, "data/aside/%s/%s.id", instance, name) == ERR_NONE
                ? read_id(path, NULL)
                : 0;
 }
@@ -397,7 +421,7 @@ int os_folders_install(const char *state_dir, const char *instance, const char *
     bool keeps_id;
     struct paths paths;
     struct stat info;
-    int rc = format_paths(&paths, state_dir, instance, err);
+    int rc = find_for_change(&paths, state_dir, instance, err);
 
     if (rc == ERR_NONE && staged != NULL && (os_stat(staged, &info) != 0 || !S_ISDIR(info.st_mode)))
         return err_set(err, ERR_NOTFOUND, "%s is not a directory", staged);
@@ -423,11 +447,11 @@ int os_folders_undo_install(const char *state_dir, const char *instance, uint64_
     struct data_folder folder;
     struct paths paths;
     bool has_claimed, is_claimed_aside;
-    int rc = format_paths(&paths, state_dir, instance, err);
+    int rc = find_for_change(&paths, state_dir, instance, err);
 
     if (rc != ERR_NONE || os_file_read_into(AT_FDCWD, paths.replaced, 0, name, sizeof name) <= 0)
         return ERR_NOTFOUND;
-    rc = os_path_format(old, err, "%s/data/aside/%s/%s", state_dir, instance, name);
+    rc = os_data_path(old, err, state_dir, "data/aside/%s/%s", instance, name);
     if (rc != ERR_NONE)
         return rc;
     os_folders_read(state_dir, instance, &folder);

@@ -9,6 +9,9 @@
  *   data/marks/INSTANCE             the role of a pair's copy (os_marks.h); it goes with the folder
  *   data/claims                     the cluster's claims (claims.h)
  *
+ * A workload on a disk has its folder, its identity and what was set aside in its data root
+ * (sys/hardware/os_data_root.h).
+ *
  * Instance names must have passed data_instance_parse. Only one thread may write at a time. */
 #ifndef COVEY_FOLDERS_OS_FOLDERS_H
 #define COVEY_FOLDERS_OS_FOLDERS_H
@@ -26,8 +29,9 @@ void os_folders_read(const char *state_dir, const char *instance, struct data_fo
 void os_folders_scan(const char *state_dir, const char *instance, struct data_folder *folder);
 
 /* Adds the instances that have a folder to the *@count in *@list (malloc, or NULL), unless they are
- * there; only .instance is set. After a failure some are missing. */
+ * there; only .instance is set. After a failure some are missing. The first lists the card. */
 void os_folders_list(const char *state_dir, struct data_folder **list, size_t *count);
+void os_folders_list_disks(const char *state_dir, struct data_folder **list, size_t *count);
 
 /* Makes the folder if there is none, and gives it the identity @id, durably. Does nothing unless
  * its present id is @previous. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */

@@ -71,7 +71,8 @@ struct scan {
     bool all; /* the directory is listed, and .list has the folders that existed before */
     struct data_folder *list;
     size_t count;
-    uint32_t changes; /* of struct folders, when the scan began */
+    bool lists_card, lists_disks; /* if .all */
+    uint32_t changes;             /* of struct folders, when the scan began */
 };
 
 static void run_scan(void *value, struct store *store)
@@ -79,7 +80,9 @@ static void run_scan(void *value, struct store *store)
     struct scan *scan = value;
 
     (void)store;
-    if (scan->all) /* after a failure the next scan tries again */
+    if (scan->all && scan->lists_disks)
+        os_folders_list_disks(state_dir(scan->folders), &scan->list, &scan->count);
+    if (scan->all && scan->lists_card) /* after a failure the next scan tries again */
         os_folders_list(state_dir(scan->folders), &scan->list, &scan->count);
     for (size_t i = 0; i < scan->count; i++)
         os_folders_scan(state_dir(scan->folders), scan->list[i].instance, &scan->list[i]);
@@ -94,6 +97,46 @@ static void on_scanned(void *value)
     for (size_t i = 0; i < scan->count; i++)
         report_folder(scan->folders, &scan->list[i]);
     free(scan->list);
+}
+
+static void on_disks_scanned(void *value)
+{
+    struct scan *scan = value;
+
+    scan->folders->is_scanning_disks = false;
+    for (size_t i = 0; i < scan->count; i++)
+        if (!scan->folders->self->stopping &&
+            node_is_on_disk(scan->folders->self->node, scan->list[i].instance))
+            report_folder(scan->folders, &scan->list[i]);
+    free(scan->list);
+}
+
+/* Takes the folders that are on disks out of the @card's scan, so that no disk can hold it up.
+ * While a disk hangs, nothing leads to it, and the card's scan has them all. */
+static void scan_disks(struct scan *card)
+{
+    struct folders *folders = card->folders;
+    struct worker *worker = self_choose_worker(folders->self, NULL, DISK_WORK_SHORT, NULL);
+    struct scan scan = {folders, card->all, .lists_disks = true};
+    size_t kept = 0;
+
+    if (worker == NULL) {
+        card->lists_disks = true;
+        return;
+    }
+    scan.list = calloc(card->count + 1, sizeof *scan.list);
+    for (size_t i = 0; i < card->count; i++) {
+        if (!node_is_on_disk(folders->self->node, card->list[i].instance))
+            card->list[kept++] = card->list[i];
+        else if (scan.list != NULL)
+            scan.list[scan.count++] = card->list[i];
+    }
+    card->count = kept;
+    if (!folders->is_scanning_disks && (scan.count > 0 || scan.all) &&
+        task_start(worker, run_scan, on_disks_scanned, &scan, sizeof scan, NULL) == ERR_NONE)
+        folders->is_scanning_disks = true;
+    else
+        free(scan.list);
 }
 
 /* Watches the folders that wait for their first file. Returns the time until the next scan. */
@@ -114,13 +157,15 @@ static void on_timer(uv_timer_t *timer)
 {
     struct folders *folders = timer->data;
     uint64_t now = uv_now(timer->loop);
-    struct scan scan = {folders, .all = now - folders->scanned_ms >= FOLDERS_SCAN_MS};
+    struct scan scan = {folders, .all = now - folders->scanned_ms >= FOLDERS_SCAN_MS,
+                        .lists_card = true};
     uint64_t all_due_ms = FOLDERS_SCAN_MS - (scan.all ? 0 : now - folders->scanned_ms);
     bool urgent;
 
     uv_timer_start(timer, on_timer, watch_folders(folders, all_due_ms), 0);
     scan.list = node_list_folders(folders->self->node, scan.all, &scan.count, &urgent);
     scan.changes = folders->changes;
+    scan_disks(&scan);
     if (scan.count == 0 && !folders->scanning) /* no folder waits for its first file */
         folders->scanned_changes = folders->changes;
     if (folders->scanning || (scan.count == 0 && !scan.all) ||
@@ -135,7 +180,13 @@ static void on_timer(uv_timer_t *timer)
 
 bool folders_await_scan(const struct folders *folders)
 {
-    return folders->changes != folders->scanned_changes;
+    return folders->changes != folders->scanned_changes || folders->is_scanning_disks;
+}
+
+void folders_scan_all(struct folders *folders)
+{
+    folders->scanned_ms = uv_now(folders->self->loop) - FOLDERS_SCAN_MS;
+    scan_soon(folders);
 }
 
 static void undo_interrupted_install(struct folders *folders, const struct data_claim *claim)
@@ -179,6 +230,7 @@ void folders_open(struct folders *folders)
 
     /* This one scan blocks the loop: no claim of a peer may be stored before it is complete. */
     os_folders_list(state_dir(folders), &scan.list, &scan.count);
+    os_folders_list_disks(state_dir(folders), &scan.list, &scan.count);
     for (size_t i = 0; i < scan.count; i++)
         os_folders_read(state_dir(folders), scan.list[i].instance, &scan.list[i]);
     on_scanned(&scan);
@@ -375,12 +427,18 @@ static void on_changed(void *value)
         report_write(change->folders, change->rc, &change->err);
 }
 
+struct worker *folders_choose_worker(const struct folders *folders, const char *instance)
+{
+    return self_choose_worker(folders->self, instance, DISK_WORK_SHORT, *folders->worker);
+}
+
 void folders_identify(struct folders *folders, const struct effect_folder *effect)
 {
     struct change change = {folders, CHANGE_IDENTIFY, .what = *effect};
 
     /* The node asks again after a failure. */
-    (void)task_start(*folders->worker, run_change, on_changed, &change, sizeof change, NULL);
+    (void)task_start(folders_choose_worker(folders, effect->instance), run_change, on_changed,
+                     &change, sizeof change, NULL);
 }
 
 static int start_change(struct change *change, const char *instance, const char *staged,
@@ -396,7 +454,8 @@ static int start_change(struct change *change, const char *instance, const char 
     change->staged = staged != NULL ? strdup(staged) : NULL;
     if (staged != NULL && change->staged == NULL)
         return err_errno(err, ERR_NOMEM, ENOMEM, "change the folder of %s", instance);
-    rc = task_start(*change->folders->worker, run_change, on_changed, change, sizeof *change, err);
+    rc = task_start(folders_choose_worker(change->folders, instance), run_change, on_changed,
+                    change, sizeof *change, err);
     if (rc != ERR_NONE)
         free(change->staged);
     return rc;

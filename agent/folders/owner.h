@@ -28,7 +28,7 @@ struct folders {
     struct uv_empty empty;
     uint64_t scanned_ms;               /* of the last check of all folders, by the loop's clock */
     uint32_t changes, scanned_changes; /* counts of the reasons for an early scan */
-    bool scanning;
+    bool scanning, is_scanning_disks;
     bool write_failed;              /* and that was reported */
     struct folders_waiter *waiters; /* for folders_assign */
 };
@@ -41,6 +41,9 @@ bool folders_load_claims(struct folders *folders, struct claims *claims);
 void folders_open(struct folders *folders);
 /* Whether a folder may have its first file, and the core does not know it yet. */
 bool folders_await_scan(const struct folders *folders);
+void folders_scan_all(struct folders *folders); /* soon, because a disk has come or gone */
+/* For a change of the folder of @instance. */
+struct worker *folders_choose_worker(const struct folders *folders, const char *instance);
 void folders_load_mark(struct folders *folders, const char *instance); /* and reports it */
 void folders_close(struct folders *folders); /* waiting callbacks get ERR_BUSY */
 

@@ -71,9 +71,10 @@ static void on_written(void *value)
 void folders_store_mark(struct folders *folders, const struct effect_pair_mark *effect)
 {
     struct mark_write write = {.folders = folders, .effect = *effect};
+    struct worker *worker =
+        effect->set_aside ? folders_choose_worker(folders, effect->instance) : *folders->worker;
 
-    write.rc =
-        task_start(*folders->worker, run_write, on_written, &write, sizeof write, &write.err);
+    write.rc = task_start(worker, run_write, on_written, &write, sizeof write, &write.err);
     if (write.rc != ERR_NONE)
         on_written(&write);
 }

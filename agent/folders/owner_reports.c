@@ -7,6 +7,7 @@
 
 #include "agent/core/node_troubles.h"
 #include "agent/query_limits/server_files.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/trouble_subjects.h"
 #include "proto/record/value_finding.h"
@@ -19,7 +20,7 @@ static void read_file(struct app_reports *reports, const char *state_dir, const 
     char path[PATH_MAX];
     struct text lines;
 
-    if (os_path_format(path, NULL, "%s/instances/%s/%s", state_dir, instance, name) != ERR_NONE ||
+    if (os_data_path(path, NULL, state_dir, "instances/%s/%s", instance, name) != ERR_NONE ||
         os_file_read(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, SERVER_FILE_MAX, &lines, NULL) !=
             ERR_NONE)
         return;

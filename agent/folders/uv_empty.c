@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "agent/overlay/os_layer.h"
+#include "agent/sys/hardware/os_data_root.h"
 
 struct empty_watch {
     uv_fs_event_t event;
@@ -100,7 +101,7 @@ static bool watch_folder(struct uv_empty *empty, const struct data_folder *folde
     bool watched;
     int top;
 
-    if (os_path_format(w.folder, NULL, "%s/instances/%s", empty->state_dir, folder->instance) !=
+    if (os_data_path(w.folder, NULL, empty->state_dir, "instances/%s", folder->instance) !=
         ERR_NONE)
         return false;
     top = os_layer_open(AT_FDCWD, w.folder);

@@ -284,7 +284,7 @@ static void add_own_mounts(json_t *mounts, const char *lines)
 
     for (size_t i = 0; container_mount_next(&lines, line, &mount); i++) {
         snprintf(source, sizeof source, BUNDLE_MOUNT, i);
-        add_mount(mounts, mount.path, "bind", source, mount.is_read_only ? "bind,ro" : "bind");
+        add_mount(mounts, mount.path, "bind", source, mount.is_read_only ? "rbind,ro" : "rbind");
     }
 }
 

@@ -20,6 +20,10 @@
 #define IMAGE_ROOTFS "rootfs"
 #define IMAGE_CONFIG "config.json" /* as the registry has it */
 #define IMAGE_VOLUMES "volumes"    /* those that it declares, one on each line */
+/* "NAME:UID:GID" on each line. The first is the user that the image runs as, without a name. */
+#define IMAGE_USERS "users"
+#define IMAGE_USER_LINE_MAX 128
+#define IMAGE_USERS_TEXT_MAX 65536
 #define IMAGE_CONFIG_MAX ((size_t)4 << 20)
 #define IMAGE_VOLUMES_TEXT_MAX 8192
 

@@ -15,6 +15,7 @@
 
 #include "agent/image/distribution.h"
 #include "agent/image/interface.h"
+#include "agent/image/os_accounts.h"
 #include "agent/image/os_mounts.h"
 #include "agent/overlay/os_layer.h"
 #include "agent/sys/namespaces/os_root.h"
@@ -22,7 +23,6 @@
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
 
-#define ACCOUNTS_MAX ((size_t)1 << 20) /* bytes of /etc/passwd, and of /etc/group */
 #define CRUN_STATE (BUNDLE_FOLDER "/state")
 #define RESOLVER "/etc/resolv.conf"
 #define RESOLVER_MAX 4096
@@ -37,31 +37,6 @@ int container_exit_status(int wait_status)
 }
 
 /* ---- the image's files ---- */
-
-/* An image need not have the file. */
-static void read_accounts(int root, const char *path, struct text *text)
-{
-    int fd = os_root_open(root, path, O_RDONLY | O_NONBLOCK);
-
-    if (fd >= 0) {
-        (void)os_fd_read(fd, path, ACCOUNTS_MAX, text, NULL);
-        close(fd);
-    }
-}
-
-static int find_user(int root, const char *wanted, struct bundle_user *user, struct err *err)
-{
-    struct text passwd = {0}, group = {0};
-    int rc;
-
-    read_accounts(root, "etc/passwd", &passwd);
-    read_accounts(root, "etc/group", &group);
-    rc = bundle_find_user(wanted, passwd.size > 0 ? passwd.data : "",
-                          group.size > 0 ? group.data : "", user, err);
-    text_free(&passwd);
-    text_free(&group);
-    return rc;
-}
 
 /* The shim has given those to this process. */
 static void add_device_groups(struct bundle_user *user)
@@ -197,8 +172,9 @@ static int prepare(const struct container_order *order, int *stop_signal, struct
     if (whole == NULL)
         rc = err_set(err, ERR_IO, "%s cannot be read", path);
     else
-        rc = find_user(root, order->user != NULL ? order->user : distribution_text(config, "User"),
-                       &user, err);
+        rc = accounts_find_user(
+            root, order->user != NULL ? order->user : distribution_text(config, "User"), &user,
+            err);
     add_device_groups(&user);
     if (rc == ERR_NONE)
         rc = make_volumes(root, order->volumes, &user, err);

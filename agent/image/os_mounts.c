@@ -159,6 +159,9 @@ static int open_source(const struct preparation *p, const struct kind_mount *mou
     case CONTAINER_MOUNT_FILE:
         *source = open_file(p->order->files, mount->source);
         break;
+    case CONTAINER_MOUNT_FOLDER: /* the sandbox has it at the same path as the Pi */
+        *source = open_file("", mount->source);
+        break;
     case CONTAINER_MOUNT_IMAGE:
         *source = os_root_make_folder(p->root, mount->path, p->user->uid, p->user->gid);
         break;
@@ -179,7 +182,7 @@ static int bind_source(int source, size_t index, struct err *err)
     if (is_file ? mknod(point, S_IFREG | 0600, 0) != 0
                 : mkdir(point, 0700) != 0 || chmod(point, 01777) != 0)
         return err_errno(err, ERR_IO, errno, "create %s", point);
-    if (source >= 0 && mount(by_fd, point, NULL, MS_BIND, NULL) != 0)
+    if (source >= 0 && mount(by_fd, point, NULL, MS_BIND | MS_REC, NULL) != 0)
         return err_errno(err, ERR_IO, errno, "mount it");
     return ERR_NONE;
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/image/interface.h"
+#include "agent/image/os_accounts.h"
 #include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
@@ -266,6 +267,9 @@ int pull_finish(json_t *config, struct err *err)
     if (root < 0)
         return err_errno(err, ERR_INVALID, errno, "open its root");
     rc = make_mount_points(root, err);
+    if (rc == ERR_NONE)
+        rc = accounts_write_users(
+            root, distribution_text(json_object_get(config, "config"), "User"), err);
     close(root);
     return rc == ERR_NONE ? write_details(config, err) : rc;
 }

@@ -1,5 +1,6 @@
 #include "agent/instance/instance_spec.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -12,9 +13,11 @@
 #include <unistd.h>
 
 #include "agent/desired/hardware/device.h"
+#include "agent/desired/hardware/storage.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/results.h"
 #include "agent/instance/os_image.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/hardware/os_device.h"
 #include "agent/sys/os_child.h"
 #include "agent/process/os_users.h"
@@ -192,6 +195,40 @@ static void add_devices(const char *const *devices, struct instance_spec *spec)
     }
 }
 
+/* If spec->folder is on a disk, the card has only a mount point. The shim does the rest, because a
+ * disk may hang. */
+static int add_on_disk(const char *state_dir, struct instance_spec *spec, struct err *err)
+{
+    size_t count = text_list_count(spec->shim.on_disk);
+    struct instance_on_disk *paths = &spec->on_disk[count];
+    const char *name = strrchr(spec->folder, '/') + 1;
+
+    assert(count < SHIM_ON_DISK_MAX);
+    if (!os_data_is_on_disk(state_dir, name))
+        return ERR_NONE;
+    memcpy(paths->mount_point, spec->folder, sizeof paths->mount_point);
+    spec->shim.on_disk[count] = paths->folder;
+    spec->shim.mount_points[count] = paths->mount_point;
+    return os_data_path(paths->folder, err, state_dir, "instances/%s", name);
+}
+
+static void add_host_folders(const struct desired_workload *workload, struct instance_spec *spec)
+{
+    const struct desired_storage storage = storage_of(workload);
+    struct shim_sandbox *sandbox = &spec->shim.sandbox;
+
+    _Static_assert(HOST_FOLDERS_MAX <= SHIM_FOLDERS_MAX, "the shim takes them all");
+    for (size_t i = 0; i < storage.folder_count; i++) {
+        const struct host_folder *folder = &storage.folders[i];
+
+        snprintf(spec->host_folders[i], sizeof spec->host_folders[i], "%c%s",
+                 folder->is_writable ? SHIM_FOLDER_WRITABLE : '-', folder->path);
+        sandbox->folders[i] = spec->host_folders[i];
+    }
+    sandbox->folder_uid = spec->shim.uid;
+    sandbox->folder_gid = spec->shim.gid;
+}
+
 /* Both processes of a hand-over have the same. The files of a folder that @holds_data get a new
  * owner from the shim, because there may be too many for the event loop. */
 static int make_folder(const struct instance_keeper *keeper, const char *process, bool holds_data,
@@ -219,11 +256,30 @@ static int make_folder(const struct instance_keeper *keeper, const char *process
     if (info.st_uid == spec->shim.uid && info.st_gid == spec->shim.gid)
         return ERR_NONE;
     /* New, or its workload has another user than before: all that is in it goes along. */
-    if (holds_data && !is_new)
+    if (holds_data && !is_new && !os_data_is_on_disk(keeper->config.state_dir, name))
         spec->shim.give = path;
     else if (os_folder_give(path, spec->shim.uid, spec->shim.gid, NULL, err) != ERR_NONE)
         return err_wrap(err, "give the folder %s to its user", path);
     return ERR_NONE;
+}
+
+/* Leaves the data folder in spec->folder. With dataFrom, a process has an empty folder of its own
+ * too, because exec probes take their user from its owner. Only a hook writes there. */
+static int make_folders(const struct instance_keeper *keeper, const struct effect_start *effect,
+                        struct instance_spec *spec, struct err *err)
+{
+    const char *state_dir = keeper->config.state_dir;
+    bool has_own_data = effect->workload->data_from == NULL;
+    char shared[INSTANCE_MAX];
+    int rc = make_folder(keeper, effect->instance, has_own_data, spec, err);
+
+    if (rc == ERR_NONE && (has_own_data || effect->home != NULL))
+        rc = add_on_disk(state_dir, spec, err);
+    if (rc != ERR_NONE || has_own_data)
+        return rc;
+    effect_folder_name(effect->workload, effect->instance, shared);
+    rc = make_folder(keeper, shared, true, spec, err);
+    return rc == ERR_NONE ? add_on_disk(state_dir, spec, err) : rc;
 }
 
 /* ---- privileges ---- */
@@ -438,7 +494,6 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
     uint64_t log_bytes = workload->log_bytes != 0 ? workload->log_bytes : INSTANCE_LOG_BYTES;
     struct shim_spec *shim = &spec->shim;
     struct os_files_owner owner;
-    char folder[INSTANCE_MAX];
     int rc;
 
     memset(spec, 0, sizeof *spec);
@@ -464,16 +519,15 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
         find_groups(workload->user, shim);
     add_devices(workload->devices, spec);
     rc = add_groups(workload->security.groups, shim, err);
-    if (rc == ERR_NONE) /* also with dataFrom: exec probes take their user from its owner */
-        rc = make_folder(keeper, effect->instance, workload->data_from == NULL, spec, err);
-    effect_folder_name(workload, effect->instance, folder);
-    if (rc == ERR_NONE && workload->data_from != NULL)
-        rc = make_folder(keeper, folder, true, spec, err);
+    if (rc == ERR_NONE)
+        rc = make_folders(keeper, effect, spec, err);
     if (rc == ERR_NONE)
         rc = os_files_dir(keeper->config.run_dir, effect->instance, spec->files, sizeof spec->files,
                           err);
     if (rc != ERR_NONE)
         return rc;
+    if (keeper->root && effect->home == NULL) /* the hooks of a restore need none */
+        add_host_folders(workload, spec);
     if (keeper->root && effect->file_count > 0)
         shim->sandbox.executable = spec->files;
     os_cgroup_place(keeper->cgroup, effect->instance, &limits, &spec->cgroups);

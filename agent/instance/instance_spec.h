@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "agent/core/effect.h"
+#include "agent/desired/hardware/storage.h"
 #include "agent/desired/image/container.h"
 #include "agent/process/os_cgroup.h"
 #include "agent/process/os_files.h"
@@ -36,9 +37,15 @@ struct instance_image { /* the texts that the shim of an image borrows */
     struct text volumes, hosts, mounts, devices;
 };
 
+struct instance_on_disk {
+    char folder[INSTANCE_PATH_MAX], mount_point[INSTANCE_PATH_MAX];
+};
+
 struct instance_spec {
     struct shim_spec shim; /* dir and log_dir are filled in by os_shim_start */
     char folder[INSTANCE_PATH_MAX];
+    struct instance_on_disk on_disk[SHIM_ON_DISK_MAX];
+    char host_folders[HOST_FOLDERS_MAX][1 + HOST_FOLDER_PATH_MAX];
     char note[SHIM_NOTE_MAX];
     struct os_cgroup_place cgroups;
     struct os_neighbours neighbours;

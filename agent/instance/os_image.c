@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/hardware/storage.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
 #include "agent/image/interface.h"
@@ -39,22 +40,45 @@ static struct schema_list find_mounts(const struct desired_workload *workload)
                                        : (struct schema_list){0};
 }
 
+static void put_host_folder(const struct host_folder *folder, struct text *lines)
+{
+    const struct kind_mount mount = {.type = CONTAINER_MOUNT_FOLDER,
+                                     .source = folder->path + 1,
+                                     .path = folder->inside,
+                                     .is_read_only = !folder->is_writable};
+
+    container_mount_format(&mount, lines);
+}
+
+/* A container has one host folder for each mount of that type, in their order. */
 void os_image_list_mounts(const struct desired_workload *workload, struct text *lines)
 {
     const struct schema_list mounts = find_mounts(workload);
     const struct kind_mount *mount = mounts.items;
+    const struct desired_storage storage = storage_of(workload);
+    size_t listed = 0;
 
-    for (size_t i = 0; i < mounts.count; i++)
-        container_mount_format(&mount[i], lines);
+    for (size_t i = 0; i < mounts.count; i++) {
+        if (mount[i].type == CONTAINER_MOUNT_FOLDER)
+            put_host_folder(&storage.folders[listed++], lines);
+        else
+            container_mount_format(&mount[i], lines);
+    }
+    while (listed < storage.folder_count)
+        put_host_folder(&storage.folders[listed++], lines);
 }
 
 static bool is_mounted_at(const struct desired_workload *workload, const char *path)
 {
     const struct schema_list mounts = find_mounts(workload);
     const struct kind_mount *mount = mounts.items;
+    const struct desired_storage storage = storage_of(workload);
 
     for (size_t i = 0; i < mounts.count; i++)
         if (strcmp(mount[i].path, path) == 0)
+            return true;
+    for (size_t i = 0; i < storage.folder_count; i++)
+        if (strcmp(storage.folders[i].inside, path) == 0)
             return true;
     return false;
 }
@@ -89,6 +113,38 @@ static int list_volumes(const struct desired_workload *owner, struct instance_im
         text_put(&image->volumes, "%s\n", owner->spec->volumes[i]);
     text_free(&declared);
     return ERR_NONE;
+}
+
+/* The image's user takes the place of the host folders' owners. Its root does if that user is not
+ * found, and the image then does not start. */
+static void find_folder_user(const struct desired_workload *w, struct instance_spec *spec)
+{
+    const char *wanted = w->spec->image_user != NULL ? w->spec->image_user : "";
+    struct shim_sandbox *sandbox = &spec->shim.sandbox;
+    char path[PATH_MAX], line[IMAGE_USER_LINE_MAX], name[IMAGE_USER_LINE_MAX];
+    const char *rest;
+    struct text users;
+    unsigned long uid, gid;
+    char *end;
+
+    snprintf(name, sizeof name, "%.*s:", (int)strcspn(wanted, ":"), wanted);
+    uid = strtoul(wanted, &end, 10);
+    gid = end != wanted && *end == ':' ? strtoul(end + 1, NULL, 10) : uid;
+    if (end == wanted &&
+        os_path_format(path, NULL, "%s/" IMAGE_USERS, spec->image.details) == ERR_NONE &&
+        os_file_read(AT_FDCWD, path, 0, IMAGE_USERS_TEXT_MAX, &users, NULL) == ERR_NONE) {
+        for (rest = users.data; text_next_line(&rest, line, sizeof line);)
+            if (text_starts_with(line, name)) {
+                uid = strtoul(line + strlen(name), &end, 10);
+                gid = *end == ':' ? strtoul(end + 1, NULL, 10) : uid;
+                break;
+            }
+        text_free(&users);
+    }
+    if (uid < ID_BLOCK_SIZE && gid < ID_BLOCK_SIZE) {
+        sandbox->folder_uid += (uint32_t)uid;
+        sandbox->folder_gid += (uint32_t)gid;
+    }
 }
 
 static const char *name_host(const struct desired_workload *w)
@@ -219,6 +275,8 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
         rc = os_neighbours_show_program(&spec->neighbours, image->filter, shim, err);
     if (rc != ERR_NONE)
         return rc;
+    if (shim->sandbox.folders[0] != NULL)
+        find_folder_user(effect->workload, spec);
     shim->has_id_block = true;
     shim->working_dir = spec->folder;
     shim->sandbox.overlay.volumes = image->volumes.data;

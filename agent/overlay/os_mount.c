@@ -9,6 +9,7 @@
 #include "agent/overlay/os_layer.h"
 #include "agent/overlay/os_locks.h"
 #include "agent/overlay/os_volumes.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/namespaces/os_user_namespace.h"
 
@@ -52,12 +53,12 @@ static int map_build(const char *build, const struct stat *owner, struct err *er
 }
 
 /* The kernel gets descriptors, because the program could replace a directory by a link. */
-static int mount_layers(const char *build, int home, size_t layer, const char *work,
+static int mount_layers(const char *build, int home, int stored, size_t layer, const char *work,
                         struct err *err)
 {
     enum { LOWER, UPPER, WORK, TARGET, DIRECTORIES };
     const int fds[DIRECTORIES] = {os_layer_open(AT_FDCWD, build),
-                                  os_layer_open(home, overlay_layer_name(layer)),
+                                  os_layer_open(stored, overlay_layer_name(layer)),
                                   os_layer_open(AT_FDCWD, work), os_layer_open(home, OVERLAY_MAIN)};
     char options[256], target[PROC_PATH_MAX];
     int rc = ERR_NONE;
@@ -78,14 +79,20 @@ static int mount_layers(const char *build, int home, size_t layer, const char *w
     return rc;
 }
 
+/* A layer and its work directory must be on one mount. So both are opened through the data root,
+ * and not at the home, where a folder on a disk is a mount of its own. */
 int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *err)
 {
-    char work[PATH_MAX];
+    char folder[PATH_MAX], work[PATH_MAX];
+    struct overlay_spec in_root = *spec;
     struct stat owner;
-    int home;
-    int rc =
-        os_locks_format_path(spec->home, overlay_place(spec), overlay_layer_name(layer), work, err);
+    int home, stored;
+    int rc = os_data_find_folder(spec->home, folder, err);
 
+    in_root.home = folder;
+    if (rc == ERR_NONE)
+        rc =
+            os_locks_format_path(folder, overlay_place(spec), overlay_layer_name(layer), work, err);
     if (rc == ERR_NONE)
         rc = os_folder_make(work, 0700, 0700, err);
     if (rc != ERR_NONE)
@@ -93,15 +100,18 @@ int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
         return explain("create a mount namespace", err);
     home = os_layer_open_place(spec);
-    if (home < 0 || os_fstat(home, &owner) != 0)
+    stored = os_layer_open_place(&in_root);
+    if (home < 0 || stored < 0 || os_fstat(home, &owner) != 0)
         rc = err_errno(err, ERR_IO, errno, "open its data folder");
     else if (owner.st_uid != 0)
         rc = map_build(spec->build, &owner, err);
     if (rc == ERR_NONE)
-        rc = mount_layers(spec->build, home, layer, work, err);
+        rc = mount_layers(spec->build, home, stored, layer, work, err);
     if (rc == ERR_NONE && overlay_is_of_image(spec))
         rc = os_volumes_fill(spec, err);
     if (home >= 0)
         close(home);
+    if (stored >= 0)
+        close(stored);
     return rc;
 }

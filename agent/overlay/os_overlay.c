@@ -11,6 +11,7 @@
 #include "agent/overlay/os_locks.h"
 #include "agent/overlay/os_mount.h"
 #include "agent/overlay/os_reconcile.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_clock.h"
 
 /* Repeats @attempt, each time with the turn, while it returns ERR_BUSY. The turn stays. */
@@ -168,7 +169,9 @@ int os_overlay_acquire(const struct overlay_spec *spec, int locks, struct overla
 /* ---- for a backup ---- */
 
 struct viewing {
-    char home[PATH_MAX]; /* without links, which would lead out of another process' root */
+    const char *folder;  /* as this process reaches it */
+    char home[PATH_MAX]; /* as its workload does; without links, which would lead out of another
+                            process' root */
     char place[PATH_MAX];
     size_t layer;
     int locks;
@@ -186,7 +189,7 @@ static int attempt_view(void *context, struct err *err)
     if (rc == ERR_NONE && is_mounted)
         rc = os_locks_open_offered(v->locks, v->layer, path, &home, err);
     else if (rc == ERR_NONE)
-        home = os_layer_open(AT_FDCWD, v->home);
+        home = open(v->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (rc != ERR_NONE)
         return rc;
     place = os_layer_open_parent(home, v->place, false);
@@ -205,18 +208,22 @@ static int attempt_view(void *context, struct err *err)
     return rc;
 }
 
-int os_overlay_open_view(const char *home, const char *whole_path, struct overlay_view *view,
+int os_overlay_open_view(const char *folder, const char *whole_path, struct overlay_view *view,
                          struct err *err)
 {
-    struct viewing v = {.top = -1};
+    struct viewing v = {.folder = folder, .locks = -1, .top = -1};
+    char home[PATH_MAX];
     const char *path = overlay_split_path(whole_path, &v.layer);
     int rc;
 
     assert(path != NULL);
     snprintf(v.place, sizeof v.place, "%.*s", (int)overlay_measure_place(whole_path), whole_path);
-    rc = os_locks_open(home, v.place, &v.locks, err);
+    rc = os_data_find_home(folder, home, err);
+    if (rc == ERR_NONE)
+        rc = os_locks_open(home, v.place, &v.locks, err);
     *view = (struct overlay_view){.dir = -1, .locks = v.locks};
-    if (rc == ERR_NONE && realpath(home, v.home) == NULL)
+    /* A folder on a disk has no mount point before its first start, and no overlay either. */
+    if (rc == ERR_NONE && realpath(home, v.home) == NULL && errno != ENOENT)
         rc = err_errno(err, ERR_IO, errno, "open %s", home);
     if (rc == ERR_NONE)
         rc = try_in_turns(v.locks, attempt_view, &v, err);

@@ -27,11 +27,11 @@ struct overlay_view {
     int locks;
 };
 
-/* Opens the directory that holds @whole_path, which is in a layer of the data folder @home: through
+/* Opens the directory that holds @whole_path, which is in a layer of the data @folder: through
  * the overlay if that is mounted, and otherwise directly. No new overlay is mounted until the view
  * is closed, which it must be after an error too. Blocks. Errors: ERR_NOTFOUND, ERR_LIMIT, and
  * those of os_locks_open. */
-int os_overlay_open_view(const char *home, const char *whole_path, struct overlay_view *view,
+int os_overlay_open_view(const char *folder, const char *whole_path, struct overlay_view *view,
                          struct err *err);
 void os_overlay_close_view(const struct overlay_view *view);
 

@@ -15,6 +15,8 @@
 struct mount {
     uint64_t key;
     char path[DESIRED_PATH_MAX];
+    /* The path is a host folder, for which any mount above it will do, but that of the root. */
+    bool takes_parent;
     bool mounted;
     enum prerequisite_state posted;
 };
@@ -27,6 +29,33 @@ struct uv_mounts {
     struct mount items[];
 };
 
+static bool is_on_mount(const char *folder, const char *mount_point)
+{
+    size_t length = strlen(mount_point);
+
+    return length > 1 && strncmp(folder, mount_point, length) == 0 &&
+           (folder[length] == '/' || folder[length] == '\0');
+}
+
+/* An empty mount point must not pass for the folder. /etc/fstab says which mount a folder needs.
+ * Below /mnt and /media, which are only for mounts, it needs one in any case. */
+static void find_needed_mount(const char *folder, struct mount *mount)
+{
+    FILE *fstab = setmntent("/etc/fstab", "re");
+    char line[MOUNT_LINE_MAX];
+    struct mntent entry;
+
+    while (fstab != NULL && getmntent_r(fstab, &entry, line, sizeof line) != NULL)
+        if (is_on_mount(folder, entry.mnt_dir) && strlen(entry.mnt_dir) > strlen(mount->path))
+            snprintf(mount->path, sizeof mount->path, "%s", entry.mnt_dir);
+    if (fstab != NULL)
+        (void)endmntent(fstab);
+    if (mount->path[0] != '\0')
+        return;
+    mount->takes_parent = is_on_mount(folder, "/mnt") || is_on_mount(folder, "/media");
+    snprintf(mount->path, sizeof mount->path, "%s", mount->takes_parent ? folder : "/");
+}
+
 static void read_table(struct uv_mounts *mounts)
 {
     char line[MOUNT_LINE_MAX];
@@ -38,7 +67,9 @@ static void read_table(struct uv_mounts *mounts)
         return;
     while (getmntent_r(mounts->table, &entry, line, sizeof line) != NULL)
         for (size_t i = 0; i < mounts->count; i++)
-            if (strcmp(entry.mnt_dir, mounts->items[i].path) == 0)
+            if (strcmp(entry.mnt_dir, mounts->items[i].path) == 0 ||
+                (mounts->items[i].takes_parent &&
+                 is_on_mount(mounts->items[i].path, entry.mnt_dir)))
                 mounts->items[i].mounted = true;
 }
 
@@ -54,7 +85,9 @@ static void post_changes(struct uv_mounts *mounts)
             continue;
         mount->posted = event.prerequisite.state;
         snprintf(event.prerequisite.reason, sizeof event.prerequisite.reason,
-                 "%.80s is not mounted: plug the disk in and mount it there", mount->path);
+                 mount->takes_parent ? "nothing is mounted for %.80s: mount its disk or share"
+                                     : "%.80s is not mounted: plug the disk in and mount it there",
+                 mount->path);
         mounts->post.event(mounts->post.context, &event);
     }
 }
@@ -83,11 +116,17 @@ int uv_mounts_create(uv_loop_t *loop, const struct effect_prerequisites *needed,
         return err_errno(err, ERR_NOMEM, ENOMEM, "watch " MOUNT_TABLE);
     mounts->post = post;
     for (size_t i = 0; i < needed->count; i++) {
-        if (needed->items[i].mount == NULL)
+        const struct effect_prerequisite *item = &needed->items[i];
+        struct mount *mount = &mounts->items[mounts->count];
+
+        if (item->mount == NULL)
             continue;
-        mounts->items[mounts->count].key = needed->items[i].key;
-        snprintf(mounts->items[mounts->count++].path, DESIRED_PATH_MAX, "%s",
-                 needed->items[i].mount);
+        mounts->count++;
+        mount->key = item->key;
+        if (item->is_folder)
+            find_needed_mount(item->mount, mount);
+        else
+            snprintf(mount->path, sizeof mount->path, "%s", item->mount);
     }
     mounts->table = fopen(MOUNT_TABLE, "re");
     if (mounts->table == NULL) {

@@ -36,3 +36,17 @@ void self_closed(void *context)
 {
     (void)context;
 }
+
+/* No path leads to a disk that hangs, and its workers may still be waiting for it. */
+struct worker *self_choose_worker(struct self *self, const char *instance, enum disk_work work,
+                                  struct worker *usual)
+{
+    bool uses_disk = self->has_sound_disk && !self->has_hanging_disk &&
+                     (instance == NULL || node_is_on_disk(self->node, instance));
+
+    if (!uses_disk || self->stopping)
+        return usual;
+    if (self->disk_workers[work] == NULL) /* without one, task_start fails */
+        (void)worker_create(self->loop, NULL, &self->disk_workers[work], NULL);
+    return self->disk_workers[work];
+}

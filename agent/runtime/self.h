@@ -9,9 +9,13 @@
 #include "agent/core/node.h"
 #include "agent/desired/versions.h"
 #include "agent/runtime/lag.h"
+#include "agent/runtime/uv_worker.h"
 #include "proto/wire/keys.h"
 
 #define SELF_NOTICE_MAX 160
+
+/* A disk may hang, so whatever touches one runs on a worker that nothing else needs. */
+enum disk_work { DISK_WORK_SHORT, DISK_WORK_LONG, DISK_WORK_KINDS };
 
 struct self {
     uv_loop_t *loop;
@@ -30,7 +34,14 @@ struct self {
     bool stopping;         /* shutting down: no new work may start */
     char notice[SELF_NOTICE_MAX]; /* status note on a feature that this node lacks, or "" */
     char backup[SELF_NOTICE_MAX]; /* status note on the backup of the cluster key, or "" */
+    bool has_sound_disk, has_hanging_disk;        /* among those of cluster.yaml */
+    struct worker *disk_workers[DISK_WORK_KINDS]; /* NULL until they are needed */
 };
+
+/* The worker for a task on the data of @instance, or with NULL on that of all instances. It is
+ * @usual unless the task may touch a disk. */
+struct worker *self_choose_worker(struct self *self, const char *instance, enum disk_work work,
+                                  struct worker *usual);
 
 /* Returns the current status (status_free), or NULL without memory or without a node. */
 struct status *self_status(const struct self *self);

@@ -71,6 +71,7 @@ void life_forget_spec(struct shim *s);
 /* ---- os_prepare.c ---- */
 
 /* Errors of both: as os_folder_give and os_overlay_acquire. */
+int life_mount_folders(const struct shim_spec *spec, struct err *err); /* spec->on_disk */
 int life_start_preparing(struct shim *s, struct err *err);
 int life_end_preparing(struct shim *s, struct err *err);
 

@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/shim/host_folders.h"
 #include "agent/shim/life.h"
 #include "agent/sys/os_clock.h"
 
@@ -120,7 +121,14 @@ int life_start_prepared(struct shim *s, struct err *err)
 
 int life_begin(struct shim *s, struct err *err)
 {
-    if (s->spec->give != NULL || s->spec->sandbox.overlay.build != NULL)
-        return life_start_preparing(s, err);
-    return start_first(s, err);
+    const struct shim_spec *spec = s->spec;
+    bool needs_preparation =
+        spec->give != NULL || spec->on_disk[0] != NULL || spec->sandbox.overlay.build != NULL;
+    int rc = host_folders_check(&spec->sandbox, err);
+
+    if (rc == ERR_NONE)
+        rc = life_mount_folders(spec, err);
+    if (rc != ERR_NONE)
+        return rc;
+    return needs_preparation ? life_start_preparing(s, err) : start_first(s, err);
 }

@@ -5,6 +5,8 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -13,6 +15,7 @@
 #include "agent/overlay/os_overlay.h"
 #include "agent/shim/life.h"
 #include "agent/shim/message.h"
+#include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
 /* The child's one message. The overlay's mount namespace comes with it. */
@@ -21,10 +24,54 @@ struct preparation {
     struct overlay_access overlay;
 };
 
+/* Only the last two levels are made, so nothing is made while the disk is missing. */
+static int make_on_disk(const char *folder, struct err *err)
+{
+    char parent[PATH_MAX];
+
+    snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(folder, '/') - folder), folder);
+    if ((mkdir(parent, 0711) != 0 && errno != EEXIST) ||
+        (mkdir(folder, 0750) != 0 && errno != EEXIST))
+        return err_errno(err, ERR_IO, errno, "create its data folder on the disk");
+    return ERR_NONE;
+}
+
+/* Programs store the absolute paths of their files, so $HOME is the same on a card and a disk. */
+int life_mount_folders(const struct shim_spec *spec, struct err *err)
+{
+    if (spec->on_disk[0] == NULL)
+        return ERR_NONE;
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
+        return err_errno(err, ERR_IO, errno, "create a mount namespace for its data folder");
+    for (size_t i = 0; spec->on_disk[i] != NULL; i++) {
+        if (make_on_disk(spec->on_disk[i], err) != ERR_NONE)
+            return err->code;
+        if (mount(spec->on_disk[i], spec->mount_points[i], NULL, MS_BIND, NULL) != 0)
+            return err_errno(err, ERR_IO, errno, "mount its data folder");
+    }
+    return ERR_NONE;
+}
+
+static int give_on_disk(const struct shim_spec *spec, struct err *err)
+{
+    for (const char *const *folder = spec->on_disk; spec->switch_user && *folder != NULL;
+         folder++) {
+        struct stat info;
+        bool is_own =
+            os_lstat(*folder, &info) == 0 && info.st_uid == spec->uid && info.st_gid == spec->gid;
+
+        if (!is_own && os_folder_give(*folder, spec->uid, spec->gid, NULL, err) != ERR_NONE)
+            return err_wrap(err, "give the folder %s to its user", *folder);
+    }
+    return ERR_NONE;
+}
+
 static int prepare(const struct shim_spec *spec, int locks, struct preparation *result)
 {
     struct err *err = &result->err;
 
+    if (give_on_disk(spec, err) != ERR_NONE)
+        return err->code;
     if (spec->give != NULL &&
         os_folder_give(spec->give, spec->uid, spec->gid, NULL, err) != ERR_NONE)
         return err_wrap(err, "give the folder %s to its user", spec->give);

@@ -14,6 +14,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/shim/host_folders.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -222,7 +223,8 @@ static int lock_folder(const char *path)
 int sandbox_mount(const struct shim_sandbox *s, bool is_workload)
 {
     struct trees writable, readable;
-    bool needed = s->private_tmp || s->read_only;
+    struct host_folders given;
+    bool needed = s->private_tmp || s->read_only || s->folders[0] != NULL;
     char overlay[PATH_MAX];
     bool has_overlay = find_overlay(&s->overlay, overlay);
     bool has_link = has_overlay && s->hidden[0] != NULL;
@@ -241,7 +243,8 @@ int sandbox_mount(const struct shim_sandbox *s, bool is_workload)
     if (!needed)
         return 0;
     if (detach_trees(s->paths, &writable) != 0 || detach_trees(s->readable, &readable) != 0 ||
-        ignore_setuid(&writable) != 0 || hide_neighbours(s) != 0)
+        host_folders_detach(s, &given) != 0 || ignore_setuid(&writable) != 0 ||
+        hide_neighbours(s) != 0)
         return -1;
     if (s->private_tmp && mount_tmp(s->tmp_bytes) != 0)
         return -1;
@@ -253,13 +256,13 @@ int sandbox_mount(const struct shim_sandbox *s, bool is_workload)
         return -1;
     make_mount_points(&writable, s->private_tmp);
     make_mount_points(&readable, false);
-    if (attach_trees(&readable) != 0)
+    if (attach_trees(&readable) != 0 || host_folders_open_ways(&given) != 0)
         return -1;
     if (s->read_only && lock_root(s->private_tmp) != 0)
         return -1;
     if (has_overlay && !has_link && set_read_only(s->overlay.build, false, 0) != 0)
         return -1;
-    if (attach_trees(&writable) != 0)
+    if (attach_trees(&writable) != 0 || host_folders_attach(&given) != 0)
         return -1;
     return s->locked != NULL ? lock_folder(s->locked) : 0;
 }

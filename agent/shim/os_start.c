@@ -56,7 +56,7 @@ static bool is_in(const char *cgroup)
 static int become_root_of_block(const struct shim_spec *s)
 {
     int users = os_user_namespace_open(
-        (struct id_mapping){0, s->uid, s->gid, ID_BLOCK_SIZE, s->groups, s->group_count});
+        (struct id_mapping){0, s->uid, s->gid, ID_BLOCK_SIZE, s->groups, s->group_count, NULL});
     gid_t groups[SHIM_GROUPS_MAX];
 
     if (users < 0 || setns(users, CLONE_NEWUSER) != 0)

@@ -49,6 +49,8 @@
 #define SHIM_CGROUPS_MAX 4           /* one with cgroup v2, one per controller with v1 */
 #define SHIM_PATHS_MAX 20            /* writable paths */
 #define SHIM_HIDDEN_MAX 2            /* hidden folders */
+#define SHIM_FOLDERS_MAX 8           /* host folders */
+#define SHIM_ON_DISK_MAX 2           /* folders of its own that are on a disk */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
 #define SHIM_RUNNER_MAX 32           /* words before the command of an image */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
@@ -79,6 +81,8 @@ struct shim_hook {
     int64_t timeout_ms;                       /* then it is killed, and has failed */
 };
 
+#define SHIM_FOLDER_WRITABLE 'w' /* or any other character, before the path of a host folder */
+
 /* What a workload may do. All zero: whatever its user may. Anything else needs root. */
 struct shim_sandbox {
     bool private_tmp;    /* /tmp, /var/tmp and /dev/shm of its own, in memory */
@@ -98,6 +102,8 @@ struct shim_sandbox {
                                               has a private tmp; or NULL */
     struct overlay_spec overlay; /* the shim mounts it, and the sandbox leaves it writable */
     const char *locked; /* a folder inside @paths that is read-only all the same, or NULL */
+    const char *folders[SHIM_FOLDERS_MAX + 1]; /* host folders; see SHIM_FOLDER_WRITABLE */
+    uint32_t folder_uid, folder_gid;           /* who takes the place of their owners */
 };
 
 /* What to run. Pointers are borrowed. */
@@ -113,6 +119,9 @@ struct shim_spec {
     uint32_t log_age_s;      /* a file is rotated too when it is older than this; 0: never */
     const char *working_dir; /* NULL: "/" */
     const char *give; /* a folder that first gets the owner uid and gid, with all files; or NULL */
+    /* Each of these folders is made if it is missing, is given to uid and gid likewise, and is
+     * mounted on its mount point for all processes of the shim. */
+    const char *on_disk[SHIM_ON_DISK_MAX + 1], *mount_points[SHIM_ON_DISK_MAX + 1];
     const char *cgroups[SHIM_CGROUPS_MAX + 1]; /* folders of cgroups for the workload */
     struct shim_sandbox sandbox;
     bool switch_user; /* to uid, gid and groups; needs root */

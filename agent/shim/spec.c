@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/shim/field.h"
+#include "proto/base/text.h"
 
 #define VERSION "covey-shim-spec 2"
 #define OOM_SCORE_OFFSET 1000 /* numbers are written without a sign */
@@ -22,6 +23,8 @@ static const struct shim_field fields[] = {
     {"log_age_s", SHIM_U32, .offset = AT(log_age_s)},
     {"working_dir", SHIM_STRING, .offset = AT(working_dir)},
     {"give", SHIM_STRING, .offset = AT(give)},
+    {"on_disk", SHIM_STRINGS, .offset = AT(on_disk), .max = SHIM_ON_DISK_MAX},
+    {"mount_point", SHIM_STRINGS, .offset = AT(mount_points), .max = SHIM_ON_DISK_MAX},
     {"cgroup", SHIM_STRINGS, .offset = AT(cgroups), .max = SHIM_CGROUPS_MAX},
     {"private_tmp", SHIM_BOOL, .offset = AT(sandbox.private_tmp)},
     {"tmp_bytes", SHIM_U64, .offset = AT(sandbox.tmp_bytes)},
@@ -45,6 +48,9 @@ static const struct shim_field fields[] = {
     {"overlay_volumes", SHIM_STRING, .offset = AT(sandbox.overlay.volumes)},
     {"overlay_resets", SHIM_BOOL, .offset = AT(sandbox.overlay.resets)},
     {"locked", SHIM_STRING, .offset = AT(sandbox.locked)},
+    {"folder", SHIM_STRINGS, .offset = AT(sandbox.folders), .max = SHIM_FOLDERS_MAX},
+    {"folder_uid", SHIM_U32, .offset = AT(sandbox.folder_uid)},
+    {"folder_gid", SHIM_U32, .offset = AT(sandbox.folder_gid)},
     {"uid", SHIM_U32, .offset = AT(uid)},
     {"gid", SHIM_U32, .offset = AT(gid)},
     {"group", SHIM_U32, .offset = AT(groups)},
@@ -106,6 +112,8 @@ static int check(const struct shim_spec *s, struct err *err)
                        s->instance, SHIM_NOTE_MAX);
     if (s->sandbox.overlay.build != NULL && !is_complete(&s->sandbox.overlay))
         return err_set(err, ERR_INVALID, "instance %s: its overlay is incomplete", s->instance);
+    if (text_list_count(s->on_disk) != text_list_count(s->mount_points))
+        return err_set(err, ERR_INVALID, "instance %s: a folder has no mount point", s->instance);
     if (s->argv[0] == NULL || s->argv[0][0] == '\0')
         return err_set(err, ERR_INVALID, "instance %s has no command", s->instance);
     if (s->stop_signal < 1 || s->stop_signal > 64)
@@ -165,6 +173,9 @@ static size_t count_values(const struct shim_spec *s, const struct shim_field *f
         return s->sandbox.hide_processes;
     case AT(sandbox.tmp_bytes):
         return s->sandbox.tmp_bytes != 0;
+    case AT(sandbox.folder_uid):
+    case AT(sandbox.folder_gid):
+        return s->sandbox.folders[0] != NULL;
     case AT(is_attached):
         return s->is_attached;
     case AT(sandbox.overlay.is_job):

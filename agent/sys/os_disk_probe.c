@@ -14,7 +14,7 @@
 #define BLOCK 4096
 
 /* Columns of a device's file "stat", from 0. */
-enum { STAT_READS = 0, STAT_WRITES = 4, STAT_DISCARDS = 11, STAT_COLUMNS };
+enum { STAT_READS = 0, STAT_WRITES = 4, STAT_IN_FLIGHT = 8, STAT_DISCARDS = 11, STAT_COLUMNS };
 
 static ssize_t read_block(int fd, char block[BLOCK])
 {
@@ -83,9 +83,8 @@ const char *os_disk_failure(int result)
     }
 }
 
-bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes)
+static bool read_columns(uint64_t device, uint64_t columns[STAT_COLUMNS])
 {
-    uint64_t columns[STAT_COLUMNS];
     char path[64], text[512];
     char *at = text;
 
@@ -94,6 +93,24 @@ bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes)
         return false;
     for (size_t i = 0; i < STAT_COLUMNS; i++)
         columns[i] = strtoull(at, &at, 10);
+    return true;
+}
+
+bool os_disk_has_requests(uint64_t device, uint64_t *finished)
+{
+    uint64_t columns[STAT_COLUMNS] = {0};
+
+    (void)read_columns(device, columns);
+    *finished = columns[STAT_READS] + columns[STAT_WRITES] + columns[STAT_DISCARDS];
+    return columns[STAT_IN_FLIGHT] > 0;
+}
+
+bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes)
+{
+    uint64_t columns[STAT_COLUMNS];
+
+    if (!read_columns(device, columns))
+        return false;
     *reads = columns[STAT_READS];
     *writes = columns[STAT_WRITES] + columns[STAT_DISCARDS]; /* fstrim keeps a card busy too */
     return *reads > 0 || *writes > 0;                        /* the counting can be switched off */

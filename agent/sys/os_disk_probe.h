@@ -25,9 +25,12 @@ int os_disk_probe(const char *dir, enum disk_probe probe);
 const char *os_disk_failure(int result);
 
 /* Reads how many requests the block device @device, an st_dev, has finished. False: there is no
- * such device, as for tmpfs, overlayfs and btrfs. This and the next function never wait for a disk.
+ * such device, as for tmpfs, overlayfs and btrfs. These three functions never wait for a disk.
  */
 bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes);
+
+/* Whether @device is working on a request. *@finished counts those of all kinds. */
+bool os_disk_has_requests(uint64_t device, uint64_t *finished);
 
 bool os_disk_has_waiters(void); /* whether any process waits for any disk */
 

@@ -424,7 +424,8 @@ static json_t *data_folders(const struct status *status)
         [STATUS_DATA_GONE] = "gone",           [STATUS_DATA_UNUSED] = "unusedFolder",
         [STATUS_DATA_MISPLACED] = "misplaced", [STATUS_DATA_SAME_CARD] = "copiesOnSameCard",
         [STATUS_DATA_NO_BACKUP] = "noBackup",  [STATUS_DATA_LEFT_BEHIND] = "leftBehind",
-        [STATUS_DATA_UNSET] = "noSetting",     [STATUS_DATA_ORPHAN] = "orphan"};
+        [STATUS_DATA_UNSET] = "noSetting",     [STATUS_DATA_ORPHAN] = "orphan",
+        [STATUS_DATA_ONE_DISK] = "oneDisk"};
     json_t *items = json_array();
 
     for (size_t i = 0; items != NULL && i < status->data_count; i++) {
@@ -440,6 +441,10 @@ static json_t *data_folders(const struct status *status)
                          "problem", problems[d->problem], "message", text(d->text));
         if (d->current.is_wanted)
             json_object_set_new(item, "currentCopy", current_copy(&d->current));
+        if (d->disk[0] != '\0') {
+            json_object_set_new(item, "disk", text(d->disk));
+            json_object_set_new(item, "offsite", text(status_json_offsite(status)));
+        }
         if (d->moves)
             json_object_set_new(item, "moves", json_true());
         json_array_append_new(items, item);
@@ -513,6 +518,8 @@ json_t *status_json(const struct status *status)
         json_object_set_new(document, "installs", status_json_installs(status));
     if (document != NULL && status->data_count > 0)
         json_object_set_new(document, "data", data_folders(status));
+    if (document != NULL && status->disk_count > 0)
+        json_object_set_new(document, "disks", status_json_disks(status));
     if (document != NULL && status->pair_count > 0)
         json_object_set_new(document, "pairs", status_json_pairs(status));
     return document;

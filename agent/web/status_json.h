@@ -17,6 +17,10 @@ json_t *status_json_nodes(const struct status *status);
 json_t *status_json_vips(const struct status *status);
 void status_json_add_app(const struct status *status, const struct status_app *app, json_t *item);
 json_t *status_json_revisions(const struct status *status);
+json_t *status_json_disks(const struct status *status);
+const char *status_json_offsite(const struct status *status); /* none, failing or included */
+json_t *status_json_folders(const struct status *status,
+                            const struct status_app *app); /* or NULL */
 json_t *status_json_pairs(const struct status *status);
 struct summary;
 json_t *status_json_findings(const struct status *status);

@@ -52,6 +52,7 @@ void status_json_add_app(const struct status *status, const struct status_app *a
         json_object_set_new(item, "lastBackup", status_json_time(app->last_backup));
     if (app->is_backup_unknown)
         json_object_set_new(item, "lastBackupUnknown", json_true());
+    json_object_set_new(item, "folders", status_json_folders(status, app)); /* unless it is NULL */
     if (app->database != NULL)
         json_object_set_new(item, "database", json_string(app->database));
 }

@@ -6,5 +6,13 @@
 #define TROUBLE_WRITES "writes/"           /* and an instance whose writeProbe fails */
 #define TROUBLE_READ_ONLY "read-only/"     /* and an app whose own database is read-only */
 #define TROUBLE_NEWER_IMAGE "newer-image/" /* and a workload whose image's tag has moved */
+#define TROUBLE_RELOCATION "relocation/"   /* and a workload whose data cannot change its place */
+
+#define TROUBLE_OFFSITE_BACKUP "offsite/backup"
+#define TROUBLE_OFFSITE_SETUP "offsite/setup"
+
+/* These are about a disk of cluster.yaml, whose name follows. */
+#define TROUBLE_DISK "disks/"
+#define TROUBLE_DISK_SPACE "disk-space/"
 
 #endif

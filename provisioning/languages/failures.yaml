@@ -9,10 +9,10 @@ detect:
 failures:
   - - files: [process.log]
       pattern: '([Pp]ermission denied|EACCES)[^/]*(/dev/[A-Za-z0-9_/.:-]*[A-Za-z0-9])'
-      note: 'It may not open a device. On the Pi that has it, allow that: ssh covey@PI settings APP set devices=\2'
+      note: 'It may not open a device, and supplementalGroups alone would not keep it on its Pi. On the Pi that has the device, run: ssh covey@PI settings APP set devices=\2'
     - files: [process.log]
       pattern: '(/dev/[A-Za-z0-9_/.:-]*[A-Za-z0-9])[^/]*[Pp]ermission denied'
-      note: 'It may not open a device. On the Pi that has it, allow that: ssh covey@PI settings APP set devices=\1'
+      note: 'It may not open a device, and supplementalGroups alone would not keep it on its Pi. On the Pi that has the device, run: ssh covey@PI settings APP set devices=\1'
     - files: [process.log]
       pattern: 'can not open gpiochip|No access to /dev/mem'
       note: 'It may not use the pins. On the Pi that has them, allow that: ssh covey@PI settings APP set devices=/dev/gpiochip0,/dev/gpiomem'

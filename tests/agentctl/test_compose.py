@@ -200,7 +200,8 @@ services:
         cases = {"privileged: true": "no privileges", "cap_add: [NET_ADMIN]": "NET_ADMIN",
                  "volumes: ['/var/run/docker.sock:/s']": "no Docker",
                  "network_mode: host": "network",
-                 "volumes: ['/srv:/s']": "outside the app",
+                 "volumes: ['/srv:/s']": "has not been given the folder",
+                 "volumes: ['/proc:/s']": "cannot see /proc",
                  "volumes: ['../x:/s']": "outside the app",
                  "volumes: ['C:\\x:/s']": "outside the app", "volumes: ['v:/s']": "have no v",
                  "devices: [/dev/x]": "not been given",
@@ -319,6 +320,17 @@ services:
         self.assertEqual([spec["devices"] for spec in list_specs(answer).values()],
                          [granted[:2], granted[2:]])
         self.assertIn("name the Pi that has them", answer["invalid"])
+
+    def test_a_service_gets_only_the_folders_of_the_setting(self):
+        text = "services: {a: {image: x, volumes: ['/srv/films/new:/in', '/var/music:/m:ro']}}"
+        notes = ask({"compose.yaml": text}, source="folders: [/srv/film]")["notes"]
+        self.assertIn("/srv/film,/srv/films/new:rw,/media/covey/DISK/FOLDER:/var/music", notes)
+        granted = ["/srv/films", "/mnt/music:/var/music"]
+        answer = ask({"compose.yaml": text}, source=json.dumps({"folders": granted}))
+        self.assertEqual(next(iter(list_specs(answer).values()))["container"]["mounts"], [
+            {"type": "folder", "source": "srv/films/new", "path": "/in"},
+            {"type": "folder", "source": "var/music", "path": "/m", "readOnly": True}])
+        self.assertIn("/srv/films/new is read-only", answer["notes"])
 
     def test_changes_that_cut_an_app_off_from_its_data_are_named(self):
         text = ("services: {db: {image: 'postgres:16', environment: [POSTGRES_PASSWORD=one],"

@@ -4,6 +4,7 @@
 
 #include "proto/base/earlier.h"
 #include "proto/record/deploy/value_app_release.h"
+#include "proto/record/hardware/value_disks.h"
 #include "proto/record/system/value_system.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_codec.h"
@@ -61,6 +62,8 @@ static union {
     struct value_app_release app_release;
     struct value_release_question release_question;
     struct value_system system;
+    struct value_disks disks;
+    struct value_on_disks on_disks;
     struct value_holdup holdup;
     struct value_culprit culprit;
     struct value_certificates certificates;
@@ -275,6 +278,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 74:
         try_codec(&value_folder_codec, data, size);
+        break;
+    case 75:
+        try_codec(&value_disks_codec, data, size);
+        break;
+    case 76:
+        try_codec(&value_on_disks_codec, data, size);
         break;
     default:
         break;

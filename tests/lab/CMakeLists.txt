@@ -80,6 +80,9 @@ covey_short_form(images Images.test_1_one_command_for_each_of_three_images_on_po
 covey_short_form(compose Compose.test_1_one_push_runs_all_services)
 covey_short_form(devices Devices.test_1_a_denied_device_is_answered_with_the_setting
                  Devices.test_2_it_waits_for_its_device_and_gets_the_new_one)
+covey_short_form(usb_disks UsbDisks.test_1_one_disk_takes_the_data_and_the_cards_keep_none
+                 UsbDisks.test_3_an_unplugged_disk_stops_only_its_app)
+covey_short_form(usb_folders UsbFolders.test_1_an_app_reads_and_writes_a_private_folder)
 covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)

@@ -36,12 +36,16 @@ def insert(pi: flock.Pi) -> None:
         run("losetup", "--detach", device)
 
 
-def give_errors(pi: flock.Pi) -> None:
+def shut_down(mount: Path) -> None:
     """Every read and write fails with EIO."""
-    assert pi.state.is_mount()
-    card = os.open(pi.state, os.O_RDONLY)
-    fcntl.ioctl(card, EXT4_IOC_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
-    os.close(card)
+    assert mount.stat().st_dev != (mount / "..").stat().st_dev
+    top = os.open(mount, os.O_RDONLY)
+    fcntl.ioctl(top, EXT4_IOC_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
+    os.close(top)
+
+
+def give_errors(pi: flock.Pi) -> None:
+    shut_down(pi.state)
 
 
 def eject(pi: flock.Pi) -> None:

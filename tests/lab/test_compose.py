@@ -201,7 +201,7 @@ class Compose(ImageTest):
             with mock.patch.dict(os.environ, FORCED="push-only shop"):
                 return self.push("shop", {"compose.yaml": compose}, succeeds=succeeds)
 
-        for old, new, reason in (("./uploads:", "/etc:", "sees no folder of the Pi"),
+        for old, new, reason in (("./uploads:", "/etc:", "has not been given the folder"),
                                  ("container_name: cache", "privileged: true", "no privileges"),
                                  ('"${TOKEN}"', '"$${secret:other/key}"', "only the app's config")):
             self.assertRegex(push_limited(self.compose.replace(old, new), False),

@@ -107,6 +107,7 @@ json_t *compose_fixture_plan(const json_t *request)
         tree_parse(&arena, "", source, strlen(source), &settings, NULL) == ERR_NONE)
         input.source = settings != NULL ? settings->root : NULL;
     input.devices = tree_get(input.source, "devices");
+    input.folders = tree_get(input.source, "folders");
     rc = json_is_true(json_object_get(request, "dockerfile"))
              ? compose_plan_dockerfile(&input, &output, &err)
              : compose_plan(&input, &output, &err);

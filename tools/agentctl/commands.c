@@ -24,7 +24,7 @@ extern const struct command bootstrap_command, import_command, config_command, s
 
 extern const struct command one_off_command, domain_command, password_command, destroy_command;
 extern const struct command settings_command, stop_command, start_command, files_command,
-    files_work_command, image_command;
+    files_work_command, image_command, disk_command;
 
 #define GROUP_MAX 24
 
@@ -49,7 +49,8 @@ static const struct {
         &bootstrap_command, &import_command, &rebuild_command, &pool_command, &remote_command,
         &timeout_command, &dismiss_command}},
     {"Operate workloads and data", {
-        &exec_command, &suspend_command, &resume_command, &points_command, &file_command, &offsite_command}},
+        &exec_command, &suspend_command, &resume_command, &points_command, &file_command, &offsite_command,
+        &disk_command}},
     {"Manage nodes", {
         &init_command, &token_command, &join_command, &node_command, &drain_command,
         &undrain_command, &upgrade_command, &system_command, &protect_command, &software_command,

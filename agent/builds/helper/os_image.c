@@ -89,6 +89,8 @@ static int keep_image(const struct job *job, const char *made, uint64_t *bytes, 
     if (rc == ERR_NONE)
         rc = keep_detail(made, details, IMAGE_VOLUMES, err);
     if (rc == ERR_NONE)
+        rc = keep_detail(made, details, IMAGE_USERS, err);
+    if (rc == ERR_NONE)
         rc = keep_files(job, made, err);
     if (rc != ERR_NONE)
         return rc;

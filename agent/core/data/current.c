@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "agent/core/data/disks.h"
+
 /* ---- the records ---- */
 
 static void publish(struct data *data, const char *prefix, const char *instance,
@@ -176,7 +178,8 @@ enum data_fate current_judge_own(const struct data *data, const char *instance)
     const struct data_claim *claim = claims_find(&data->claims, instance);
     uint32_t replica;
     const struct desired_workload *w = data_workload(data, instance, &replica);
-    bool is_wanted = w != NULL && w->backup.current;
+    bool is_wanted =
+        w != NULL && w->backup.current && disks_have_place(data->flock, data->core->config.self, w);
     bool is_of_folder =
         claim != NULL && claim->folder == own.folder && node_id_equal(claim->node, own.origin);
 

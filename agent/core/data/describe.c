@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/data/current.h"
+#include "agent/core/data/disks.h"
 #include "agent/core/data/replaced.h"
 #include "proto/base/text.h"
 
@@ -86,6 +87,14 @@ static void add_failover(const struct data *data, const struct data_claim *claim
         text_join(why->what, sizeof why->what, ", ", "which is too much for a failover");
 }
 
+static bool is_off_site_from_disk(const struct data *data, const struct data_claim *claim)
+{
+    uint32_t replica;
+
+    return storage_of(data_workload(data, claim->instance, &replica)).disk != NULL &&
+           data->core->desired->offsite != NULL;
+}
+
 /* Adds the newest copy and the command to @why. @condition is "", or ends in a comma. */
 static void add_way_out(const struct data *data, const struct data_claim *claim,
                         const char *condition, struct problem *why)
@@ -120,6 +129,10 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
                   absent->head.name);
         advice_set(&why->next, "Switch it on, and see {}");
         advice_add_command(&why->next, "agentctl data");
+    } else if (!has_condition && is_off_site_from_disk(data, claim)) {
+        text_join(why->what, sizeof why->what, "; ", "no Pi has a copy");
+        advice_set(&why->next, "Once a disk is added, get its off-site backup with: {}");
+        advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
     } else if (may_have_other_folder(data, claim)) {
         text_join(why->what, sizeof why->what, "; ", "no copy is known");
         advice_set(&why->next, "To look for an older folder, run: {}");
@@ -133,6 +146,24 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
         advice_set(&why->next, "%s%s empty: {}", condition, has_condition ? " begin" : "To begin");
         advice_add_command(&why->next, "agentctl restore %s --empty", find_name(data, claim));
     }
+}
+
+/* Only a Pi with another disk can take the data back at once. */
+static void add_way_without_disk(const struct data *data, const struct data_claim *claim,
+                                 const struct value_disk *disk, struct problem *why)
+{
+    const char *remedy = disk->state == VALUE_DISK_MISSING ? "Plug it in." : "Plug it in again.";
+    char condition[PHRASE_MAX];
+    int64_t time;
+
+    if (data_find_copy(data, claim->folder, &time) == NULL &&
+        current_find(data, claim).holder == NULL) {
+        advice_set(&why->next, "%s If it is lost, begin with: {}", remedy);
+        advice_add_command(&why->next, "agentctl disk remove %s", disk->name);
+        return;
+    }
+    snprintf(condition, sizeof condition, "%s If it is lost,", remedy);
+    add_way_out(data, claim, condition, why);
 }
 
 static void describe_rename(const struct data *data, const struct data_claim *claim,
@@ -181,16 +212,57 @@ static void describe_doubt(const struct data *data, const struct data_claim *cla
     advice_add_command(&why->next, "agentctl restore %s --accept-loss", find_name(data, claim));
 }
 
+/* Finds the disk with the folder of @claim, if that does not work. */
+static bool find_lost_disk(const struct data *data, const struct data_claim *claim,
+                           struct value_disk *disk)
+{
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(data, claim->instance, &replica);
+
+    return w != NULL && disks_find_used(data->flock, claim->node, w->name, disk) &&
+           disk->state != VALUE_DISK_SOUND;
+}
+
+/* Says if the folder of @claim, which its own node lacks, has come to another one with its disk. */
+static bool describe_moved_disk(const struct data *data, const struct data_claim *claim,
+                                struct problem *why)
+{
+    const struct peer *owner = flock_find(data->flock, claim->node);
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(data, claim->instance, &replica);
+    struct value_disk own, found;
+    bool is_known = w != NULL && disks_find_used(data->flock, claim->node, w->name, &own);
+    const char *name = is_known ? own.name : storage_of(w).disk;
+    const struct peer *finder =
+        name != NULL ? disks_find_plugged(data->flock, name, claim->node) : NULL;
+    bool is_out_of_reach = owner == NULL || !flock_present(owner) ||
+                           data_flag_of(data, owner, claim) == DATA_FLAG_MISSING;
+
+    if (w == NULL || finder == NULL || !is_out_of_reach ||
+        !disks_find_used(data->flock, finder->id, w->name, &found) ||
+        strcmp(found.name, name) != 0 || data_flag_of(data, finder, claim) != DATA_FLAG_UNUSED)
+        return false;
+    problem_describe(why, "has its data on the disk %s, which is now on %s", name,
+                     finder->head.name);
+    advice_set(&why->next, "To run it there: {}");
+    advice_add_command(&why->next, "agentctl restore %s folder-on-%s --node %s",
+                       find_name(data, claim), finder->head.name, finder->head.name);
+    return true;
+}
+
 bool data_find_wait(const struct data *data, const struct data_claim *claim, struct problem *why)
 {
     const struct peer *peer = flock_find(data->flock, claim->node);
     const char *node = claim->node_name;
     char condition[PHRASE_MAX] = "";
+    struct value_disk disk;
 
     if (claim->state == DATA_RENAMED) {
         describe_rename(data, claim, why);
         return true;
     }
+    if (describe_moved_disk(data, claim, why))
+        return true;
     if (peer == NULL) {
         problem_describe(why, "waits for its data, which was on the previous SD card of %s", node);
     } else if (!flock_present(peer) && data->holds_all) {
@@ -200,6 +272,12 @@ bool data_find_wait(const struct data *data, const struct data_claim *claim, str
     } else if (!flock_present(peer)) {
         problem_describe(why, "waits for %s, which has its data", node);
         snprintf(condition, sizeof condition, "If %s is off for good,", node);
+    } else if (find_lost_disk(data, claim, &disk)) {
+        problem_describe(why, "waits for the disk %s of %s, which %s", disk.name, node,
+                         value_disk_describe(disk.state));
+        if (disk.state != VALUE_DISK_MOUNTING)
+            add_way_without_disk(data, claim, &disk, why);
+        return true;
     } else {
         switch (data_flag_of(data, peer, claim)) {
         case DATA_FLAG_MISSING:

@@ -91,7 +91,7 @@ bool flock_is_for_work(const char *key)
 static bool is_for_placement(const char *key)
 {
     return text_starts_with(key, "unsealed/") || text_starts_with(key, DEBIAN_KEY) ||
-           strcmp(key, VALUE_FINDING_KEY FLOCK_DISK) == 0;
+           strcmp(key, VALUE_FINDING_KEY FLOCK_DISK) == 0 || strcmp(key, VALUE_DISKS_KEY) == 0;
 }
 
 /* Records of k3s Services and Ingresses. A change only sets a flag here too. */

@@ -11,7 +11,7 @@ bool place_opens_secrets(const struct desired_workload *workload, const struct p
 
 bool place_eligible(const struct desired_workload *workload, const struct place_node *node)
 {
-    return !node->kept_off && place_opens_secrets(workload, node) &&
+    return !node->kept_off && !node->lacks_disk && place_opens_secrets(workload, node) &&
            desired_selects(workload, node->name, node->labels);
 }
 
@@ -57,17 +57,23 @@ static bool sealed_to_former(const struct desired_workload *workload,
 void place_why(const struct desired_workload *workload, const struct place_node *nodes,
                size_t count, char *text, size_t size)
 {
-    size_t eligible = 0, usable = 0, full = 0, crowded = 0, used = 0;
+    size_t eligible = 0, usable = 0, full = 0, crowded = 0, used = 0, diskless = 0;
 
     for (size_t i = 0; i < count; i++) {
         bool fit = place_eligible(workload, &nodes[i]);
         eligible += fit;
+        diskless +=
+            nodes[i].lacks_disk && desired_selects(workload, nodes[i].name, nodes[i].labels);
         usable += fit && nodes[i].usable;
         full += fit && nodes[i].usable && !place_fits(workload, &nodes[i]);
         crowded += fit && nodes[i].usable && nodes[i].instances >= PLACE_INSTANCES_MAX;
     }
     if (eligible == 0 && sealed_to_former(workload, nodes, count)) {
         snprintf(text, size, "its secrets were sealed before its nodes were replaced");
+        return;
+    }
+    if (eligible == 0 && diskless > 0) {
+        snprintf(text, size, "no Pi on which it may run has the disk for it: see agentctl disk");
         return;
     }
     if (eligible == 0) {

@@ -34,9 +34,10 @@ struct place_node {
     uint32_t cpu_milli;  /* likewise, thousandths of a core */
     uint64_t memory_set; /* aside, for what is placed on it */
     uint64_t cpu_set;
-    bool kept_off; /* that workload is to run elsewhere */
-    bool shut_out; /* it cannot open the secrets of the workload that is looked at, whatever they
-                      say */
+    bool kept_off;   /* that workload is to run elsewhere */
+    bool lacks_disk; /* for that workload's data, or with its host folders */
+    bool shut_out;   /* it cannot open the secrets of the workload that is looked at, whatever they
+                        say */
     uint32_t instances; /* that are placed on it */
 };
 

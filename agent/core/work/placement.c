@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/disks.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/work/pairs.h"
 
@@ -254,6 +255,7 @@ static void mark_excluded_nodes(const struct work *work, const struct desired_wo
         nodes[i].kept_off = nodes[i].shut_out = false;
     if (!work->placement.is_plan) /* the nodes report on the secrets that are applied */
         sealed_exclude_nodes(work, w, nodes, count);
+    disks_exclude_nodes(work->flock, w, kept_binding(work, w, 0) != NULL, nodes, count);
     for (size_t i = 0; backed_up != NULL && i < count; i++) {
         nodes[i].kept_off = !systems_match(work->data, backed_up, claim, nodes[i].id);
         elsewhere |= nodes[i].usable && !nodes[i].kept_off && place_eligible(w, &nodes[i]) &&

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/core/data/disks.h"
 #include "agent/core/flock/waits.h"
 #include "agent/core/work/builds/builds.h"
 #include "agent/core/work/fillers.h"
@@ -29,6 +30,11 @@ static uint64_t packages_key(const char *const *packages)
 static uint64_t mount_key(const char *path)
 {
     return hash64_mix(2, hash64_string(path));
+}
+
+static uint64_t folder_key(const struct host_folder *folder)
+{
+    return hash64_mix(4, hash64_string(folder->path));
 }
 
 static uint64_t device_key(const char *device)
@@ -103,8 +109,23 @@ static size_t count_declared(const struct desired *desired)
         count += w->packages != NULL;
         count += 3 * w->result_count; /* each with two lists of packages */
         count += text_list_count(w->mounts) + text_list_count(w->devices);
+        count += storage_of(w).folder_count;
     }
     return count;
+}
+
+/* The state of a disk of cluster.yaml says more than its mount does. */
+static void add_folders(struct effect_prerequisite *list, size_t *count,
+                        const struct desired_storage *storage)
+{
+    for (size_t i = 0; i < storage->folder_count; i++) {
+        const struct host_folder *folder = &storage->folders[i];
+
+        if (folder->disk[0] == '\0')
+            add_needed(list, count,
+                       (struct effect_prerequisite){folder_key(folder), .mount = folder->path,
+                                                    .is_folder = true});
+    }
 }
 
 static size_t list_needed(const struct work *work, struct effect_prerequisite *list)
@@ -116,9 +137,13 @@ static size_t list_needed(const struct work *work, struct effect_prerequisite *l
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
         const char *const *device = w->devices;
+        const struct desired_storage storage = storage_of(w);
+        bool needs_any =
+            w->packages != NULL || w->mounts != NULL || device != NULL || storage.folder_count > 0;
 
-        if ((w->packages == NULL && w->mounts == NULL && device == NULL) || !may_run_here(work, w))
+        if (!needs_any || !may_run_here(work, w))
             continue;
+        add_folders(list, &count, &storage);
         add_packages(list, &count, w->packages);
         for (const char *const *path = w->mounts; path != NULL && *path != NULL; path++)
             add_needed(list, &count,
@@ -326,6 +351,19 @@ check_devices(const struct work *work, const struct desired_workload *w, char *r
     return state;
 }
 
+static enum prerequisite_state
+check_storage(const struct work *work, const struct desired_workload *w, char *reason, size_t size)
+{
+    const struct desired_storage storage = storage_of(w);
+    enum prerequisite_state state =
+        disks_allow_run(work->flock, w, reason, size) ? PREREQUISITE_MET : PREREQUISITE_FAILED;
+
+    for (size_t i = 0; state == PREREQUISITE_MET && i < storage.folder_count; i++)
+        if (storage.folders[i].disk[0] == '\0')
+            state = read_state(work, folder_key(&storage.folders[i]), reason, size);
+    return state;
+}
+
 enum prerequisite_state prerequisites_check_node(const struct work *work,
                                                  const struct desired_workload *w, char *reason,
                                                  size_t size)
@@ -338,6 +376,8 @@ enum prerequisite_state prerequisites_check_node(const struct work *work,
         state = read_state(work, mount_key(w->mounts[i]), reason, size);
     if (state == PREREQUISITE_MET)
         state = check_devices(work, w, reason, size);
+    if (state == PREREQUISITE_MET)
+        state = check_storage(work, w, reason, size);
     for (size_t i = 0; state == PREREQUISITE_MET && i < w->result_count; i++)
         state = prerequisites_check_result(work, &w->results[i], reason, size);
     return state;
@@ -397,7 +437,8 @@ bool prerequisites_are_lost(const struct work *work, const struct desired_worklo
     if (w == NULL)
         return false;
     if (fillers_include(work->flock, w) ||
-        check_devices(work, w, discarded, sizeof discarded) == PREREQUISITE_FAILED)
+        check_devices(work, w, discarded, sizeof discarded) == PREREQUISITE_FAILED ||
+        check_storage(work, w, discarded, sizeof discarded) == PREREQUISITE_FAILED)
         return true;
     for (size_t i = 0; w->mounts != NULL && w->mounts[i] != NULL; i++) {
         const struct prerequisite *known = find_prerequisite(work, mount_key(w->mounts[i]));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/data/disks.h"
 #include "agent/core/work/work.h"
 #include "agent/desired/kinds.h"
 
@@ -79,7 +80,7 @@ bool work_may_run(const struct work *work, const struct desired_workload *worklo
         if (!node_id_equal(peer->id, id) || peer->head.role == VALUE_ROLE_WITNESS)
             continue;
         sealed_exclude_nodes(work, workload, &node, 1);
-        return place_eligible(workload, &node);
+        return place_eligible(workload, &node) && disks_suit(work->flock, id, workload);
     }
     return false;
 }

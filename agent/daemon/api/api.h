@@ -57,6 +57,7 @@ struct api {
     struct updater *updater;
     struct k3s *k3s;
     struct data_machine *data;
+    const struct relocator *relocator;
     struct offsite_runner *offsite;
     struct certifier *certifier;
     const struct job_queue *jobs;

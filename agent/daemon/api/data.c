@@ -75,7 +75,8 @@ void api_answer_inventory(struct api *api, const char *arguments, wire_done *don
     snprintf(task.points, sizeof task.points, "%s", listing_text(file, "points"));
     json_decref(file);
     task.k3s = k3s_runs_on(node_desired(api->self->node), api->self->name);
-    if (task_start(api->fetcher, run_inventory, on_inventory, &task, sizeof task, &task.err) != 0)
+    if (task_start(self_choose_worker(api->self, NULL, DISK_WORK_SHORT, api->fetcher),
+                   run_inventory, on_inventory, &task, sizeof task, &task.err) != 0)
         api_finish_query(NULL, &task.err, done, context);
 }
 

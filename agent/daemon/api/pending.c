@@ -5,6 +5,7 @@
 
 #include "agent/certificates/owner.h"
 #include "agent/daemon/api/inside.h"
+#include "agent/data/roots/owner.h"
 
 struct pending_list {
     json_t *items;
@@ -44,7 +45,7 @@ static void add_features(const struct api *api, struct pending_list *list)
 {
     json_t *operations = data_machine_operations(api->data);
     bool has_operations = operations == NULL || json_array_size(operations) > 0 ||
-                          data_machine_is_copying(api->data) ||
+                          data_machine_is_copying(api->data) || relocator_is_busy(api->relocator) ||
                           one_offs_have_operation(&api->executor->one_offs) ||
                           point_runner_is_busy(&api->executor->points);
     bool is_pending[PENDING_UNKNOWN] = {

@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/wire/points.h"
@@ -126,42 +127,43 @@ static int compare_copies(const void *left, const void *right)
     return order != 0 ? order : strcmp(b->id, a->id);
 }
 
-static int list_matching(const char *dir, const char *pattern, struct copy_info **list,
-                         size_t *count, struct err *err)
+/* @rc is the result of the search that has filled @found, which this frees. */
+static int list_found(int rc, glob_t *found, struct copy_info **list, size_t *count,
+                      struct err *err)
 {
-    glob_t found;
-    int rc = os_folder_glob(dir, pattern, 0, &found, err);
-
     *count = 0;
-    *list = rc == ERR_NONE ? calloc(found.gl_pathc + 1, sizeof **list) : NULL;
+    *list = rc == ERR_NONE ? calloc(found->gl_pathc + 1, sizeof **list) : NULL;
     if (*list == NULL) {
-        globfree(&found);
+        globfree(found);
         return err_set(err, ERR_NOMEM, "list the copies: %s", err_text(ERR_NOMEM));
     }
-    for (size_t i = 0; i < found.gl_pathc; i++)
-        *count += read_copy(found.gl_pathv[i], &(*list)[*count]);
+    for (size_t i = 0; i < found->gl_pathc; i++)
+        *count += read_copy(found->gl_pathv[i], &(*list)[*count]);
     qsort(*list, *count, sizeof **list, compare_copies);
     for (struct copy_info *copy = *list; copy < *list + *count; copy++)
         copy->is_newest = copy == *list || strcmp(copy->name, copy[-1].name) != 0 ||
                           strcmp(copy->folder, copy[-1].folder) != 0;
-    globfree(&found);
+    globfree(found);
     return ERR_NONE;
 }
 
 int os_copies_in(const char *dir, struct copy_info **list, size_t *count, struct err *err)
 {
-    return list_matching(dir, TIME_PATTERN, list, count, err);
+    glob_t found;
+
+    return list_found(os_folder_glob(dir, TIME_PATTERN, 0, &found, err), &found, list, count, err);
 }
 
 int os_copies_list(const char *state_dir, const char *name, struct copy_info **list, size_t *count,
                    struct err *err)
 {
     char pattern[INSTANCE_MAX + sizeof "data/copies//*/" TIME_PATTERN];
+    glob_t found;
 
     if (name != NULL && !copy_name_valid(name))
         name = "-"; /* no copy has that name */
     snprintf(pattern, sizeof pattern, "data/copies/%s/*/" TIME_PATTERN, name != NULL ? name : "*");
-    return list_matching(state_dir, pattern, list, count, err);
+    return list_found(os_data_glob(state_dir, pattern, 0, &found, err), &found, list, count, err);
 }
 
 /* ---- writing ---- */
@@ -171,9 +173,12 @@ int os_copies_lock(const char *state_dir, const char *area, const char *name, co
 {
     const char *const parts[] = {"data", area, name, folder, NULL};
     char parent[PATH_MAX];
-    int rc = os_path_format(path, err, "%s", state_dir);
+    const char *owner = name != NULL ? name : "";
+    int rc = os_data_check(state_dir, owner, err);
 
     *lock = -1;
+    if (rc == ERR_NONE)
+        rc = os_data_root(path, err, state_dir, owner);
     for (size_t i = 0; rc == ERR_NONE && parts[i] != NULL; i++) {
         memcpy(parent, path, PATH_MAX);
         rc = os_path_format(path, err, "%s/%s", parent, parts[i]);
@@ -275,8 +280,8 @@ struct copy_verdict os_copies_verdict(const char *state_dir, const struct copy_i
     const char *at = text;
     uint64_t version, time;
 
-    if (os_path_format(path, NULL, "%s/data/copies/%s/%s/verified", state_dir, copy->name,
-                       copy->folder) != ERR_NONE ||
+    if (os_data_path(path, NULL, state_dir, "data/copies/%s/%s/verified", copy->name,
+                     copy->folder) != ERR_NONE ||
         os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) < 0 ||
         !copy_read_number(&at, &version) || version != 1 || !copy_read_number(&at, &time) ||
         time > INT64_MAX || !copy_read_word(&at, verdict.id, sizeof verdict.id) ||
@@ -292,8 +297,8 @@ bool os_copies_asks_for_test(const char *state_dir, const struct copy_info *copy
     char path[PATH_MAX];
 
     return copy->kind == COPY_DUMP &&
-           os_path_format(path, NULL, "%s/data/copies/%s/%s/%s/files/.covey-verify", state_dir,
-                          copy->name, copy->folder, copy->id) == ERR_NONE &&
+           os_data_path(path, NULL, state_dir, "data/copies/%s/%s/%s/files/.covey-verify",
+                        copy->name, copy->folder, copy->id) == ERR_NONE &&
            access(path, F_OK) == 0;
 }
 
@@ -301,7 +306,7 @@ int os_copies_set_verdict(const char *state_dir, const char *name, const char *f
                           const struct copy_verdict *verdict, struct err *err)
 {
     char path[PATH_MAX], text[COPY_PROBLEM_MAX + 64];
-    int rc = os_path_format(path, err, "%s/data/copies/%s/%s/verified", state_dir, name, folder);
+    int rc = os_data_path(path, err, state_dir, "data/copies/%s/%s/verified", name, folder);
 
     snprintf(text, sizeof text, "1 %" PRId64 " %s %s\n", verdict->time, verdict->id,
              verdict->problem);
@@ -346,7 +351,7 @@ int os_copies_remove(const char *state_dir, const char *name, const char *folder
 
     if (!copy_name_valid(name) || !copy_name_valid(folder) || !copy_name_valid(id))
         return err_set(err, ERR_INVALID, "\"%.100s\" is not the name of a copy", id);
-    rc = os_path_format(dir, err, "%s/data/copies/%s/%s", state_dir, name, folder);
+    rc = os_data_path(dir, err, state_dir, "data/copies/%s/%s", name, folder);
     if (rc != ERR_NONE)
         return rc;
     lock = try_lock(dir); /* a backup may be linking to its files */
@@ -385,8 +390,8 @@ bool os_copies_are_short(const char *state_dir, const struct copy_info *copy)
 {
     char path[PATH_MAX];
 
-    return os_path_format(path, NULL, "%s/data/copies/%s/%s.short", state_dir, copy->name,
-                          copy->folder) == ERR_NONE &&
+    return os_data_path(path, NULL, state_dir, "data/copies/%s/%s.short", copy->name,
+                        copy->folder) == ERR_NONE &&
            access(path, F_OK) == 0;
 }
 
@@ -456,8 +461,8 @@ bool os_copies_read_label(const char *state_dir, const struct copy_info *copy, c
     char path[PATH_MAX];
 
     for (size_t i = 0; i < count; i++)
-        if (os_path_format(path, NULL, "%s/data/copies/%s/%s/%s/%s", state_dir, copy->name,
-                           copy->folder, copy->id, files[i]) == ERR_NONE &&
+        if (os_data_path(path, NULL, state_dir, "data/copies/%s/%s/%s/%s", copy->name, copy->folder,
+                         copy->id, files[i]) == ERR_NONE &&
             os_file_read_into(AT_FDCWD, path, O_NOFOLLOW, label, size) > 0)
             return true;
     return false;
@@ -469,7 +474,7 @@ int os_copies_set_label(const char *state_dir, const char *copy, const char *lab
 
     if (!copy_source_shared(copy) || !copy_source_is_copy(copy))
         return err_set(err, ERR_INVALID, "%.100s is not a copy", copy);
-    if (os_path_format(path, err, "%s/%s/label", state_dir, copy) != ERR_NONE)
+    if (os_data_path(path, err, state_dir, "%s/label", copy) != ERR_NONE)
         return ERR_LIMIT;
     return os_file_replace(AT_FDCWD, path, label, strlen(label), 0600, OS_DURABLE, err);
 }
@@ -478,7 +483,7 @@ int os_staged_path(const char *state_dir, const char *name, char path[PATH_MAX],
 {
     if (!copy_name_valid(name))
         return err_set(err, ERR_INVALID, "\"%.100s\" is not a valid name for a copy", name);
-    return os_path_format(path, err, "%s/data/staging/%s/files", state_dir, name);
+    return os_data_path(path, err, state_dir, "data/staging/%s/files", name);
 }
 
 int os_staged_close(const char *path, struct err *err)
@@ -514,12 +519,12 @@ void os_copies_sweep(const char *state_dir)
         "data/copies/*/*/" COPY_PART "*",   "data/copies/*/*/*" REMOVED,
         "data/staging/*/" COPY_PART "*",    "data/snapshots/*/*/" COPY_PART "*",
         "instances/*.*" RESTORE_SUFFIX,     "instances/*" VERIFY_SUFFIX,
-        "instances/*.*" COPY_EXPORT_SUFFIX, "data/staging/" VERIFY_STAGED "/files"};
+        "instances/*.*" COPY_EXPORT_SUFFIX, "data/staging/" VERIFY_STAGED "*/files"};
     char parent[PATH_MAX];
     glob_t found;
 
     for (size_t k = 0; k < sizeof patterns / sizeof patterns[0]; k++) {
-        (void)os_folder_glob(state_dir, patterns[k], 0, &found, NULL);
+        (void)os_data_glob(state_dir, patterns[k], 0, &found, NULL);
         for (size_t i = 0; i < found.gl_pathc; i++) {
             int lock = os_path_format(parent, NULL, "%s/..", found.gl_pathv[i]) == ERR_NONE
                            ? try_lock(parent)

@@ -9,6 +9,8 @@
  *   STATE/data/copies/NAME/FOLDER.short          exists while maxSize shortens the history
  *   STATE/data/staging/NAME/files                a complete staged directory
  *
+ * For a workload on a disk, its data root stands in place of STATE (sys/hardware/os_data_root.h).
+ *
  * A directory gets such a name only when it is complete and synced; until then it is called "part".
  * The target of each symbolic link in a copy starts with "/rsyncd-munged/", so that the next backup
  * cannot be led through it. The prefix is removed when the copy is sent. */
@@ -92,7 +94,7 @@ int os_staged_remove(const char *state_dir, const char *name, struct err *err);
 #define COPY_RECYCLED COPY_PART "-recycled" /* beside the copies: transfer/os_recycle.h */
 #define RESTORE_SUFFIX ".restore" /* after an instance's name: the process of backup.restore */
 #define VERIFY_SUFFIX ".verify"   /* likewise: the scratch folder of a test restore */
-#define VERIFY_STAGED "verify"    /* the name under which a test restore stages its copy */
+#define VERIFY_STAGED "verify_"   /* before a name: where a test restore stages its copy */
 #define RESTORE_DUMP "dump"       /* in its folder: BACKUP_DIR */
 #define RESTORE_HOME "home"       /* in its folder: HOME */
 

@@ -12,6 +12,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/overlay/os_layer.h"
+#include "agent/sys/hardware/os_data_root.h"
 
 #define INFO_MAX 320
 #define ATTRIBUTE_NAMES_MAX 4096
@@ -106,7 +107,7 @@ int os_current_list(const char *state_dir, struct current_entry **list, size_t *
                     struct err *err)
 {
     glob_t found;
-    int rc = os_folder_glob(state_dir, COPY_CURRENT_AREA "/*", 0, &found, err);
+    int rc = os_data_glob(state_dir, COPY_CURRENT_AREA "/*", 0, &found, err);
 
     *count = 0;
     *list = rc == ERR_NONE ? calloc(found.gl_pathc + 1, sizeof **list) : NULL;
@@ -236,7 +237,7 @@ void os_current_sweep(const char *state_dir)
     struct current_dir dir;
     glob_t found;
 
-    (void)os_folder_glob(state_dir, COPY_CURRENT_AREA "/*", GLOB_ONLYDIR, &found, NULL);
+    (void)os_data_glob(state_dir, COPY_CURRENT_AREA "/*", GLOB_ONLYDIR, &found, NULL);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         if (os_path_format(dir.path, NULL, "%s", found.gl_pathv[i]) != ERR_NONE ||
             os_folder_lock(dir.path, &dir.lock, NULL) != ERR_NONE)

@@ -9,6 +9,7 @@
 #include "agent/data/copy/owner_inside.h"
 #include "agent/instance/uv_instances.h"
 #include "agent/process/os_freezer.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 
@@ -38,8 +39,9 @@ struct copy_job {
     /* The instance whose folder this node sends while it is in use; "": it does something else. */
     char pauses[INSTANCE_MAX];
     struct text
-        groups;      /* the control groups that use that folder, each with its terminating zero */
-    bool is_current; /* it changes a current copy, and no other */
+        groups; /* the control groups that use that folder, each with its terminating zero */
+    char workload[NODE_NAME_MAX + 1]; /* whose data a transfer reads or writes; or "" */
+    bool is_current;                  /* it changes a current copy, and no other */
 };
 
 /* ---- the end of a job ---- */
@@ -252,6 +254,27 @@ static struct copy_job *add_job(struct copier *copier, node_id peer, const char 
     return job;
 }
 
+static int check_root(const struct copier *copier, const struct copy_request *request,
+                      struct err *err)
+{
+    char workload[NODE_NAME_MAX + 1];
+
+    if (text_starts_with(request->name, DATA_NEXT_PREFIX) ||
+        !os_data_find_workload(request->name, workload, sizeof workload) ||
+        strcmp(workload, copier->relocating) != 0)
+        return ERR_NONE;
+    return err_set(err, ERR_BUSY, "%s is moving the data of %s to or from a disk. Try again later",
+                   copier->self->name, workload);
+}
+
+bool copier_has_transfer(const struct copier *copier, const char *workload)
+{
+    for (const struct copy_job *job = copier->jobs; job != NULL; job = job->next)
+        if (strcmp(job->workload, workload) == 0)
+            return true;
+    return false;
+}
+
 static void note_source(struct copy_job *job, const struct copy_request *request)
 {
     const char *instance = copy_source_instance(request->source);
@@ -317,7 +340,9 @@ int copier_start(struct copier *copier, node_id from, node_id to,
 
     if (copier->self->node == NULL || (!node_id_equal(from, self) && !node_id_equal(to, self)))
         return err_set(err, ERR_INVALID, "a transfer must start or end on this node");
-    rc = write_orders(copier, from, request, own, other, err);
+    rc = check_root(copier, request, err);
+    if (rc == ERR_NONE)
+        rc = write_orders(copier, from, request, own, other, err);
     if (rc != ERR_NONE)
         return rc;
     job = add_job(copier, local ? NODE_NONE : peer, own, watcher, err);
@@ -325,12 +350,14 @@ int copier_start(struct copier *copier, node_id from, node_id to,
         return err->code;
     if (out != NULL)
         *out = job;
+    (void)os_data_find_workload(request->name, job->workload, sizeof job->workload);
     job->is_current = request->kind == COPY_CURRENT;
     job->connecting = !local;
     if (node_id_equal(from, self))
         note_source(job, request);
     if (local)
-        start_process(job, strcmp(request->name, VERIFY_STAGED) == 0 ? "verify-copy" : "local");
+        start_process(job,
+                      text_starts_with(request->name, VERIFY_STAGED) ? "verify-copy" : "local");
     else
         wire_connect(copier->wire, peer, other, &job->connection, on_connected, job);
     return ERR_NONE;
@@ -352,11 +379,14 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
     if (rc == ERR_NONE && !order.send && node != NULL)
         rc = copy_check_sender(&order.request, peer, node_claim(node, order.request.name), &err);
     if (rc == ERR_NONE)
+        rc = check_root(context, &order.request, &err);
+    if (rc == ERR_NONE)
         job = add_job(context, peer, line, NULL, &err);
     if (job == NULL) {
         uv_link_answer(ticket, err.code, NULL, 0, err.text);
         return;
     }
+    (void)os_data_find_workload(order.request.name, job->workload, sizeof job->workload);
     job->is_current = order.request.kind == COPY_CURRENT;
     if (!order.send && !job->is_current)
         memcpy(job->receives, order.request.name, sizeof job->receives);

@@ -28,8 +28,9 @@ struct copier {
     struct lost_dump *lost_dumps;
     struct verifier *verifier;
     struct restore *restores;
-    mono_t publish_at; /* when the copies are listed again */
-    unsigned listings; /* that have not ended yet */
+    mono_t publish_at;                  /* when the copies are listed again */
+    unsigned listings;                  /* that have not ended yet */
+    char relocating[NODE_NAME_MAX + 1]; /* a workload whose transfers are refused for now; or "" */
 };
 
 /* Starts copying from node @from to node @to. One of them, or both, must be this node. @job may be
@@ -41,6 +42,13 @@ int copier_start(struct copier *copier, node_id from, node_id to,
                  const struct copy_request *request, const struct copy_watcher *watcher,
                  struct copy_job **job, struct err *err);
 void copier_cancel(struct copy_job *job);
+
+/* Runs a job of agent-data that is not a transfer. Errors: ERR_BUSY, ERR_NOMEM. */
+int copier_run(struct copier *copier, const char *verb, const char *argument,
+               const struct copy_watcher *watcher, struct err *err);
+
+bool copier_has_transfer(const struct copier *copier, const char *workload);
+bool copier_runs_hook(const struct copier *copier); /* or a verification */
 
 /* Runs @hook with the workload's user, secrets, files and limits. Only watcher->done is called.
  *

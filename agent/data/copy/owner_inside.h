@@ -5,10 +5,6 @@
 
 #include "agent/data/copy/owner.h"
 
-/* Runs a job of agent-data that is not a transfer. Errors: ERR_BUSY, ERR_NOMEM. */
-int copier_run(struct copier *copier, const char *verb, const char *argument,
-               const struct copy_watcher *watcher, struct err *err);
-
 /* Whether this node may have a copy of @name, now or soon, that verifier_update has not seen. */
 bool copier_expects_copy(const struct copier *copier, const char *name);
 

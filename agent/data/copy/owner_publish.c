@@ -14,6 +14,11 @@ struct listing {
     int rc;
 };
 
+static struct worker *choose_worker(const struct copier *copier)
+{
+    return self_choose_worker(copier->self, NULL, DISK_WORK_SHORT, copier->wire->git);
+}
+
 /* When the record is full, the copy replaces the oldest entry if it is newer. */
 static void add_copy(struct value_copies *newest, uint64_t folder, int64_t time)
 {
@@ -80,7 +85,7 @@ void copier_publish(struct copier *copier)
     struct listing listing = {.copier = copier};
     struct err err;
 
-    if (task_start(copier->wire->git, list_copies, on_listed, &listing, sizeof listing, &err) ==
+    if (task_start(choose_worker(copier), list_copies, on_listed, &listing, sizeof listing, &err) ==
         ERR_NONE)
         copier->listings++;
     copier_publish_current(copier);
@@ -147,6 +152,6 @@ void copier_publish_current(struct copier *copier)
 {
     const struct current_listing listing = {.copier = copier};
 
-    (void)task_start(copier->wire->git, list_current, on_current_listed, &listing, sizeof listing,
-                     NULL);
+    (void)task_start(choose_worker(copier), list_current, on_current_listed, &listing,
+                     sizeof listing, NULL);
 }

@@ -308,9 +308,10 @@ static void on_step(void *context, const struct copy_result *result)
 
 static int stage_copy(struct verifier *v, const struct copy_watcher *watcher, struct err *err)
 {
-    struct copy_request request = {.kind = COPY_STAGED_EXACT, .name = VERIFY_STAGED};
+    struct copy_request request = {.kind = COPY_STAGED_EXACT};
     node_id self = v->copier->self->identity.id;
 
+    snprintf(request.name, sizeof request.name, VERIFY_STAGED "%.120s", v->copy.name);
     snprintf(request.source, sizeof request.source, "data/copies/%s/%s/%s", v->copy.name,
              v->copy.folder, v->copy.id);
     return copier_start(v->copier, self, self, &request, watcher, NULL, err);
@@ -507,6 +508,12 @@ int copier_verify_now(struct copier *copier, const char *name, const struct copy
         return ERR_NONE;
     }
     return err_set(err, ERR_NOTFOUND, "%s has no copy of its present folder", copier->self->name);
+}
+
+bool copier_runs_hook(const struct copier *copier)
+{
+    return copier->restores != NULL ||
+           (copier->verifier != NULL && copier->verifier->job.is_running);
 }
 
 void verifier_free(struct copier *copier)

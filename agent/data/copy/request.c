@@ -12,6 +12,8 @@
 #include <string.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/text.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define LINE_PREFIX "copy 1 "
@@ -293,7 +295,10 @@ static int read_order(const char *line, struct copy_order *order, struct err *er
 
 bool copy_is_first_pass(const struct copy_request *request)
 {
-    return request->kind == COPY_STAGED && request->live && data_instance_valid(request->name);
+    bool is_relocation = text_starts_with(request->name, DATA_NEXT_PREFIX);
+
+    return request->kind == COPY_STAGED && request->live &&
+           (is_relocation || data_instance_valid(request->name));
 }
 
 int copy_order_read(const char *line, struct copy_order *order, struct err *err)

@@ -210,15 +210,25 @@ static void on_scanned(void *context, uint64_t fingerprint)
     }
 }
 
+/* A look at a disk that hangs does not end, and must not delay those at the card. */
+static bool has_look_beside(const struct current_task *task)
+{
+    for (const struct current_task *t = task->machine->currents; t != NULL; t = t->next)
+        if (t->work == CURRENT_SCANNING && t->is_on_disk == task->is_on_disk)
+            return true;
+    return false;
+}
+
 /* One folder is looked at at a time, so that the time of a look is its own. */
 static void scan_if_due(struct current_task *task)
 {
     struct data_machine *machine = task->machine;
     struct err err;
 
-    if (!mono_reached(data_now(machine), task->scan_at) ||
-        count_tasks(machine, CURRENT_SCANNING) > 0 ||
-        node_is_folder_busy(machine->node, task->instance))
+    if (!mono_reached(data_now(machine), task->scan_at))
+        return;
+    task->is_on_disk = node_is_on_disk(machine->node, task->instance);
+    if (has_look_beside(task) || node_is_folder_busy(machine->node, task->instance))
         return;
     task->began = data_now(machine);
     if (machine->io->scan(machine->context, task->instance, on_scanned, task, &err) == ERR_NONE)
@@ -298,7 +308,8 @@ static void advance(struct current_task *task)
     if (is_outdated && task->transfer != NULL)
         task->machine->io->cancel(task->transfer);
     expire_watch(task);
-    if (task->work != CURRENT_IDLE)
+    if (task->work != CURRENT_IDLE ||
+        data_check_root(task->machine, task->instance, NULL) != ERR_NONE)
         return;
     if (is_outdated)
         restart_watch(task, is_own);

@@ -45,6 +45,7 @@ struct current_task {
     /* While it names another one. */
     mono_t change_at;  /* after a change has failed, or before its result is published */
     bool is_keeping;   /* this node's former folder is becoming the copy, beside any other work */
+    bool is_on_disk;   /* the folder was, at its last look */
     bool has_warned;   /* of a change that has failed */
     bool has_compared; /* this node's former folder with the copy that has replaced it */
     bool is_stuck;     /* that folder is on a read-only card, and .watch has only its fingerprint */

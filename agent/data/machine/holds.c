@@ -73,7 +73,7 @@ static struct data_hold *add_hold(struct data_machine *machine, const json_t *re
     uint32_t epoch = data_epoch(machine->node, name);
     struct data_hold *hold;
 
-    if (!is_instance(name, err))
+    if (!is_instance(name, err) || data_check_root(machine, name, err) != ERR_NONE)
         return NULL;
     if (find_by_name(machine, name) != NULL ||
         json_integer_value(json_object_get(request, "epoch")) != epoch) {

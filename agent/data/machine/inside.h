@@ -43,6 +43,8 @@ struct data_job { /* an operation that runs on this node */
     enum backup_purpose purpose; /* also of an import, which then stores a restore point */
     node_id target;              /* stores that point */
     bool takes_over;   /* the source is the folder of a workload that was renamed or removed */
+    bool is_in_place;  /* the folder that came with a disk becomes the folder, and nothing is staged
+                        */
     bool uses_current; /* this node's current copy becomes the folder, and nothing is staged */
     bool is_automatic; /* a drain or a failover has started it, and no user */
     int64_t missing_s; /* what the copy of a failover may lack */
@@ -88,6 +90,8 @@ void data_report(const struct data_machine *machine, enum effect_severity severi
 /* Stops @instance on this node and keeps it stopped until each hold is released. node_is_stopped
  * says when its processes are gone. Holds are not stored: after a restart of agentd the instance
  * runs again wherever its claim says. */
+/* Errors: ERR_BUSY, while the data root of @name is changing. */
+int data_check_root(const struct data_machine *machine, const char *name, struct err *err);
 void data_set_held(const struct data_machine *machine, const char *instance, bool on);
 bool data_is_ready(const struct data_machine *machine, const char *instance, node_id node);
 

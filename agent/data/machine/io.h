@@ -15,6 +15,8 @@ typedef void data_scanned(void *context, uint64_t fingerprint); /* 0: the folder
 /* It takes ownership of @data (malloc). */
 typedef void data_answered(void *context, int code, uint8_t *data, size_t size, const char *reason);
 
+#define DATA_OWN_FOLDER "." /* in place of a staged directory: the folder that the instance has */
+
 struct data_io {
     mono_t (*now)(void *io);
     int64_t (*wall)(void *io);  /* Unix seconds */

@@ -38,7 +38,8 @@ struct data_machine {
     node_id id;
     const char *name;
     const char *state_dir;
-    const bool *stopping; /* while it is true, no step begins */
+    const bool *stopping;   /* while it is true, no step begins */
+    const char *relocating; /* the workload whose data root is changing, or ""; may be NULL */
     struct job_queue *queue;
 
     bool is_ticking; /* a call of data_machine_tick is due at .tick_at */

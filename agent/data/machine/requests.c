@@ -288,9 +288,14 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
                        machine->name, job->name);
     if (!node_may_run(machine->node, workload, machine->id) &&
         (claim == NULL || !node_id_equal(claim->node, machine->id)))
+        return err_set(
+            err, ERR_UNREACHABLE, "%s lacks %s that %s needs: see agentctl status", machine->name,
+            workload->storage != NULL ? "a disk, a label or a secret" : "a label or a secret",
+            workload->name);
+    if (!node_can_store(machine->node, workload))
         return err_set(err, ERR_UNREACHABLE,
-                       "%s lacks a label or a secret that %s needs: see agentctl status",
-                       machine->name, workload->name);
+                       "%s has no disk that is ready for %s: see agentctl disk", machine->name,
+                       workload->name);
     if (json_integer_value(epoch) != job->epoch)
         return err_set(err, ERR_CONFLICT, "the folder of %s has just changed. Run this again",
                        job->name);
@@ -324,6 +329,10 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
         return err->code;
     note_takeover(job);
     note_current(job);
+    /* A folder that has come with its disk may fill most of that, so it is not copied. */
+    job->is_in_place =
+        job->operation.type == OPERATION_RESTORE && node_id_equal(job->source_node, machine->id) &&
+        text_equals(data_job_source(job), job->name) && node_is_on_disk(machine->node, job->name);
     return ERR_NONE;
 }
 
@@ -431,6 +440,7 @@ static json_t *verb_start(struct data_machine *machine, const json_t *request, s
     job->machine = machine;
     job->began_ms = data_now(machine).ms;
     if (read_request(request, job, err) != ERR_NONE || check_disks(job, err) != ERR_NONE ||
+        data_check_root(machine, job->name, err) != ERR_NONE ||
         make_room(machine, job, err) != ERR_NONE) {
         free(job);
         return NULL;

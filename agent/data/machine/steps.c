@@ -163,6 +163,7 @@ static int start_delete(struct data_job *job, struct err *err)
 static int start_install(struct data_job *job, struct err *err)
 {
     const struct data_machine *machine = job->machine;
+    const char *staged = job->is_in_place ? DATA_OWN_FOLDER : job->staged;
 
     assert(job->operation.stopped && job->held);
     if (data_epoch(machine->node, job->name) != job->epoch)
@@ -178,8 +179,8 @@ static int start_install(struct data_job *job, struct err *err)
             &(struct value_current){.folder = job->folder, .epoch = job->epoch},
             data_job_finish_step, job, err);
     return machine->io->install(machine->context, job->name,
-                                job->operation.type == OPERATION_NEW ? NULL : job->staged,
-                                job->folder, data_job_finish_step, job, err);
+                                job->operation.type == OPERATION_NEW ? NULL : staged, job->folder,
+                                data_job_finish_step, job, err);
 }
 
 /* ---- steps that agent-data performs ---- */
@@ -269,7 +270,7 @@ static bool needs_first_pass(const struct data_job *job)
     bool can_write;
 
     if (!job->uses_current || job->operation.type != OPERATION_MOVE)
-        return !job->uses_current;
+        return !job->uses_current && !job->is_in_place;
     status = data_status(job->machine);
     can_write =
         status == NULL || !problem_is_disk_failure(status_disk_problem(status, job->source_node));

@@ -9,7 +9,8 @@
 #define ADDRESS_BYTES "0123456789abcdefABCDEF.:"
 #define ADDRESS_MAX 45
 
-const char *const container_mount_types[] = {"volume", "project", "file", "tmpfs", "image", NULL};
+const char *const container_mount_types[] = {"volume", "project", "file", "tmpfs",
+                                             "image",  "folder",  NULL};
 
 static bool is_name(const char *text)
 {
@@ -99,7 +100,8 @@ static const struct schema_field mount_fields[] = {
      .offset = offsetof(struct kind_mount, type),
      .help = "volume: a folder that is filled from the image while it is empty; project: a file or "
              "folder that pushes can fill; file: one of spec.files; tmpfs: a folder in memory; "
-             "image: the image's own folder, inside another mount"},
+             "image: the image's own folder, inside another mount; folder: one of spec.folders, "
+             "or a part of it"},
     {.name = "path",
      .type = SCHEMA_TEXT,
      .required = true,
@@ -110,7 +112,8 @@ static const struct schema_field mount_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_mount_source,
      .offset = offsetof(struct kind_mount, source),
-     .help = "the volume's name, or the path in the project or in spec.files"},
+     .help = "the volume's name, the path in the project or in spec.files, or the folder's path "
+             "without its first slash"},
     {.name = "revision",
      .type = SCHEMA_TEXT,
      .format = &format_not_empty,

@@ -21,6 +21,7 @@ enum container_mount_type {
     CONTAINER_MOUNT_FILE,
     CONTAINER_MOUNT_TMPFS,
     CONTAINER_MOUNT_IMAGE,
+    CONTAINER_MOUNT_FOLDER, /* its source lacks the first slash; hardware/storage.h has the rest */
 };
 
 extern const char *const container_mount_types[]; /* their names; the list ends with NULL */

@@ -280,8 +280,9 @@ int workload_read_container(const struct object *object, const struct kind_workl
                             struct workload_item *item);
 int containers_finish(struct build *build);
 
-int workload_check_devices(struct build *build,
-                           const struct desired_workload *w); /* after sharing */
+/* Both come after sharing_finish. */
+int workload_check_devices(struct build *build, const struct desired_workload *w);
+int workload_read_storage(struct build *build, struct desired_workload *w);
 
 /* spec.build, spec.buildFrom and spec.downloads. results_finish adds them to the generations. */
 int workload_read_results(const struct object *object, const struct kind_workload *spec,

@@ -214,6 +214,7 @@ int workload_backup(const struct object *object, const struct desired_backup *ba
     cron->resources = spec->resources;
     cron->files = spec->files;
     cron->packages = spec->packages;
+    cron->disk = spec->disk;
     cron->build_from = spec->build != NULL ? object->document->metadata->name : spec->build_from;
     cron->downloads = spec->downloads;
     cron->variables = spec->variables;

@@ -14,6 +14,8 @@ static const char *find_owner_field(const struct kind_workload *spec)
         return "spec.data";
     if (spec->backup != NULL)
         return "spec.backup";
+    if (spec->disk != NULL)
+        return "spec.disk";
     if (spec->user != NULL)
         return "spec.user";
     if (spec->node_selector.count > 0)

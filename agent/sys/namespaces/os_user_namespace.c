@@ -19,14 +19,15 @@
 static bool write_maps(pid_t pid, struct id_mapping mapping)
 {
     char path[PROC_PATH_MAX], map[MAP_MAX];
-    uint32_t next = mapping.inside + mapping.count;
+    uint32_t first_group = mapping.inside_gid != NULL ? *mapping.inside_gid : mapping.inside;
+    uint32_t next = first_group + mapping.count;
 
     snprintf(path, sizeof path, "/proc/%d/uid_map", (int)pid);
     snprintf(map, sizeof map, MAP_LINE, mapping.inside, mapping.uid, mapping.count);
     if (!os_file_set(AT_FDCWD, path, map))
         return false;
     snprintf(path, sizeof path, "/proc/%d/gid_map", (int)pid);
-    snprintf(map, sizeof map, MAP_LINE, mapping.inside, mapping.gid, mapping.count);
+    snprintf(map, sizeof map, MAP_LINE, first_group, mapping.gid, mapping.count);
     for (size_t i = 0; i < mapping.group_count; i++)
         text_join(map, sizeof map, "", MAP_LINE, next++, mapping.groups[i], UINT32_C(1));
     return os_file_set(AT_FDCWD, path, map);

@@ -11,6 +11,7 @@ struct id_mapping {
     uint32_t count;
     const uint32_t *groups; /* further ones outside, which follow that range inside */
     size_t group_count;
+    const uint32_t *inside_gid; /* the first group, if that is not @inside; or NULL */
 };
 
 /* Makes a namespace without a process, for setns or an idmapped mount. It needs root. Returns its

@@ -70,6 +70,11 @@ static const struct access_row rows[] = {
      .usage = "APP", .summary = "remove an app, and keep its data"},
     {"timeout", .right = RIGHT_ADMIN, .options = "--no-wait",
      .usage = "[TIME]", .summary = "show or change how long a start may take"},
+    {"disk", .verb = "", .right = RIGHT_VIEW},
+    {"disk", .verb = "list", .right = RIGHT_VIEW},
+    {"disk", .verb = "add", .right = RIGHT_ADMIN, .options = "--name --no-wait",
+     .usage = "LABEL", .summary = "use a USB disk of this Pi"},
+    {"disk", .verb = "remove", .right = RIGHT_ADMIN, .options = "--no-wait"},
     {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
      .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
 

@@ -203,8 +203,8 @@ static int check_own(const struct addition *a, const char *name, struct err *err
     return err_set(err, ERR_EXISTS,
                    "the name %s is taken by apps/%s, which does not come from add or whose "
                    "manifest you maintain. If it is from the example, use switch-on.sh; otherwise "
-                   "keep it, or remove it first",
-                   name, own != NULL ? own->app : name);
+                   "keep it, or remove it first: destroy %s",
+                   name, own != NULL ? own->app : name, own != NULL ? own->app : name);
 }
 
 /* Refuses a new app that would replace one of the Kubernetes files in its folder. */

@@ -16,14 +16,14 @@
 
 struct compose_input {
     const char *app;
-    const char *host;                /* of a Pi, for suggested commands */
-    const struct tree_node *source;  /* that section of the app's settings, or NULL */
-    const struct tree_node *devices; /* that setting, or NULL */
-    const char *previous;            /* the manifest that this one replaces, or NULL */
-    json_t *listing;                 /* "MODE ID" for the path of each of the app's files */
-    json_t *variables;               /* of its config; a sealed one is a reference */
-    bool reads_env_file;             /* a pushed .env has the variables that those lack */
-    bool is_worker;                  /* its source opens no port, as far as the recipes can tell */
+    const char *host;                          /* of a Pi, for suggested commands */
+    const struct tree_node *source;            /* that section of the app's settings, or NULL */
+    const struct tree_node *devices, *folders; /* those settings, or NULL */
+    const char *previous;                      /* the manifest that this one replaces, or NULL */
+    json_t *listing;     /* "MODE ID" for the path of each of the app's files */
+    json_t *variables;   /* of its config; a sealed one is a reference */
+    bool reads_env_file; /* a pushed .env has the variables that those lack */
+    bool is_worker;      /* its source opens no port, as far as the recipes can tell */
 
     void *context;
     /* The file as UTF-8 with LF, which the context keeps; NULL: it cannot be read. */

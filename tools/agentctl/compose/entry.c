@@ -22,7 +22,8 @@ void compose_begin(struct compose *c, const struct compose_input *input,
                           .unset = json_object(),
                           .needed_in_clear = json_object(),
                           .passed_over = json_object(),
-                          .lacking_devices = json_object()};
+                          .lacking_devices = json_object(),
+                          .lacking_folders = json_object()};
 }
 
 void compose_end(struct compose *c)
@@ -37,6 +38,7 @@ void compose_end(struct compose *c)
     json_decref(c->needed_in_clear);
     json_decref(c->passed_over);
     json_decref(c->lacking_devices);
+    json_decref(c->lacking_folders);
     text_free(&c->faults);
     text_free(&c->to_skip);
     arena_free(&c->arena);

@@ -62,6 +62,7 @@ struct compose {
     json_t *needed_in_clear; /* those that a manifest must have in clear, but cannot */
     json_t *passed_over;     /* the set of keys that have no effect here */
     json_t *lacking_devices; /* the path of each entry that the setting "devices" lacks */
+    json_t *lacking_folders; /* for each path that "folders" lacks, whether it is written to */
     struct text faults;      /* lines */
     size_t fault_count;
     struct text to_skip;     /* the services that cannot run here, with commas between them */
@@ -165,6 +166,9 @@ void keys_check_service(struct compose *c);
 void keys_check_map(struct compose *c, const struct entry *map, const char *const *read,
                     const char *const *passed_over);
 void devices_read(struct compose *c);
+/* For mounts.c. False: the app may not mount the Pi's folder @source, and that has been said. */
+bool host_folders_grant(struct compose *c, const struct entry *entry, const char *source,
+                        bool is_read_only);
 void environment_read(struct compose *c);
 /* @word, or if it has a reference, a word that stands for a new variable with that value. */
 json_t *environment_make_word(struct compose *c, const char *word);
@@ -188,6 +192,7 @@ void ports_choose_web(struct compose *c);
 bool ports_serve_pages(struct compose *c); /* a service other than a developer's tool does */
 void compare_with_previous(struct compose *c);
 void devices_report(struct compose *c);
+void host_folders_report(struct compose *c);
 void environment_report(struct compose *c);
 /* The file of @folder in which the app's makers list its variables, or NULL. */
 const char *environment_find_example(struct compose *c, const char *folder);

@@ -124,6 +124,7 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
     const char *path = path_resolve(c, wish->entry->folder, source);
     const char *in_home =
         text_starts_with(source, "~/") ? path_resolve(c, HOME_FOLDER, source + 2) : NULL;
+    const char *on_pi = source[0] == '/' ? path_resolve(c, "", source + strspn(source, "/")) : NULL;
     bool has_drive = isalpha((unsigned char)source[0]) && source[1] == ':';
 
     if (path != NULL && !has_drive) {
@@ -139,10 +140,13 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
     } else if (text_ends_with(source, "docker.sock") || text_ends_with(source, "podman.sock")) {
         compose_refuse(c, wish->entry, "there is no Docker on the Pis, and so no %.60s", source);
         compose_offer_skip(c);
+    } else if (on_pi != NULL) {
+        if (host_folders_grant(c, wish->entry, compose_format(c, "/%s", on_pi), wish->is_read_only))
+            add_mount(c, wish, CONTAINER_MOUNT_FOLDER, on_pi, 0);
     } else {
         compose_refuse(c, wish->entry,
-                       "%.80s is outside the app, and a container sees no folder of "
-                       "the Pi. For data, write a volume's name or ./FOLDER",
+                       "%.80s is outside the app. For its data, write a volume's name or ./FOLDER, "
+                       "and for a folder of the Pi, its absolute path",
                        source);
     }
 }

@@ -191,6 +191,7 @@ static void read_services(struct compose *c)
     mention_own_database(c);
     compare_with_previous(c);
     devices_report(c);
+    host_folders_report(c);
     environment_report(c);
 }
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_child.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -35,15 +36,17 @@ static int find_staging(const struct context *context, const char *type, const c
                         struct staging *staging, struct err *err)
 {
     json_t *status = NULL;
+    const char *state_dir;
     int rc;
 
     if (geteuid() != 0)
         return err_set(err, ERR_DENIED, "only root may read and write data folders: use sudo");
     rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, err);
+    state_dir = member_string(json_object_get(status, "machine"), "stateDir");
     if (rc == ERR_NONE)
-        rc = os_path_format(staging->path, err, "%s/data/staging/%s_%s",
-                            member_string(json_object_get(status, "machine"), "stateDir"), type,
-                            name);
+        rc = os_data_check(state_dir, name, err);
+    if (rc == ERR_NONE)
+        rc = os_data_path(staging->path, err, state_dir, "data/staging/%s_%s", type, name);
     snprintf(staging->node, sizeof staging->node, "%s",
              member_string(json_object_get(status, "self"), "name"));
     json_decref(status);
@@ -69,10 +72,10 @@ static enum wait_state check_tar(struct wait *wait, struct err *err)
     return WAIT_PENDING;
 }
 
-/* Runs tar with @fd as its descriptor @as. *@operation, unless @operation is NULL, is kept alive
- * meanwhile. */
-static int run_tar(const struct context *context, const char *const *argv, int fd, int as,
-                   json_t **operation, struct err *err)
+/* Runs tar or cp with @fd as its descriptor @as. *@operation, unless @operation is NULL, is kept
+ * alive meanwhile. */
+static int run_program(const struct context *context, const char *const *argv, int fd, int as,
+                       json_t **operation, struct err *err)
 {
     posix_spawn_file_actions_t actions;
     struct tar tar = {.operation = operation, .err = err};
@@ -80,16 +83,16 @@ static int run_tar(const struct context *context, const char *const *argv, int f
     int error = posix_spawn_file_actions_init(&actions);
 
     if (error != 0)
-        return err_errno(err, ERR_IO, error, "run tar");
+        return err_errno(err, ERR_IO, error, "run %s", argv[0]);
     error = posix_spawn_file_actions_adddup2(&actions, fd, as);
     if (error == 0)
-        error = posix_spawnp(&tar.pid, "tar", &actions, NULL, (char *const *)argv, environ);
+        error = posix_spawnp(&tar.pid, argv[0], &actions, NULL, (char *const *)argv, environ);
     posix_spawn_file_actions_destroy(&actions);
     if (error != 0)
-        return err_errno(err, ERR_IO, error, "run tar");
+        return err_errno(err, ERR_IO, error, "run %s", argv[0]);
     (void)wait_until(&wait, check_tar, NULL);
     if (!WIFEXITED(tar.status) || WEXITSTATUS(tar.status) != 0)
-        return err_set(err, ERR_IO, "tar has failed (see above)");
+        return err_set(err, ERR_IO, "%s has failed (see above)", argv[0]);
     if (tar.refreshed == ERR_NONE && operation != NULL && !member_is(*operation, "step", "offer"))
         return err_set(err, ERR_CONFLICT, "the export was cancelled");
     return tar.refreshed;
@@ -143,7 +146,7 @@ static int pack(const struct context *context, const struct staging *staging,
                                 NULL};
     int rc = data_describe_export(source, staging->path, false, err);
 
-    return rc == ERR_NONE ? run_tar(context, argv, fd, STDOUT_FILENO, operation, err) : rc;
+    return rc == ERR_NONE ? run_program(context, argv, fd, STDOUT_FILENO, operation, err) : rc;
 }
 
 /* Has the agent stage @source, and offer it until *@operation is cancelled. */
@@ -156,6 +159,19 @@ static int stage(const struct context *context, const struct staging *staging,
                                   item->name, "node", staging->node, "sourceNode", source->node,
                                   "source", source->path, "only", only),
                         operation, err);
+}
+
+/* What is staged on a disk must be copied if @to is on the card. */
+static int move_files(const struct context *context, const char *files, const char *to,
+                      json_t **operation, struct err *err)
+{
+    const char *const argv[] = {"cp", "-aT", "--", files, to, NULL};
+
+    if (rename(files, to) == 0)
+        return ERR_NONE;
+    if (errno != EXDEV)
+        return err_errno(err, ERR_IO, errno, "rename %s", files);
+    return run_program(context, argv, STDERR_FILENO, STDOUT_FILENO, operation, err);
 }
 
 int data_export_folder(const struct context *context, const struct listing_item *item,
@@ -172,8 +188,7 @@ int data_export_folder(const struct context *context, const struct listing_item 
     if (rc == ERR_NONE)
         rc = stage(context, &staging, item, source, only, &operation, err);
     if (rc == ERR_NONE) {
-        if (rename(files, to) != 0)
-            rc = err_errno(err, ERR_IO, errno, "rename %s", files);
+        rc = move_files(context, files, to, &operation, err);
         data_cancel(context, operation, NULL);
     }
     json_decref(operation);
@@ -324,7 +339,7 @@ int data_unpack_archive(void *argument, const char *folder, struct err *err)
         return err_errno(err, ERR_NOTFOUND, errno, "open %s", from);
     if (!context->quiet)
         fputs("Unpacking the archive\n", stderr);
-    rc = run_tar(context, argv, fd, STDIN_FILENO, NULL, err);
+    rc = run_program(context, argv, fd, STDIN_FILENO, NULL, err);
     close(fd);
     return rc == ERR_NONE ? rc
                           : err_wrap(err, "%s cannot be unpacked, so nothing has changed", from);

@@ -8,6 +8,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/deploy/kube_check.h"
+#include "tools/agentctl/hardware/disk_view.h"
 #include "tools/agentctl/inspect/app_status.h"
 #include "tools/agentctl/inspect/app_table.h"
 #include "tools/agentctl/lib/agentctl.h"
@@ -336,6 +337,9 @@ static void print_status(const struct context *context, const json_t *document)
     printf("\n");
     print_nodes(context, json_object_get(document, "nodes"));
     print_vips(context, json_object_get(document, "vips"));
+    if (json_object_get(document, "disks") != NULL)
+        printf("\n");
+    disk_view_print_table(context, json_object_get(document, "disks"));
     print_apps(context, json_object_get(document, "apps"));
     app_revisions_print(context, document);
     data_print_pairs(context, json_object_get(document, "pairs"));
@@ -359,6 +363,7 @@ static void print_app(const struct context *context, const json_t *app, const js
     print_apps(context, workloads);
     app_revisions_print(context, app);
     data_print_pairs(context, json_object_get(app, "pairs"));
+    disk_view_print_app(document, workloads);
     print_current_copies(json_object_get(app, "data"));
     print_tunnels(workloads);
     print_troubles(json_object_get(app, "troubles"));

@@ -100,6 +100,10 @@ static int enter_image(const char *home, char path[PATH_MAX], struct err *err)
                                 is_volume ? CONTAINER_VOLUMES : CONTAINER_PROJECT);
             if (rc == ERR_NONE)
                 rc = os_path_format(path, err, "%s%s", mount.source, inside);
+        } else if (mount.type == CONTAINER_MOUNT_FOLDER) {
+            rc = os_path_format(root, err, "/%s", mount.source);
+            if (rc == ERR_NONE)
+                rc = os_path_format(path, err, "/%s", inside + strspn(inside, "/"));
         } else {
             rc = err_set(err, ERR_INVALID, "%s exists only in the memory of the running container",
                          mount.path);

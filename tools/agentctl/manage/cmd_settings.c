@@ -10,7 +10,7 @@
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/apps/change/first_push.h"
-#include "tools/agentctl/manage/settings_devices.h"
+#include "tools/agentctl/hardware/settings_storage.h"
 #include "tools/agentctl/manifest/setting.h"
 #include "tools/agentctl/manifest/settings_file.h"
 
@@ -31,7 +31,7 @@ struct request {
     json_t *files;               /* the changes */
     struct assignment *assignments;
     size_t count;
-    struct device_home home; /* if it sets devices */
+    struct device_home home; /* if it sets devices or folders */
 };
 
 static const char *read_file(const json_t *commit, const char *path)
@@ -135,10 +135,20 @@ static int generate_again(const struct request *r, const json_t *base, const cha
     return regenerate_app(r->context, base, &import, r->files, err);
 }
 
+static bool changes_field(const struct assignment *a, const char *name)
+{
+    return text_equals(a->setting.keys[SETTING_SECTION], "workloads") &&
+           text_equals(a->setting.keys[SETTING_FIELD], name);
+}
+
 static bool sets_field(const struct assignment *a, const char *name)
 {
-    return a->yaml.size > 0 && text_equals(a->setting.keys[SETTING_SECTION], "workloads") &&
-           text_equals(a->setting.keys[SETTING_FIELD], name);
+    return a->yaml.size > 0 && changes_field(a, name);
+}
+
+static bool needs_selector(const struct request *r)
+{
+    return r->home.node[0] != '\0' && r->home.setting != NULL;
 }
 
 static bool changes_recipe(const struct request *r)
@@ -146,7 +156,7 @@ static bool changes_recipe(const struct request *r)
     for (const struct assignment *a = r->assignments; a < r->assignments + r->count; a++) {
         bool adds_modules = sets_field(a, "packages") && !a->setting.is_for_image &&
                             strstr(a->yaml.data, RECIPE_PYTHON_PREFIX) != NULL;
-        bool changes_grant = text_equals(a->setting.keys[SETTING_FIELD], "devices") &&
+        bool changes_grant = (changes_field(a, "devices") || changes_field(a, "folders")) &&
                              regenerate_is_compose(r->before, r->app);
 
         if (setting_is_for_recipe(&a->setting) || adds_modules || changes_grant)
@@ -177,7 +187,7 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
         rc = apps_prepare_settings(base, r->app, generated, &file, err);
     for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
         rc = apply_assignment(r, &r->assignments[i], generated, &file, err);
-    if (rc == ERR_NONE && r->home.node[0] != '\0')
+    if (rc == ERR_NONE && needs_selector(r))
         rc = select_node(r, &file, err);
     for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
         rc = check_job(r, &r->assignments[i].setting, file.data, err);
@@ -269,6 +279,29 @@ static int find_device_home(struct request *r, struct err *err)
                              devices->yaml.data, &r->home, err);
 }
 
+static struct storage_setting describe_storage(const struct request *r, const struct assignment *a)
+{
+    return (struct storage_setting){r->context, r->desired, r->app, a->setting.keys[SETTING_OBJECT],
+                                    .yaml = a->yaml.size > 0 ? a->yaml.data : NULL};
+}
+
+static int check_storage(struct request *r, const struct assignment *a, struct err *err)
+{
+    const struct storage_setting setting = describe_storage(r, a);
+
+    if (sets_field(a, "folders"))
+        return storage_find_home(&setting, &r->home, err);
+    return sets_field(a, "disk") ? storage_check_disk(&setting, err) : ERR_NONE;
+}
+
+/* Returns the exit status. */
+static int move_for_disk(const struct request *r, const struct assignment *a)
+{
+    const struct storage_setting setting = describe_storage(r, a);
+
+    return changes_field(a, "disk") ? storage_move_data(&setting) : 0;
+}
+
 static int commit_request(const struct context *context, struct request *r, const char *subject)
 {
     struct file_change change = {.before = r->before,
@@ -290,6 +323,8 @@ static int commit_request(const struct context *context, struct request *r, cons
             change.is_for_routes = false;
     if (rc == ERR_NONE)
         rc = find_device_home(r, &err);
+    for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
+        rc = check_storage(r, &r->assignments[i], &err);
     if (rc != ERR_NONE || edit_settings(r, r->before, &err) != ERR_NONE)
         return fail(&err);
     status = r->home.is_kept_off ? 0 : devices_fetch_data(context, &r->home);
@@ -298,11 +333,11 @@ static int commit_request(const struct context *context, struct request *r, cons
     status = change_deploy(context, &change);
     if (status == 0 && r->home.is_kept_off)
         return devices_fetch_data(context, &r->home);
-    if (status == 0 && r->home.node[0] != '\0')
+    if (status == 0 && needs_selector(r))
         fprintf(stderr,
-                VERDICT_PREFIX "%s now runs only on %s. To undo both: settings %s unset devices "
+                VERDICT_PREFIX "%s now runs only on %s. To undo both: settings %s unset %s "
                                "nodeSelector\n",
-                r->home.workload, r->home.node, r->app);
+                r->home.workload, r->home.node, r->app, r->home.setting);
     if (status == 0)
         first_push_print_note(r->desired, r->app);
     if (status == err_exit_status(ERR_DEGRADED))
@@ -312,6 +347,8 @@ static int commit_request(const struct context *context, struct request *r, cons
                 r->app, r->app);
     for (size_t i = 0; i < r->count && status == 0 && change.is_committed; i++)
         status = restart_for_packages(r, &r->assignments[i]);
+    for (size_t i = 0; i < r->count && status == 0; i++)
+        status = move_for_disk(r, &r->assignments[i]);
     return status;
 }
 
@@ -471,7 +508,8 @@ const struct command settings_command = {
             "VALUE is text, a list such as a,b, or YAML in brackets or braces. A command is\n"
             "a line for bash. null removes a generated field, and unset brings it back.\n"
             "Packages are added to those that are set, and restart their workload.\n"
-            "devices are those of the Pi that runs this command, and the app moves there.\n\n"
+            "devices are those of the Pi that runs this command, and the app moves there.\n"
+            "disk moves its data to a USB disk, and folders gives it existing ones: help disk\n\n"
             "Over ssh, quote a value with spaces twice: \"backup.schedule='0 3 * * *'\"\n",
     .examples = "  agentctl settings shop set resources.limits.memory=256Mi\n"
                 "  agentctl settings shop set readinessProbe.httpGet.path=/health\n"

@@ -1,64 +1,18 @@
 /* agentctl timeout: shows the health timeout of cluster.yaml, or changes it as a commit. */
 #include <stdio.h>
-#include <string.h>
 
-#include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/apps/change/cluster_edit.h"
 #include "tools/agentctl/deploy/progress/remedies.h"
-#include "tools/agentctl/manifest/settings_file.h"
-
-#define CLUSTER_FILE "cluster.yaml"
-#define INSTEAD "Set sync.healthTimeoutSeconds in " CLUSTER_FILE " in a clone, and push that."
-
-struct timeout_edit {
-    char seconds[24];
-    json_t *files; /* the changes */
-};
-
-/* Fills the files of the struct timeout_edit @editor, on top of @base. */
-static int edit_cluster(void *editor, json_t *base, struct err *err)
-{
-    static const char *const keys[] = {"spec", "sync", "healthTimeoutSeconds", NULL};
-    const struct timeout_edit *edit = editor;
-    struct text file = {0};
-    int rc;
-
-    text_put(&file, "%s", member_string(json_object_get(base, "files"), CLUSTER_FILE));
-    if (file.size == 0)
-        rc = err_set(err, ERR_NOTFOUND, "the cluster's repository has no " CLUSTER_FILE ". %s",
-                     "Add one in a clone, with sync.healthTimeoutSeconds, and push that");
-    else
-        rc = settings_file_set_cluster(&file, CLUSTER_FILE, keys, edit->seconds, err);
-    if (rc == ERR_NONE &&
-        json_object_set_new(edit->files, CLUSTER_FILE, json_string(file.data)) != 0)
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    text_free(&file);
-    return rc;
-}
 
 static int change_timeout(const struct context *context, json_t *before, long long seconds)
 {
-    struct timeout_edit edit = {.files = json_object()};
-    char subject[64];
-    struct file_change change = {.before = before,
-                                 .files = edit.files,
-                                 .subject = subject,
-                                 .app = "",
-                                 .edit = edit_cluster,
-                                 .editor = &edit};
-    json_t *repository = NULL;
-    struct err err;
-    int status, rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD,
-                                         &repository, &err);
+    static const char *const keys[] = {"spec", "sync", "healthTimeoutSeconds", NULL};
+    char subject[64], yaml[24];
 
-    snprintf(edit.seconds, sizeof edit.seconds, "%lld", seconds);
+    snprintf(yaml, sizeof yaml, "%lld", seconds);
     snprintf(subject, sizeof subject, "Set the health timeout to %lld s", seconds);
-    if (rc == ERR_NONE)
-        rc = edit_cluster(&edit, before, &err);
-    status = rc == ERR_NONE ? change_deploy(context, &change) : fail(&err);
-    json_decref(repository);
-    json_decref(edit.files);
-    return status;
+    return cluster_edit_commit(context, before, &(struct cluster_edit){subject, keys, yaml});
 }
 
 static int cmd_timeout(const struct context *context, int argc, char **argv)

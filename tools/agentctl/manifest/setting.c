@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/cron/cron.h"
+#include "agent/desired/hardware/storage.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/manifest/manifest.h"
@@ -196,15 +197,17 @@ static void put_word(struct text *yaml, const char *word)
     yaml_put_flow(yaml, &node);
 }
 
-/* "a,b" or "a b". */
-static void put_list(struct text *yaml, const char *value)
+/* "a,b", or "a b" unless a word @may_have_spaces. */
+static void put_list(struct text *yaml, const char *value, bool may_have_spaces)
 {
     struct text copy = {0};
     const char *separator = "";
 
     text_put(&copy, "%s", value);
     text_put(yaml, "[");
-    for (char *rest = copy.data, *word; (word = strsep(&rest, ", ")) != NULL;) {
+    for (char *rest = copy.data, *word;
+         (word = strsep(&rest, may_have_spaces ? "," : ", ")) != NULL;) {
+        word += strspn(word, " ");
         if (word[0] == '\0')
             continue;
         text_put(yaml, "%s", separator);
@@ -234,7 +237,7 @@ static void put_typed(struct text *yaml, const struct setting *setting, const ch
         manifest_put_string(yaml, value);
         text_put(yaml, ", \"%s\"]", app);
     } else if (field->type == SCHEMA_TEXTS) {
-        put_list(yaml, value);
+        put_list(yaml, value, field->format == &format_host_folder);
     } else {
         put_word(yaml, value);
     }

@@ -83,6 +83,8 @@ const char *setting_translate(const char *word)
         {{"scale", "instances"}, "replicas"},
         {{"apt", "Aptfile"}, "packages"},
         {{"device", "gpio", "serial", "usb", "camera"}, "devices"},
+        {{"drive", "ssd", "hdd", "storage"}, "disk"},
+        {{"folder", "bind", "share", "nas"}, "folders"},
         {{"port"}, "ports"},
         {{"domain", "domains"}, "hosts"},
         {{"cron", "job", "schedule"}, "jobs.NAME.schedule"},

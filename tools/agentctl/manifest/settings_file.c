@@ -295,10 +295,10 @@ bool settings_file_names_python_modules(const struct tree_node *settings)
     return false;
 }
 
-const struct tree_node *settings_file_find_devices(const struct tree_node *settings,
-                                                   const char *app)
+const struct tree_node *settings_file_find_field(const struct tree_node *settings, const char *app,
+                                                 const char *field)
 {
     const struct tree_node *workloads = tree_get(tree_get(settings, "spec"), "workloads");
 
-    return tree_get(tree_get(workloads, app), "devices");
+    return tree_get(tree_get(workloads, app), field);
 }

@@ -173,10 +173,13 @@ static int make_snapshot(struct run *run, bool reads_all, struct err *err)
     if (tags.failed) {
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     } else {
-        const char *const args[] = {
-            "backup",  "--host",        offsite->host, "--tag",
-            tags.data, OFFSITE_ARCHIVE, "data",        reads_all ? "--force" : NULL,
-            NULL};
+        const char *args[] = {"backup",        "--host", offsite->host, "--tag", tags.data,
+                              OFFSITE_ARCHIVE, "data",   NULL,          NULL,    NULL};
+
+        if (run->gathering.has_host_folders)
+            args[text_list_count(args)] = OFFSITE_FOLDERS;
+        if (reads_all)
+            args[text_list_count(args)] = "--force";
         offsite_say(offsite, "Running restic");
         rc = run_restic_backup(run, args, err);
     }
@@ -304,7 +307,9 @@ static int choose_step(struct run *run, enum routine_step step, struct err *err)
         return repair_mend(run->offsite, run->is_saved, err);
     case ROUTINE_THIN:
     case ROUTINE_FREE:
-        return thin_out(run->offsite, step == ROUTINE_FREE, err);
+        /* No tag says which snapshot is the last one with a folder that is missing now. */
+        return run->gathering.lacks_host_folder ? ERR_NONE
+                                                : thin_out(run->offsite, step == ROUTINE_FREE, err);
     default:
         return note_check(run, err);
     }
@@ -332,7 +337,8 @@ static int back_up(struct run *run, bool repairs, struct err *err)
                                     .context = run};
     int rc = ERR_NONE;
 
-    if (gathering->missing.code == ERR_NONE || json_array_size(gathering->names) > 0)
+    if (gathering->missing.code == ERR_NONE || json_array_size(gathering->names) > 0 ||
+        gathering->has_host_folders)
         rc = routine_run(&routine, err);
     if (rc == ERR_NOSPACE && strstr(err->text, run->offsite->folder) == NULL) { /* not this card */
         offsite_say(run->offsite, "%s", err->text);

@@ -150,6 +150,13 @@ static int run_as_root(const struct context *context, int argc, char **argv)
     } else if (strcmp(verb, "restore") == 0 && argc <= 2) {
         rc = offsite_open_to_read(&offsite, context, &err);
         rc = rc == ERR_NONE ? offsite_restore(&offsite, argument, &err) : rc;
+    } else if (strcmp(verb, "get") == 0 && argc == 2 && option_given(context, "--to")) {
+        rc = offsite_open_to_read(&offsite, context, &err);
+        offsite.snapshot = option_value(context, "--snapshot");
+        if (rc == ERR_NONE)
+            rc = host_folders_get(&offsite, argument, option_value(context, "--to"), &err);
+    } else if (strcmp(verb, "get") == 0) {
+        return usage("offsite", "get needs a path of the setting folders, and --to NEW-NAME");
     } else {
         return usage(
             "offsite",
@@ -170,6 +177,9 @@ static int cmd_offsite(const struct context *context, int argc, char **argv)
         return offsite_request_recover(context, argv[1]);
     if (is_login && names_repository)
         return usage("offsite", "lists another destination with: restore --sheet --dry-run");
+    if (text_equals(argv[0], "get") && (is_login || geteuid() != 0))
+        return fail_with(ERR_DENIED,
+                         "offsite get writes a file as root: run it on the Pi, with sudo");
     if (is_login || (geteuid() != 0 && !names_repository))
         return offsite_request_command(context);
     return run_as_root(context, argc, argv);
@@ -193,6 +203,8 @@ static const struct command_option offsite_options[] = {
     {"--state-dir", "DIR", .help = "recover into this directory (default: /var/lib/covey)",
      .verb = "recover"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "restore"},
+    {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "get"},
+    {"--to", "NEW-NAME", .help = "write it there", .verb = "get"},
     {"--from", "REPOSITORY", .help = "the repository is here now", .verb = "restore"},
     {"--node", "NODE", .help = "restore the data on this node", .verb = "restore"},
     {0},
@@ -200,13 +212,14 @@ static const struct command_option offsite_options[] = {
 
 const struct command offsite_command = {
     .name = "offsite",
-    .arguments = "[list [REPOSITORY] | backup | remove SNAPSHOT]",
+    .arguments = "[list [REPOSITORY] | backup | remove SNAPSHOT | get PATH]",
     .summary = "back the cluster up with restic, outside the house",
     .help = "add offsite sets the backups up. A REPOSITORY or a FILE here needs sudo.\n"
             "\n"
             "  list    the snapshots; with REPOSITORY, it needs no cluster\n"
             "  backup  make a snapshot now, with new dumps\n"
             "  remove  delete one snapshot, or with \"damaged\" all that lack files\n"
+            "  get     fetch a folder of the setting folders, or a part of it; needs sudo\n"
             "\n"
             "agentctl restore brings an app back from a snapshot, or all after a fire.\n"
             "list and restore prefer AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the\n"

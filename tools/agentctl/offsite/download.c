@@ -68,6 +68,7 @@ static int exclude_lacking(struct reading *reading, struct err *err)
 
     json_object_clear(reading->options);
     add_option(reading->options, "--exclude=/", OFFSITE_ARCHIVE);
+    add_option(reading->options, "--exclude=/", OFFSITE_FOLDERS);
     json_array_foreach(json_object_get(download->snapshot, "data"), i, name)
     {
         if (strcmp(json_string_value(name), download->name) != 0)

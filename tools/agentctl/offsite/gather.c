@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/k3s/k3s.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -17,13 +18,14 @@
 #include "tools/agentctl/offsite/offsite.h"
 
 #define STAGED "%s/staged"
+#define STAGED_ON_DISK "data/upload" /* in a data root */
 #define SQLITE_HEADER "SQLite format 3"
 #define SQLITE_PAGE_MIN 512
 #define CLOCK_SLACK_S 60 /* a time further in the future comes from a wrong clock */
 
 /* A workload could replace a directory by a link while restic reads it, so the mount follows none.
  */
-static int mount_at(const char *source, const char *target, struct err *err)
+int gather_mount(const char *source, const char *target, struct err *err)
 {
     if (mount(source, target, NULL, MS_BIND, NULL) != 0 ||
         mount(NULL, target, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSYMFOLLOW | MS_NODEV,
@@ -55,18 +57,50 @@ static bool find_in_place(const struct offsite *offsite, const struct listing_en
     int lock;
 
     if (strcmp(source->node, member_string(offsite->settings, "node")) != 0 ||
-        os_path_format(path, NULL, "%s/%s", offsite->state_dir, source->path) != 0)
+        os_data_path(path, NULL, offsite->state_dir, "%s", source->path) != 0)
         return false;
     if (!is_copy)
         return os_folder_walk_path(path, WALK_ONE_DEVICE, find_sqlite, NULL, NULL) == ERR_NONE;
     /* The lock keeps the copy from being pruned, until this process ends. */
     lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return lock >= 0 && flock(lock, LOCK_SH | LOCK_NB) == 0 &&
-           os_path_format(path, NULL, "%s/%s/files", offsite->state_dir, source->path) == ERR_NONE;
+           os_data_path(path, NULL, offsite->state_dir, "%s/files", source->path) == ERR_NONE;
 }
 
-static int add_source(const struct offsite *offsite, const struct listing_item *item,
-                      const struct listing_entry *source, struct err *err)
+/* The data of a disk is never staged on the card. */
+static int find_stage(const struct offsite *offsite, const struct gathering *gathering,
+                      const char *name, char path[PATH_MAX], struct err *err)
+{
+    const json_t *folder =
+        member_find(json_object_get(gathering->status, "data"), "instance", name);
+    int rc = os_data_check(offsite->state_dir, name, err);
+
+    if (rc == ERR_NONE && os_data_is_on_disk(offsite->state_dir, name)) {
+        rc = os_data_path(path, err, offsite->state_dir, STAGED_ON_DISK "/%s", name);
+        return rc == ERR_NONE ? os_folder_make_parents(path, 0700, false, err) : rc;
+    }
+    if (rc == ERR_NONE && json_object_get(folder, "disk") != NULL)
+        return err_set(
+            err, ERR_CONFLICT,
+            "%s is left out, because %s makes the backups and has no disk with ext4 for it. "
+            "Add one there: disk add LABEL",
+            name, member_string(offsite->settings, "node"));
+    return rc == ERR_NONE ? os_path_format(path, err, STAGED "/%s", offsite->folder, name) : rc;
+}
+
+static void clear_disk_stages(const struct offsite *offsite)
+{
+    glob_t found;
+
+    (void)os_folder_glob(offsite->state_dir, DATA_ROOT_LINKS "/*/" STAGED_ON_DISK, 0, &found, NULL);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        (void)os_folder_remove(found.gl_pathv[i], NULL);
+    globfree(&found);
+}
+
+static int add_source(const struct offsite *offsite, const struct gathering *gathering,
+                      const struct listing_item *item, const struct listing_entry *source,
+                      struct err *err)
 {
     const char *name = item->name;
     char files[PATH_MAX], folder[PATH_MAX], target[PATH_MAX];
@@ -74,7 +108,7 @@ static int add_source(const struct offsite *offsite, const struct listing_item *
     int rc = os_path_format(folder, err, OFFSITE_TREE "/data/%s", name);
 
     if (rc == ERR_NONE && !in_place)
-        rc = os_path_format(files, err, STAGED "/%s", offsite->folder, name);
+        rc = find_stage(offsite, gathering, name, files, err);
     if (rc == ERR_NONE && !in_place)
         rc = data_export_folder(offsite->context, item, source, NULL, files, err);
     if (rc == ERR_NONE)
@@ -82,7 +116,7 @@ static int add_source(const struct offsite *offsite, const struct listing_item *
     if (rc == ERR_NONE)
         rc = os_folder_make(target, 0700, 0700, err);
     if (rc == ERR_NONE)
-        rc = mount_at(files, target, err);
+        rc = gather_mount(files, target, err);
     return rc == ERR_NONE ? data_describe_export(source, folder,
                                                  in_place && source->kind != LISTING_FOLDER, err)
                           : rc;
@@ -122,7 +156,7 @@ static bool wants_new_copy(const struct offsite *offsite, const struct listing_i
            (listing_newest_copy(item, NULL) == NULL && needs_copy(item));
 }
 
-static void note_missing(struct gathering *gathering, const struct err *why)
+void gather_note_missing(struct gathering *gathering, const struct err *why)
 {
     if (gathering->missing.code == ERR_NONE)
         gathering->missing = *why;
@@ -143,7 +177,7 @@ static bool make_copies(const struct offsite *offsite, const struct listing *lis
             continue;
         made = true;
         if (data_back_up(offsite->context, item, &operation, &err) != ERR_NONE)
-            note_missing(gathering, &err);
+            gather_note_missing(gathering, &err);
         json_decref(operation);
     }
     return made;
@@ -217,10 +251,10 @@ static int add_item(const struct offsite *offsite, struct gathering *gathering,
         offsite_say(offsite, "Adding %s: its %s, %s old", name,
                     copy->kind == LISTING_DUMP ? "dump" : "copy",
                     age_of(copy->time, text, sizeof text));
-        return add_source(offsite, item, copy, err);
+        return add_source(offsite, gathering, item, copy, err);
     }
     offsite_say(offsite, "Adding %s: its folder on %s", name, item->node);
-    return add_source(offsite, item, &folder, err);
+    return add_source(offsite, gathering, item, &folder, err);
 }
 
 static int add_data(const struct offsite *offsite, struct gathering *gathering, struct err *err)
@@ -241,7 +275,7 @@ static int add_data(const struct offsite *offsite, struct gathering *gathering, 
         } else if (add_item(offsite, gathering, item, &why) == ERR_NONE) {
             json_array_append_new(gathering->names, json_string(item->name));
         } else {
-            note_missing(gathering, &why);
+            gather_note_missing(gathering, &why);
         }
     }
     listing_free(&list);
@@ -259,7 +293,7 @@ static int add_node(const struct offsite *offsite, struct err *err)
         rc = backup_node_plain(offsite->context, file, err);
     if (rc == ERR_NONE)
         rc = os_file_replace(AT_FDCWD, target, "", 0, 0600, OS_VOLATILE, err);
-    return rc == ERR_NONE ? mount_at(file, target, err) : rc;
+    return rc == ERR_NONE ? gather_mount(file, target, err) : rc;
 }
 
 int gather_all(const struct offsite *offsite, struct gathering *gathering, struct err *err)
@@ -275,7 +309,13 @@ int gather_all(const struct offsite *offsite, struct gathering *gathering, struc
     if (rc == ERR_NONE)
         rc = os_folder_make(OFFSITE_TREE "/data", 0700, 0700, err);
     if (rc == ERR_NONE)
+        rc = client_request(offsite->context, "GET", "/v1/status", NULL, &gathering->status, NULL,
+                            err);
+    clear_disk_stages(offsite);
+    if (rc == ERR_NONE)
         rc = add_data(offsite, gathering, err);
+    if (rc == ERR_NONE)
+        host_folders_gather(offsite, gathering);
     /* The claims are read last, so that the snapshot has no data without its claim. */
     return rc == ERR_NONE ? add_node(offsite, err) : rc;
 }
@@ -286,6 +326,8 @@ void gather_clean(const struct offsite *offsite, struct gathering *gathering)
 
     if (os_path_format(staged, NULL, STAGED, offsite->folder) == ERR_NONE)
         (void)os_folder_remove(staged, NULL); /* else the next backup does it */
+    clear_disk_stages(offsite);
+    json_decref(gathering->status);
     json_decref(gathering->names);
     json_decref(gathering->snapshots);
 }

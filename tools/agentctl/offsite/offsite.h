@@ -3,6 +3,7 @@
  *   /node.archive                  this node's keys, repository, store and claims (keys/archive.h)
  *   /data/NAME/files               one data folder or dump, as in an export
  *   /data/NAME/covey-export.json
+ *   /folders/PATH                  a folder of spec.folders, if it has ":offsite"
  *
  * Its host name identifies the cluster. Its tags are OFFSITE_TAG and each NAME. */
 #ifndef COVEY_AGENTCTL_OFFSITE_OFFSITE_H
@@ -18,6 +19,7 @@
 
 #define OFFSITE_TAG "covey"
 #define OFFSITE_ARCHIVE "node.archive"
+#define OFFSITE_FOLDERS "folders"
 #define OFFSITE_MEMORY "/run/covey-offsite"     /* a tmpfs that only this process and restic see */
 #define OFFSITE_TREE OFFSITE_MEMORY "/snapshot" /* what restic reads */
 
@@ -226,8 +228,10 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err);
 /* ---- gather.c ---- */
 
 struct gathering {
-    json_t *names;      /* of the data in OFFSITE_TREE */
-    json_t *snapshots;  /* that the repository has; NULL until they are needed */
+    json_t *names;     /* of the data in OFFSITE_TREE */
+    json_t *snapshots; /* that the repository has; NULL until they are needed */
+    json_t *status;    /* of the cluster, when it began */
+    bool has_host_folders, lacks_host_folder;
     struct err missing; /* about the first data that could not be added; ERR_NONE: all is there */
 };
 
@@ -235,6 +239,18 @@ struct gathering {
  * either case. */
 int gather_all(const struct offsite *offsite, struct gathering *gathering, struct err *err);
 void gather_clean(const struct offsite *offsite, struct gathering *gathering);
+
+/* For host_folders.c. */
+int gather_mount(const char *source, const char *target, struct err *err); /* read-only */
+void gather_note_missing(struct gathering *gathering, const struct err *why);
+
+/* ---- host_folders.c ---- */
+
+void host_folders_gather(const struct offsite *offsite, struct gathering *gathering);
+
+/* Writes @path, which is a host folder or in one, to the new name @to. Errors: ERR_EXISTS,
+ * ERR_NOTFOUND, and those of restic_run. */
+int host_folders_get(struct offsite *offsite, const char *path, const char *to, struct err *err);
 
 /* ---- locks.c ---- */
 

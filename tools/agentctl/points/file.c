@@ -6,6 +6,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/overlay/spec.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -68,8 +69,8 @@ static int find_folder(const struct job *job, const json_t *file, char folder[PA
     char parent[PATH_MAX];
     struct stat info;
 
-    if (os_path_format(folder, err, "%s/instances/%s", job->state_dir,
-                       member_string(file, "name")) != ERR_NONE ||
+    if (os_data_path(folder, err, job->state_dir, "instances/%s", member_string(file, "name")) !=
+            ERR_NONE ||
         os_path_format(parent, err, "%s", member_string(file, "path")) != ERR_NONE)
         return ERR_LIMIT;
     for (char *slash; (slash = strrchr(parent, '/')) != NULL;) {

@@ -1,3 +1,4 @@
+#include "agent/core/data/disks.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/work/current/current.h"
 #include "agent/desired/versions.h"
@@ -68,7 +69,8 @@ static const struct peer *choose(const struct work *work, const struct data_clai
             !at_once && has_copy && mono_diff(work->core->now, peer->since) < HOLDER_WAIT_MS;
         struct standing_as_holder standing;
 
-        if (!can_store(work, peer, claim) || (!flock_present(peer) && !is_awaited) ||
+        if (!can_store(work, peer, claim) || !disks_can_store(work->flock, peer->id, w) ||
+            (!flock_present(peer) && !is_awaited) ||
             (at_once && !can_inherit(work, peer, claim, w)))
             continue;
         standing = (struct standing_as_holder){.may_run = may_run(work, peer, claim, w),

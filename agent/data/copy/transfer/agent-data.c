@@ -6,6 +6,7 @@
  *   agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN
  *   agent-data prepare-begin|prepare-end STATE RUN
  *   agent-data verify-STEP STATE RUN      a step of a test restore (owner_verify.c), when idle
+ *   agent-data root-prepare|root-switch|root-sweep STATE RUN   see os_relocation.h
  *   agent-data sweep STATE RUN            removes what interrupted jobs have left
  *   agent-data snapshot FROM NAME TO      copies a live SQLite file, for agent-software
  *
@@ -28,6 +29,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_current.h"
+#include "agent/data/copy/os_relocation.h"
 #include "agent/data/copy/transfer/os_restore.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/instant/os_sqlite.h"
@@ -220,6 +222,12 @@ static int run_job(const char *verb, const char *state_dir, const char *run_dir,
         rc = os_verify_check(state_dir, line, strcmp(verb, "verify-restored") == 0, &err);
     else if (strcmp(verb, "verify-end") == 0)
         rc = end_verification(state_dir, line, &err);
+    else if (strcmp(verb, "root-prepare") == 0)
+        rc = os_relocation_prepare(state_dir, run_dir, line, &err);
+    else if (strcmp(verb, "root-switch") == 0)
+        rc = os_relocation_switch(state_dir, run_dir, line, &err);
+    else if (strcmp(verb, "root-sweep") == 0)
+        os_relocation_sweep(state_dir, run_dir);
     else if (strcmp(verb, "sweep") == 0)
         sweep(state_dir, run_dir);
     else

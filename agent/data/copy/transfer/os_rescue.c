@@ -8,6 +8,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/instant/os_sqlite.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_file.h"
 
 #define CHUNK 65536
@@ -142,8 +143,8 @@ static int open_newest_copy(const char *state_dir, const char *name, int *fd, st
             (newest == NULL || copy->time > newest->time))
             newest = copy;
     }
-    if (newest != NULL && os_path_format(path, NULL, "%s/data/copies/%s/%s/%s/files", state_dir,
-                                         name, newest->folder, newest->id) == ERR_NONE)
+    if (newest != NULL && os_data_path(path, NULL, state_dir, "data/copies/%s/%s/%s/files", name,
+                                       newest->folder, newest->id) == ERR_NONE)
         *fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     free(copies);
     return ERR_NONE;

@@ -2,10 +2,12 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/instant/os_sqlite.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -13,16 +15,23 @@ struct paths {
     char folder[PATH_MAX], dump[PATH_MAX], home[PATH_MAX], staged[PATH_MAX], prepared[PATH_MAX];
 };
 
+static void name_test(const char *name, char staged[INSTANCE_MAX])
+{
+    snprintf(staged, INSTANCE_MAX, VERIFY_STAGED "%s", name);
+}
+
 static int find_paths(const char *state_dir, const char *name, bool is_test, struct paths *p,
                       struct err *err)
 {
+    char test[INSTANCE_MAX];
     int rc = os_staged_path(state_dir, name, p->staged, err); /* this checks the name */
 
+    name_test(name, test);
     if (rc == ERR_NONE && is_test)
-        rc = os_staged_path(state_dir, VERIFY_STAGED, p->staged, err);
+        rc = os_staged_path(state_dir, test, p->staged, err);
     if (rc == ERR_NONE)
-        rc = os_path_format(p->folder, err, "%s/instances/%s%s", state_dir, name,
-                            is_test ? VERIFY_SUFFIX : RESTORE_SUFFIX);
+        rc = os_data_path(p->folder, err, state_dir, "instances/%s%s", name,
+                          is_test ? VERIFY_SUFFIX : RESTORE_SUFFIX);
     if (rc == ERR_NONE)
         rc = os_path_format(p->prepared, err, "%s.prepared", p->staged);
     if (rc == ERR_NONE)
@@ -31,10 +40,11 @@ static int find_paths(const char *state_dir, const char *name, bool is_test, str
 }
 
 /* Makes the folder anew, with an empty HOME. */
-static int make_folder(const char *state_dir, const struct paths *p, struct err *err)
+static int make_folder(const struct paths *p, struct err *err)
 {
     char instances[PATH_MAX];
-    int rc = os_path_format(instances, err, "%s/instances", state_dir);
+    int rc = os_path_format(instances, err, "%.*s", (int)(strrchr(p->folder, '/') - p->folder),
+                            p->folder);
 
     if (rc == ERR_NONE)
         rc = os_folder_remove(p->folder, err);
@@ -54,7 +64,7 @@ int os_restore_begin(const char *state_dir, const char *name, bool is_test, bool
     int rc = find_paths(state_dir, name, is_test, &p, err);
 
     if (rc == ERR_NONE)
-        rc = make_folder(state_dir, &p, err);
+        rc = make_folder(&p, err);
     if (rc != ERR_NONE)
         return rc;
     /* Only a directory can replace the empty HOME, so a link that a hook has left there fails. */
@@ -108,7 +118,7 @@ int os_prepare_begin(const char *state_dir, const char *instance, struct err *er
     struct paths p;
     int rc = find_paths(state_dir, instance, false, &p, err);
 
-    return rc == ERR_NONE ? make_folder(state_dir, &p, err) : rc;
+    return rc == ERR_NONE ? make_folder(&p, err) : rc;
 }
 
 int os_prepare_end(const char *state_dir, const char *instance, struct err *err)
@@ -137,7 +147,7 @@ int os_export_remove(const char *state_dir, const char *instance, struct err *er
     int rc = os_staged_path(state_dir, instance, path, err); /* this checks the name */
 
     if (rc == ERR_NONE)
-        rc = os_path_format(path, err, "%s/instances/%s" COPY_EXPORT_SUFFIX, state_dir, instance);
+        rc = os_data_path(path, err, state_dir, "instances/%s" COPY_EXPORT_SUFFIX, instance);
     return rc == ERR_NONE ? os_folder_remove(path, err) : rc;
 }
 
@@ -164,9 +174,11 @@ int os_verify_check(const char *state_dir, const char *name, bool needs_home, st
 
 void os_verify_end(const char *state_dir, const char *name)
 {
+    char test[INSTANCE_MAX];
     struct paths p;
 
+    name_test(name, test);
     if (find_paths(state_dir, name, true, &p, NULL) == ERR_NONE)
         (void)os_folder_remove(p.folder, NULL);
-    (void)os_staged_remove(state_dir, VERIFY_STAGED, NULL);
+    (void)os_staged_remove(state_dir, test, NULL);
 }

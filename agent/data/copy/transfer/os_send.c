@@ -13,6 +13,7 @@
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_transfer.h"
+#include "agent/sys/hardware/os_data_root.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -78,9 +79,8 @@ static int open_current(struct sender *s, struct err *err)
 static int open_source(struct sender *s, struct err *err)
 {
     const char *source = s->request->source;
-    int rc = source[0] == '/'
-                 ? os_path_format(s->path, err, "%s", source)
-                 : os_path_format(s->path, err, "%s/%s", s->transfer->state_dir, source);
+    int rc = source[0] == '/' ? os_path_format(s->path, err, "%s", source)
+                              : os_data_path(s->path, err, s->transfer->state_dir, "%s", source);
 
     s->source.path = s->path;
     s->source.is_copy = copy_source_is_copy(source);
@@ -116,6 +116,26 @@ static int check_same_source(const struct sender *s, struct err *err)
     return ERR_NONE;
 }
 
+/* A disk that fails or is unplugged can list a directory as empty, without an error. Such a file
+ * system then refuses writes, so this comes after the last read. */
+static int check_source_disk(const struct sender *s, struct err *err)
+{
+    const char *state_dir = s->transfer->state_dir;
+    char links[PATH_MAX], all_roots[PATH_MAX];
+    size_t root_length;
+    int result;
+
+    if (os_path_format(links, NULL, "%s/" DATA_ROOT_LINKS "/", state_dir) != ERR_NONE ||
+        !text_starts_with(s->path, links))
+        return ERR_NONE;
+    root_length = (size_t)(os_data_relative(state_dir, s->path) - s->path);
+    snprintf(all_roots, sizeof all_roots, "%.*s..", (int)root_length, s->path);
+    result = os_disk_probe(all_roots, DISK_PROBE_OPEN);
+    if (result == ENOENT || os_disk_failure(result) != NULL)
+        return err_set(err, ERR_IO, "its disk has failed or was unplugged during the copy");
+    return ERR_NONE;
+}
+
 /* ---- instants ---- */
 
 /* Nothing can change a folder on a disk that refuses writes, so that is as after a power cut. */
@@ -129,13 +149,12 @@ static enum look_staging choose_staging(const struct sender *s)
 
 /* The run directory is in memory, which spares the card and lets data leave a full one. Half of it
  * stays free for the leases. */
-static uint64_t measure_stage(const struct sender *s)
+static uint64_t measure_stage(const struct sender *s, const char *stage)
 {
     uint64_t size, usable = 0, memory_max = (uint64_t)STAGE_MEMORY_MIB << 20;
     struct sysinfo system;
 
-    (void)os_folder_space(s->is_stage_on_disk ? s->transfer->state_dir : s->transfer->run_dir,
-                          &size, &usable, NULL);
+    (void)os_folder_space(stage, &size, &usable, NULL);
     if (s->is_stage_on_disk)
         return usable;
     if (sysinfo(&system) == 0 &&
@@ -166,7 +185,7 @@ static int open_stage(struct sender *s, struct err *err)
     if (rc == ERR_NONE)
         rc = os_path_format(s->stage_dir, err, "%s/" COPY_PART, dir);
     if (rc == ERR_NONE)
-        s->stage = (struct stage){s->stage_dir, measure_stage(s), .inodes = -1};
+        s->stage = (struct stage){s->stage_dir, measure_stage(s, dir), .inodes = -1};
     return rc;
 }
 
@@ -399,6 +418,8 @@ static int send_files(struct sender *s, struct err *err)
         rc = serve_sessions(s, err);
     if (rc == ERR_NONE && s->rule.staging == LOOK_STAGES_ALL)
         rc = complete_instant(s, err);
+    if (rc == ERR_NONE)
+        rc = check_source_disk(s, err);
     return rc == ERR_NONE ? relay_send(s->transfer->relay, RELAY_SENT, "", err) : rc;
 }
 

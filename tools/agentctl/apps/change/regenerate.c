@@ -49,9 +49,13 @@ static uint64_t hash_inputs(const char *settings, const char *app)
     struct arena arena = {0};
     uint64_t hash = 0;
 
-    if (tree_parse(&arena, "", settings, strlen(settings), &documents, NULL) == ERR_NONE)
-        hash = hash64_mix(tree_hash(tree_get(tree_get(settings_find(documents), "spec"), "env")),
-                          tree_hash(settings_file_find_devices(settings_find(documents), app)));
+    if (tree_parse(&arena, "", settings, strlen(settings), &documents, NULL) == ERR_NONE) {
+        const struct tree_node *own = settings_find(documents);
+
+        hash = tree_hash(tree_get(tree_get(own, "spec"), "env"));
+        hash = hash64_mix(hash, tree_hash(settings_file_find_field(own, app, "devices")));
+        hash = hash64_mix(hash, tree_hash(settings_file_find_field(own, app, "folders")));
+    }
     arena_free(&arena);
     return hash;
 }

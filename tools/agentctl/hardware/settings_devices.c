@@ -1,4 +1,4 @@
-#include "tools/agentctl/manage/settings_devices.h"
+#include "tools/agentctl/hardware/settings_devices.h"
 
 #include <glob.h>
 #include <stdio.h>
@@ -92,6 +92,34 @@ static bool is_placed_by_labels(const struct desired_workload *w)
            desired_map_get(&w->node_selector, "covey.dev/node") == NULL;
 }
 
+int devices_choose_home(const json_t *status, const struct desired *desired, const char *app,
+                        const char *name, const char *node, struct device_home *home,
+                        struct err *err)
+{
+    const struct desired_workload *w = desired_workload(desired, name);
+
+    if (is_placed_by_labels(w))
+        return ERR_NONE;
+    snprintf(home->workload, sizeof home->workload, "%s",
+             w == NULL              ? app
+             : w->data_from != NULL ? w->data_from
+                                    : w->name);
+    snprintf(home->node, sizeof home->node, "%s", node);
+    find_data(status, home);
+    home->is_kept_off = w != NULL && !desired_selects(w, node, NULL);
+    if (home->is_kept_off && home->setting == NULL)
+        return err_set(err, ERR_CONFLICT,
+                       "the nodeSelector of %s keeps it off %s, which has the disk. Plug the disk "
+                       "into its Pi, or first run: settings %s unset nodeSelector",
+                       name, node, app);
+    if (home->is_kept_off && w->replicas > 0)
+        return err_set(err, ERR_CONFLICT,
+                       "%s is kept on another Pi: run this command there. To move it to %s "
+                       "instead, run \"stop %s\", this command, and \"start %s\"",
+                       name, node, app, app);
+    return ERR_NONE;
+}
+
 int devices_find_home(const struct context *context, const struct desired *desired, const char *app,
                       const char *name, const char *yaml, struct device_home *home, struct err *err)
 {
@@ -99,29 +127,19 @@ int devices_find_home(const struct context *context, const struct desired *desir
     const struct tree_document *list = NULL;
     struct arena arena = {0};
     json_t *status = NULL;
+    const char *self;
     int rc = tree_parse(&arena, "devices", yaml, strlen(yaml), &list, err);
 
-    *home = (struct device_home){0};
+    *home = (struct device_home){.setting = "devices"};
     if (rc == ERR_NONE && list->root->first != NULL && !is_placed_by_labels(w)) {
         status = client_get(context, "/v1/status", err);
         rc = status != NULL ? ERR_NONE : err->code;
     }
-    if (status != NULL) {
-        snprintf(home->workload, sizeof home->workload, "%s",
-                 w == NULL              ? app
-                 : w->data_from != NULL ? w->data_from
-                                        : w->name);
-        snprintf(home->node, sizeof home->node, "%s",
-                 member_string(json_object_get(status, "self"), "name"));
-        find_data(status, home);
-        home->is_kept_off = w != NULL && !desired_selects(w, home->node, NULL);
-        rc = check_devices(list->root, home->node, w != NULL && w->image != NULL, err);
-    }
-    if (rc == ERR_NONE && home->is_kept_off && w->replicas > 0)
-        rc = err_set(err, ERR_CONFLICT,
-                     "%s is kept on another Pi: run this command there. To move it to %s instead, "
-                     "run \"stop %s\", this command, and \"start %s\"",
-                     name, home->node, app, app);
+    self = member_string(json_object_get(status, "self"), "name");
+    if (status != NULL)
+        rc = check_devices(list->root, self, w != NULL && w->image != NULL, err);
+    if (status != NULL && rc == ERR_NONE)
+        rc = devices_choose_home(status, desired, app, name, self, home, err);
     json_decref(status);
     arena_free(&arena);
     return rc;
