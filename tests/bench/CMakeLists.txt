@@ -30,18 +30,20 @@ add_test(NAME bench.data_points
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --points --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.data_current
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --current --smoke --build ${CMAKE_BINARY_DIR})
+add_test(NAME bench.data_disk
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --disk --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.data_delay
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --delay --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.deploy_dockerfile
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy --dockerfile --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.pair_return
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pair --return --smoke --build ${CMAKE_BINARY_DIR})
-set_tests_properties(bench.data_current bench.data_delay bench.data_points bench.data_archive bench.pair_return
+set_tests_properties(bench.data_current bench.data_disk bench.data_delay bench.data_points bench.data_archive bench.pair_return
                      bench.data_upgrade bench.deploy_dockerfile PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME bench.json_readers COMMAND json-readers)
 set_tests_properties(bench.json_readers PROPERTIES LABELS bench TIMEOUT 120)
 # Their namespaces have the same names.
-set_tests_properties(bench.data bench.data_current bench.data_delay bench.data_points
+set_tests_properties(bench.data bench.data_current bench.data_disk bench.data_delay bench.data_points
                      PROPERTIES RESOURCE_LOCK bench_data)
 # Their load generators take all the processor time that there is.
 set_tests_properties(bench.edge bench.images bench.workloads PROPERTIES RUN_SERIAL TRUE)

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from data_current import Cards, measure_current
 from data_delay import add_delay, add_loss, time_plain_tcp
+from data_disk import Disks, measure_disk
 from data_lag import measure_lag
 from data_offsite import measure_offsite
 from data_points import measure_points
@@ -246,6 +247,7 @@ def main() -> int:
     parser.add_argument("--offsite", action="store_true", help="measure only beside restic")
     parser.add_argument("--points", action="store_true", help="measure a restore point instead")
     parser.add_argument("--delay", action="store_true", help="measure a delayed link instead")
+    parser.add_argument("--disk", action="store_true", help="measure a USB disk instead")
     parser.add_argument("--current", type=int, nargs="?", const=20, metavar="MB",
                         help="measure the current copy of such a database instead")
     parser.add_argument("--mbit", type=int)
@@ -255,6 +257,10 @@ def main() -> int:
     report = Report("data", ROOT)
     if options.mbit is None:
         options.mbit = WIFI_MBIT if options.delay or options.current else 200
+    if options.disk:
+        with Disks("data", options.build) as flock:
+            measure_disk(flock, report, 100 if SMOKE else 10000)
+        return int(report.end("rsync by hand", options.json))
     if options.current:
         with Cards("data", options.build) as flock:
             limit_rate(flock, options.mbit)

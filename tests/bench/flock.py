@@ -103,6 +103,8 @@ class UnixConnection(http.client.HTTPConnection):
 class Pi:
     """One Pi: its agent's configuration, process and API."""
 
+    wrapper = ()  # words before the command of its agent
+
     def __init__(self, flock, name):
         self.lab = flock.lab
         self.bin = flock.bin
@@ -126,6 +128,7 @@ class Pi:
         with open(os.path.join(self.disk, "agentd.log"), "ab") as log:
             self.process = self.lab.start(
                 self.name,
+                *self.wrapper,
                 os.path.join(self.bin, "agentd"),
                 "--config",
                 os.path.join(self.disk, "agent.yaml"),

@@ -25,12 +25,13 @@ foreach(release IN ITEMS 12 13)
 endforeach()
 covey_package_journey(links 13 test_links.py)
 covey_package_journey(add 13 test_add.py)
+covey_package_journey(hardware 12 test_hardware.py)
 covey_package_journey(install 12 test_install.py)
 covey_package_journey(newer_debian 12 test_newer_debian.py)
 set_tests_properties(package.newer_debian PROPERTIES FIXTURES_REQUIRED "packages_12;packages_13")
 covey_package_test(shutdown 12 ${CMAKE_CURRENT_SOURCE_DIR}/shutdown ${packages}/12 12)
 set(long_journeys package.add package.catalog.12 package.catalog.13 package.newer_debian
-                  package.shutdown)
+                  package.hardware package.shutdown)
 # Like the 32-bit lab tests, this needs a kernel that runs i386 programs.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_SIZEOF_VOID_P EQUAL 8)
   add_test(NAME package.build.12-i386 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/make-packages 12-i386
