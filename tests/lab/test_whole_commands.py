@@ -33,11 +33,11 @@ ROWS = [row for module in MODULES.values() for row in module.ROWS]
 EXCLUDED = {name: why for module in MODULES.values() for name, why in module.EXCLUDED.items()}
 # They change nothing in the cluster. Some write a file of the user's.
 READ_ONLY = """status, apps, logs, releases, data list, data export, db list, db export, describe,
-    events, top, alerts test, members, net, routes, names, wait, validate, diff, builds, history,
-    get, explain, secret seal, secret rotate, secret keys, file list, file get, offsite list,
-    token list, node list, backup, ssh-key list, keys status, kubeconfig, doctor, bugreport,
-    version, completion bash, completion zsh, completion fish, points list, page, image list,
-    image show"""
+    offsite get, events, top, alerts test, members, net, routes, names, wait, validate, diff,
+    builds, history, get, explain, secret seal, secret rotate, secret keys, file list, file get,
+    offsite list, token list, node list, backup, ssh-key list, keys status, kubeconfig, doctor,
+    bugreport, version, completion bash, completion zsh, completion fish, points list, page,
+    image list, image show"""
 CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", "power_cut")
 CASES_OF_EVERY_ROW = ("refused", "typed_again")
 # How a command survives an interruption depends on the mechanism that carries it out. These rows

@@ -241,6 +241,8 @@ ROWS = [
 
 EXCLUDED = {
     "dismiss": "it needs a conflict, as lab.connected_edits has; its commit changes no file",
+    "disk add": "it needs a disk, as lab.usb_disks has; it makes its commit as timeout does",
+    "disk remove": "likewise",
     "remote connect": "it needs a Git server, as lab.connected has; its change is one commit",
     "remote disconnect": "likewise",
     "remote sync": "it only does at once what the agent's next poll does",
