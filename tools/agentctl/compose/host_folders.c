@@ -30,7 +30,7 @@ static bool is_of_kernel(const char *source)
     static const char *const tops[] = {"/proc", "/sys", "/run", "/var/run", "/boot", "/lib"};
 
     for (size_t i = 0; i < sizeof tops / sizeof tops[0]; i++)
-        if (path_below(source, tops[i]) != NULL)
+        if (strcmp(source, tops[i]) == 0 || path_below(source, tops[i]) != NULL)
             return true;
     return strcmp(source, "/") == 0;
 }
