@@ -135,6 +135,8 @@ class Devices(ImageTest):
 
         self.push("late", {"Procfile": "web: echo x >>written; python3 serve\n", **server("1")})
         other = self.flock.other(self.home("late"))
+        said = self.shell("settings", "late", "set", f"nodeSelector.covey.dev/node={other.name}")
+        self.assertIn("data move late.0", said.stderr)
         self.assertIn(f"late moves to {other.name}", self.grant("late", "/dev/null", other.name))
         self.assertIs(self.home("late"), other)
 

@@ -157,6 +157,19 @@ int devices_check_selector(const struct desired *desired, const char *name, stru
                    name, w->app, w->devices[0]);
 }
 
+void devices_warn_misplaced(const struct context *context, const char *name)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    char instance[INSTANCE_MAX];
+    const json_t *folder;
+
+    snprintf(instance, sizeof instance, "%s.0", name);
+    folder = member_find(json_object_get(status, "data"), "instance", instance);
+    if (member_is(folder, "problem", "misplaced"))
+        fprintf(stderr, VERDICT_PREFIX "warning: %s\n", member_string(folder, "message"));
+    json_decref(status);
+}
+
 int devices_fetch_data(const struct context *context, struct device_home *home)
 {
     char verb[] = "move", *words[] = {verb, home->workload, home->node, NULL};

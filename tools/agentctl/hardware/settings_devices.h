@@ -29,6 +29,9 @@ int devices_choose_home(const json_t *status, const struct desired *desired, con
  * Errors: ERR_CONFLICT. */
 int devices_check_selector(const struct desired *desired, const char *name, struct err *err);
 
+/* Warns if the data of the workload @name keeps it on a Pi that its nodeSelector excludes. */
+void devices_warn_misplaced(const struct context *context, const char *name);
+
 /* Moves the workload's data to its Pi if need be. Returns the exit status. */
 int devices_fetch_data(const struct context *context, struct device_home *home);
 

@@ -348,6 +348,9 @@ static int commit_request(const struct context *context, struct request *r, cons
     for (size_t i = 0; i < r->count && status == 0 && change.is_committed; i++)
         status = restart_for_packages(r, &r->assignments[i]);
     for (size_t i = 0; i < r->count && status == 0; i++)
+        if (sets_field(&r->assignments[i], "nodeSelector"))
+            devices_warn_misplaced(context, r->assignments[i].setting.keys[SETTING_OBJECT]);
+    for (size_t i = 0; i < r->count && status == 0; i++)
         status = move_for_disk(r, &r->assignments[i]);
     return status;
 }
