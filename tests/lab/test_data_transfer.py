@@ -325,6 +325,17 @@ class Transfer(TransferTest):
         owners = {p.lstat().st_uid for p in [*self.home.iterdir(), *second.iterdir()]}
         self.assertEqual(owners, {USER})
 
+    def test_what_is_only_named_like_a_log_of_sqlite_is_copied(self):
+        for name in ("linked", "notes"):
+            with closing(sqlite3.connect(self.home / name)) as db:
+                db.executescript("create table t (a)")
+        (self.home / "linked-wal").symlink_to("elsewhere")
+        (self.home / "notes-journal").mkdir()
+        (self.home / "notes-journal/monday").write_text("rain")
+        files = self.backup(live=1) / "files"
+        self.assertTrue((files / "linked-wal").is_symlink())
+        self.assertEqual((files / "notes-journal/monday").read_text(), "rain")
+
     def test_sqlite_waits_for_a_lock_as_the_owner_and_chrooted(self):
         with closing(sqlite3.connect(self.home / "db")) as db:
             db.executescript("create table t (a); begin exclusive")

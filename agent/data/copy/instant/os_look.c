@@ -61,21 +61,39 @@ bool look_is_same_version(const struct stat *a, const struct stat *b)
     return hash_status(a) == hash_status(b);
 }
 
-static bool has_sibling(const struct tree_entry *entry, const char *suffix)
+/* Returns the type of the file whose name is that of @entry with @suffix, or 0. */
+static mode_t find_sibling(const struct tree_entry *entry, const char *suffix)
 {
     char name[NAME_MAX + sizeof "-journal"];
     struct stat sibling;
 
     snprintf(name, sizeof name, "%s%s", entry->name, suffix);
-    return os_fstatat(entry->dir, name, &sibling, AT_SYMLINK_NOFOLLOW) == 0;
+    if (os_fstatat(entry->dir, name, &sibling, AT_SYMLINK_NOFOLLOW) != 0)
+        return 0;
+    return sibling.st_mode & S_IFMT;
 }
 
 static bool has_companion(const struct tree_entry *entry)
 {
     for (size_t i = 0; i < sizeof companions / sizeof companions[0]; i++)
-        if (has_sibling(entry, companions[i]))
+        if (find_sibling(entry, companions[i]) != 0)
             return true;
     return false;
+}
+
+/* The receiver leaves out all that is named like a database's logs. If that is a directory or a
+ * link, SQLite cannot use it, so the database is copied as a plain file and nothing is left out. */
+static bool is_database(const struct tree_entry *entry)
+{
+    if (!os_sqlite_has_header(entry))
+        return false;
+    for (size_t i = 0; i < sizeof companions / sizeof companions[0]; i++) {
+        mode_t type = find_sibling(entry, companions[i]);
+
+        if (type != 0 && type != S_IFREG)
+            return false;
+    }
+    return true;
 }
 
 /* Whether @entry is a log of a SQLite file, or the index of one. It goes with that file. */
@@ -89,14 +107,14 @@ static bool is_companion(const struct tree_entry *entry)
             memcpy(name, entry->name, strnlen(entry->name, NAME_MAX) - strlen(companions[i]));
     return name[0] != '\0' &&
            os_fstatat(entry->dir, name, &database.stat, AT_SYMLINK_NOFOLLOW) == 0 &&
-           os_sqlite_has_header(&database);
+           is_database(&database);
 }
 
 /* A database in WAL mode changes without a change of its own file. The log is looked for first, so
  * that no upload is opened. */
 static bool is_database_with_log(const struct tree_entry *entry)
 {
-    return os_sqlite_has_pages(entry) && os_sqlite_has_log(entry) && os_sqlite_has_header(entry);
+    return os_sqlite_has_pages(entry) && os_sqlite_has_log(entry) && is_database(entry);
 }
 
 static uint64_t hash_version(const struct tree_entry *entry)
@@ -176,7 +194,7 @@ static enum look_role choose_database_role(const struct walk *walk, const struct
 {
     enum look_snapshots snapshots = walk->rule->snapshots;
     /* With an exclusive lock there is no index, and no other connection can read. */
-    bool is_shared_wal = has_sibling(entry, "-shm");
+    bool is_shared_wal = find_sibling(entry, "-shm") != 0;
     bool is_large = entry->stat.st_size > LOOK_LARGE_BYTES;
 
     if (walk->rule->first != NULL)
@@ -213,7 +231,7 @@ static enum look_role choose_role(struct walk *walk, const struct tree_entry *en
 
     if (staging == LOOK_STAGES_NOTHING)
         return LOOK_PLAIN;
-    if (changed ? os_sqlite_has_header(entry) : is_database_with_log(entry)) {
+    if (changed ? is_database(entry) : is_database_with_log(entry)) {
         walk->databases++;
         return choose_database_role(walk, entry);
     }
