@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/hardware/os_device.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_folder.h"
 
@@ -91,21 +92,12 @@ int os_disks_list_links(const char *state_dir, struct root_link **links, size_t 
 
 /* ---- the kernel ---- */
 
-static uint64_t find_block_device(const char *path)
-{
-    struct stat info;
-
-    return text_starts_with(path, "/dev/") && os_stat(path, &info) == 0 && S_ISBLK(info.st_mode)
-               ? (uint64_t)info.st_rdev
-               : 0;
-}
-
 uint64_t os_disks_find_device(const char *uuid)
 {
     char path[sizeof DISK_DEVICES + DISK_UUID_MAX];
 
     snprintf(path, sizeof path, DISK_DEVICES "/%s", uuid);
-    return find_block_device(path);
+    return os_device_find_block(path);
 }
 
 bool os_disks_look(const struct known_disk *disk, struct watch_view *view)
@@ -121,7 +113,9 @@ bool os_disks_look(const struct known_disk *disk, struct watch_view *view)
         if (strcmp(entry.mnt_dir, place) != 0)
             continue;
         view->is_mounted = true;
-        view->mounted = find_block_device(entry.mnt_fsname);
+        view->mounted = text_starts_with(entry.mnt_fsname, "/dev/")
+                            ? os_device_find_block(entry.mnt_fsname)
+                            : 0;
         is_read_only = hasmntopt(&entry, MNTOPT_RO) != NULL;
     }
     if (table != NULL)

@@ -28,17 +28,9 @@ struct preparation {
 
 /* ---- volumes ---- */
 
-static int stop_at_first(void *context, const struct tree_entry *entry, struct err *err)
-{
-    (void)context;
-    (void)entry;
-    (void)err;
-    return ERR_EXISTS;
-}
-
 static bool is_empty(int directory)
 {
-    return os_folder_walk(directory, 0, stop_at_first, NULL, NULL) == ERR_NONE;
+    return os_folder_check_empty(directory) == ERR_NONE;
 }
 
 /* cp gives the volume the owner and the mode of the image's folder too. */

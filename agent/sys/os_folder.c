@@ -129,6 +129,24 @@ int os_folder_walk_path(const char *path, unsigned flags, tree_visitor *visit, v
     return rc;
 }
 
+static int stop_at_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    (void)context;
+    (void)entry;
+    (void)err;
+    return ERR_EXISTS;
+}
+
+int os_folder_check_empty(int top)
+{
+    return os_folder_walk(top, 0, stop_at_entry, NULL, NULL);
+}
+
+int os_folder_check_empty_path(const char *path)
+{
+    return os_folder_walk_path(path, 0, stop_at_entry, NULL, NULL);
+}
+
 /* ---- whole trees ---- */
 
 struct measure {

@@ -47,6 +47,10 @@ int os_folder_walk(int top, unsigned flags, tree_visitor *visit, void *context, 
 int os_folder_walk_path(const char *path, unsigned flags, tree_visitor *visit, void *context,
                         struct err *err);
 
+/* Errors: ERR_EXISTS (it has an entry), and those of the walks above. */
+int os_folder_check_empty(int top);
+int os_folder_check_empty_path(const char *path);
+
 /* Bytes on the disk of what lies in @path, links not followed and other file systems left out; at
  * most @files_max entries are looked at. What cannot be read counts nothing. */
 uint64_t os_folder_bytes(const char *path, size_t files_max);

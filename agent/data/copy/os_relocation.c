@@ -121,18 +121,9 @@ static int replace_link(const char *link, const char *target, struct err *err)
     return move_entry(temporary, link, err);
 }
 
-static int stop_at_entry(void *context, const struct tree_entry *entry, struct err *err)
-{
-    (void)context;
-    (void)entry;
-    (void)err;
-    return ERR_EXISTS;
-}
-
 static bool is_empty_folder(const char *path)
 {
-    return strstr(path, "/instances/") != NULL &&
-           os_folder_walk_path(path, 0, stop_at_entry, NULL, NULL) == ERR_NONE;
+    return strstr(path, "/instances/") != NULL && os_folder_check_empty_path(path) == ERR_NONE;
 }
 
 static int discard_entry(const char *state_dir, const char *path, struct err *err)

@@ -254,19 +254,6 @@ static struct copy_job *add_job(struct copier *copier, node_id peer, const char 
     return job;
 }
 
-static int check_root(const struct copier *copier, const struct copy_request *request,
-                      struct err *err)
-{
-    char workload[NODE_NAME_MAX + 1];
-
-    if (text_starts_with(request->name, DATA_NEXT_PREFIX) ||
-        !os_data_find_workload(request->name, workload, sizeof workload) ||
-        strcmp(workload, copier->relocating) != 0)
-        return ERR_NONE;
-    return err_set(err, ERR_BUSY, "%s is moving the data of %s to or from a disk. Try again later",
-                   copier->self->name, workload);
-}
-
 bool copier_has_transfer(const struct copier *copier, const char *workload)
 {
     for (const struct copy_job *job = copier->jobs; job != NULL; job = job->next)
@@ -340,7 +327,7 @@ int copier_start(struct copier *copier, node_id from, node_id to,
 
     if (copier->self->node == NULL || (!node_id_equal(from, self) && !node_id_equal(to, self)))
         return err_set(err, ERR_INVALID, "a transfer must start or end on this node");
-    rc = check_root(copier, request, err);
+    rc = copy_check_relocation(copier->self->name, copier->relocating, request->name, err);
     if (rc == ERR_NONE)
         rc = write_orders(copier, from, request, own, other, err);
     if (rc != ERR_NONE)
@@ -350,7 +337,7 @@ int copier_start(struct copier *copier, node_id from, node_id to,
         return err->code;
     if (out != NULL)
         *out = job;
-    (void)os_data_find_workload(request->name, job->workload, sizeof job->workload);
+    (void)data_find_workload(request->name, job->workload, sizeof job->workload);
     job->is_current = request->kind == COPY_CURRENT;
     job->connecting = !local;
     if (node_id_equal(from, self))
@@ -365,7 +352,8 @@ int copier_start(struct copier *copier, node_id from, node_id to,
 
 void copier_serve(void *context, node_id peer, const char *line, struct link_request *ticket)
 {
-    const struct node *node = ((const struct copier *)context)->self->node;
+    struct copier *copier = context;
+    const struct node *node = copier->self->node;
     struct copy_job *job = NULL;
     struct copy_order order = {0};
     struct err err;
@@ -379,14 +367,15 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
     if (rc == ERR_NONE && !order.send && node != NULL)
         rc = copy_check_sender(&order.request, peer, node_claim(node, order.request.name), &err);
     if (rc == ERR_NONE)
-        rc = check_root(context, &order.request, &err);
+        rc =
+            copy_check_relocation(copier->self->name, copier->relocating, order.request.name, &err);
     if (rc == ERR_NONE)
-        job = add_job(context, peer, line, NULL, &err);
+        job = add_job(copier, peer, line, NULL, &err);
     if (job == NULL) {
         uv_link_answer(ticket, err.code, NULL, 0, err.text);
         return;
     }
-    (void)os_data_find_workload(order.request.name, job->workload, sizeof job->workload);
+    (void)data_find_workload(order.request.name, job->workload, sizeof job->workload);
     job->is_current = order.request.kind == COPY_CURRENT;
     if (!order.send && !job->is_current)
         memcpy(job->receives, order.request.name, sizeof job->receives);

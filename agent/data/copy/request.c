@@ -333,3 +333,16 @@ bool copy_is_torn_by_start(const char *needs_stopped, bool is_stopped)
 {
     return needs_stopped[0] != '\0' && !is_stopped;
 }
+
+int copy_check_relocation(const char *node, const char *relocating, const char *name,
+                          struct err *err)
+{
+    char workload[NODE_NAME_MAX + 1];
+    bool is_of_relocation = text_starts_with(name, DATA_NEXT_PREFIX);
+
+    if (is_of_relocation || !data_find_workload(name, workload, sizeof workload) ||
+        strcmp(workload, relocating) != 0)
+        return ERR_NONE;
+    return err_set(err, ERR_BUSY, "%s is moving the data of %s to or from a disk. Try again later",
+                   node, workload);
+}

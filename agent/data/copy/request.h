@@ -96,6 +96,11 @@ bool copy_path_valid(const char *path); /* and is shorter than COPY_ONLY_MAX */
 int copy_check_sender(const struct copy_request *request, node_id sender,
                       const struct data_claim *claim, struct err *err);
 
+/* Whether the data called @name may be used while @node moves that of the workload @relocating,
+ * which may be "", to or from a disk. Errors: ERR_BUSY. */
+int copy_check_relocation(const char *node, const char *relocating, const char *name,
+                          struct err *err);
+
 bool copy_kind_is_staged(enum copy_kind kind);
 const char *copy_kind_name(enum copy_kind kind); /* "files", "dump" */
 

@@ -69,12 +69,9 @@ int data_find_node(const struct data_machine *machine, const char *name, node_id
 
 int data_check_root(const struct data_machine *machine, const char *name, struct err *err)
 {
-    const char *workload = machine->relocating != NULL ? machine->relocating : "";
+    const char *relocating = machine->relocating != NULL ? machine->relocating : "";
 
-    if (workload[0] == '\0' || !text_starts_with(name, workload) || name[strlen(workload)] != '.')
-        return ERR_NONE;
-    return err_set(err, ERR_BUSY, "%s is moving the data of %s to or from a disk. Try again later",
-                   machine->name, workload);
+    return copy_check_relocation(machine->name, relocating, name, err);
 }
 
 void data_set_held(const struct data_machine *machine, const char *instance, bool on)

@@ -91,8 +91,8 @@ bool host_folder_parse(const char *text, struct host_folder *folder)
     return *text == '\0';
 }
 
-bool host_folder_narrow(const struct host_folder *granted, const char *name,
-                        struct host_folder *folder)
+/* Sets @folder to the part of @granted that the app calls @name. False: that is no part of it. */
+static bool narrow(const struct host_folder *granted, const char *name, struct host_folder *folder)
 {
     const char *rest = is_plain_path(name) ? find_below(name, granted->inside) : NULL;
 
@@ -101,6 +101,22 @@ bool host_folder_narrow(const struct host_folder *granted, const char *name,
     *folder = *granted;
     text_join(folder->path, sizeof folder->path, "", "%s", rest);
     return find_disk(folder);
+}
+
+bool host_folder_find(const struct host_folder *granted, size_t count, const char *name,
+                      struct host_folder *folder)
+{
+    size_t longest = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct host_folder part;
+
+        if (strlen(granted[i].inside) > longest && narrow(&granted[i], name, &part)) {
+            longest = strlen(granted[i].inside);
+            *folder = part;
+        }
+    }
+    return longest > 0;
 }
 
 struct desired_storage storage_of(const struct desired_workload *w)

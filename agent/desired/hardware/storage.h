@@ -31,9 +31,10 @@ extern const struct schema_format format_host_folder, format_disk_uuid;
 /* False: @text is malformed, or names a folder of the system or of Covey's own. */
 bool host_folder_parse(const char *text, struct host_folder *folder);
 
-/* Sets @folder to the part of @granted that the app calls @name. False: that is no part of it. */
-bool host_folder_narrow(const struct host_folder *granted, const char *name,
-                        struct host_folder *folder);
+/* Sets @folder to what the app calls @name, as a part of the innermost of the @count folders in
+ * @granted that has it. False: none has it. */
+bool host_folder_find(const struct host_folder *granted, size_t count, const char *name,
+                      struct host_folder *folder);
 
 /* All zero if @w, which may be NULL, has nothing outside the card. */
 struct desired_storage storage_of(const struct desired_workload *w);

@@ -11,17 +11,6 @@
 
 #define INSTANCES "/instances"
 
-bool os_data_find_workload(const char *name, char *workload, size_t size)
-{
-    size_t prefix = strcspn(name, "_./");
-    const char *start = name[prefix] == '_' ? name + prefix + 1 : name;
-    size_t length = strcspn(start, "./");
-
-    snprintf(workload, size, "%.*s", (int)length, start);
-    return length > 0 && length < size && start[length] == '.' && start[length + 1] >= '0' &&
-           start[length + 1] <= '9';
-}
-
 /* A link that cannot be read may exist, so the card's own folder must not stand in for it. */
 static bool find_link(const char *state_dir, const char *name, char link[PATH_MAX])
 {
@@ -30,7 +19,7 @@ static bool find_link(const char *state_dir, const char *name, char link[PATH_MA
 
     if (text_starts_with(name, DATA_NEXT_PREFIX))
         return os_path_format(link, NULL, "%s/" DATA_NEXT_LINK, state_dir) == ERR_NONE;
-    return os_data_find_workload(name, workload, sizeof workload) &&
+    return data_find_workload(name, workload, sizeof workload) &&
            os_path_format(link, NULL, "%s/" DATA_ROOT_LINKS "/%s", state_dir, workload) ==
                ERR_NONE &&
            (os_lstat(link, &info) == 0 || errno == EIO);
@@ -131,7 +120,7 @@ int os_data_find_home(const char *folder, char home[PATH_MAX], struct err *err)
     char root[PATH_MAX], workload[NAME_MAX], link[sizeof "/" DATA_ROOT_LINKS "/" + NAME_MAX];
     const char *name = split_folder(folder, root);
 
-    if (name == NULL || !os_data_find_workload(name, workload, sizeof workload))
+    if (name == NULL || !data_find_workload(name, workload, sizeof workload))
         return os_path_format(home, err, "%s", folder);
     snprintf(link, sizeof link, "/" DATA_ROOT_LINKS "/%s", workload);
     if (text_ends_with(root, link))

@@ -17,10 +17,6 @@
 #define DATA_ROOT_LINKS "disks"         /* in the state directory, and in the run directory */
 #define DATA_NEXT_LINK "data/next-root" /* to the root of the names with DATA_NEXT_PREFIX */
 
-/* Sets @workload for a @name such as "shop.0", "shop.0.restore" or "export_shop.0". False: the name
- * is of no instance, as "shop.points" is, and stays on the card. */
-bool os_data_find_workload(const char *name, char *workload, size_t size);
-
 bool os_data_is_on_disk(const char *state_dir, const char *name);
 
 /* Errors of these two: ERR_LIMIT. */

@@ -74,3 +74,10 @@ int os_device_inspect(const char *path, struct os_device *device, struct err *er
                        path);
     return err_set(err, ERR_NOTFOUND, "there is no device for apps at %s", path);
 }
+
+uint64_t os_device_find_block(const char *path)
+{
+    struct stat info;
+
+    return os_stat(path, &info) == 0 && S_ISBLK(info.st_mode) ? (uint64_t)info.st_rdev : 0;
+}

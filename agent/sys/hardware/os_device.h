@@ -20,4 +20,7 @@ struct os_device {
  * not only for root. Errors: ERR_NOTFOUND, ERR_DENIED (it is only for root, or a disk). */
 int os_device_inspect(const char *path, struct os_device *device, struct err *err);
 
+/* The number of the block device that @path is, or leads to. 0: it is none. */
+uint64_t os_device_find_block(const char *path);
+
 #endif

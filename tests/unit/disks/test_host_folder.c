@@ -53,11 +53,11 @@ static void a_container_gets_only_a_part_of_what_is_granted(void **state)
 
     (void)state;
     assert_true(host_folder_parse("/media/covey/usb:/srv", &granted));
-    assert_true(host_folder_narrow(&granted, "/srv/films", &part));
+    assert_true(host_folder_find(&granted, 1, "/srv/films", &part));
     assert_string_equal(part.path, "/media/covey/usb/films");
-    assert_false(host_folder_narrow(&granted, "/srv2", &part));
-    assert_false(host_folder_narrow(&granted, "/srv/../other", &part));
-    assert_false(host_folder_narrow(&granted, "/srv/covey-data", &part));
+    assert_false(host_folder_find(&granted, 1, "/srv2", &part));
+    assert_false(host_folder_find(&granted, 1, "/srv/../other", &part));
+    assert_false(host_folder_find(&granted, 1, "/srv/covey-data", &part));
 }
 
 int main(void)

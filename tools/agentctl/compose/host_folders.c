@@ -10,19 +10,13 @@
 /* Of several grants, the innermost one counts, as for the parser. */
 static bool find_grant(const struct compose *c, const char *source, struct host_folder *folder)
 {
-    size_t longest = 0;
+    struct host_folder granted[HOST_FOLDERS_MAX];
+    size_t count = 0;
 
-    for (const struct tree_node *item = patch_first(c->input->folders); item != NULL;
-         item = item->next) {
-        struct host_folder granted, part;
-
-        if (item->text != NULL && host_folder_parse(item->text, &granted) &&
-            strlen(granted.inside) > longest && host_folder_narrow(&granted, source, &part)) {
-            longest = strlen(granted.inside);
-            *folder = part;
-        }
-    }
-    return longest > 0;
+    for (const struct tree_node *item = patch_first(c->input->folders);
+         item != NULL && count < HOST_FOLDERS_MAX; item = item->next)
+        count += item->text != NULL && host_folder_parse(item->text, &granted[count]);
+    return host_folder_find(granted, count, source, folder);
 }
 
 static bool is_of_kernel(const char *source)

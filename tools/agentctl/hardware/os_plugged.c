@@ -6,6 +6,7 @@
 #include <sys/sysmacros.h>
 
 #include "agent/desired/hardware/storage.h"
+#include "agent/sys/hardware/os_device.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/unicode.h"
@@ -13,13 +14,6 @@
 #define DISK_LABELS "/dev/disk/by-label"
 #define SECTOR_BYTES 512
 #define ESCAPE_LENGTH 4 /* of "\x20" */
-
-static uint64_t find_device(const char *link)
-{
-    struct stat info;
-
-    return os_stat(link, &info) == 0 && S_ISBLK(info.st_mode) ? (uint64_t)info.st_rdev : 0;
-}
 
 static bool is_of_system(uint64_t device, const char *state_dir)
 {
@@ -69,14 +63,14 @@ void os_plugged_list(const char *state_dir, struct plugged_disks *disks)
         const char *uuid = strrchr(uuids.gl_pathv[i], '/') + 1;
         struct plugged_disk *disk = &disks->items[disks->count];
 
-        *disk = (struct plugged_disk){.device = find_device(uuids.gl_pathv[i])};
+        *disk = (struct plugged_disk){.device = os_device_find_block(uuids.gl_pathv[i])};
         if (disk->device == 0 || !format_disk_uuid.check(uuid))
             continue;
         snprintf(disk->uuid, sizeof disk->uuid, "%s", uuid);
         disk->bytes = measure_device(disk->device);
         disk->is_of_system = is_of_system(disk->device, state_dir);
         for (size_t k = 0; k < labels.gl_pathc; k++)
-            if (find_device(labels.gl_pathv[k]) == disk->device)
+            if (os_device_find_block(labels.gl_pathv[k]) == disk->device)
                 decode_label(strrchr(labels.gl_pathv[k], '/') + 1, disk->label);
         disks->count++;
     }

@@ -14,14 +14,6 @@
 
 /* ---- backing up ---- */
 
-static int stop_at_entry(void *context, const struct tree_entry *entry, struct err *err)
-{
-    (void)context;
-    (void)entry;
-    (void)err;
-    return ERR_EXISTS;
-}
-
 static bool is_mounted(const char *path)
 {
     struct stat folder, root;
@@ -54,7 +46,7 @@ static int check_folder(const char *node, const json_t *status, const json_t *ap
             "into that Pi, or take :offsite from the setting folders",
             path, node);
     if (realpath(path, real) == NULL || strcmp(real, path) != 0 ||
-        os_folder_walk_path(path, 0, stop_at_entry, NULL, NULL) != ERR_EXISTS)
+        os_folder_check_empty_path(path) != ERR_EXISTS)
         return err_set(err, ERR_NOTFOUND, "%s is left out, because it is missing or empty", path);
     return ERR_NONE;
 }

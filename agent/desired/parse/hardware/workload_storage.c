@@ -43,21 +43,13 @@ static bool resolve_mount(const struct desired_storage *storage, const struct ki
                           struct host_folder *folder)
 {
     char name[CONTAINER_PATH_MAX + 2];
-    size_t longest = 0;
 
     snprintf(name, sizeof name, "/%s", mount->source);
-    for (size_t i = 0; i < storage->granted_count; i++) {
-        const struct host_folder *granted = &storage->granted[i];
-        struct host_folder part;
-
-        if (strlen(granted->inside) > longest && host_folder_narrow(granted, name, &part)) {
-            longest = strlen(granted->inside);
-            *folder = part;
-        }
-    }
+    if (!host_folder_find(storage->granted, storage->granted_count, name, folder))
+        return false;
     snprintf(folder->inside, sizeof folder->inside, "%s", mount->path);
     folder->is_writable = folder->is_writable && !mount->is_read_only;
-    return longest > 0;
+    return true;
 }
 
 static size_t count_folder_mounts(const struct desired_workload *w)
