@@ -1,4 +1,4 @@
-covey_layer(base FOLDERS base base/hardware base/login)
+covey_layer(base FOLDERS base)
 covey_layer(wire FOLDERS wire LINKS covey_base PkgConfig::SODIUM PkgConfig::MSGPACK)
 covey_layer(join FOLDERS join LINKS covey_wire)
 covey_layer(keys FOLDERS keys LINKS covey_wire)

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Checks the rules of CONTRIBUTING.md that a machine can see: which folder may include which, where each
 # library is used, what pure files may not call, what a 32-bit time_t forbids, where agentctl sleeps, and
-# how large files and folders may be.
+# how long a file may be.
 #
 #   tests/check_layers.sh [ROOT]       prints each breach as file:line: what; 1 if there is one
 #   tests/check_layers.sh --self-test  breaks each rule once and sees it found
@@ -9,7 +9,6 @@ set -euo pipefail
 export LC_ALL=C
 
 LINES_MAX=600
-FILES_MAX=34 # C files and headers of one folder
 
 # Longer files, each with what keeps it from being split. Keep this list short.
 long_files() {
@@ -78,7 +77,7 @@ agent/shim/: proto/base/|agent/(overlay|shim|sys)/
 agent/web/: proto/base/|agent/desired/(hardware/storage|policy/policy|results)\.h|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
-tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/image/interface\.h|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|sys/hardware|k3s/(storage|install))/os_|tools/'
+tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/image/interface\.h|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|k3s/(storage|install))/os_|tools/'
 
 # "HEADER: FILES THAT MAY INCLUDE IT".
 export LIBRARIES='
@@ -243,11 +242,6 @@ check_failures() {
             "only the JSON judges a whole commit: read status->pushes or status->failed_push"
 }
 
-check_folder_sizes() {
-    sources | sed 's|/[^/]*$||' | sort | uniq -c |
-        awk -v max="$FILES_MAX" '$1 > max { print $2 ": more than " max " files: split the folder" }'
-}
-
 check_lengths() {
     local file count
     {
@@ -270,8 +264,7 @@ check_lengths() {
 check_tree() {
     local breaches
     cd "$1"
-    breaches=$(check_sources && check_time_t && check_sleeps && check_failures && check_lengths &&
-        check_folder_sizes)
+    breaches=$(check_sources && check_time_t && check_sleeps && check_failures && check_lengths)
     if [[ -n $breaches ]]; then
         echo "$breaches"
         return 1

@@ -9,7 +9,7 @@
 #include "agent/core/data/current.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
-#include "agent/core/points/points.h"
+#include "agent/core/points.h"
 #include "agent/core/work/jobs.h"
 #include "agent/core/work/pairs.h"
 #include "proto/base/filler.h"

@@ -11,7 +11,7 @@
 
 #include "agent/core/effect.h"
 #include "agent/core/event.h"
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 #include "agent/core/machine/replica.h"
 #include "agent/core/status.h"
 #include "proto/record/value_copy_before.h"

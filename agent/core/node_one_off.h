@@ -3,7 +3,7 @@
 #define COVEY_CORE_NODE_ONE_OFF_H
 
 #include "agent/core/node.h"
-#include "agent/core/work/one_off/one_off.h"
+#include "agent/core/work/one_off.h"
 
 int node_place_one_off(const struct node *node, const struct desired *desired,
                        const struct desired_workload *w, struct one_off_place *place,

@@ -3,7 +3,7 @@
 #define COVEY_CORE_NODE_PARTS_H
 
 #include "agent/core/node.h"
-#include "agent/core/work/builds/builds.h"
+#include "agent/core/work/builds.h"
 
 struct node_turn {
     bool is_unsettled;

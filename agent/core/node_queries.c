@@ -5,7 +5,7 @@
 #include "agent/core/node_parts.h"
 #include "agent/core/node_troubles.h"
 #include "agent/core/status_parts.h"
-#include "agent/core/work/builds/builds.h"
+#include "agent/core/work/builds.h"
 #include "agent/core/work/trial/requests.h"
 #include "proto/base/filler.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "agent/core/data/current.h"
-#include "agent/core/points/points.h"
+#include "agent/core/points.h"
 #include "agent/core/status_parts.h"
 #include "agent/desired/policy/policy.h"
 

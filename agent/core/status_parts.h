@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_STATUS_PARTS_H
 #define COVEY_CORE_STATUS_PARTS_H
 
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 #include "agent/core/status.h"
 #include "agent/core/work/work.h"
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "agent/daemon/agent.h"
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 #include "agent/process/os_platform.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_zone.h"

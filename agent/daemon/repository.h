@@ -3,7 +3,7 @@
 #ifndef COVEY_DAEMON_REPOSITORY_H
 #define COVEY_DAEMON_REPOSITORY_H
 
-#include "agent/daemon/remotes/remotes.h"
+#include "agent/daemon/remotes.h"
 #include "agent/persist/persist.h"
 #include "agent/link/wire.h"
 #include "agent/git/os_git.h"

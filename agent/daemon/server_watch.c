@@ -7,7 +7,7 @@
 #include "agent/core/node_troubles.h"
 #include "agent/folders/owner_reports.h"
 #include "agent/runtime/task.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/shorten.h"
 

@@ -2,7 +2,7 @@
 #ifndef COVEY_DATA_OFFSITE_SCHEDULE_H
 #define COVEY_DATA_OFFSITE_SCHEDULE_H
 
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 
 struct offsite_schedule {
     uint64_t settings; /* the digest of the settings and the secret; never 0 */

@@ -12,7 +12,7 @@
 #include "agent/folders/os_folders.h"
 #include "agent/folders/reports.h"
 #include "agent/query_limits/server_files.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

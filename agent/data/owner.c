@@ -5,7 +5,7 @@
 #include "agent/data/os_inventory.h"
 #include "agent/data/owner_current.h"
 #include "agent/runtime/task.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 
 _Static_assert(ALERTS_INTERVAL_MS == DATA_CHECK_MS, "the daemon checks both at one tick");

@@ -8,7 +8,7 @@
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/folders/os_folders.h"
 #include "agent/runtime/task.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 
 /* ---- looking at a folder ---- */

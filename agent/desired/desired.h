@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/desired/cron/backup_settings.h"
-#include "agent/desired/lifecycle/hooks.h"
+#include "agent/desired/backup_settings.h"
+#include "agent/desired/hooks.h"
 #include "agent/desired/yaml/values.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"

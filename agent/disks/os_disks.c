@@ -8,8 +8,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agent/sys/hardware/os_data_root.h"
-#include "agent/sys/hardware/os_device.h"
+#include "agent/sys/os_data_root.h"
+#include "agent/sys/os_device.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_folder.h"
 

@@ -8,7 +8,7 @@
 
 #include "agent/disks/watch.h"
 #include "proto/base/err.h"
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 
 #define ROOT_NAME_MAX (NODE_NAME_MAX + 18) /* bytes of "WORKLOAD.RANDOM", with its zero */
 

@@ -4,7 +4,7 @@
 #ifndef COVEY_DISKS_WATCH_H
 #define COVEY_DISKS_WATCH_H
 
-#include "proto/record/hardware/value_disks.h"
+#include "proto/record/value_disks.h"
 
 #define WATCH_LOOK_MS 1000
 /* Times are counted in looks, so that a pause of the machine is none. A disk that spins up may need

@@ -11,7 +11,7 @@
 
 #include "agent/folders/os_marks.h"
 #include "agent/overlay/os_layer.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

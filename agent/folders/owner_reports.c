@@ -7,7 +7,7 @@
 
 #include "agent/core/node_troubles.h"
 #include "agent/query_limits/server_files.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/trouble_subjects.h"
 #include "proto/record/value_finding.h"

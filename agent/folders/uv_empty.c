@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "agent/overlay/os_layer.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 
 struct empty_watch {
     uv_fs_event_t event;

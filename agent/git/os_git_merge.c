@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/desired/earlier_steps.h"
 #include "agent/desired/parse/sources.h"
 #include "agent/desired/protection.h"
 #include "agent/desired/settings/settings.h"

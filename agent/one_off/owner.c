@@ -1,4 +1,4 @@
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "agent/one_off/owner_inside.h"
 
 #include <errno.h>

@@ -9,7 +9,7 @@
 #include "agent/overlay/os_layer.h"
 #include "agent/overlay/os_locks.h"
 #include "agent/overlay/os_volumes.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/namespaces/os_user_namespace.h"
 

@@ -11,7 +11,7 @@
 #include "agent/overlay/os_locks.h"
 #include "agent/overlay/os_mount.h"
 #include "agent/overlay/os_reconcile.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 
 /* Repeats @attempt, each time with the turn, while it returns ERR_BUSY. The turn stays. */

@@ -4,7 +4,7 @@
 #include <uv.h>
 
 #include "agent/desired/hardware/device.h"
-#include "agent/sys/hardware/os_device.h"
+#include "agent/sys/os_device.h"
 #include "proto/base/shorten.h"
 
 #define LOOK_MS 1000

@@ -11,7 +11,7 @@
 #include "agent/sys/namespaces/os_user_namespace.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 
 #define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 

@@ -1,1 +1,1 @@
-covey_layer(sys FOLDERS . hardware namespaces LINKS covey_base)
+covey_layer(sys FOLDERS . namespaces LINKS covey_base)

@@ -3,7 +3,7 @@
 
 #include "agent/desired/hardware/storage.h"
 #include "agent/web/status_json.h"
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 #include "proto/base/text.h"
 #include "proto/base/trouble_subjects.h"
 

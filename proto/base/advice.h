@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/base/login/access_table.h"
+#include "proto/base/access_table.h"
 
 #define ADVICE_SLOT "{}"    /* in the words of an advice: its next command */
 #define ADVICE_COMMANDS 2   /* in one advice */

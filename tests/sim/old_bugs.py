@@ -49,7 +49,7 @@ BUGS = {
     ),
     "restart-without-a-workload": Bug(
         "unit.shutdown",
-        "agent/core/work/process/process.c",
+        "agent/core/work/process.c",
         "process->instance->workload != NULL && work->starts",
         "process != NULL && work->starts",
     ),
@@ -158,7 +158,7 @@ BUGS = {
     ),
     "failed-manual-backup-is-not-retried": Bug(
         "unit.backup_schedule",
-        "agent/desired/cron/backup.c",
+        "agent/desired/backup.c",
         "backup->failures == 0",
         "true",
     ),

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 #include "agent/data/copy/retention.h"
 #include "proto/base/rng.h"
 

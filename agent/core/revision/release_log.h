@@ -10,7 +10,7 @@
 #define COVEY_CORE_REVISION_RELEASE_LOG_H
 
 #include "agent/core/revision/revisions.h"
-#include "proto/record/deploy/value_app_release.h"
+#include "proto/record/value_app_release.h"
 
 #define RELEASES_PER_APP_MAX 24 /* records of one app */
 #define RELEASES_PAST_MAX 256   /* records of all apps that are not current */

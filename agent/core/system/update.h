@@ -16,7 +16,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mono.h"
-#include "proto/record/system/value_system.h"
+#include "proto/record/value_system.h"
 
 #define SYSTEM_LIMIT_S 900       /* the default of value_system.limit_s */
 #define SYSTEM_LIMIT_MAX_S 86400 /* and its maximum */

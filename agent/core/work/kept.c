@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/data/lineage.h"
-#include "agent/core/work/one_off/one_off.h"
+#include "agent/core/work/one_off.h"
 #include "agent/core/work/release/release.h"
 #include "agent/desired/policy/policy.h"
 

@@ -6,12 +6,12 @@
 
 #include "agent/core/data/disks.h"
 #include "agent/core/flock/waits.h"
-#include "agent/core/work/builds/builds.h"
+#include "agent/core/work/builds.h"
 #include "agent/core/work/fillers.h"
 #include "agent/core/work/release/release.h"
 #include "agent/desired/offsite.h"
 #include "proto/base/filler.h"
-#include "proto/record/deploy/value_installing.h"
+#include "proto/record/value_installing.h"
 
 #define INSTALLING_KEY "installing" /* this record exists while its author installs packages */
 #define INSTALLING_FOR_KEY "installing-for"

@@ -10,7 +10,7 @@
 #include "agent/core/work/fillers.h"
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
-#include "agent/core/work/one_off/one_off.h"
+#include "agent/core/work/one_off.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/trial.h"
 

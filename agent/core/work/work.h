@@ -17,7 +17,7 @@
 #include "agent/core/work/update/update_copy.h"
 #include "agent/core/work/shutdown.h"
 #include "agent/core/work/singletons.h"
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 
 #define WORK_HANDOVER_MS 60000      /* longest time that a replica runs on after it was moved */
 #define WORK_ENDPOINT_GRACE_MS 5000 /* an endpoint must be gone this long to restart its users */

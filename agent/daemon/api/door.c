@@ -5,7 +5,7 @@
 
 #include "agent/certificates/wanted.h"
 #include "agent/daemon/api/inside.h"
-#include "agent/daemon/api/policy/policy_json.h"
+#include "agent/daemon/api/policy_json.h"
 #include "agent/web/exposition.h"
 
 static const char *node_at(const struct status *status, const struct addr *address)

@@ -7,7 +7,7 @@
 
 #include "agent/core/system/view.h"
 #include "agent/daemon/api/inside.h"
-#include "agent/daemon/api/system/system_json.h"
+#include "agent/daemon/api/system_json.h"
 #include "agent/sys/os_clock.h"
 #include "agent/system/owner.h"
 

@@ -12,7 +12,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/overlay/os_layer.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 
 #define INFO_MAX 320
 #define ATTRIBUTE_NAMES_MAX 4096

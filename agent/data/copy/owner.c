@@ -9,7 +9,7 @@
 #include "agent/data/copy/owner_inside.h"
 #include "agent/instance/uv_instances.h"
 #include "agent/process/os_freezer.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 

@@ -1,6 +1,6 @@
 /* Makes the backups of spec.backup: copies the folders that are kept on this node to another one,
  * and stores each dump that a backup job has written here as a copy.
- * agent/desired/cron/backup.h decides when one is due and where it goes, and the job queue when a
+ * agent/desired/backup.h decides when one is due and where it goes, and the job queue when a
  * scheduled one starts. */
 #include <inttypes.h>
 #include <stdio.h>

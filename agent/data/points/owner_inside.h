@@ -2,7 +2,7 @@
 #ifndef COVEY_DATA_POINTS_OWNER_INSIDE_H
 #define COVEY_DATA_POINTS_OWNER_INSIDE_H
 
-#include "agent/core/points/points.h"
+#include "agent/core/points.h"
 #include "agent/data/listing.h"
 #include "agent/data/points/owner.h"
 #include "proto/base/text.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/kinds.h"
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 #include "proto/base/text.h"
 
 #define UUID_BYTES "0123456789abcdefABCDEF-"

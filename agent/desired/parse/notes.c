@@ -6,7 +6,7 @@
 
 #include "agent/desired/exposure.h"
 #include "agent/desired/k3s_version.h"
-#include "agent/desired/lifecycle/archive.h"
+#include "agent/desired/archive.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/protection.h"
 #include "proto/base/id.h"

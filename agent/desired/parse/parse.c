@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 #include "agent/desired/parse/files.h"
 #include "agent/desired/parse/overlays.h"
 #include "agent/desired/settings/route_split.h"

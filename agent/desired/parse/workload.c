@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/image/fields.h"
-#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/desired/earlier_steps.h"
 #include "agent/desired/parse/files.h"
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/array.h"

@@ -1,9 +1,9 @@
-/* Finds the earlier release steps of a pushed app (agent/desired/lifecycle/earlier_steps.h) in the
+/* Finds the earlier release steps of a pushed app (agent/desired/earlier_steps.h) in the
  * history. Threads and errors are as in os_git.h. */
 #ifndef COVEY_GIT_RELEASES_OS_GIT_STEPS_H
 #define COVEY_GIT_RELEASES_OS_GIT_STEPS_H
 
-#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/desired/earlier_steps.h"
 #include "agent/git/os_git.h"
 
 /* The pushed commit is an ancestor of this one, whose files it replaces. The cluster has no app's

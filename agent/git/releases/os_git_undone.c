@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/revision/changes.h"
-#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/desired/earlier_steps.h"
 #include "agent/git/os_git_run.h"
 #include "agent/git/releases/os_git_releases.h"
 

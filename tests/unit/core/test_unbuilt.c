@@ -1,4 +1,4 @@
-/* A commit that waits for its builds (agent/core/commit/gates, agent/core/work/builds). */
+/* A commit that waits for its builds (agent/core/commit/gates, agent/core/work). */
 #include <stdio.h>
 
 #include "agent/core/commit/failure.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 
 #define HOUR INT64_C(3600)
 #define NOON (HOUR * 24 * 20000 + 12 * HOUR)

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 #include "proto/base/calendar.h"
 
 static const struct cron_zone utc = {0};

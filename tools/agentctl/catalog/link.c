@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "agent/git/os_git_changes.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/manifest/manifest.h"

@@ -4,7 +4,7 @@
 
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/settings/patch.h"
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 #include "tools/agentctl/compose/inside.h"
 
 /* Of several grants, the innermost one counts, as for the parser. */

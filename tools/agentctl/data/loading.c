@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/advice.h"
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 #include "agent/desired/desired.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"

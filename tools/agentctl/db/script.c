@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "proto/wire/one_off.h"
 #include "proto/wire/points.h"
 #include "tools/agentctl/db/db.h"

@@ -6,7 +6,7 @@
 #include <sys/sysmacros.h>
 
 #include "agent/desired/hardware/storage.h"
-#include "agent/sys/hardware/os_device.h"
+#include "agent/sys/os_device.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/unicode.h"

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 
 #define PLUGGED_MAX 64
 #define PLUGGED_LABEL_MAX 256

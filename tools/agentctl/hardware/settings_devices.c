@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/hardware/device.h"
-#include "agent/sys/hardware/os_device.h"
+#include "agent/sys/os_device.h"
 #include "tools/agentctl/deploy/verdict.h"
 
 #define STABLE_NAMES "/dev/{serial,v4l}/by-id/*"

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 #include "agent/desired/versions.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/settings/settings.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "agent/k3s/k3s.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

@@ -9,7 +9,7 @@
 #include "agent/desired/hardware/storage.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 #include "tools/agentctl/offsite/offsite.h"
 
 /* ---- backing up ---- */

@@ -6,7 +6,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/overlay/spec.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

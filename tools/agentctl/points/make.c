@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"

@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "agent/git/releases/os_git_releases.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/db/db.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "agent/k3s/k3s.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/admin/backup_file.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/restore/restore.h"
 

@@ -1,9 +1,9 @@
 /* What an ssh key of the user covey may do besides Git, by the table of commands in
- * proto/base/login. Pure. */
+ * proto/base. Pure. */
 #ifndef COVEY_AGENTCTL_SHELL_ACCESS_H
 #define COVEY_AGENTCTL_SHELL_ACCESS_H
 
-#include "proto/base/login/access_table.h"
+#include "proto/base/access_table.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 

@@ -5,7 +5,7 @@
  * 2. A group waits at its gate for the step if that can run beside what runs. Otherwise the
  *    group is applied first, and only the workload and those that share its build wait.
  * 3. A version whose step has succeeded on any present node is done, so a rollback runs none.
- *    So is one whose step is needless after earlier ones (agent/desired/lifecycle/earlier_steps.h).
+ *    So is one whose step is needless after earlier ones (agent/desired/earlier_steps.h).
  */
 #include "agent/core/work/release/release.h"
 
@@ -14,11 +14,11 @@
 #include <string.h>
 
 #include "agent/core/commit/exchange.h"
-#include "agent/core/work/builds/builds.h"
+#include "agent/core/work/builds.h"
 #include "agent/core/work/release/step.h"
 #include "agent/core/work/update/recreate.h"
 #include "agent/core/work/update/update_copy.h"
-#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/desired/earlier_steps.h"
 #include "proto/base/shorten.h"
 
 #define KEY "release/"

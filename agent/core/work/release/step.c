@@ -11,7 +11,7 @@
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/update/update_copy.h"
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "agent/desired/results.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"

@@ -1,7 +1,7 @@
 #include "agent/core/work/trial/slow_start.h"
 
 #include "agent/core/work/trial/state.h"
-#include "proto/record/deploy/value_installing.h"
+#include "proto/record/value_installing.h"
 
 #define KEY "starting-slowly"
 

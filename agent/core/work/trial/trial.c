@@ -4,7 +4,7 @@
 
 #include "agent/core/commit/exchange.h"
 #include "agent/core/commit/gates/gates.h"
-#include "agent/core/work/builds/builds.h"
+#include "agent/core/work/builds.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/release/release.h"

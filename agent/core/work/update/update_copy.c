@@ -5,7 +5,7 @@
 
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/update/update_copy.h"
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "proto/base/bytes.h"
 
 #define KEY "copy-wanted/" /* followed by the instance; the value is update_copy.older */

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "agent/daemon/remotes/remotes.h"
+#include "agent/daemon/remotes.h"
 
 json_t *remote_json_describe(const struct remotes *remotes); /* NULL: no memory */
 

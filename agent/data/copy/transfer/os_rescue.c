@@ -8,7 +8,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/instant/os_sqlite.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 
 #define CHUNK 65536

@@ -13,7 +13,7 @@
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_transfer.h"
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

@@ -1,4 +1,4 @@
-#include "agent/sys/hardware/os_data_root.h"
+#include "agent/sys/os_data_root.h"
 
 #include <errno.h>
 #include <stdarg.h>

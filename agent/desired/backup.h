@@ -7,7 +7,7 @@
 #ifndef COVEY_DESIRED_CRON_BACKUP_H
 #define COVEY_DESIRED_CRON_BACKUP_H
 
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 #include "proto/base/id.h"
 #include "proto/base/mono.h"
 

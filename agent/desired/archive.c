@@ -1,4 +1,4 @@
-#include "agent/desired/lifecycle/archive.h"
+#include "agent/desired/archive.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/work/one_off/one_off.h"
+#include "agent/core/work/one_off.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/serving.h"
 #include "agent/core/work/trial/trial.h"

@@ -1,4 +1,4 @@
-#include "agent/daemon/api/system/system_json.h"
+#include "agent/daemon/api/system_json.h"
 
 #include <string.h>
 

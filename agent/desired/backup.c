@@ -1,4 +1,4 @@
-#include "agent/desired/cron/backup.h"
+#include "agent/desired/backup.h"
 
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 
 #include <stdio.h>
 #include <string.h>

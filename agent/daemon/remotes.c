@@ -1,4 +1,4 @@
-#include "agent/daemon/remotes/remotes.h"
+#include "agent/daemon/remotes.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "agent/core/work/one_off/one_off.h"
+#include "agent/core/work/one_off.h"
 
 #include <stdio.h>
 #include <stdlib.h>

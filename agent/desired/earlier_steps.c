@@ -1,4 +1,4 @@
-#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/desired/earlier_steps.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef COVEY_RECORD_HARDWARE_VALUE_DISKS_H
 #define COVEY_RECORD_HARDWARE_VALUE_DISKS_H
 
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 #include "proto/record/value.h"
 
 #define VALUE_DISKS_KEY "disks"

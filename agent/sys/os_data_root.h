@@ -12,7 +12,7 @@
 #include <glob.h>
 
 #include "agent/sys/os_file.h"
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 
 #define DATA_ROOT_LINKS "disks"         /* in the state directory, and in the run directory */
 #define DATA_NEXT_LINK "data/next-root" /* to the root of the names with DATA_NEXT_PREFIX */

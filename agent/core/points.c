@@ -1,4 +1,4 @@
-#include "agent/core/points/points.h"
+#include "agent/core/points.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "agent/core/node_parts.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/release/step.h"
-#include "agent/desired/lifecycle/points.h"
+#include "agent/desired/points.h"
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/versions.h"
 #include "proto/base/shorten.h"

@@ -1,4 +1,4 @@
-#include "proto/base/login/access_table.h"
+#include "proto/base/access_table.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 #include "proto/base/calendar.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "agent/daemon/api/policy/policy_json.h"
+#include "agent/daemon/api/policy_json.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * the tz database holds one for all times to come. */
 
 #include "proto/base/calendar.h"
-#include "agent/desired/cron/cron.h"
+#include "agent/desired/cron.h"
 
 #define HOUR_S 3600
 #define DAY_S 86400

@@ -1,4 +1,4 @@
-#include "agent/sys/hardware/os_device.h"
+#include "agent/sys/os_device.h"
 
 #include <grp.h>
 #include <string.h>

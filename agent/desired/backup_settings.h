@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "agent/desired/lifecycle/hooks.h"
+#include "agent/desired/hooks.h"
 
 #define DESIRED_VERIFY_SCHEDULE "30 4 * * 0" /* the default of backup.verify.schedule */
 

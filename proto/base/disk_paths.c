@@ -1,4 +1,4 @@
-#include "proto/base/hardware/disk_paths.h"
+#include "proto/base/disk_paths.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "agent/core/work/builds/builds.h"
+#include "agent/core/work/builds.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 
 #include "agent/core/commit/gates/gates.h"
 #include "agent/core/flock/waits.h"
-#include "agent/core/work/one_off/one_off.h"
+#include "agent/core/work/one_off.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/unicode.h"
