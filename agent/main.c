@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/config/config.h"
+#include "agent/desired/config/config.h"
 #include "agent/daemon/agent.h"
 #include "agent/daemon/os_start_backoff.h"
 #include "agent/sys/os_file.h"

@@ -1,5 +1,5 @@
 """A cluster key and join tokens in agentd's formats (proto/join/token.h,
-agent/persist/os_keyfile.h), for card.py."""
+agent/cluster/persist/os_keyfile.h), for card.py."""
 
 import base64
 import hashlib

@@ -27,12 +27,12 @@ proto/base
 proto/wire
 proto/join proto/keys proto/member proto/record proto/lease
 store agent/sys agent/http
-agent/overlay
-agent/net agent/query_limits agent/seccomp agent/shim
+agent/supervisor/overlay
+agent/network/net agent/supervisor/query_limits agent/supervisor/seccomp agent/supervisor/shim
 agent/desired
-agent/desired/settings agent/image/interface.
-agent/desired/parse agent/config agent/process
-agent/builds/helper agent/image
+agent/desired/settings agent/supervisor/image/interface.
+agent/desired/parse agent/desired/config agent/supervisor/process
+agent/deploy/builds/helper agent/supervisor/image
 agent/core/machine agent/core/revision
 agent/core/core.+agent/core/event.+agent/core/effect.+agent/core/outbox.+agent/core/status.h+agent/core/status_disk.h
 agent/core/flock agent/core/health
@@ -43,18 +43,18 @@ agent/core
 agent/data/listing. agent/k3s/k3s.h
 agent/data/restore
 agent/runtime
-agent/web agent/instance agent/vip agent/jobs
-agent/git agent/logs agent/folders agent/disks agent/prerequisites agent/k3s/storage
-agent/logs/ship agent/link agent/persist agent/builds
-agent/trust agent/data/copy agent/certificates
+agent/daemon/web agent/supervisor/instance agent/network/vip agent/runtime/jobs
+agent/deploy/git agent/supervisor/logs agent/data/folders agent/data/disks agent/deploy/prerequisites agent/k3s/storage
+agent/supervisor/logs/ship agent/cluster/link agent/cluster/persist agent/deploy/builds
+agent/cluster/trust agent/data/copy agent/network/certificates
 agent/k3s/install agent/k3s/manifest
 agent/k3s/client agent/k3s/rules
 agent/k3s/reconcile
 agent/k3s/adopt
 agent/k3s
-agent/door/plan agent/data/machine
-agent/data agent/door agent/mdns agent/one_off agent/system
-agent/policy
+agent/network/door/plan agent/data/machine
+agent/data agent/network/door agent/network/mdns agent/supervisor/one_off agent/daemon/system
+agent/network/policy
 agent/daemon
 agent/main.+agent/no_tls.
 tools/agentctl/lib tools/agentctl/manifest
@@ -73,46 +73,47 @@ tools/agentctl tools/schema workloads'
 # "FILES: ALL THAT THEY MAY INCLUDE", for what must use less than the order above allows.
 export RESTRICTED='
 store/: proto/base/|store/
-agent/shim/: proto/base/|agent/(overlay|shim|sys)/
-agent/web/: proto/base/|agent/desired/(hardware/storage|policy/policy|results)\.h|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
+agent/supervisor/shim/: proto/base/|agent/sys/|agent/supervisor/(overlay|shim)/
+agent/daemon/web/: proto/base/|agent/desired/(hardware/storage|policy/policy|results)\.h|agent/data/listing\.h|agent/(core|daemon/web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
-tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/data/restore/|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/image/interface\.h|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|git/releases|k3s/(storage|install))/os_|tools/'
+tools/: proto/(base|wire|join|keys)/|agent/desired/([^c]|c[^o]|config/config_written\.h)|agent/data/listing\.h|agent/data/restore/|agent/supervisor/logs/line_json\.h|agent/supervisor/overlay/spec\.h|agent/supervisor/image/interface\.h|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/(sys|data|data/copy|deploy/git/releases|k3s/(storage|install))/os_|agent/(cluster|deploy|network|supervisor)/[a-z]+/os_|tools/'
 
 # "HEADER: FILES THAT MAY INCLUDE IT".
 export LIBRARIES='
 sodium\.h: proto/(wire|join|keys)/
-openssl/.*: agent/(k3s/manifest/sops|certificates/helper)/
-seccomp\.h: agent/seccomp/
-avahi-.*\.h: agent/mdns/agent-names
+openssl/.*: agent/(k3s/manifest/sops|network/certificates/helper)/
+seccomp\.h: agent/supervisor/seccomp/
+avahi-.*\.h: agent/network/mdns/agent-names
 msgpack\.h: proto/wire/codec
 sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/manage/os_database
-uv\.h: .*/(uv_|owner)|agent/(runtime|link|persist|trust|daemon)/[^o]|agent/main\.c
+uv\.h: .*/(uv_|owner)|agent/(runtime|cluster/[a-z]+|daemon(/api|/api/[a-z]+|/space)?)/[^o/][^/]*$|agent/main\.c
 yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/admin/kube_file
-jansson\.h: agent/(web|data|daemon/api|image|jobs|logs|k3s|one_off)/|tools/|workloads/
+jansson\.h: agent/(data|daemon/(api|web)|runtime/jobs|supervisor/(image|logs|one_off)|k3s)/|tools/|workloads/
 microhttpd\.h: agent/http/
 libpq-fe\.h: workloads/(lib/pg|smartbiz-(api|move-in))/
-libmnl/.*: agent/(net|vip)/os_
+libmnl/.*: agent/network/(net|vip)/os_
 expat\.h: workloads/smartbiz-api/sheets/xml_part
-zlib\.h: workloads/smartbiz-api/sheets/zip_read|agent/logs/ship/|agent/web/uv_gzip|agent/k3s/(manifest/os_checkout_chart|rules/helm)
+zlib\.h: workloads/smartbiz-api/sheets/zip_read|agent/supervisor/logs/ship/|agent/daemon/web/uv_gzip|agent/k3s/(manifest/os_checkout_chart|rules/helm)
 xlsxwriter\.h: workloads/smartbiz-api/
 (rabbitmq-c/.*|amqp.*)\.h: workloads/lib/amqp/
-curl/.*: workloads/(notify-smtp|alert-sender|lib/mail)/|agent/logs/ship/|agent/k3s/(.*/os_|agent-kube)
-linux/.*: .*/os_|agent/(net|shim)/'
+curl/.*: workloads/(notify-smtp|alert-sender|lib/mail)/|agent/supervisor/logs/ship/|agent/k3s/(.*/os_|agent-kube)
+linux/.*: .*/os_|agent/(network/net|supervisor/shim)/'
 
 # Every file of proto/ and agent/ is pure: it has no clock, no randomness of its own, no files and no
 # output, and it includes no header that has. The exceptions are the prefixes os_ and uv_, a program's
 # main, a feature's owner*.c, and the daemon's own folders.
-export IMPURE='/(os_|uv_|agent-|main\.c)|/owner|^agent/(runtime|link|persist|trust|daemon)/|/k3s/k3s\.h'
+export IMPURE='/(os_|uv_|agent-|main\.c)|/owner|/k3s/k3s\.h'
+IMPURE+='|^agent/(runtime|daemon)/[^/]*$|^agent/(cluster|daemon/(api|space))/'
 # Files of release b555b41 keep their names, although they have side effects or declare some.
-IMPURE+='|^agent/(no_tls\.c|http/|shim/(clients|files|life|log|message|processes|sandbox)\.h)'
-IMPURE+='|^agent/(instance/instance_|logs/page\.)'
+IMPURE+='|^agent/(no_tls\.c|http/|supervisor/shim/(clients|files|life|log|message|processes|sandbox)\.h)'
+IMPURE+='|^agent/supervisor/(instance/instance_|logs/page\.)'
 export PURE_CALLS='time|clock|clock_gettime|gettimeofday|rand|srand|random|drand48|getrandom|getenv|open|openat|fopen|opendir|stat|lstat|access|rename|unlink|mkdir|read|write|socket|send|recv|printf|fprintf|puts|perror|syslog|sleep|usleep|nanosleep|system|popen|(os|uv|curl)_[a-z_0-9]+'
 export PURE_HEADERS='(time|unistd|fcntl|signal|pthread|syslog|poll|dirent|sys/(time|socket|stat|random|timerfd))\.h'
 export PURE_HEADERS_BUT='^agent/(core|desired)/.*<signal\.h>' # names of signals are values there
 
 # time_t has 32 bits on a 32-bit Debian 12. Only these files cast to it: a timer, the present or the past.
-TIME_T_CASTS='agent/data/copy/os_copies|agent/k3s/client/os_lease|agent/shim/os_life'
+TIME_T_CASTS='agent/data/copy/os_copies|agent/k3s/client/os_lease|agent/supervisor/shim/os_life'
 TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/agentctl/points/times'
 
 # agentctl waits in wait_until. These pause once, to measure: between two samples, and for ARP's answers.
@@ -236,8 +237,8 @@ check_sleeps() {
 }
 
 check_failures() {
-    sources | { grep -E '^agent/(core/health|web|daemon)/' || true; } |
-        { grep -v '^agent/web/status_json\.c$' || true; } |
+    sources | { grep -E '^agent/(core/health|daemon)/' || true; } |
+        { grep -v '^agent/daemon/web/status_json\.c$' || true; } |
         refuse 'status->(failure|culprit)\b|VALUE_HEALTH_|(commit\.|commit->)(health|bad|next)\b' \
             "only the JSON judges a whole commit: read status->pushes or status->failed_push"
 }
@@ -308,20 +309,20 @@ self_test() {
     breaks agent/core/commit/x.c '#include "agent/core/address/addresses.h"'
     breaks agent/core/address/x.c '#include "agent/core/work/work.h"'
     breaks agent/core/work/x.c '#include "agent/core/node.h"'
-    breaks agent/link/os_x.c '#include "agent/link/uv_link.h"'
-    breaks agent/door/plan/plan.c '#include "agent/sys/os_child.h"'
-    breaks agent/door/plan/plan.c '    x = time(NULL);'
+    breaks agent/cluster/link/os_x.c '#include "agent/cluster/link/uv_link.h"'
+    breaks agent/network/door/plan/plan.c '#include "agent/sys/os_child.h"'
+    breaks agent/network/door/plan/plan.c '    x = time(NULL);'
     breaks agent/k3s/rules/x.c '#include "agent/k3s/client/os_api.h"'
     breaks agent/k3s/reconcile/x.c '    os_api_get(api);'
     breaks agent/daemon/x.c '#include "agent/k3s/owner.h"'
     breaks tools/agentctl/data/x.c '#include "agent/k3s/storage/os_storage.h"'
-    breaks agent/vip/uv_x.c '#include "agent/daemon/agent.h"'
-    breaks agent/web/x.c '#include "store/store.h"'
-    breaks agent/runtime/journal.c '#include "agent/persist/persist.h"'
-    breaks agent/persist/x.c '#include "agent/link/wire.h"'
-    breaks agent/link/x.c '#include "agent/trust/trust.h"'
-    breaks agent/trust/x.c '#include "agent/daemon/executor.h"'
-    breaks agent/daemon/api/x.c '#include "agent/trust/inside.h"'
+    breaks agent/network/vip/uv_x.c '#include "agent/daemon/agent.h"'
+    breaks agent/daemon/web/x.c '#include "store/store.h"'
+    breaks agent/runtime/journal.c '#include "agent/cluster/persist/persist.h"'
+    breaks agent/cluster/persist/x.c '#include "agent/cluster/link/wire.h"'
+    breaks agent/cluster/link/x.c '#include "agent/cluster/trust/trust.h"'
+    breaks agent/cluster/trust/x.c '#include "agent/daemon/executor.h"'
+    breaks agent/daemon/api/x.c '#include "agent/cluster/trust/inside.h"'
     breaks agent/new/os_x.c '#include "proto/base/err.h"'
     breaks workloads/x.c '#include "agent/core/node.h"'
     breaks workloads/x.c '#include "agent/http/server_inside.h"'
@@ -341,7 +342,7 @@ self_test() {
     breaks tools/agentctl/x.c '    if (lstat(path, &info) != 0)'
     breaks tools/agentctl/data/x.c '        os_clock_sleep(POLL_MS);'
     breaks tools/agentctl/x.c '    sleep(1);'
-    breaks agent/web/page_x.c '    put(status->failure->cause);'
+    breaks agent/daemon/web/page_x.c '    put(status->failure->cause);'
     breaks agent/core/health/x.c '    return node->commit.next[0] != 0;'
     mapfile -t long < <(seq $((LINES_MAX + 1)))
     breaks agent/sys/os_x.c "${long[@]}"

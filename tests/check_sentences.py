@@ -23,9 +23,9 @@ PHRASE = re.compile(r"[a-z]{2},? [a-z]{2}|^[a-z]+: $")  # a single word is a pro
 # By the beginning of a path: the phrases that it may look for.
 ALLOWED = {
     # The output of other programs.
-    "agent/certificates/helper/": {"retry after "},
+    "agent/network/certificates/helper/": {"retry after "},
     "agent/data/copy/transfer/os_rsync.c": {"quota exceeded"},
-    "agent/git/": {"Host key verification failed"},
+    "agent/deploy/git/": {"Host key verification failed"},
     "agent/k3s/client/": {" is invalid: ", "field not declared in schema", "field is immutable"},
     "agent/k3s/manifest/os_render.c": {"error: ", "accumulation err='"},
     "agent/k3s/rules/": {" is forbidden: ", " is invalid: "},
@@ -41,11 +41,11 @@ ALLOWED = {
         "unable to open config file",
     },
     # Fixed values and formats, which are no sentences.
-    "agent/builds/": {"error: "},  # how agent-image marks its message; its exit status is the code
+    "agent/deploy/builds/": {"error: "},  # how agent-image marks its message; its exit status is the code
     "agent/core/history.c": {"covey history 1 "},
     "agent/daemon/upgrade.c": {"of unknown version"},
     "agent/desired/parse/metallb.c": {"kind: "},
-    "agent/door/plan/rules.c": {"\nadd rule "},
+    "agent/network/door/plan/rules.c": {"\nadd rule "},
     "agent/k3s/install/owner.c": {"as it is"},
     "proto/base/advice.c": {"ssh covey@"},
     "tools/agentctl/": {"not ready"},  # a state in JSON

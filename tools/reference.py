@@ -198,7 +198,7 @@ def page_routes() -> Iterator[list[str]]:
         sys.exit(f"{API}/page.c: the comment above api_page must describe exactly the paths that "
                  f"are served; they differ in {', '.join(sorted(served ^ described))}")
     views = re.findall(r'\{"(/\w*)", "([^"]+)", \w+\}',
-                       (ROOT / "agent/web/page.c").read_text("utf-8"))
+                       (ROOT / "agent/daemon/web/page.c").read_text("utf-8"))
     yield from ([f"`GET {path}`", f"The status page: {title}."]
                 for path, title in views if path not in described)
     yield from ([f"`{method} {path}`", description] for method, path, description in rows)

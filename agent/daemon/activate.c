@@ -7,7 +7,7 @@
 
 #include "agent/daemon/agent.h"
 #include "agent/desired/cron.h"
-#include "agent/process/os_platform.h"
+#include "agent/supervisor/process/os_platform.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_zone.h"
 #include "proto/base/build.h"

@@ -33,7 +33,7 @@
 #ifndef COVEY_DAEMON_AGENT_H
 #define COVEY_DAEMON_AGENT_H
 
-#include "agent/certificates/owner.h"
+#include "agent/network/certificates/owner.h"
 #include "agent/daemon/api/api.h"
 #include "agent/daemon/disk_watch.h"
 #include "agent/daemon/hardware_watch.h"
@@ -41,8 +41,8 @@
 #include "agent/daemon/space/space_guard.h"
 #include "agent/data/owner_offsite.h"
 #include "agent/data/roots/owner.h"
-#include "agent/door/owner.h"
-#include "agent/system/owner.h"
+#include "agent/network/door/owner.h"
+#include "agent/daemon/system/owner.h"
 
 struct agent {
     struct self self;

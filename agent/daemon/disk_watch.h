@@ -4,8 +4,8 @@
 #define COVEY_DAEMON_DISK_WATCH_H
 
 #include "agent/core/flock/disk.h"
-#include "agent/instance/uv_instances.h"
-#include "agent/persist/persist.h"
+#include "agent/supervisor/instance/uv_instances.h"
+#include "agent/cluster/persist/persist.h"
 
 struct disk_watch {
     struct self *self;

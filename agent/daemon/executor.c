@@ -1,6 +1,6 @@
 #include "agent/daemon/executor.h"
 
-#include "agent/net/os_wifi.h"
+#include "agent/network/net/os_wifi.h"
 
 #define MEMBER_ADDRESSES_MAX 256
 

@@ -2,23 +2,23 @@
 #ifndef COVEY_DAEMON_EXECUTOR_H
 #define COVEY_DAEMON_EXECUTOR_H
 
-#include "agent/builds/owner.h"
+#include "agent/deploy/builds/owner.h"
 #include "agent/data/copy/owner.h"
 #include "agent/data/machine/machine.h"
 #include "agent/data/points/owner.h"
-#include "agent/door/owner.h"
-#include "agent/folders/owner.h"
+#include "agent/network/door/owner.h"
+#include "agent/data/folders/owner.h"
 #include "agent/daemon/hooks.h"
 #include "agent/k3s/k3s.h"
-#include "agent/mdns/owner.h"
-#include "agent/one_off/owner.h"
-#include "agent/policy/owner.h"
-#include "agent/prerequisites/owner.h"
-#include "agent/logs/ship/owner.h"
+#include "agent/network/mdns/owner.h"
+#include "agent/supervisor/one_off/owner.h"
+#include "agent/network/policy/owner.h"
+#include "agent/deploy/prerequisites/owner.h"
+#include "agent/supervisor/logs/ship/owner.h"
 #include "agent/daemon/repository.h"
-#include "agent/trust/trust.h"
-#include "agent/instance/uv_instances.h"
-#include "agent/vip/uv_vip.h"
+#include "agent/cluster/trust/trust.h"
+#include "agent/supervisor/instance/uv_instances.h"
+#include "agent/network/vip/uv_vip.h"
 
 struct executor {
     struct self *self;

@@ -6,7 +6,7 @@
 
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "agent/logs/os_room.h"
+#include "agent/supervisor/logs/os_room.h"
 
 #define SCAN_MS 5000
 #define SETTLE_MS 600000

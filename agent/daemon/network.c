@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "agent/daemon/agent.h"
-#include "agent/net/os_netlink.h"
-#include "agent/net/os_sysctl.h"
-#include "agent/net/os_wifi.h"
+#include "agent/network/net/os_netlink.h"
+#include "agent/network/net/os_sysctl.h"
+#include "agent/network/net/os_wifi.h"
 #include "agent/sys/os_file.h"
 
 #define ADDRESSES_MAX 64 /* of the interface, searched for the node's own */

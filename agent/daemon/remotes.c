@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "agent/core/commit/merger.h"
-#include "agent/instance/instance_secret.h"
+#include "agent/supervisor/instance/instance_secret.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "agent/trust/trust.h"
+#include "agent/cluster/trust/trust.h"
 #include "proto/base/shorten.h"
 
 #define FIRST_POLL_MS 1000

@@ -4,8 +4,8 @@
 #ifndef COVEY_DAEMON_REMOTES_H
 #define COVEY_DAEMON_REMOTES_H
 
-#include "agent/git/remote/os_connection.h"
-#include "agent/git/uv_sync.h"
+#include "agent/deploy/git/remote/os_connection.h"
+#include "agent/deploy/git/uv_sync.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"

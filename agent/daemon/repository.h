@@ -4,10 +4,10 @@
 #define COVEY_DAEMON_REPOSITORY_H
 
 #include "agent/daemon/remotes.h"
-#include "agent/persist/persist.h"
-#include "agent/link/wire.h"
-#include "agent/git/os_git.h"
-#include "agent/git/uv_sync.h"
+#include "agent/cluster/persist/persist.h"
+#include "agent/cluster/link/wire.h"
+#include "agent/deploy/git/os_git.h"
+#include "agent/deploy/git/uv_sync.h"
 
 struct repository {
     struct self *self;

@@ -4,7 +4,7 @@
 #ifndef COVEY_DAEMON_SERVER_WATCH_H
 #define COVEY_DAEMON_SERVER_WATCH_H
 
-#include "agent/instance/uv_instances.h"
+#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"

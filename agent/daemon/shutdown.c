@@ -3,7 +3,7 @@
 
 #include "agent/daemon/agent.h"
 #include "agent/sys/os_clock.h"
-#include "agent/vip/os_fence.h"
+#include "agent/network/vip/os_fence.h"
 #include "agent/daemon/os_notify.h"
 
 #define LEAVE_MS 400   /* how long the leave messages are repeated */

@@ -14,7 +14,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/daemon/os_start_backoff.h"
 #include "agent/sys/os_folder.h"
-#include "agent/vip/os_fence.h"
+#include "agent/network/vip/os_fence.h"
 #include "agent/daemon/os_notify.h"
 #include "agent/sys/os_disk_reserve.h"
 

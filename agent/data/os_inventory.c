@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "agent/data/listing.h"
-#include "agent/folders/os_folders.h"
-#include "agent/folders/reports.h"
-#include "agent/query_limits/server_files.h"
+#include "agent/data/folders/os_folders.h"
+#include "agent/data/folders/reports.h"
+#include "agent/supervisor/query_limits/server_files.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"

@@ -6,7 +6,7 @@
 
 #include "agent/data/copy/owner.h"
 #include "agent/data/machine/machine.h"
-#include "agent/folders/owner.h"
+#include "agent/data/folders/owner.h"
 
 struct data_runner {
     struct self *self;

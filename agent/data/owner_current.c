@@ -6,7 +6,7 @@
 
 #include "agent/data/copy/os_current.h"
 #include "agent/data/copy/os_fingerprint.h"
-#include "agent/folders/os_folders.h"
+#include "agent/data/folders/os_folders.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
@@ -52,7 +52,7 @@ int data_scan_folder(void *io, const char *instance, data_scanned *done, void *c
 
 /* ---- changing a copy ---- */
 
-/* Each change has a step on the data worker, and may then have one of agent/folders. The copy stays
+/* Each change has a step on the data worker, and may then have one of agent/data/folders. The copy stays
  * locked against transfers throughout. */
 struct change {
     const struct data_runner *runner;

@@ -9,7 +9,7 @@
 #include "agent/data/os_offsite.h"
 #include "agent/desired/offsite.h"
 #include "agent/desired/yaml/formats.h"
-#include "agent/instance/instance_secret.h"
+#include "agent/supervisor/instance/instance_secret.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_zone.h"

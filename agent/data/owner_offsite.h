@@ -8,8 +8,8 @@
 #include <jansson.h>
 
 #include "agent/data/offsite_schedule.h"
-#include "agent/jobs/uv_job_table.h"
-#include "agent/jobs/uv_jobs.h"
+#include "agent/runtime/jobs/uv_job_table.h"
+#include "agent/runtime/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/instance/instance_secret.h"
+#include "agent/supervisor/instance/instance_secret.h"
 
 #define KEY_PREFIX "AGE-SECRET-KEY-1"
 #define KEY_LENGTH 74

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "agent/config/config.h"
+#include "agent/desired/config/config.h"
 #include "agent/core/node.h"
 #include "agent/desired/versions.h"
 #include "agent/runtime/lag.h"

@@ -1,5 +1,5 @@
 /* The value of the record "certificates": what nodes need to know of each other to copy and issue
- * the certificates of Routes (agent/certificates). Errors are as in value_codec.h. */
+ * the certificates of Routes (agent/network/certificates). Errors are as in value_codec.h. */
 #ifndef COVEY_RECORD_VALUE_CERTIFICATES_H
 #define COVEY_RECORD_VALUE_CERTIFICATES_H
 

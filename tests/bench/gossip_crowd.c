@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/persist/os_keystore.h"
+#include "agent/cluster/persist/os_keystore.h"
 #include "proto/record/value_codec.h"
 #include "proto/wire/channel.h"
 #include "proto/wire/codec.h"

@@ -11,9 +11,9 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/web/page.h"
-#include "agent/web/status_json.h"
-#include "agent/web/uv_http.h"
+#include "agent/daemon/web/page.h"
+#include "agent/daemon/web/status_json.h"
+#include "agent/daemon/web/uv_http.h"
 #include "tests/lib/status_fixture.h"
 
 struct server {

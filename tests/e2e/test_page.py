@@ -15,7 +15,7 @@ from ports import free_port  # noqa: E402
 
 SCENARIOS = ("healthy", "degraded", "empty", "outside", "crowd", "hostile")
 VIEWS = ("", "deployments", "apps", "nodes", "addresses", "events")
-WEB = Path(__file__).resolve().parents[2] / "agent/web"
+WEB = Path(__file__).resolve().parents[2] / "agent/daemon/web"
 DEAD_S = 10  # within so long the page of a dead agent says so
 PAGE_MAX = 60 * 1024  # bytes, uncompressed, with everything that the page loads
 

@@ -9,10 +9,10 @@ missing=0
 # Declarations in headers whose names say that they read: X_decode, X_open, X_parse, X_feed.
 decoders() {
     grep -hoE '\b(codec|keymsg|value_[a-z]+|envelope|channel|join_[a-z]+|knock|knock_reply|notice|token|stream|seal|seal_public|arp|config|desired|shim_[a-z]+)_(decode|open[a-z_]*|parse[a-z_]*|feed)\(' \
-        proto/*/*.h agent/desired/desired.h agent/config/config.h agent/net/arp_frame.h \
-        agent/shim/shim.h |
+        proto/*/*.h agent/desired/desired.h agent/desired/config/config.h agent/network/net/arp_frame.h \
+        agent/supervisor/shim/shim.h |
         tr -d '(' | sort -u
-    grep -hoE '\b(log_(frame|page|query)|door_stats|document|inventory|sops)_read\(' agent/logs/*.h agent/door/plan/stats.h \
+    grep -hoE '\b(log_(frame|page|query)|door_stats|document|inventory|sops)_read\(' agent/supervisor/logs/*.h agent/network/door/plan/stats.h \
         agent/k3s/*/*.h agent/k3s/manifest/sops/*.h |
         tr -d '(' | sort -u
 }

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/certificates/entries.h"
-#include "agent/certificates/helper/lego_log.h"
-#include "agent/certificates/job.h"
-#include "agent/certificates/leaf.h"
+#include "agent/network/certificates/entries.h"
+#include "agent/network/certificates/helper/lego_log.h"
+#include "agent/network/certificates/job.h"
+#include "agent/network/certificates/leaf.h"
 #include "tests/lib/fake_certificate.h"
 #include "tests/fuzz/fuzz.h"
 

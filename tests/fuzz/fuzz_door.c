@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "agent/core/work/trial/compare.h"
-#include "agent/door/plan/certificates.h"
-#include "agent/door/plan/open_requests.h"
-#include "agent/door/plan/stats.h"
+#include "agent/network/door/plan/certificates.h"
+#include "agent/network/door/plan/open_requests.h"
+#include "agent/network/door/plan/stats.h"
 #include "proto/record/proxied.h"
 #include "tests/fuzz/fuzz.h"
 

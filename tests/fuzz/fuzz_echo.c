@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/echo_frame.h"
+#include "agent/network/net/echo_frame.h"
 #include "tests/fuzz/fuzz.h"
 
 #define ICMP_AT 34

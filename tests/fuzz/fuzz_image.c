@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/desired/image/fields.h"
-#include "agent/image/bundle.h"
-#include "agent/image/distribution.h"
+#include "agent/supervisor/image/bundle.h"
+#include "agent/supervisor/image/distribution.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "tests/fuzz/fuzz.h"
 #include "tools/agentctl/image/image_release.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/logs/line_json.h"
-#include "agent/logs/os_pages.h"
+#include "agent/supervisor/logs/line_json.h"
+#include "agent/supervisor/logs/os_pages.h"
 #include "tests/fuzz/fuzz.h"
 
 static void try_frame(const char *text, size_t size)

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/folders/reports.h"
+#include "agent/data/folders/reports.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_list(const struct app_report_list *reports)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/shim/shim.h"
+#include "agent/supervisor/shim/shim.h"
 #include "tests/fuzz/fuzz.h"
 
 static void try_spec(const char *text, size_t size)

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/git/three_way/keys.h"
-#include "agent/git/three_way/lines.h"
+#include "agent/deploy/git/three_way/keys.h"
+#include "agent/deploy/git/three_way/lines.h"
 #include "tests/fuzz/fuzz.h"
 
 #define PARTS 5

@@ -12,10 +12,10 @@
 
 #include <cmocka.h>
 
-#include "agent/net/os_sysctl.h"
-#include "agent/net/os_watch.h"
-#include "agent/net/os_wifi.h"
-#include "agent/vip/os_fence_rules.h"
+#include "agent/network/net/os_sysctl.h"
+#include "agent/network/net/os_watch.h"
+#include "agent/network/net/os_wifi.h"
+#include "agent/network/vip/os_fence_rules.h"
 #include "tests/lab/edge_fixture.h"
 
 #define SLACK_MS 50 /* what the protocol allows the fence to be late (F) */

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "agent/vip/announce.h"
-#include "agent/vip/reach.h"
+#include "agent/network/vip/announce.h"
+#include "agent/network/vip/reach.h"
 #include "tests/lab/edge_fixture.h"
 #include "tests/lib/announce_count.h"
 

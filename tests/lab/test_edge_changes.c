@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "agent/net/os_changes.h"
-#include "agent/net/os_watch.h"
+#include "agent/network/net/os_changes.h"
+#include "agent/network/net/os_watch.h"
 #include "tests/lab/edge_fixture.h"
 
 static int open_changes(struct edge *e, int host)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/net/os_watch.h"
+#include "agent/network/net/os_watch.h"
 #include "tests/lab/vip_world.h"
 
 /* ---- what others do ---- */

@@ -5,7 +5,7 @@
 #include <uv.h>
 
 #include "agent/core/node.h"
-#include "agent/vip/uv_vip.h"
+#include "agent/network/vip/uv_vip.h"
 #include "tests/lab/edge_fixture.h"
 
 #define SLACK_MS 50   /* what the protocol allows the fence to be late (F) */

@@ -2,7 +2,7 @@
 #ifndef COVEY_TESTS_ANNOUNCE_COUNT_H
 #define COVEY_TESTS_ANNOUNCE_COUNT_H
 
-#include "agent/vip/announce.h"
+#include "agent/network/vip/announce.h"
 
 static inline size_t announce_unanswered(const struct announce *a)
 {

@@ -3,7 +3,7 @@
 #define COVEY_TESTS_STATUS_FIXTURE_H
 
 #include "agent/core/status.h"
-#include "agent/web/page.h"
+#include "agent/daemon/web/page.h"
 
 #define STATUS_FIXTURE_NODES 20
 #define STATUS_FIXTURE_NOW INT64_C(1795366962) /* 2026-11-22T17:02:42Z */

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/process/os_shim.h"
+#include "agent/supervisor/process/os_shim.h"
 
 #define RIG_WAIT_MS 60000 /* more than any event takes on a slow machine */
 

@@ -20,9 +20,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/overlay/os_locks.h"
-#include "agent/overlay/os_overlay.h"
-#include "agent/overlay/os_reconcile.h"
+#include "agent/supervisor/overlay/os_locks.h"
+#include "agent/supervisor/overlay/os_overlay.h"
+#include "agent/supervisor/overlay/os_reconcile.h"
 
 #define STATE "/mnt/card/state"
 #define HOME STATE "/instances/shop.0"

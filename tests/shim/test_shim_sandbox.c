@@ -19,8 +19,8 @@
 
 #include <cmocka.h>
 
-#include "agent/process/os_cgroup.h"
-#include "agent/process/os_users.h"
+#include "agent/supervisor/process/os_cgroup.h"
+#include "agent/supervisor/process/os_users.h"
 #include "tests/shim/rig.h"
 
 #define OWN_USER 2000012345u

@@ -46,7 +46,7 @@ add_executable(sim_backup sim_backup.c ${CMAKE_SOURCE_DIR}/agent/data/copy/reten
 target_link_libraries(sim_backup PRIVATE covey_core)
 covey_simulation(backup 24 200 sim_backup)
 
-set(folder ${CMAKE_SOURCE_DIR}/agent/certificates)
+set(folder ${CMAKE_SOURCE_DIR}/agent/network/certificates)
 add_executable(sim_certificates sim_certificates.c
   ${folder}/entries.c ${folder}/leaf.c ${folder}/renewal.c ${folder}/wanted.c)
 target_link_libraries(sim_certificates PRIVATE covey_core)
@@ -68,10 +68,10 @@ add_executable(covey-sim covey_sim.c scenario_table.c scenarios.c faults.c clust
   cluster_pair.c scenarios_pair.c scenarios_applier.c scenarios_growth.c scenarios_restore.c scenarios_everything.c cluster_headline.c
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
   scenarios_revisions.c cluster_revisions.c cluster_verdicts.c cluster_manifests.c scenarios_house.c cluster_house.c
-  scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/git/merge.c
+  scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/deploy/git/merge.c
   scenarios_revision_rules.c cluster_turn.c cluster_disk.c scenarios_disk.c scenarios_takeover.c
   scenarios_pauses.c figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
-  cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c
+  cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/deploy/builds/plan.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(covey-sim PRIVATE covey_data_machine covey_wire m)
 

@@ -1,4 +1,4 @@
-/* Builds, as agent/builds/owner.c runs them by the real plan. The card has no room for a result
+/* Builds, as agent/deploy/builds/owner.c runs them by the real plan. The card has no room for a result
  * that may be removed. */
 #include "tests/sim/cluster_internal.h"
 

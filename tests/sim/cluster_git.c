@@ -1,4 +1,4 @@
-/* Repositories, and the way of a commit into the node (as agent/git/uv_sync.c goes it). */
+/* Repositories, and the way of a commit into the node (as agent/deploy/git/uv_sync.c goes it). */
 #include "tests/sim/cluster_internal.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #ifndef COVEY_TESTS_CLUSTER_INTERNAL_H
 #define COVEY_TESTS_CLUSTER_INTERNAL_H
 
-#include "agent/builds/plan.h"
+#include "agent/deploy/builds/plan.h"
 #include "agent/core/flock/disk.h"
 #include "agent/core/node.h"
 #include "agent/core/node_parts.h"
@@ -17,7 +17,7 @@
 #define POOL_SIZE 21
 #define VIPS_MAX (2 * POOL_SIZE) /* in two subnets */
 #define ROUTERS_MAX 8
-#define SYNC_WAITING_MAX 32 /* as in agent/git/uv_sync.h */
+#define SYNC_WAITING_MAX 32 /* as in agent/deploy/git/uv_sync.h */
 #define CRONS_MAX 4
 #define SIM_KEPT 3     /* instances whose data is followed */
 #define SIM_EXPORTED 2 /* the one of them that has spec.dataFormat */
@@ -120,7 +120,7 @@ bool merge_plan(const struct cluster *c, int ours, int theirs, struct commit *me
 
 enum sync_phase { SYNC_BRANCH, SYNC_CHECK, SYNC_ASK, SYNC_LOAD, SYNC_MIX, SYNC_STORE };
 
-/* As agent/git/uv_sync.c does it. */
+/* As agent/deploy/git/uv_sync.c does it. */
 struct sync {
     bool busy;
     bool branch_waits;
@@ -176,7 +176,7 @@ struct shop_copy {
     struct pair_mark mark;
 };
 
-struct card { /* what agent/folders stores */
+struct card { /* what agent/data/folders stores */
     struct sim_folder folders[SIM_FOLDERS];
     struct sim_backup backups[SIM_FOLDERS + 1]; /* the last is a dump of the shop */
     struct sim_current currents[SIM_FOLDERS];

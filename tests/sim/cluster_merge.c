@@ -1,8 +1,8 @@
-/* Merges of diverged histories, as agent/git/os_git_merge.c makes them by the real merge_choose.
+/* Merges of diverged histories, as agent/deploy/git/os_git_merge.c makes them by the real merge_choose.
  * The parts are the apps a, b and c, and everything else. */
 #include <string.h>
 
-#include "agent/git/merge.h"
+#include "agent/deploy/git/merge.h"
 #include "tests/sim/cluster_internal.h"
 
 #define REST CLUSTER_FOLDERS /* the part that is no app */

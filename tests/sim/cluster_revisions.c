@@ -1,4 +1,4 @@
-/* What agent/git reads for the revisions of apps, and the invariants of their verdicts:
+/* What agent/deploy/git reads for the revisions of apps, and the invariants of their verdicts:
  *
  * - No node calls a revision good before each of its workloads has worked somewhere.
  * - No node runs a candidate that it has called failed, unless that is good on another node.

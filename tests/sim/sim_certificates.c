@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/certificates/renewal.h"
+#include "agent/network/certificates/renewal.h"
 #include "proto/base/rng.h"
 #include "tests/lib/fake_certificate.h"
 

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/config/config_written.h"
+#include "agent/desired/config/config_written.h"
 #include "agent/desired/kinds.h"
 
 static json_t *table_json(const struct schema_table *table);

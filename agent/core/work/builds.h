@@ -1,5 +1,5 @@
 /* Decides which builds and downloads this node makes, and when old results may be removed. Their
- * states are prerequisites (prerequisites.c); agent/builds makes them. */
+ * states are prerequisites (prerequisites.c); agent/deploy/builds makes them. */
 #ifndef COVEY_CORE_WORK_BUILDS_BUILDS_H
 #define COVEY_CORE_WORK_BUILDS_BUILDS_H
 

@@ -1,5 +1,5 @@
 /* One-off commands: on which node they may use a workload's data folder, and which folders they
- * have open. Nothing supervises their processes; agent/one_off starts and stops them. */
+ * have open. Nothing supervises their processes; agent/supervisor/one_off starts and stops them. */
 #ifndef COVEY_CORE_WORK_ONE_OFF_ONE_OFF_H
 #define COVEY_CORE_WORK_ONE_OFF_ONE_OFF_H
 

@@ -1,5 +1,5 @@
 /* Prerequisites: the packages, mounts, devices and results that workloads need on this node. This
- * file decides which are needed and who must wait for them. agent/prerequisites installs the
+ * file decides which are needed and who must wait for them. agent/deploy/prerequisites installs the
  * packages and watches the mounts and devices; builds.c asks for the results. */
 #include <stdio.h>
 #include <stdlib.h>

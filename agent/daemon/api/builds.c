@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/builds/helper/os_results.h"
+#include "agent/deploy/builds/helper/os_results.h"
 #include "agent/daemon/api/inside.h"
 #include "proto/base/unicode.h"
 

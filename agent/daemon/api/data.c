@@ -14,7 +14,7 @@
 #include "agent/k3s/k3s.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 #include "proto/base/encoding.h"
 
 #define PART_BYTES                                                                                 \

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/certificates/wanted.h"
+#include "agent/network/certificates/wanted.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/api/policy_json.h"
-#include "agent/web/exposition.h"
+#include "agent/daemon/web/exposition.h"
 
 static const char *node_at(const struct status *status, const struct addr *address)
 {

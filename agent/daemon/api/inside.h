@@ -5,8 +5,8 @@
 #include <jansson.h>
 
 #include "agent/daemon/api/api.h"
-#include "agent/web/status_json.h"
-#include "agent/web/uv_http.h"
+#include "agent/daemon/web/status_json.h"
+#include "agent/daemon/web/uv_http.h"
 
 #define API_PARALLEL_MAX 12 /* nodes asked at a time; the link has 32 connections in total */
 #define API_LIST_DEFAULT 50

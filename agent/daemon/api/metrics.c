@@ -8,8 +8,8 @@
 
 #include "agent/core/machine/pair.h"
 #include "agent/sys/os_host.h"
-#include "agent/web/exposition.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/exposition.h"
+#include "agent/daemon/web/status_json.h"
 
 enum { ALWAYS = -1, UNLESS_0 = -2 };
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "agent/certificates/owner.h"
+#include "agent/network/certificates/owner.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/data/roots/owner.h"
 

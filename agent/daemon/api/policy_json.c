@@ -4,7 +4,7 @@
 
 #include "agent/desired/yaml/formats.h"
 #include "agent/sys/os_clock.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 
 #define REFUSALS_MAX 20 /* the newest of each node */
 

@@ -8,12 +8,12 @@
 #include "agent/daemon/api/deploy/release_json.h"
 #include "agent/daemon/api/deploy/release_results.h"
 #include "agent/daemon/api/inside.h"
-#include "agent/git/releases/os_git_releases.h"
-#include "agent/git/releases/os_git_undone.h"
-#include "agent/persist/good_revisions.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_undone.h"
+#include "agent/cluster/persist/good_revisions.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 
 #define ROLLBACK_TEXT_MAX 1024
 

@@ -9,7 +9,7 @@
 #include "agent/runtime/task.h"
 #include "proto/base/encoding.h"
 #include "proto/base/unicode.h"
-#include "agent/persist/good_revisions.h"
+#include "agent/cluster/persist/good_revisions.h"
 
 #define HISTORY_DEFAULT 20
 

@@ -7,7 +7,7 @@
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/policy/recommended.h"
 #include "agent/sys/os_clock.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 
 #define TAG_TEXT 17
 #define TAG_LIFE_MS 2000 /* parts of the status change with time alone */

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 
 static const char *find_need(const struct status *status, const char *node)
 {

@@ -7,8 +7,8 @@
 
 #include "agent/daemon/api/deploy/release_json.h"
 #include "agent/daemon/api/inside.h"
-#include "agent/git/os_git_merge.h"
-#include "agent/git/releases/os_git_undone.h"
+#include "agent/deploy/git/os_git_merge.h"
+#include "agent/deploy/git/releases/os_git_undone.h"
 #include "agent/runtime/task.h"
 
 #define PREFIX_MIN 4            /* as in Git */

@@ -5,8 +5,8 @@
 
 #include "agent/daemon/space/space_peers.h"
 #include "agent/daemon/space/space_report.h"
-#include "agent/folders/os_space.h"
-#include "agent/instance/uv_instances.h"
+#include "agent/data/folders/os_space.h"
+#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
 

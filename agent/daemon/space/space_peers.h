@@ -5,7 +5,7 @@
 #define COVEY_DAEMON_SPACE_PEERS_H
 
 #include "agent/core/node.h"
-#include "agent/instance/uv_instances.h"
+#include "agent/supervisor/instance/uv_instances.h"
 
 struct space_peers {              /* starts as {0} */
     struct space_report *reports; /* those that the last call has seen */

@@ -2,7 +2,7 @@
 #ifndef COVEY_DAEMON_SPACE_REPORT_H
 #define COVEY_DAEMON_SPACE_REPORT_H
 
-#include "agent/folders/os_space.h"
+#include "agent/data/folders/os_space.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
-#include "agent/overlay/os_layer.h"
+#include "agent/supervisor/overlay/os_layer.h"
 #include "agent/sys/os_data_root.h"
 
 #define INFO_MAX 320

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "agent/overlay/os_layer.h"
+#include "agent/supervisor/overlay/os_layer.h"
 #include "proto/base/id.h"
 
 bool fingerprint_ignores(const struct tree_entry *entry)

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "agent/data/copy/owner_inside.h"
-#include "agent/instance/uv_instances.h"
-#include "agent/process/os_freezer.h"
+#include "agent/supervisor/instance/uv_instances.h"
+#include "agent/supervisor/process/os_freezer.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"

@@ -8,8 +8,8 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/result.h"
-#include "agent/jobs/uv_jobs.h"
-#include "agent/link/wire.h"
+#include "agent/runtime/jobs/uv_jobs.h"
+#include "agent/cluster/link/wire.h"
 
 #define COPY_JOBS_MAX 8 /* transfers that a node takes part in at a time */
 

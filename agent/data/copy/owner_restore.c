@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "agent/data/copy/owner_inside.h"
-#include "agent/instance/uv_instances.h"
+#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 

@@ -28,7 +28,7 @@ struct data_io {
     /* Sends the query "data {…}" to the data_machine_answer of @node, which may be this node. */
     void (*ask)(void *io, node_id node, const char *query, data_answered *done, void *context);
 
-    /* As in agent/folders/owner.h, but @staged is the name of a staged directory. */
+    /* As in agent/data/folders/owner.h, but @staged is the name of a staged directory. */
     int (*assign)(void *io, const char *instance, node_id node, uint64_t folder, data_done *done,
                   void *context, struct err *err);
     int (*install)(void *io, const char *instance, const char *staged, uint64_t folder,

@@ -24,7 +24,7 @@
 #include <jansson.h>
 
 #include "agent/data/machine/io.h"
-#include "agent/jobs/job_queue.h"
+#include "agent/runtime/jobs/job_queue.h"
 
 #define DATA_OPERATIONS_MAX 16 /* running or finished; the oldest finished one makes room */
 #define DATA_CHECK_MS 5000

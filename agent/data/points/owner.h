@@ -4,7 +4,7 @@
 #define COVEY_DATA_POINTS_OWNER_H
 
 #include "agent/data/owner.h"
-#include "agent/jobs/uv_job_table.h"
+#include "agent/runtime/jobs/uv_job_table.h"
 
 struct point_runner {
     struct self *self;

@@ -4,7 +4,7 @@
 #define COVEY_DATA_ROOTS_OWNER_H
 
 #include "agent/data/owner.h"
-#include "agent/disks/owner.h"
+#include "agent/data/disks/owner.h"
 
 struct relocator {
     struct self *self;

@@ -114,7 +114,7 @@ int k3s_read(const struct object *object)
 }
 
 /* Copies the recipients, and adds a blank one that is not counted. A node that has joined later
- * puts its own key there (agent/trust/reseal.c). NULL: out of memory. */
+ * puts its own key there (agent/cluster/trust/reseal.c). NULL: out of memory. */
 static const struct desired_recipient *add_blank_recipient(struct build *build,
                                                            const struct schema_list *written)
 {

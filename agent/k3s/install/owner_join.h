@@ -4,7 +4,7 @@
 #define COVEY_K3S_INSTALL_OWNER_JOIN_H
 
 #include "agent/k3s/install/plan.h"
-#include "agent/link/wire.h"
+#include "agent/cluster/link/wire.h"
 
 struct k3s_join {
     struct wire *wire;

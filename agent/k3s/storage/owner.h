@@ -5,8 +5,8 @@
 #ifndef COVEY_K3S_STORAGE_OWNER_H
 #define COVEY_K3S_STORAGE_OWNER_H
 
-#include "agent/jobs/uv_job_table.h"
-#include "agent/jobs/uv_jobs.h"
+#include "agent/runtime/jobs/uv_job_table.h"
+#include "agent/runtime/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"

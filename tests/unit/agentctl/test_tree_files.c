@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/config/config.h"
+#include "agent/desired/config/config.h"
 #include "tools/agentctl/deploy/os_tree.h"
 
 static char top[64];

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/builds/helper/cause.h"
+#include "agent/deploy/builds/helper/cause.h"
 
 static void the_most_useful_line_is_chosen(void **state)
 {

@@ -1,5 +1,5 @@
 /* The order of builds and downloads, their retries and their messages. */
-#include "agent/builds/plan.h"
+#include "agent/deploy/builds/plan.h"
 #include "tests/unit/desired_fixture.h"
 
 #define NOW ((mono_t){1000000})

@@ -10,10 +10,10 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "agent/certificates/helper/lego_log.h"
-#include "agent/certificates/helper/os_x509.h"
-#include "agent/certificates/leaf.h"
-#include "agent/certificates/os_saved.h"
+#include "agent/network/certificates/helper/lego_log.h"
+#include "agent/network/certificates/helper/os_x509.h"
+#include "agent/network/certificates/leaf.h"
+#include "agent/network/certificates/os_saved.h"
 #include "agent/sys/os_folder.h"
 
 #define NOW 1800000000

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/certificates/renewal.h"
+#include "agent/network/certificates/renewal.h"
 
 #define HOUR INT64_C(3600)
 #define DAY (24 * HOUR)

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "agent/certificates/os_time_service.h"
+#include "agent/network/certificates/os_time_service.h"
 #include "agent/sys/os_folder.h"
 
 #define UNSYNCHRONIZED_US 16000000

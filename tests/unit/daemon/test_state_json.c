@@ -13,7 +13,7 @@
 
 #include "agent/daemon/api/deploy/state_json.h"
 #include "tools/agentctl/deploy/os_tree.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 #include "tests/unit/golden.h"
 
 #define COMMIT "1111111111111111111111111111111111111111"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "agent/config/config.h"
+#include "agent/desired/config/config.h"
 
 static void is_address(const struct addr *a, const char *expected)
 {

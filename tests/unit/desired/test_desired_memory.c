@@ -1,7 +1,7 @@
 /* Every allocation of the desired state and of the configuration fails once. */
 #include "tests/unit/desired_fixture.h"
 
-#include "agent/config/config.h"
+#include "agent/desired/config/config.h"
 
 /* The linker sends allocations of the code under test here (--wrap). */
 void *__real_malloc(size_t size);

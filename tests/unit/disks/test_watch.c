@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/disks/watch.h"
+#include "agent/data/disks/watch.h"
 
 enum { SDA = 0x801, SDB = 0x811 };
 

@@ -4,8 +4,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/door/plan/config.h"
-#include "agent/door/plan/rules.h"
+#include "agent/network/door/plan/config.h"
+#include "agent/network/door/plan/rules.h"
 #include "agent/sys/os_child.h"
 #include "tests/unit/desired_fixture.h"
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "agent/door/plan/certificates.h"
+#include "agent/network/door/plan/certificates.h"
 
 #define DAY INT64_C(86400)
 #define JANUARY_4 INT64_C(1799020800) /* 2027 */

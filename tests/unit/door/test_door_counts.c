@@ -1,4 +1,4 @@
-/* The answers between two readings of HAProxy's statistics (agent/door/plan/counts.c). */
+/* The answers between two readings of HAProxy's statistics (agent/network/door/plan/counts.c). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/door/plan/counts.h"
+#include "agent/network/door/plan/counts.h"
 
 #define HEAD "# pxname,svname,stot,econ,eresp,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,\n"
 #define IDLE "idle.http,BACKEND,0,0,0,0,0,0,0,\n"

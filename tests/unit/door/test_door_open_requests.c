@@ -1,5 +1,5 @@
 /* Tests when a drained node lets its virtual IPs go. The sessions are as HAProxy 2.6 lists them. */
-#include "agent/door/plan/open_requests.h"
+#include "agent/network/door/plan/open_requests.h"
 #include "tests/unit/desired_fixture.h"
 
 #define SESSION(backend, age)                                                                      \

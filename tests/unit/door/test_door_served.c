@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "agent/certificates/wanted.h"
-#include "agent/door/plan/served.h"
+#include "agent/network/certificates/wanted.h"
+#include "agent/network/door/plan/served.h"
 #include "tests/lib/fake_certificate.h"
 
 #define NOW INT64_C(1800000000)

@@ -1,5 +1,5 @@
 /* Tests the reading of HAProxy's statistics and sessions. */
-#include "agent/door/plan/stats.h"
+#include "agent/network/door/plan/stats.h"
 #include "tests/unit/desired_fixture.h"
 
 static void test_statistics(void **state)

@@ -1,7 +1,7 @@
 /* A property: the real HAProxy accepts the configuration for any Routes that the parser accepts. */
 #include <stdio.h>
 
-#include "agent/door/os_config.h"
+#include "agent/network/door/os_config.h"
 #include "agent/sys/os_child.h"
 #include "proto/base/rng.h"
 #include "tests/unit/desired_fixture.h"

@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "agent/door/os_config.h"
-#include "agent/door/os_door.h"
+#include "agent/network/door/os_config.h"
+#include "agent/network/door/os_door.h"
 #include "agent/sys/os_child.h"
 
 #define RM_MS 10000

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "agent/folders/os_folders.h"
-#include "agent/folders/os_marks.h"
+#include "agent/data/folders/os_folders.h"
+#include "agent/data/folders/os_marks.h"
 #include "agent/sys/os_file.h"
 #include "tests/unit/store_dir.h"
 

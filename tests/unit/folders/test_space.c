@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/folders/space.h"
+#include "agent/data/folders/space.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define DISK 30000

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "agent/folders/os_space.h"
+#include "agent/data/folders/os_space.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 

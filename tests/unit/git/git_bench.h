@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_child.h"
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 
 #define PATH_ROOM 256
 #define HUGE_COMMIT "ffffffffffffffffffffffffffffffffffffffff"

@@ -1,8 +1,8 @@
 /* How the commit of a command reaches the branch, with real git. */
 #include "tests/unit/git/git_history.h"
 
-#include "agent/git/branch/os_git_accept.h"
-#include "agent/git/branch/turns.h"
+#include "agent/deploy/git/branch/os_git_accept.h"
+#include "agent/deploy/git/branch/turns.h"
 
 /* Offers the commit of the branch @offered, after which main must stand at @head. */
 static void offer(const char *offered, int result, const char *head)

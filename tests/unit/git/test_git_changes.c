@@ -1,7 +1,7 @@
 /* Which apps the commits of a range change, with real git. */
 #include "tests/unit/git/git_bench.h"
 
-#include "agent/git/os_git_changes.h"
+#include "agent/deploy/git/os_git_changes.h"
 #include "proto/base/text.h"
 
 #define SAVE                                                                                       \

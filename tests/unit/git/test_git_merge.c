@@ -1,7 +1,7 @@
 /* Merges of real histories, and the versions that they set aside. */
 #include "tests/unit/git/git_history.h"
 
-#include "agent/git/os_git_merge.h"
+#include "agent/deploy/git/os_git_merge.h"
 
 static struct err err;
 

@@ -2,7 +2,7 @@
  * one. */
 #include "tests/unit/git/git_history.h"
 
-#include "agent/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
 
 static struct err err;
 

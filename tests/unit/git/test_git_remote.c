@@ -1,7 +1,7 @@
 /* The decisions about a connected remote, its URL, and the words of servers. */
 #include "tests/unit/git/git_bench.h"
 
-#include "agent/git/remote/remote.h"
+#include "agent/deploy/git/remote/remote.h"
 
 static void only_a_remote_that_is_behind_gets_a_push(void **state)
 {

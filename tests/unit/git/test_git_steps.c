@@ -1,8 +1,8 @@
 /* Which earlier release steps the rollback of a pushed app names, and how long they count. */
 #include "tests/unit/git/git_history.h"
 
-#include "agent/git/releases/os_git_releases.h"
-#include "agent/git/releases/os_git_steps.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_steps.h"
 
 static struct err err;
 

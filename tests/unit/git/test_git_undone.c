@@ -1,7 +1,7 @@
 /* Whether a later commit takes a release back, with real git. */
 #include "tests/unit/git/git_history.h"
 
-#include "agent/git/releases/os_git_undone.h"
+#include "agent/deploy/git/releases/os_git_undone.h"
 
 #define PUT "put() { printf 'a=%s\\nb=%s\\n' $1 $2 >apps/shop/values; at 1; }; "
 /* Another branch gets the source file @name. The merge takes all of its code from there. */

@@ -1,8 +1,8 @@
 /* Merges of the lines of one file, with the diffs of the real Git. */
 #include "tests/unit/git/git_history.h"
 
-#include "agent/git/os_git_run.h"
-#include "agent/git/three_way/os_git_file.h"
+#include "agent/deploy/git/os_git_run.h"
+#include "agent/deploy/git/three_way/os_git_file.h"
 #include "proto/base/rng.h"
 
 #define VARIABLES 5

@@ -8,9 +8,9 @@
 
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/dockerfile.h"
-#include "agent/image/bundle.h"
-#include "agent/image/project.h"
-#include "agent/overlay/os_layer.h"
+#include "agent/supervisor/image/bundle.h"
+#include "agent/supervisor/image/project.h"
+#include "agent/supervisor/overlay/os_layer.h"
 
 #define SH "[\"/bin/sh\", \"-c\", "
 

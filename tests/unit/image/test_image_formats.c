@@ -8,9 +8,9 @@
 #include <cmocka.h>
 
 #include "agent/desired/image/fields.h"
-#include "agent/image/bundle.h"
-#include "agent/image/distribution.h"
-#include "agent/image/interface.h"
+#include "agent/supervisor/image/bundle.h"
+#include "agent/supervisor/image/distribution.h"
+#include "agent/supervisor/image/interface.h"
 #include "agent/sys/namespaces/id_block.h"
 
 #define DIGEST(last) "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcde" last

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "agent/instance/instance_env.h"
-#include "agent/shim/shim.h"
+#include "agent/supervisor/instance/instance_env.h"
+#include "agent/supervisor/shim/shim.h"
 
 static const struct value_port ports[] = {{.name = "http", .port = 20001},
                                           {.name = "metrics", .port = 9100},

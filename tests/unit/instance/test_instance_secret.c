@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/instance/instance_secret.h"
+#include "agent/supervisor/instance/instance_secret.h"
 #include "proto/keys/seal.h"
 #include "tests/unit/desired_fixture.h"
 

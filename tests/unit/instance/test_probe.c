@@ -16,8 +16,8 @@
 
 #include <cmocka.h>
 
-#include "agent/link/os_udp.h"
-#include "agent/instance/uv_probe.h"
+#include "agent/cluster/link/os_udp.h"
+#include "agent/supervisor/instance/uv_probe.h"
 
 #define LONG_MS 20000 /* what has not happened by then never will */
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/instance/probe_http.h"
+#include "agent/supervisor/instance/probe_http.h"
 
 #define ORIGIN "https://a.lan"
 #define MOVED "HTTP/1.1 302 Found\r\n"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/instance/run_output.h"
+#include "agent/supervisor/instance/run_output.h"
 
 #define ERR "2026-01-01T00:00:00Z stderr F "
 #define OUT "2026-01-01T00:00:00Z stdout F "

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/jobs/job_queue.h"
+#include "agent/runtime/jobs/job_queue.h"
 #include "proto/base/rng.h"
 
 #define NOW ((mono_t){1000000})

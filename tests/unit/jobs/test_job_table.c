@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "agent/jobs/uv_job_table.h"
+#include "agent/runtime/jobs/uv_job_table.h"
 
 #define DAY_MS 86400000
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/link/os_udp.h"
+#include "agent/cluster/link/os_udp.h"
 
 uint8_t link_pattern(size_t i)
 {

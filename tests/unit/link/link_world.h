@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "agent/link/uv_link.h"
+#include "agent/cluster/link/uv_link.h"
 
 #define BOUND_MS 20000 /* what has not happened by then never will */
 #define EPOCH 3

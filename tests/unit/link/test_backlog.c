@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/link/backlog.h"
+#include "agent/cluster/link/backlog.h"
 
 static void it_keeps_copies_in_order_up_to_its_limit(void **state)
 {

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "agent/link/os_udp.h"
+#include "agent/cluster/link/os_udp.h"
 #include "proto/wire/stream.h"
 #include "tests/unit/link/link_world.h"
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "agent/logs/line_json.h"
+#include "agent/supervisor/logs/line_json.h"
 
 /* The JSON of a line, without its line end. */
 static char *write_line(const char *text, size_t len)

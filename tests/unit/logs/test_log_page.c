@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/logs/os_pages.h"
+#include "agent/supervisor/logs/os_pages.h"
 
 #define NOW 1769866700000 /* 2026-01-31T13:38:20Z */
 

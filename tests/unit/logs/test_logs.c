@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/logs/os_reader.h"
+#include "agent/supervisor/logs/os_reader.h"
 
 #define T "2026-01-31T13:37:00.123Z "
 #define T_MS 1769866620123

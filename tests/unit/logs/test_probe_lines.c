@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/logs/probe_lines.h"
+#include "agent/supervisor/logs/probe_lines.h"
 
 static void expect(const char *const *texts, bool is_probe)
 {

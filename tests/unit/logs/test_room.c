@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "agent/logs/os_room.h"
+#include "agent/supervisor/logs/os_room.h"
 
 #define KIB 1024
 #define NOW_S 1800000000

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "agent/logs/ship/batch.h"
+#include "agent/supervisor/logs/ship/batch.h"
 #include "proto/base/rng.h"
 
 static const struct batch_source source = {"web", "api", "api.0", "pi1"};

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "agent/logs/ship/os_pods.h"
+#include "agent/supervisor/logs/ship/os_pods.h"
 
 #define POD "shop_api-7d9f8b6c5-x2x4q_0b5e3c1a-7f7e-4d0e-9a57-0a9d9c1f2b11"
 #define BEGIN_S 1798041600 /* the approximate time of all lines */

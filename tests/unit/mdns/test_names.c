@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "agent/core/status.h"
-#include "agent/mdns/names.h"
+#include "agent/network/mdns/names.h"
 
 #define ROUTE(name, spec)                                                                          \
     "---\napiVersion: covey.dev/v1\nkind: Route\nmetadata: {name: " name "}\nspec: {" spec         \

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "agent/net/arp_frame.h"
+#include "agent/network/net/arp_frame.h"
 
 static const struct mac own = {{0xb8, 0x27, 0xeb, 0, 0, 1}};
 static const struct mac other = {{0x00, 0x1c, 0x42, 0, 0, 2}};

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/net/echo_frame.h"
+#include "agent/network/net/echo_frame.h"
 
 static const struct echo_frame request = {
     .to = {{0xb8, 0x27, 0xeb, 0, 0, 1}},

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <fnmatch.h>
 
-#include "agent/overlay/rules.h"
+#include "agent/supervisor/overlay/rules.h"
 #include "proto/base/rng.h"
 
 #define SEEDS 20000

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "agent/persist/facts.h"
-#include "agent/persist/good_revisions.h"
+#include "agent/cluster/persist/facts.h"
+#include "agent/cluster/persist/good_revisions.h"
 #include "tests/unit/store_dir.h"
 
 static struct known load_known(struct store *store)

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/persist/os_kept.h"
+#include "agent/cluster/persist/os_kept.h"
 
 static char dir[64];
 static struct kept *kept;

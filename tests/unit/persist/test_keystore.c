@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/persist/os_keystore.h"
+#include "agent/cluster/persist/os_keystore.h"
 #include "proto/wire/envelope.h"
 
 static char dir[64];

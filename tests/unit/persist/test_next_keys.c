@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "agent/persist/os_next_keys.h"
+#include "agent/cluster/persist/os_next_keys.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/persist/os_saved.h"
+#include "agent/cluster/persist/os_saved.h"
 
 static char dir[64];
 static char path[96];

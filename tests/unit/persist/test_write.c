@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/persist/persist.h"
+#include "agent/cluster/persist/persist.h"
 #include "agent/runtime/task.h"
 #include "tests/unit/store_dir.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/policy/rules.h"
+#include "agent/network/policy/rules.h"
 
 enum verdict { RETURNED, ACCEPTED, REFUSED };
 

@@ -3,7 +3,7 @@
 #ifndef COVEY_TESTS_UNIT_POLICY_EVALUATE_H
 #define COVEY_TESTS_UNIT_POLICY_EVALUATE_H
 
-#include "agent/policy/sets.h"
+#include "agent/network/policy/sets.h"
 
 struct packet { /* the first one of a connection */
     uint32_t uid;

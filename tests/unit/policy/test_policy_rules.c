@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "agent/policy/endpoints.h"
-#include "agent/policy/rules.h"
+#include "agent/network/policy/endpoints.h"
+#include "agent/network/policy/rules.h"
 #include "proto/base/rng.h"
 #include "tests/unit/policy/evaluate.h"
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/prerequisites/installs.h"
+#include "agent/deploy/prerequisites/installs.h"
 
 static const char *const first[] = {"a", "b", NULL}, *const second[] = {"c", NULL};
 static const struct effect_prerequisite items[] = {

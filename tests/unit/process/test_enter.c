@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/process/os_enter.h"
+#include "agent/supervisor/process/os_enter.h"
 
 static const char *const command[] = {"/bin/true", "with", "words", NULL};
 static const char *const nowhere[] = {NULL};

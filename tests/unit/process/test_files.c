@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/process/os_files.h"
+#include "agent/supervisor/process/os_files.h"
 
 static char run_dir[64];
 static const struct os_files_owner nobody;

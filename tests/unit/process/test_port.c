@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/process/os_port.h"
+#include "agent/supervisor/process/os_port.h"
 
 static const struct addr loopback = {.family = 4, .ip = {127, 0, 0, 1}};
 

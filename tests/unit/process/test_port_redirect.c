@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/image/interface.h"
-#include "agent/process/os_port_redirect.h"
+#include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/process/os_port_redirect.h"
 
 #define REPLACEMENTS 50
 

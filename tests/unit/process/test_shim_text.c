@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "agent/shim/shim.h"
+#include "agent/supervisor/shim/shim.h"
 #include "proto/base/rng.h"
 
 static struct shim_record full_record(void)

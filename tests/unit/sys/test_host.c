@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "agent/process/os_cgroup.h"
+#include "agent/supervisor/process/os_cgroup.h"
 #include "agent/sys/os_host.h"
 #include "agent/sys/os_power.h"
 

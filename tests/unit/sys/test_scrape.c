@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "agent/sys/os_http.h"
-#include "agent/process/os_port.h"
+#include "agent/supervisor/process/os_port.h"
 
 static void content_type_identifies_metrics(void **state)
 {

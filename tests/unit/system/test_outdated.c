@@ -1,4 +1,4 @@
-/* What needs a restart (agent/system/outdated.c). */
+/* What needs a restart (agent/daemon/system/outdated.c). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "agent/system/outdated.h"
+#include "agent/daemon/system/outdated.h"
 
 static void test_mappings(void **state)
 {

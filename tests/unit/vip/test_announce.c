@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "agent/vip/announce.h"
-#include "agent/vip/reach.h"
+#include "agent/network/vip/announce.h"
+#include "agent/network/vip/reach.h"
 #include "tests/lib/announce_count.h"
 
 static const struct mac own = {{0xb8, 0x27, 0xeb, 0, 0, 1}};

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/vip/gateway_test.h"
+#include "agent/network/vip/gateway_test.h"
 
 enum kind { LAST_WRITER, BY_HAND_OURS, BY_HAND_OTHER, FIRST_WRITER, NO_ECHO };
 

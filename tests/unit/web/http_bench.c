@@ -19,7 +19,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/web/uv_http.h"
+#include "agent/daemon/web/uv_http.h"
 
 #define BOUND_S 20 /* nothing here takes so long */
 #define HANGING_MAX 8

@@ -1,4 +1,4 @@
-/* A server of agent/web/uv_http.h on a thread of its own, and blocking clients for it. */
+/* A server of agent/daemon/web/uv_http.h on a thread of its own, and blocking clients for it. */
 #ifndef COVEY_TESTS_HTTP_BENCH_H
 #define COVEY_TESTS_HTTP_BENCH_H
 

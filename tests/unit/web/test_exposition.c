@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "agent/web/exposition.h"
+#include "agent/daemon/web/exposition.h"
 #include "proto/base/err.h"
 
 static void expect(bool open_metrics, const char *expected)

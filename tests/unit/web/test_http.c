@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "agent/web/uv_http.h"
+#include "agent/daemon/web/uv_http.h"
 #include "tests/unit/web/http_bench.h"
 
 #define GET(path) "GET " path " HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"

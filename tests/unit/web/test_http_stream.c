@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "agent/web/uv_http.h"
+#include "agent/daemon/web/uv_http.h"
 #include "tests/unit/web/http_bench.h"
 
 #define LONG_TEXT 60100

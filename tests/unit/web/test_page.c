@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/web/html.h"
-#include "agent/web/page.h"
+#include "agent/daemon/web/html.h"
+#include "agent/daemon/web/page.h"
 #include "tests/lib/status_fixture.h"
 
 #define SIZE_MAX_ALL 61440 /* page and assets together */

@@ -9,7 +9,7 @@
 
 #include "agent/data/listing.h"
 #include "agent/desired/policy/policy.h"
-#include "agent/web/page.h"
+#include "agent/daemon/web/page.h"
 
 /* The app shop runs on pi1, whose page this is, and uses the pair db. */
 static struct world {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/web/page.h"
+#include "agent/daemon/web/page.h"
 #include "tests/lib/linked_app.h"
 #include "tests/lib/status_fixture.h"
 

@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/web/flock_json.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/flock_json.h"
+#include "agent/daemon/web/status_json.h"
 #include "tests/lib/status_fixture.h"
 #include "tests/unit/golden.h"
 

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/git/os_git_merge.h"
-#include "agent/git/releases/os_git_releases.h"
-#include "agent/git/releases/os_git_undone.h"
-#include "agent/git/releases/os_git_steps.h"
+#include "agent/deploy/git/os_git_merge.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_undone.h"
+#include "agent/deploy/git/releases/os_git_steps.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

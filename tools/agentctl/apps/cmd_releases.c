@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/os_rollback_note.h"
 #include "tools/agentctl/apps/releases.h"

@@ -7,7 +7,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "agent/git/os_git_merge.h"
+#include "agent/deploy/git/os_git_merge.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/os_import.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "agent/overlay/spec.h"
+#include "agent/supervisor/overlay/spec.h"
 
 struct remedy {
     const char *event, *advice;

@@ -4,7 +4,7 @@
 #define COVEY_AGENTCTL_APPS_OS_IMPORT_H
 
 #include "agent/desired/parse/sources.h"
-#include "agent/git/os_git_run.h"
+#include "agent/deploy/git/os_git_run.h"
 #include "tools/agentctl/manifest/manifest.h"
 
 #define IMPORT_TRAILER SOURCES_TRAILER

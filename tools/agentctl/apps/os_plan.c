@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/git/os_git_sources.h"
+#include "agent/deploy/git/os_git_sources.h"
 #include "tools/agentctl/apps/containers/os_containers.h"
 #include "tools/agentctl/apps/os_origin.h"
 #include "tools/agentctl/manifest/kept_way.h"

@@ -7,8 +7,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "agent/git/os_git_leftovers.h"
-#include "agent/git/os_git_run.h"
+#include "agent/deploy/git/os_git_leftovers.h"
+#include "agent/deploy/git/os_git_run.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 

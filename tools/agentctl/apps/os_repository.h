@@ -3,7 +3,7 @@
 #ifndef COVEY_AGENTCTL_APPS_OS_REPOSITORY_H
 #define COVEY_AGENTCTL_APPS_OS_REPOSITORY_H
 
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 
 /* Makes @repo ready for a push: creates it, repairs it, or replaces it with an empty one. After
  * success this process and its children hold the shared lock *@in_use until they end, so that no

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/git/releases/os_git_steps.h"
+#include "agent/deploy/git/releases/os_git_steps.h"
 #include "tools/agentctl/apps/os_import.h"
 
 /* Replaces the file @path among @files, or appends it. Returns their new number. */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "agent/desired/settings/remote_name.h"
-#include "agent/git/os_git_run.h"
-#include "agent/git/os_git_secrets.h"
+#include "agent/deploy/git/os_git_run.h"
+#include "agent/deploy/git/os_git_secrets.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/branch/branch.h"
 

@@ -2,7 +2,7 @@
 #ifndef COVEY_AGENTCTL_BRANCH_OS_PUBLISHABLE_H
 #define COVEY_AGENTCTL_BRANCH_OS_PUBLISHABLE_H
 
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define HOST_FILE_MAX (100 * 1024 * 1024) /* bytes of one file; GitHub takes no more */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/git/os_git_changes.h"
+#include "agent/deploy/git/os_git_changes.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/apps/apps.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/git/os_git_changes.h"
+#include "agent/deploy/git/os_git_changes.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/catalog/addition.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/points.h"
-#include "agent/git/os_git_changes.h"
+#include "agent/deploy/git/os_git_changes.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/manifest/setting.h"

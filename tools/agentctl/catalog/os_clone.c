@@ -2,7 +2,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/catalog/addition.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/image/interface.h"
-#include "agent/process/os_enter.h"
+#include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/process/os_enter.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "tools/agentctl/lib/agentctl.h"
 

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/git/os_git_changes.h"
-#include "agent/git/os_git_leftovers.h"
-#include "agent/git/os_git_run.h"
+#include "agent/deploy/git/os_git_changes.h"
+#include "agent/deploy/git/os_git_leftovers.h"
+#include "agent/deploy/git/os_git_run.h"
 #include "agent/sys/os_file.h"
 #include "agent/desired/desired.h"
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/branch/os_publishable.h"
 #include "tools/agentctl/deploy/kube_check.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/git/os_git_merge.h"
+#include "agent/deploy/git/os_git_merge.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/text.h"

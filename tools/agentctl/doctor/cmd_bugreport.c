@@ -9,7 +9,7 @@
 #include "proto/base/rfc3339.h"
 #include "agent/sys/os_file.h"
 #include "agent/desired/desired.h"
-#include "agent/process/os_environment.h"
+#include "agent/supervisor/process/os_environment.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/lib/agentctl.h"

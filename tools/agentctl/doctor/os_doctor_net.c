@@ -9,8 +9,8 @@
 
 #include "agent/sys/os_child.h"
 #include "tools/agentctl/doctor/os_doctor_inside.h"
-#include "agent/net/os_netlink.h"
-#include "agent/net/os_wifi.h"
+#include "agent/network/net/os_netlink.h"
+#include "agent/network/net/os_wifi.h"
 
 #define NFT_TIMEOUT_MS 5000
 #define ADDRESSES_MAX 256

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "agent/logs/line_json.h"
+#include "agent/supervisor/logs/line_json.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_terminal.h"
 #include "proto/base/calendar.h"

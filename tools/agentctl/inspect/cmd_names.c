@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/mdns/os_query.h"
+#include "agent/network/mdns/os_query.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 

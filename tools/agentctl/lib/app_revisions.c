@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "agent/git/os_git_changes.h"
+#include "agent/deploy/git/os_git_changes.h"
 
 const json_t *app_revisions_find(const json_t *status, const char *app)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* The head of the branch still has a workload that has failed, which the applied state may lack. */

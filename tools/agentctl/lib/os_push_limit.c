@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 #include "agent/sys/os_file.h"
 
 /* Copies standard input to standard output until either is closed. False: the limit came first. */

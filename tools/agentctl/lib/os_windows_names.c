@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "agent/git/os_git_run.h"
+#include "agent/deploy/git/os_git_run.h"
 #include "proto/base/unicode.h"
 
 #define EMPTY_TREE "4b825dc642cb6eb9a060e54bf8d69288fbee4904"

@@ -2,7 +2,7 @@
 #ifndef COVEY_AGENTCTL_LIB_OS_WINDOWS_NAMES_H
 #define COVEY_AGENTCTL_LIB_OS_WINDOWS_NAMES_H
 
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 
 /* Prints a warning to standard error for each such path that @commit adds to @old, which is "" for
  * the first commit. If Git fails, it prints nothing. */

@@ -1,7 +1,7 @@
 /* agentctl dismiss: the owner's answer to a change that a merge has set aside. */
 #include <stdio.h>
 
-#include "agent/git/os_git_merge.h"
+#include "agent/deploy/git/os_git_merge.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/change/change.h"
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "agent/desired/image/container.h"
-#include "agent/image/interface.h"
+#include "agent/supervisor/image/interface.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/id.h"
 #include "tools/agentctl/lib/suggest.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
-#include "agent/overlay/spec.h"
+#include "agent/supervisor/overlay/spec.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

@@ -1,5 +1,5 @@
 /* The job that lists an app's releases and restore points for its view on the status page.
- * struct page_app in agent/web/page.h describes the lines of its output, a JSON array. */
+ * struct page_app in agent/daemon/web/page.h describes the lines of its output, a JSON array. */
 #include <stdlib.h>
 
 #include "proto/base/text.h"

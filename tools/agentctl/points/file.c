@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/data/copy/os_copies.h"
-#include "agent/overlay/spec.h"
+#include "agent/supervisor/overlay/spec.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"

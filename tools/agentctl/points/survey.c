@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "agent/desired/points.h"
-#include "agent/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/lib/stored_points.h"

@@ -7,7 +7,7 @@
 
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/reference.h"
-#include "agent/process/os_port.h"
+#include "agent/supervisor/process/os_port.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/manifest/yaml_text.h"
 

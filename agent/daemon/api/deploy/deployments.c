@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/deploy/release_json.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 
 struct deployment { /* the steps of one commit; NULL: it has no such step */
     const struct store_history *first, *applied, *ready, *failed; /* the last three: the newest */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "agent/data/listing.h"
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 #include "proto/base/text.h"
 
 static json_t *cause_json(const struct release_cause *cause)

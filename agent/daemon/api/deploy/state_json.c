@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/web/status_json.h"
+#include "agent/daemon/web/status_json.h"
 
 static json_t *texts_json(const char *const *texts)
 {

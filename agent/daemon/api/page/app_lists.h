@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "agent/jobs/uv_job_table.h"
+#include "agent/runtime/jobs/uv_job_table.h"
 
 #define APP_LISTS_KEPT 4
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "agent/sys/os_clock.h"
-#include "agent/web/page.h"
+#include "agent/daemon/web/page.h"
 
 #define BASE_MAX 96 /* bytes of "http://HOST:PORT" */
 

@@ -10,7 +10,7 @@
 
 #include "agent/data/copy/instant/hashes.h"
 #include "agent/data/copy/os_tree.h"
-#include "agent/overlay/os_layer.h"
+#include "agent/supervisor/overlay/os_layer.h"
 #include "proto/base/mono.h"
 
 #define LOOK_RECENT_MS 10000 /* a file that has not changed for so long is not being written */

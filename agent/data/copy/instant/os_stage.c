@@ -9,7 +9,7 @@
 
 #include "agent/data/copy/instant/os_sqlite.h"
 #include "agent/data/copy/os_fingerprint.h"
-#include "agent/overlay/os_overlay.h"
+#include "agent/supervisor/overlay/os_overlay.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/id.h"
 

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/overlay/os_layer.h"
+#include "agent/supervisor/overlay/os_layer.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 

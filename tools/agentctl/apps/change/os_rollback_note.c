@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/git/os_git.h"
+#include "agent/deploy/git/os_git.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/lib/agentctl.h"
 

@@ -5,7 +5,7 @@
 
 #include "agent/desired/kinds.h"
 #include "agent/desired/offsite.h"
-#include "agent/persist/os_old_card.h"
+#include "agent/cluster/persist/os_old_card.h"
 #include "tools/agentctl/admin/pool_text.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/manifest/yaml_replace.h"

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/persist/os_old_card.h"
+#include "agent/cluster/persist/os_old_card.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/admin/backup_file.h"

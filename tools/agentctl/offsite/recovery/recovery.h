@@ -13,7 +13,7 @@
 #ifndef COVEY_AGENTCTL_OFFSITE_RECOVERY_RECOVERY_H
 #define COVEY_AGENTCTL_OFFSITE_RECOVERY_RECOVERY_H
 
-#include "agent/git/os_git_run.h"
+#include "agent/deploy/git/os_git_run.h"
 #include "tools/agentctl/offsite/offsite.h"
 
 #define RECOVERY_POLL_MS 500

@@ -1,0 +1,76 @@
+#include "agent/deploy/git/os_git_mixed.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Adds the files that @recipe takes from @commit. */
+static int add_commit(const struct git_repo *repo, const struct recipe *recipe, const char *commit,
+                      struct git_mixed *mixed, struct err *err)
+{
+    const struct desired_file *files;
+    struct desired_file *grown;
+    size_t count;
+    int rc = git_read_tree(repo, commit, &mixed->trees[mixed->tree_count], err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    files = git_tree_files(mixed->trees[mixed->tree_count++], &count);
+    grown = realloc(mixed->files, (mixed->count + count + 1) * sizeof *grown);
+    if (grown == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    mixed->files = grown;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(recipe_find_source(recipe, files[i].path), commit) == 0)
+            mixed->files[mixed->count++] = files[i];
+    return ERR_NONE;
+}
+
+/* A source may be another node's word, so only what the branch has accepted counts. */
+static int check_source(const struct git_repo *repo, const struct app_source *source,
+                        const char *head, struct err *err)
+{
+    bool is_earlier = false;
+    int rc = git_is_ancestor(repo, source->commit, head, &is_earlier, err);
+
+    if (rc == ERR_NOTFOUND || (rc == ERR_NONE && !is_earlier))
+        return err_set(err, ERR_INVALID, "the revision %.10s of %s is not in the history of %.10s",
+                       source->commit, source->app, head);
+    return rc;
+}
+
+static bool needs_reading(const struct recipe *recipe, size_t at)
+{
+    const char *commit = recipe->sources[at].commit;
+
+    for (size_t i = 0; i < at; i++)
+        if (strcmp(recipe->sources[i].commit, commit) == 0)
+            return false;
+    return commit[0] != '\0' && strcmp(commit, recipe->head) != 0;
+}
+
+int git_mixed_read(const struct git_repo *repo, const struct recipe *recipe,
+                   struct git_mixed *mixed, struct err *err)
+{
+    int rc;
+
+    *mixed = (struct git_mixed){.trees = calloc(recipe->count + 1, sizeof(struct git_tree *))};
+    if (mixed->trees == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    rc = add_commit(repo, recipe, recipe->head, mixed, err);
+    for (size_t i = 0; rc == ERR_NONE && i < recipe->count; i++) {
+        if (!needs_reading(recipe, i))
+            continue;
+        rc = check_source(repo, &recipe->sources[i], recipe->head, err);
+        if (rc == ERR_NONE)
+            rc = add_commit(repo, recipe, recipe->sources[i].commit, mixed, err);
+    }
+    return rc;
+}
+
+void git_mixed_free(struct git_mixed *mixed)
+{
+    for (size_t t = 0; t < mixed->tree_count; t++)
+        git_tree_free(mixed->trees[t]);
+    free(mixed->trees);
+    free(mixed->files);
+}

@@ -1,0 +1,280 @@
+#include "agent/deploy/git/releases/os_git_releases.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/desired/results.h"
+#include "agent/deploy/git/os_git_merge.h"
+#include "agent/deploy/git/os_git_run.h"
+#include "proto/base/text.h"
+#include "proto/base/unicode.h"
+
+#define WHAT "list the app's releases"
+#define OUTPUT_MAX ((size_t)4 << 20)
+#define OPTION_TEXT (NODE_NAME_MAX + 32)
+
+/* ---- the app's folders ---- */
+
+static int add_folder(struct git_releases *releases, const char *folder, struct err *err)
+{
+    for (size_t i = 0; i < releases->folder_count; i++) {
+        size_t length = strlen(releases->folders[i]);
+
+        if (text_starts_with(folder, releases->folders[i]) &&
+            (folder[length] == '/' || folder[length] == '\0'))
+            return ERR_NONE;
+    }
+    if (releases->folder_count == GIT_APP_FOLDERS_MAX)
+        return err_set(err, ERR_LIMIT, "%s has more than %d folders: use git log and git revert",
+                       releases->app, GIT_APP_FOLDERS_MAX);
+    snprintf(releases->folders[releases->folder_count++], DESIRED_PATH_MAX, "%s", folder);
+    return ERR_NONE;
+}
+
+static int find_folders(const struct git_repo *repo, struct git_releases *releases, struct err *err)
+{
+    struct desired *desired = NULL;
+    char own[DESIRED_PATH_MAX];
+    int rc = git_parse_commit(repo, releases->head, &desired, err);
+
+    snprintf(own, sizeof own, "apps/%s", releases->app);
+    snprintf(releases->folders[releases->folder_count++], DESIRED_PATH_MAX, "%s", own);
+    for (size_t i = 0; rc == ERR_NONE && i < desired->workload_count; i++) {
+        const struct desired_result *build = result_find(&desired->workloads[i], NULL);
+
+        if (strcmp(desired->workloads[i].app, releases->app) == 0)
+            releases->has_objects = true;
+        if (build != NULL && strcmp(build->app, releases->app) == 0)
+            rc = add_folder(releases, build->source, err);
+    }
+    for (size_t i = 0; rc == ERR_NONE && i < desired->route_count; i++)
+        if (strcmp(desired->routes[i].app, releases->app) == 0)
+            releases->has_objects = true;
+    desired_free(desired);
+    return rc;
+}
+
+/* Runs @call, whose last argument is "--", for the app's folders. */
+static int read_for_folders(const struct git_repo *repo, const struct git_releases *releases,
+                            struct git_call *call, struct child_result *result, struct err *err)
+{
+    size_t used = text_list_count(call->args);
+
+    for (size_t i = 0; i < releases->folder_count; i++)
+        call->args[used++] = releases->folders[i];
+    return git_read(repo, call, result, err, WHAT);
+}
+
+/* ---- the list ---- */
+
+/* Appends the ids of the newest commits that changed the app, and of those that retried it. A merge
+ * that sets one version aside retries the other. */
+static int list_ids(const struct git_repo *repo, const struct git_releases *releases,
+                    struct text *ids, struct err *err)
+{
+    char limit[OPTION_TEXT], retry[OPTION_TEXT], aside[OPTION_TEXT];
+    struct git_call changes = {.args = {"--literal-pathspecs", "rev-list", limit, "--full-history",
+                                        "--no-merges", releases->head, "--"},
+                               .output_max = OUTPUT_MAX};
+    const struct git_call retries = {
+        .args = {"rev-list", limit, retry, aside, releases->head, "--"}, .output_max = OUTPUT_MAX};
+    /* A person's merge can have a version that neither of its parents has. */
+    struct git_call merges = {
+        .args = {"--literal-pathspecs", "rev-list", limit, "--merges", releases->head, "--"},
+        .output_max = OUTPUT_MAX};
+    struct child_result found[3] = {0};
+    int rc;
+
+    snprintf(limit, sizeof limit, "--max-count=%d", GIT_RELEASES_MAX);
+    snprintf(retry, sizeof retry, "--grep=^Retry: %s$", releases->app);
+    snprintf(aside, sizeof aside, "--grep=^" GIT_SET_ASIDE_TRAILER ": %s ", releases->app);
+    rc = read_for_folders(repo, releases, &changes, &found[0], err);
+    if (rc == ERR_NONE)
+        rc = read_for_folders(repo, releases, &merges, &found[1], err);
+    if (rc == ERR_NONE)
+        rc = git_read(repo, &retries, &found[2], err, WHAT);
+    for (size_t i = 0; i < sizeof found / sizeof found[0]; i++) {
+        if (rc == ERR_NONE)
+            text_put(ids, "%s", found[i].output);
+        child_result_free(&found[i]);
+    }
+    return ids->failed ? err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM)) : rc;
+}
+
+static bool is_listed(const void *context, const char *record)
+{
+    const struct text *ids = context;
+
+    for (size_t at = 0; at + COMMIT_TEXT <= ids->size; at += COMMIT_TEXT)
+        if (strncmp(ids->data + at, record, COMMIT_TEXT - 1) == 0)
+            return true;
+    return false;
+}
+
+/* Only a walk of the whole history orders the @ids whatever the Pis' clocks have said. */
+static int describe_all(const struct git_repo *repo, const struct text *ids,
+                        struct git_releases *releases, struct err *err)
+{
+    const struct git_call call = {
+        .args = {"log", "-z", "--date-order", "--no-show-signature", "--encoding=UTF-8",
+                 ("--format=%H%n%P%n%ct%n%s%n%(trailers:key=" GIT_DROPS_TRAILER
+                  ",valueonly,unfold,separator=%x20)%n%(trailers:key=Source-Commit,valueonly)"),
+                 releases->head, "--"},
+        .keep = is_listed,
+        .context = ids,
+        .output_max = OUTPUT_MAX};
+    struct child_result log;
+    int rc = git_read(repo, &call, &log, err, WHAT);
+
+    if (rc != ERR_NONE)
+        return rc;
+    for (size_t at = 0; at < log.output_size && releases->count < GIT_RELEASES_MAX;
+         at += strlen(log.output + at) + 1) {
+        struct git_release *release = &releases->items[releases->count++];
+        const char *line = git_take_line(log.output + at, release->commit, COMMIT_TEXT);
+        char time[24], parents[2 * COMMIT_TEXT];
+
+        line = git_take_line(line, parents, sizeof parents);
+        release->is_merge = strchr(parents, ' ') != NULL;
+        line = git_take_line(line, time, sizeof time);
+        release->time = strtoll(time, NULL, 10);
+        line = git_take_line(line, release->subject, sizeof release->subject);
+        (void)utf8_repair(release->subject);
+        line = git_take_line(line, release->drops, COMMIT_TEXT);
+        (void)git_take_line(line, release->source, COMMIT_TEXT);
+        if (git_check_commit(release->source, NULL) == ERR_NONE)
+            releases->is_pushed = true;
+        else
+            release->source[0] = '\0';
+    }
+    child_result_free(&log);
+    return ERR_NONE;
+}
+
+int git_identify_objects(const struct git_repo *repo, const struct text *names, uint64_t *hashes,
+                         size_t count, struct err *err)
+{
+    const struct git_call call = {.args = {"cat-file", "--batch-check=%(objectname)", "--buffer"},
+                                  .input = names->data,
+                                  .input_size = names->size,
+                                  .output_max = OUTPUT_MAX};
+    struct child_result ids;
+    const char *line;
+    int rc;
+
+    if (names->failed)
+        return err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM));
+    rc = git_read(repo, &call, &ids, err, WHAT);
+    if (rc != ERR_NONE)
+        return rc;
+    line = ids.output;
+    for (size_t i = 0; i < count; i++) {
+        char id[COMMIT_TEXT + 1]; /* or the beginning of "NAME missing" */
+
+        line = git_take_line(line, id, sizeof id);
+        hashes[i] = git_check_commit(id, NULL) == ERR_NONE ? hash64_string(id) : 0;
+    }
+    child_result_free(&ids);
+    return ERR_NONE;
+}
+
+static int hash_code(const struct git_repo *repo, struct git_releases *releases, struct err *err)
+{
+    uint64_t hashes[GIT_RELEASES_MAX * GIT_APP_FOLDERS_MAX] = {0};
+    struct text names = {0};
+    int rc;
+
+    for (size_t i = 0; i < releases->count; i++)
+        for (size_t k = 0; k < releases->folder_count; k++)
+            text_put(&names, "%s:%s%s\n", releases->items[i].commit, releases->folders[k],
+                     k == 0 && releases->is_pushed ? "/src" : "");
+    rc = git_identify_objects(repo, &names, hashes, releases->count * releases->folder_count, err);
+    text_free(&names);
+    for (size_t i = 0; i < releases->count; i++) {
+        const uint64_t *folders = hashes + i * releases->folder_count;
+        bool app_exists = folders[0] != 0;
+
+        for (size_t k = 0; app_exists && k < releases->folder_count; k++)
+            if (folders[k] != 0)
+                releases->items[i].code = hash64_mix(releases->items[i].code, folders[k]);
+    }
+    return rc;
+}
+
+static int mark_set_aside(const struct git_repo *repo, struct git_releases *releases,
+                          struct err *err)
+{
+    struct git_conflicts conflicts = {0};
+    int rc = git_update_conflicts(repo, releases->head, &conflicts, err);
+
+    for (size_t i = 0; i < conflicts.count; i++)
+        for (size_t k = 0; k < releases->count; k++)
+            if (strcmp(conflicts.items[i].app, releases->app) == 0 &&
+                strcmp(conflicts.items[i].set_aside, releases->items[k].commit) == 0)
+                releases->items[k].is_set_aside = true;
+    return rc;
+}
+
+int git_list_releases(const struct git_repo *repo, const char *app, struct git_releases *releases,
+                      struct err *err)
+{
+    struct text ids = {0};
+    int rc;
+
+    if (!name_valid(app))
+        return err_set(err, ERR_INVALID, "that is not the name of an app. See agentctl apps");
+    snprintf(releases->app, sizeof releases->app, "%s", app);
+    rc = git_head(repo, releases->head, err);
+    if (rc == ERR_NONE)
+        rc = find_folders(repo, releases, err);
+    if (rc == ERR_NONE)
+        rc = list_ids(repo, releases, &ids, err);
+    if (rc == ERR_NONE && ids.size == 0)
+        rc = err_set(err, ERR_NOTFOUND, "there is no app %s. See agentctl apps", app);
+    if (rc == ERR_NONE)
+        rc = describe_all(repo, &ids, releases, err);
+    text_free(&ids);
+    if (rc == ERR_NONE)
+        rc = hash_code(repo, releases, err);
+    return rc == ERR_NONE ? mark_set_aside(repo, releases, err) : rc;
+}
+
+static const struct git_release *find_listed(const struct git_releases *releases, const char *id)
+{
+    for (size_t i = 0; i < releases->count; i++)
+        if (text_starts_with(id, releases->items[i].commit))
+            return &releases->items[i];
+    return NULL;
+}
+
+int git_find_release(const struct git_repo *repo, const struct git_releases *releases,
+                     const char *commit, const struct git_release **release, struct err *err)
+{
+    char retry[OPTION_TEXT];
+    struct git_call changes = {.args = {"--literal-pathspecs", "rev-list", "-1", commit, "--"},
+                               .commits = {commit}};
+    const struct git_call retries = {.args = {"rev-list", "-1", retry, commit, "--"},
+                                     .commits = {commit}};
+    struct child_result changed = {0}, retried = {0};
+    int rc;
+
+    *release = find_listed(releases, commit);
+    if (*release != NULL)
+        return ERR_NONE;
+    snprintf(retry, sizeof retry, "--grep=^Retry: %s$", releases->app);
+    rc = read_for_folders(repo, releases, &changes, &changed, err);
+    if (rc == ERR_NONE)
+        rc = git_read(repo, &retries, &retried, err, WHAT);
+    if (rc == ERR_NONE) {
+        /* A retry has the files of a release that has failed, and takes its place. */
+        const struct git_release *again = find_listed(releases, retried.output);
+
+        *release = find_listed(releases, changed.output);
+        if (again != NULL && (*release == NULL || again < *release))
+            *release = again;
+    }
+    child_result_free(&changed);
+    child_result_free(&retried);
+    return rc;
+}

@@ -1,0 +1,196 @@
+/* agent-image does all that depends on the format of container images (docs/design/images.md).
+ * Only "enter" is started as the Pi's root, and it gives that up first. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/os_container.h"
+#include "agent/supervisor/image/os_dockerfile.h"
+#include "agent/supervisor/image/os_pull.h"
+#include "proto/base/unicode.h"
+
+#define USAGE                                                                                      \
+    IMAGE_PROGRAM                                                                                  \
+    " is started by agentd:\n"                                                                     \
+    "  describe IMAGE ARCHITECTURE...   prints its digest and configuration\n"                     \
+    "  check IMAGE                      prints the digest that its tag has now\n"                  \
+    "  pull IMAGE ARCHITECTURE          unpacks it in the working directory\n"                     \
+    "  build DOCKERFILE TARGET          builds an image in $HOME; TARGET may be empty\n"           \
+    "  run --root DIR --details DIR --volumes LINES --hostname NAME --hosts LINES\n"               \
+    "      --data DIR [--mounts LINES] [--devices LINES] [--pushed DIR]\n"                         \
+    "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
+    "      [--stop-signal image] -- COMMAND...\n"                                                  \
+    "  enter --pid PID -- COMMAND...\n"
+
+#define EXIT_USAGE 2
+
+/* ---- registries ---- */
+
+/* Adds the @image for @architecture to @description, or lists the architecture under "lacks". */
+static int describe_variant(struct registry *registry, json_t *top, const char *architecture,
+                            json_t *description, struct err *err)
+{
+    struct registry_image image = {0};
+    int rc = ERR_NONE;
+    /* Each manifest that is fetched counts against the registry's limit. */
+    bool is_known = json_object_get(description, "config") != NULL &&
+                    distribution_choose(top, architecture) != NULL;
+
+    if (!is_known)
+        rc = registry_fetch_image(registry, top, architecture, &image, err);
+    if (rc == ERR_VERSION) {
+        (void)json_array_append_new(json_object_get(description, "lacks"),
+                                    json_string(architecture));
+        (void)json_object_set_new(description, "platforms", json_string(utf8_repair(err->text)));
+        rc = ERR_NONE;
+    } else if (rc == ERR_NONE && !is_known) {
+        json_t *config = json_object_get(image.config, "config");
+
+        (void)json_object_set_new(description, "config",
+                                  json_is_object(config) ? json_incref(config) : json_object());
+        (void)json_object_set_new(description, "bytes",
+                                  json_integer((json_int_t)image.sizes.total));
+    }
+    registry_image_free(&image);
+    return rc;
+}
+
+static int describe(struct registry *registry, char **architectures, struct err *err)
+{
+    json_t *top = NULL, *description = NULL;
+    char pinned[IMAGE_NAME_MAX];
+    int rc = registry_fetch_top(registry, &top, err);
+
+    if (rc == ERR_NONE)
+        description =
+            json_pack("{s:s, s:[]}", "image", image_name_format(&registry->name, pinned), "lacks");
+    for (; rc == ERR_NONE && *architectures != NULL; architectures++)
+        rc = describe_variant(registry, top, *architectures, description, err);
+    if (rc == ERR_NONE && json_dumpf(description, stdout, JSON_COMPACT) != 0)
+        rc = err_set(err, ERR_IO, "write its description");
+    json_decref(description);
+    json_decref(top);
+    return rc;
+}
+
+static int check(struct registry *registry, struct err *err)
+{
+    char digest[IMAGE_DIGEST_MAX];
+    int rc = registry_check_tag(registry, digest, err);
+
+    if (rc == ERR_NONE)
+        printf("%s", digest);
+    return rc;
+}
+
+/* Returns an enum err_code. */
+static int ask_registry(const char *verb, char **arguments)
+{
+    struct registry registry = {.login = getenv(IMAGE_LOGIN_VARIABLE)};
+    struct err err;
+    int rc = image_name_parse(arguments[0], &registry.name, &err);
+
+    if (rc == ERR_NONE && registry.login != NULL && strchr(registry.login, ':') == NULL)
+        rc = err_set(&err, ERR_INVALID, "its login must have the form USER:PASSWORD");
+    if (rc == ERR_NONE && strcmp(verb, "describe") == 0)
+        rc = describe(&registry, arguments + 1, &err);
+    else if (rc == ERR_NONE && strcmp(verb, "check") == 0)
+        rc = check(&registry, &err);
+    else if (rc == ERR_NONE)
+        rc = pull_image(&registry, arguments[1], &err);
+    for (char *c = err.text; rc != ERR_NONE && *c != '\0'; c++)
+        if ((unsigned char)*c < ' ')
+            *c = ' ';
+    if (rc != ERR_NONE)
+        printf(IMAGE_ERROR_PREFIX "%s\n", utf8_repair(err.text));
+    registry_close(&registry);
+    return rc;
+}
+
+static int build(const char *dockerfile, const char *target)
+{
+    struct err err;
+    int status = EXIT_FAILURE;
+
+    if (dockerfile_build(dockerfile, target, &status, &err) == ERR_NONE)
+        return status;
+    printf(IMAGE_ERROR_PREFIX "%s\n", err.text);
+    return EXIT_FAILURE;
+}
+
+/* ---- containers ---- */
+
+/* The value of the option @name among the pairs in @arguments, or NULL. */
+static const char *find_option(char **arguments, const char *name)
+{
+    for (; strcmp(arguments[0], "--") != 0; arguments += 2)
+        if (strcmp(arguments[0], name) == 0)
+            return arguments[1];
+    return NULL;
+}
+
+/* What follows the pairs of options and "--"; NULL if nothing does. */
+static const char **find_command(char **arguments)
+{
+    for (; arguments[0] != NULL && arguments[1] != NULL; arguments += 2)
+        if (strcmp(arguments[0], "--") == 0)
+            return (const char **)arguments + 1;
+    return NULL;
+}
+
+static int print_usage(void)
+{
+    fputs(USAGE, stderr);
+    return EXIT_USAGE;
+}
+
+static int run_or_enter(const char *verb, char **arguments, const char **command)
+{
+    const char *pid = find_option(arguments, "--pid");
+    const struct container_order order = {.root = find_option(arguments, "--root"),
+                                          .details = find_option(arguments, "--details"),
+                                          .volumes = find_option(arguments, "--volumes"),
+                                          .hostname = find_option(arguments, "--hostname"),
+                                          .hosts = find_option(arguments, "--hosts"),
+                                          .data = find_option(arguments, "--data"),
+                                          .mounts = find_option(arguments, "--mounts"),
+                                          .devices = find_option(arguments, "--devices"),
+                                          .pushed = find_option(arguments, "--pushed"),
+                                          .filter = find_option(arguments, "--filter"),
+                                          .user = find_option(arguments, "--user"),
+                                          .cwd = find_option(arguments, "--cwd"),
+                                          .files = find_option(arguments, "--files"),
+                                          .has_image_stop_signal =
+                                              find_option(arguments, "--stop-signal") != NULL,
+                                          .command = command};
+    bool is_complete = order.root != NULL && order.details != NULL && order.volumes != NULL &&
+                       order.hostname != NULL && order.hosts != NULL && order.data != NULL;
+    struct err err;
+    int rc, status = CONTAINER_NOT_STARTED;
+
+    if (strcmp(verb, "run") == 0 && is_complete)
+        rc = container_run(&order, &status, &err);
+    else if (strcmp(verb, "enter") == 0 && pid != NULL)
+        rc = container_enter((pid_t)strtol(pid, NULL, 10), command, &status, &err);
+    else
+        return print_usage();
+    if (rc != ERR_NONE)
+        fprintf(stderr, IMAGE_ERROR_PREFIX "%s\n", err.text);
+    return status;
+}
+
+int main(int argc, char **argv)
+{
+    const char **command;
+
+    if (argc < 3)
+        return print_usage();
+    if ((strcmp(argv[1], "describe") == 0 && argc > 3) ||
+        (strcmp(argv[1], "check") == 0 && argc == 3) || (strcmp(argv[1], "pull") == 0 && argc == 4))
+        return ask_registry(argv[1], argv + 2);
+    if (strcmp(argv[1], "build") == 0 && argc == 4)
+        return build(argv[2], argv[3]);
+    command = find_command(argv + 2);
+    return command != NULL ? run_or_enter(argv[1], argv + 2, command) : print_usage();
+}

@@ -1,0 +1,321 @@
+#include "agent/supervisor/image/os_container.h"
+
+#include <errno.h>
+#include <malloc.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/supervisor/image/distribution.h"
+#include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/os_accounts.h"
+#include "agent/supervisor/image/os_mounts.h"
+#include "agent/supervisor/overlay/os_layer.h"
+#include "agent/sys/namespaces/os_root.h"
+#include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
+#include "proto/base/encoding.h"
+
+#define CRUN_STATE (BUNDLE_FOLDER "/state")
+#define RESOLVER "/etc/resolv.conf"
+#define RESOLVER_MAX 4096
+#define RESOLVER_CHECK_S 5
+#define SIGNAL_STATUS 128
+#define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
+
+int container_exit_status(int wait_status)
+{
+    return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status)
+                                  : SIGNAL_STATUS + WTERMSIG(wait_status);
+}
+
+/* ---- the image's files ---- */
+
+/* The shim has given those to this process. */
+static void add_device_groups(struct bundle_user *user)
+{
+    gid_t groups[BUNDLE_GROUPS_MAX];
+    int count = getgroups(BUNDLE_GROUPS_MAX, groups);
+
+    for (int i = 0; i < count && user->group_count < BUNDLE_GROUPS_MAX; i++)
+        user->groups[user->group_count++] = groups[i];
+}
+
+/* A volume that the image lacks has nothing to be filled with. It belongs to the program's user. */
+static int make_volume(int root, const char *path, const struct bundle_user *user, struct err *err)
+{
+    int volume = os_root_open(root, path, O_PATH), rc = ERR_NONE;
+
+    if (volume < 0) {
+        volume = os_root_make_folder(root, path, 0, 0);
+        if (volume < 0 || fchown(volume, user->uid, user->gid) != 0 ||
+            !os_layer_write(volume, LAYER_VOLUME, "1"))
+            rc = err_errno(err, ERR_IO, errno, "create the volume %.200s", path);
+    }
+    if (volume >= 0)
+        close(volume);
+    return rc;
+}
+
+static int make_volumes(int root, const char *volumes, const struct bundle_user *user,
+                        struct err *err)
+{
+    char path[PATH_MAX];
+    int rc = ERR_NONE;
+
+    while (rc == ERR_NONE && text_next_line(&volumes, path, sizeof path))
+        rc = make_volume(root, path, user, err);
+    return rc;
+}
+
+/* ---- the bundle ---- */
+
+/* The file is mounted in the image, so it must be rewritten in place. */
+static bool write_in_place(const char *path, const char *text)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    bool is_written =
+        fd >= 0 && os_write_all(fd, text, strlen(text)) && ftruncate(fd, (off_t)strlen(text)) == 0;
+
+    if (fd >= 0)
+        close(fd);
+    return is_written;
+}
+
+/* A Pi often learns its name server only after its apps have started. @known is the last copy. */
+static bool follow_resolver(char known[RESOLVER_MAX], bool is_first)
+{
+    char present[RESOLVER_MAX] = "";
+
+    (void)os_file_read_into(AT_FDCWD, RESOLVER, 0, present, sizeof present);
+    if (!is_first && strcmp(present, known) == 0)
+        return true;
+    memcpy(known, present, sizeof present);
+    return write_in_place(BUNDLE_FOLDER "/resolv.conf", known);
+}
+
+/* Only for IPv4 has it a localhost of its own, so that name has no other address. */
+static bool write_names(const struct container_order *order)
+{
+    struct text name = {0}, hosts = {0};
+    bool is_written;
+
+    text_put(&name, "%s\n", order->hostname);
+    text_put(&hosts, "127.0.0.1 localhost\n::1 ip6-localhost\n%s", order->hosts);
+    is_written = !name.failed && !hosts.failed &&
+                 write_in_place(BUNDLE_FOLDER "/hostname", name.data) &&
+                 write_in_place(BUNDLE_FOLDER "/hosts", hosts.data);
+    text_free(&name);
+    text_free(&hosts);
+    return is_written;
+}
+
+/* Sets *@encoded, which the caller frees. */
+static int read_filter(const char *path, char **encoded, struct err *err)
+{
+    struct text filter;
+    int rc = os_file_read(AT_FDCWD, path, 0, CONTAINER_FILTER_MAX, &filter, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    *encoded = malloc(BASE64_TEXT(filter.size));
+    if (*encoded != NULL)
+        (void)base64_encode(BASE64_STANDARD, filter.data, filter.size, *encoded);
+    text_free(&filter);
+    return *encoded != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+}
+
+static int write_bundle(const struct container_order *order, const json_t *config,
+                        const struct bundle_user *user, struct err *err)
+{
+    struct bundle_order wishes = {config,     order->command,        (const char *const *)environ,
+                                  user,       order->root,           order->hostname,
+                                  order->cwd, .files = order->files, .mounts = order->mounts};
+    json_t *bundle = NULL;
+    char *filter = NULL;
+    int rc = order->filter != NULL ? read_filter(order->filter, &filter, err) : ERR_NONE;
+
+    wishes.filter = filter;
+    wishes.devices = order->devices;
+    if (rc == ERR_NONE)
+        rc = bundle_make(&wishes, &bundle, err);
+    if (rc == ERR_NONE && !write_names(order))
+        rc = err_errno(err, ERR_IO, errno, "write " BUNDLE_FOLDER);
+    if (rc == ERR_NONE && json_dump_file(bundle, CONTAINER_CONFIG, JSON_COMPACT) != 0)
+        rc = err_set(err, ERR_INVALID, "the command and the variables of an image must be UTF-8");
+    json_decref(bundle);
+    free(filter);
+    return rc;
+}
+
+static int prepare(const struct container_order *order, int *stop_signal, struct err *err)
+{
+    int root = open(order->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+    char path[PATH_MAX];
+    struct bundle_user user = {0};
+    const json_t *config;
+    json_t *whole;
+
+    if (root < 0)
+        return err_errno(err, ERR_IO, errno, "open the image's files");
+    snprintf(path, sizeof path, "%s/" IMAGE_CONFIG, order->details);
+    whole = json_load_file(path, 0, NULL);
+    config = json_object_get(whole, "config");
+    *stop_signal = bundle_parse_signal(distribution_text(config, "StopSignal"));
+    if (whole == NULL)
+        rc = err_set(err, ERR_IO, "%s cannot be read", path);
+    else
+        rc = accounts_find_user(
+            root, order->user != NULL ? order->user : distribution_text(config, "User"), &user,
+            err);
+    add_device_groups(&user);
+    if (rc == ERR_NONE)
+        rc = make_volumes(root, order->volumes, &user, err);
+    if (rc == ERR_NONE && mkdir(BUNDLE_FOLDER, 0700) != 0)
+        rc = err_errno(err, ERR_IO, errno, "create " BUNDLE_FOLDER);
+    if (rc == ERR_NONE && order->mounts != NULL)
+        rc = mounts_prepare(order, root, &user, err);
+    if (rc == ERR_NONE)
+        rc = write_bundle(order, config, &user, err);
+    json_decref(whole);
+    close(root);
+    return rc;
+}
+
+/* ---- the processes ---- */
+
+/* Programs open /dev/stdout after they have changed their user. No other app can see these pipes.
+ */
+static void open_streams_to_all(void)
+{
+    struct stat info;
+
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        if (os_fstat(fd, &info) == 0 && S_ISFIFO(info.st_mode))
+            (void)fchmod(fd, 0666);
+}
+
+__attribute__((noreturn)) static void exit_with_error(const char *what)
+{
+    fprintf(stderr, IMAGE_ERROR_PREFIX "%s: %s\n", what, strerror(errno));
+    _exit(CONTAINER_NOT_STARTED);
+}
+
+/* crun leaves when the image has started, because it would cost more memory than all else here.
+ * Returns the image's first process. */
+static pid_t start_image(void)
+{
+    /* clang-format off */
+    static const char *const argv[] = {
+        "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run", "--detach",
+        "--no-new-keyring", "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE, "image", NULL};
+    /* clang-format on */
+    pid_t crun = fork();
+    char first[32];
+    sigset_t none;
+    int status;
+
+    if (crun == 0) {
+        sigemptyset(&none);
+        if (sigprocmask(SIG_SETMASK, &none, NULL) == 0 && setenv("PATH", CHILD_PATH, 1) == 0)
+            execvp(argv[0], (char *const *)argv);
+    }
+    if (crun <= 0 || waitpid(crun, &status, 0) != crun)
+        exit_with_error("start crun");
+    if (status != 0) /* it has said why */
+        _exit(container_exit_status(status));
+    if (os_file_read_into(AT_FDCWD, CONTAINER_PID_FILE, 0, first, sizeof first) <= 0)
+        exit_with_error("find the image's process");
+    return (pid_t)strtol(first, NULL, 10);
+}
+
+/* Passes each of the blocked @signals on to @child, and returns its exit status. SIGTERM becomes
+ * @stop_signal. Unless @resolver is NULL, the name servers are followed meanwhile. */
+static int await_end(pid_t child, const sigset_t *signals, int stop_signal, char *resolver)
+{
+    const struct timespec interval = {.tv_sec = RESOLVER_CHECK_S};
+    pid_t ended;
+    int status;
+
+    /* Any child is awaited: the image's may still belong to a helper of crun that is about to exit.
+     */
+    while ((ended = waitpid(-1, &status, WNOHANG)) != child) {
+        int number;
+
+        if (ended < 0)
+            exit_with_error("wait for the image");
+        if (ended > 0)
+            continue;
+        number = sigtimedwait(signals, NULL, resolver != NULL ? &interval : NULL);
+        if (number < 0 && resolver != NULL)
+            (void)follow_resolver(resolver, false);
+        else if (number > 0 && number != SIGCHLD && number != SIGCONT)
+            (void)kill(child, number == SIGTERM ? stop_signal : number);
+    }
+    return container_exit_status(status);
+}
+
+/* This is the first process of a PID namespace around the image's. The kernel kills it with its
+ * parent, and all the others with it, whichever user they have become. */
+__attribute__((noreturn)) static void guard_image(int parent, const sigset_t *signals)
+{
+    struct pollfd has_parent_ended = {.fd = parent, .events = POLLIN};
+
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || poll(&has_parent_ended, 1, 0) != 0)
+        _exit(CONTAINER_NOT_STARTED);
+    if (mount("proc", "/proc", "proc", INERT, NULL) != 0)
+        exit_with_error("mount /proc");
+    _exit(await_end(start_image(), signals, SIGTERM, NULL));
+}
+
+/* crun refuses a machine with both versions of cgroups, and programs look here for their limits. */
+static int make_namespaces(struct err *err)
+{
+    if (unshare(CLONE_NEWPID | CLONE_NEWCGROUP) != 0)
+        return err_errno(err, ERR_IO, errno, "create the image's namespaces");
+    if (mount("tmpfs", "/sys/fs/cgroup", "tmpfs", INERT | MS_RDONLY, NULL) != 0 ||
+        mount("cgroup2", "/sys/fs/cgroup", "cgroup2", INERT | MS_RDONLY, NULL) != 0)
+        return err_errno(err, ERR_IO, errno, "mount the image's cgroup");
+    return ERR_NONE;
+}
+
+int container_run(const struct container_order *order, int *status, struct err *err)
+{
+    char resolver[RESOLVER_MAX];
+    int stop_signal = 0, alive[2];
+    sigset_t all;
+    pid_t guard;
+    int rc;
+
+    if (unshare(CLONE_NEWNS) != 0) /* a mount's source must be opened in the same namespace */
+        return err_errno(err, ERR_IO, errno, "create the image's namespaces");
+    rc = prepare(order, &stop_signal, err);
+    if (rc == ERR_NONE && !follow_resolver(resolver, true))
+        rc = err_errno(err, ERR_IO, errno, "copy " RESOLVER);
+    if (rc == ERR_NONE)
+        rc = make_namespaces(err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (stop_signal == 0 || !order->has_image_stop_signal)
+        stop_signal = SIGTERM;
+    open_streams_to_all();
+    (void)malloc_trim(0); /* this process lasts as long as the image runs */
+    sigfillset(&all);
+    if (sigprocmask(SIG_SETMASK, &all, NULL) != 0 || pipe2(alive, O_CLOEXEC) != 0 ||
+        (guard = fork()) < 0)
+        return err_errno(err, ERR_IO, errno, "start the image");
+    if (guard == 0) {
+        close(alive[1]);
+        guard_image(alive[0], &all);
+    }
+    close(alive[0]);
+    *status = await_end(guard, &all, stop_signal, resolver);
+    return ERR_NONE;
+}

@@ -1,0 +1,41 @@
+/* Runs an image with crun, and further commands inside it. */
+#ifndef COVEY_IMAGE_OS_CONTAINER_H
+#define COVEY_IMAGE_OS_CONTAINER_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "agent/supervisor/image/bundle.h"
+
+#define CONTAINER_CONFIG BUNDLE_FOLDER "/config.json"
+#define CONTAINER_PID_FILE (BUNDLE_FOLDER "/pid") /* of the image's first process */
+#define CONTAINER_FILTER_MAX 32768                /* bytes, as for the shim */
+#define CONTAINER_NOT_STARTED 126                 /* an exit status, as in a shell */
+
+struct container_order { /* strings are borrowed */
+    const char *root;    /* the overlay */
+    const char *details; /* the folder with the image's configuration */
+    const char *volumes; /* one on each line */
+    const char *hostname;
+    const char *hosts;                       /* lines of its /etc/hosts */
+    const char *data;                        /* its data folder */
+    const char *mounts, *pushed;             /* for os_mounts.h; each may be NULL */
+    const char *devices;                     /* lines for device_parse, or NULL */
+    const char *filter, *user, *cwd, *files; /* each may be NULL */
+    bool has_image_stop_signal;              /* SIGTERM becomes the image's StopSignal */
+    const char *const *command;
+};
+
+/* Returns when the image's first process has ended, and sets *@status as a shell would. Signals are
+ * passed on to it. The caller must be the root of an id block, in a sandbox with a private /tmp.
+ * Errors, before the start: ERR_INVALID, ERR_IO, ERR_NOMEM. */
+int container_run(const struct container_order *order, int *status, struct err *err);
+
+/* Runs @command inside the image whose container_run is the process @pid, with the user, variables
+ * and limits of its first process. It needs root. Errors: ERR_NOTFOUND, ERR_IO. */
+int container_enter(pid_t pid, const char **command, int *status, struct err *err);
+
+/* The exit status of a process as a shell has it, from that of waitpid. */
+int container_exit_status(int wait_status);
+
+#endif

@@ -1,0 +1,271 @@
+#include "agent/supervisor/image/os_dockerfile.h"
+
+#include <errno.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/desired/image/dockerfile.h"
+#include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/os_container.h"
+#include "agent/supervisor/image/os_pull.h"
+#include "agent/supervisor/image/os_store.h"
+#include "agent/sys/namespaces/os_root.h"
+#include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+
+/* These are in the sandbox's own /tmp. */
+#define SIMPLE_FILE "/tmp/Dockerfile"
+#define ID_FILE "/tmp/image-id"
+#define RUN_ROOT "/tmp/buildah"
+#define SHORT_NAMES "/tmp/registries.conf"
+
+#define ARGUMENTS_MAX 128 /* of the Dockerfile */
+#define WORDS_MAX (ARGUMENTS_MAX + 32)
+#define STEP_PREFIX "--> "               /* buildah prints this and the id of each step's image */
+#define STEP_DUMP " &imagebuilder.Step{" /* follows an error, with all arguments of the build */
+#define UNUSED_STEPS_MAX 16              /* removing them takes time, so it waits for this many */
+#define REMOVAL_MS (600 * 1000)
+
+struct command {
+    const char *words[WORDS_MAX + 1];
+    size_t count;
+    char store[PATH_MAX], ignore_file[PATH_MAX];
+};
+
+static void add_word(struct command *command, const char *word)
+{
+    if (command->count < WORDS_MAX)
+        command->words[command->count++] = word;
+}
+
+static void begin_command(struct command *command, const char *verb)
+{
+    const char *const words[] = {"buildah",   "--root", command->store,
+                                 "--runroot", RUN_ROOT, "--storage-driver=overlay",
+                                 verb};
+
+    memset((void *)command->words, 0, sizeof command->words);
+    memcpy((void *)command->words, (const void *)words, sizeof words);
+    command->count = sizeof words / sizeof words[0];
+}
+
+/* ---- before the build ---- */
+
+static int write_simple_file(const char *dockerfile, struct err *err)
+{
+    int context = open(IMAGE_CONTEXT, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = context >= 0 ? os_root_open(context, dockerfile, O_RDONLY) : -1;
+    struct text written = {0}, simple = {0};
+    int rc = fd >= 0 ? os_fd_read(fd, dockerfile, DOCKERFILE_MAX, &written, err)
+                     : err_errno(err, ERR_INVALID, errno, "open %s", dockerfile);
+
+    if (rc == ERR_NONE)
+        dockerfile_simplify(written.size > 0 ? written.data : "", &simple);
+    if (rc == ERR_NONE && simple.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE)
+        rc = os_file_replace(AT_FDCWD, SIMPLE_FILE, simple.data, simple.size, 0644, OS_VOLATILE,
+                             err);
+    text_free(&written);
+    text_free(&simple);
+    if (fd >= 0)
+        close(fd);
+    if (context >= 0)
+        close(context);
+    return rc;
+}
+
+/* buildah is told that it has its user namespace already, and is not the Pi's root. As with Docker,
+ * a name without a registry is on Docker Hub. What a RUN keeps with --mount=type=cache is below
+ * TMPDIR. */
+static int prepare_buildah(const char *home, struct err *err)
+{
+    static const char short_names[] = "unqualified-search-registries = [\"docker.io\"]\n";
+    char temporary[PATH_MAX];
+    int rc = os_path_format(temporary, err, "%s/tmp", home);
+
+    if (rc == ERR_NONE)
+        rc = os_folder_make(temporary, 0755, 0755, err);
+    if (rc == ERR_NONE)
+        rc = os_file_replace(AT_FDCWD, SHORT_NAMES, short_names, strlen(short_names), 0644,
+                             OS_VOLATILE, err);
+    if (rc == ERR_NONE &&
+        (mkdir(RUN_ROOT, 0700) != 0 || unshare(CLONE_NEWNS) != 0 ||
+         setenv("_CONTAINERS_USERNS_CONFIGURED", "done", 1) != 0 ||
+         setenv("_CONTAINERS_ROOTLESS_UID", "1", 1) != 0 || setenv("TMPDIR", temporary, 1) != 0 ||
+         setenv("XDG_RUNTIME_DIR", RUN_ROOT, 1) != 0 ||
+         setenv("CONTAINERS_REGISTRIES_CONF", SHORT_NAMES, 1) != 0))
+        rc = err_errno(err, ERR_IO, errno, "prepare to run buildah");
+    return rc;
+}
+
+/* ---- the build ---- */
+
+/* buildah reads the value of an argument from its own variable of that name, and so no secret is in
+ * its command line. @names keeps the words. */
+static void add_arguments(struct command *command, json_t *names)
+{
+    json_t *values = json_object(), *value;
+    const char *name;
+
+    for (char **variable = environ; *variable != NULL; variable++) {
+        const char *own = *variable + strlen(IMAGE_VARIABLE_PREFIX);
+
+        if (text_starts_with(*variable, IMAGE_VARIABLE_PREFIX))
+            (void)json_object_setn_new_nocheck(values, own, strcspn(own, "="),
+                                               json_string_nocheck(strchr(own, '=') + 1));
+    }
+    json_object_foreach(values, name, value)
+    {
+        /* buildah needs its own HOME and PATH. */
+        json_t *word = getenv(name) != NULL
+                           ? json_sprintf("--build-arg=%s=%s", name, json_string_value(value))
+                           : json_sprintf("--build-arg=%s", name);
+
+        if (json_array_append_new(names, word) == 0 &&
+            setenv(name, json_string_value(value), 0) == 0)
+            add_word(command, json_string_value(word));
+    }
+    json_decref(values);
+}
+
+static void make_build_command(struct command *command, const char *dockerfile, const char *target,
+                               json_t *names)
+{
+    /* Docker's format keeps HEALTHCHECK and SHELL. */
+    static const char *const options[] = {"--isolation=chroot", "--layers", "--format=docker",
+                                          ("--iidfile=" ID_FILE), ("--file=" SIMPLE_FILE)};
+
+    begin_command(command, "build");
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+        add_word(command, options[i]);
+    if (target[0] != '\0') {
+        add_word(command, "--target");
+        add_word(command, target);
+    }
+    if (os_path_format(command->ignore_file, NULL, IMAGE_CONTEXT "/%s.dockerignore", dockerfile) ==
+            ERR_NONE &&
+        access(command->ignore_file, F_OK) == 0) {
+        add_word(command, "--ignorefile");
+        add_word(command, command->ignore_file);
+    }
+    add_arguments(command, names);
+    add_word(command, IMAGE_CONTEXT);
+}
+
+/* Passes buildah's output on, and appends the lines that name the image of a step to @steps. */
+static void follow_output(FILE *output, struct text *steps)
+{
+    char *line = NULL;
+    size_t size = 0;
+
+    while (getline(&line, &size, output) > 0) {
+        char *dump = strstr(line, STEP_DUMP);
+
+        if (dump != NULL)
+            memcpy(dump, "\n", sizeof "\n");
+        if (text_starts_with(line, STEP_PREFIX))
+            text_put(steps, "%s", line);
+        if (!text_starts_with(line, STEP_PREFIX) || strstr(line, "Using cache") != NULL)
+            fputs(line, stdout);
+        fflush(stdout);
+    }
+    free(line);
+}
+
+static int run_build(const struct command *command, struct text *steps, int *status,
+                     struct err *err)
+{
+    int ends[2], ended = 0;
+    pid_t buildah;
+    FILE *output;
+
+    if (pipe2(ends, O_CLOEXEC) != 0 || (buildah = fork()) < 0)
+        return err_errno(err, ERR_IO, errno, "start buildah");
+    if (buildah == 0) {
+        if (dup2(ends[1], STDOUT_FILENO) >= 0 && dup2(ends[1], STDERR_FILENO) >= 0)
+            execvp(command->words[0], (char *const *)command->words);
+        fprintf(stderr, IMAGE_ERROR_PREFIX "start buildah: %s\n", strerror(errno));
+        _exit(CONTAINER_NOT_STARTED);
+    }
+    close(ends[1]);
+    output = fdopen(ends[0], "r");
+    if (output == NULL)
+        return err_errno(err, ERR_IO, errno, "read from buildah");
+    follow_output(output, steps);
+    fclose(output);
+    if (waitpid(buildah, &ended, 0) != buildah)
+        return err_errno(err, ERR_IO, errno, "wait for buildah");
+    *status = container_exit_status(ended);
+    return ERR_NONE;
+}
+
+/* ---- after the build ---- */
+
+static int export_image(const char *store, struct err *err)
+{
+    char id[STORE_ID_TEXT + sizeof "sha256:"];
+    json_t *config = NULL;
+    int rc;
+
+    if (os_file_read_into(AT_FDCWD, ID_FILE, 0, id, sizeof id) <= 0 || strchr(id, ':') == NULL)
+        return err_set(err, ERR_IO, "buildah has not named its image");
+    rc = os_folder_remove(IMAGE_ROOTFS, err);
+    if (rc == ERR_NONE)
+        rc = store_export(store, strchr(id, ':') + 1, IMAGE_ROOTFS, &config, err);
+    if (rc == ERR_NONE)
+        rc = pull_finish(config, err);
+    json_decref(config);
+    return rc;
+}
+
+/* A failure only costs room. */
+static void remove_unused_steps(struct command *command, const char *steps)
+{
+    json_t *unused = store_list_unused(command->store, steps), *id;
+    struct child_spec spec = {.argv = command->words,
+                              .env = (const char *const *)environ,
+                              .output_max = IMAGE_CONFIG_MAX,
+                              .timeout_ms = REMOVAL_MS};
+    struct child_result result;
+    size_t i;
+
+    begin_command(command, "rmi");
+    json_array_foreach(unused, i, id) add_word(command, json_string_value(id));
+    if (json_array_size(unused) > UNUSED_STEPS_MAX && child_run(&spec, &result, NULL) == ERR_NONE)
+        child_result_free(&result);
+    json_decref(unused);
+}
+
+int dockerfile_build(const char *dockerfile, const char *target, int *status, struct err *err)
+{
+    const char *variable = getenv("HOME"), *home = variable != NULL ? variable : "";
+    struct command command = {0};
+    struct text steps = {0};
+    json_t *names = json_array();
+    int rc = os_path_format(command.store, err, "%s/store", home);
+
+    if (rc == ERR_NONE)
+        rc = write_simple_file(dockerfile, err);
+    if (rc == ERR_NONE)
+        rc = prepare_buildah(home, err);
+    if (rc == ERR_NONE) {
+        make_build_command(&command, dockerfile, target, names);
+        rc = run_build(&command, &steps, status, err);
+    }
+    if (rc == ERR_NONE && *status == 0) {
+        rc = chdir(home) == 0 ? export_image(command.store, err)
+                              : err_errno(err, ERR_IO, errno, "open the build's cache");
+        if (rc == ERR_NONE && steps.size > 0 && !steps.failed)
+            remove_unused_steps(&command, steps.data);
+    }
+    text_free(&steps);
+    json_decref(names);
+    return rc;
+}

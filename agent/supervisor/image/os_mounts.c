@@ -1,0 +1,207 @@
+#include "agent/supervisor/image/os_mounts.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "agent/desired/image/container.h"
+#include "agent/supervisor/image/os_project.h"
+#include "agent/sys/namespaces/os_root.h"
+#include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+
+#define FILLING ".%s.filling" /* beside a volume: its files are not complete */
+#define COPY_MS (3600 * 1000)
+/* On a host with Docker, a clone usually belongs to this user, and many images expect that. */
+#define FIRST_USER 1000
+#define FD_PATH_MAX 64
+
+struct preparation {
+    const struct container_order *order;
+    const struct bundle_user *user;
+    int root, data;
+};
+
+/* ---- volumes ---- */
+
+static bool is_empty(int directory)
+{
+    return os_folder_check_empty(directory) == ERR_NONE;
+}
+
+/* cp gives the volume the owner and the mode of the image's folder too. */
+static int copy_folder(int from, int to, struct err *err)
+{
+    char source[FD_PATH_MAX], target[FD_PATH_MAX];
+    const char *const argv[] = {"cp", "--archive", "--remove-destination", source, target, NULL};
+    const struct child_spec spec = {.argv = argv, .output_max = PATH_MAX, .timeout_ms = COPY_MS};
+    struct child_result result;
+    int rc;
+
+    snprintf(source, sizeof source, "/proc/%d/fd/%d/.", (int)getpid(), from);
+    snprintf(target, sizeof target, "/proc/%d/fd/%d/", (int)getpid(), to);
+    rc = child_run(&spec, &result, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (result.status != 0)
+        rc = child_failed(&result, ERR_IO, err, "fill it from the image");
+    child_result_free(&result);
+    return rc;
+}
+
+/* As with Docker, whichever container has files there fills a volume that is still empty. The mark
+ * lets the next start complete what a power cut has interrupted. */
+static int fill_volume(const struct preparation *p, const struct kind_mount *mount, int all,
+                       int volume, struct err *err)
+{
+    int from = os_root_open(p->root, mount->path, O_RDONLY | O_DIRECTORY), rc = ERR_NONE;
+    char mark[sizeof FILLING + CONTAINER_PATH_MAX];
+
+    if (from < 0)
+        return ERR_NONE;
+    snprintf(mark, sizeof mark, FILLING, mount->source);
+    if (faccessat(all, mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || is_empty(volume)) {
+        if (!is_empty(from))
+            rc = os_file_replace(all, mark, "", 0, 0644, OS_DURABLE, err);
+        if (rc == ERR_NONE)
+            rc = copy_folder(from, volume, err);
+        if (rc == ERR_NONE && !is_empty(from) &&
+            (syncfs(volume) != 0 || unlinkat(all, mark, 0) != 0 || fsync(all) != 0))
+            rc = err_errno(err, ERR_IO, errno, "store it");
+    }
+    close(from);
+    return rc;
+}
+
+/* Opens a folder of the data folder, and locks it against the starts of other containers. */
+static int lock_part(const struct preparation *p, const char *name, uid_t uid, gid_t gid)
+{
+    int part = os_root_make_folder(p->data, name, uid, gid);
+
+    if (part >= 0 && flock(part, LOCK_EX) != 0) {
+        close(part);
+        return -1;
+    }
+    return part;
+}
+
+static int open_volume(const struct preparation *p, const struct kind_mount *mount, int *source,
+                       struct err *err)
+{
+    int all = lock_part(p, CONTAINER_VOLUMES, 0, 0), rc;
+
+    *source = all >= 0 ? os_root_make_folder(all, mount->source, p->user->uid, p->user->gid) : -1;
+    rc = *source >= 0 ? fill_volume(p, mount, all, *source, err)
+                      : err_errno(err, ERR_IO, errno, "create it");
+    if (all >= 0)
+        close(all);
+    return rc;
+}
+
+/* ---- the other types ---- */
+
+static int open_in_project(const struct preparation *p, const struct kind_mount *mount, int *source,
+                           struct err *err)
+{
+    bool is_root = p->user->uid == 0;
+    struct project project = {p->data, .pushed = p->order->pushed,
+                              .owner = is_root ? FIRST_USER : p->user->uid,
+                              .group = is_root ? FIRST_USER : p->user->gid};
+    int rc = ERR_NONE;
+
+    project.folder = lock_part(p, CONTAINER_PROJECT, project.owner, project.group);
+    if (project.folder < 0)
+        return err_errno(err, ERR_IO, errno, "create the project's folder");
+    if (mount->revision != NULL && project.pushed != NULL)
+        rc = project_update(&project, mount->source, err);
+    *source = os_root_open(project.folder, mount->source, O_PATH);
+    if (rc == ERR_NONE && *source < 0 && errno == ENOENT)
+        *source = os_root_make_folder(project.folder, mount->source, p->user->uid, p->user->gid);
+    if (rc == ERR_NONE && *source < 0)
+        rc = err_errno(err, ERR_IO, errno, "open it");
+    close(project.folder);
+    return rc;
+}
+
+static int open_file(const char *files, const char *name)
+{
+    char path[PATH_MAX];
+
+    errno = ENOENT;
+    return files != NULL && os_path_format(path, NULL, "%s/%s", files, name) == ERR_NONE
+               ? open(path, O_PATH | O_CLOEXEC)
+               : -1;
+}
+
+/* Leaves *@source at -1 for a folder in memory, which the bundle's own folder is. */
+static int open_source(const struct preparation *p, const struct kind_mount *mount, int *source,
+                       struct err *err)
+{
+    switch ((enum container_mount_type)mount->type) {
+    case CONTAINER_MOUNT_VOLUME:
+        return open_volume(p, mount, source, err);
+    case CONTAINER_MOUNT_PROJECT:
+        return open_in_project(p, mount, source, err);
+    case CONTAINER_MOUNT_TMPFS:
+        return ERR_NONE;
+    case CONTAINER_MOUNT_FILE:
+        *source = open_file(p->order->files, mount->source);
+        break;
+    case CONTAINER_MOUNT_FOLDER: /* the sandbox has it at the same path as the Pi */
+        *source = open_file("", mount->source);
+        break;
+    case CONTAINER_MOUNT_IMAGE:
+        *source = os_root_make_folder(p->root, mount->path, p->user->uid, p->user->gid);
+        break;
+    }
+    return *source >= 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "open it");
+}
+
+/* ---- binding ---- */
+
+static int bind_source(int source, size_t index, struct err *err)
+{
+    char point[PATH_MAX], by_fd[FD_PATH_MAX];
+    struct stat info;
+    bool is_file = source >= 0 && os_fstat(source, &info) == 0 && !S_ISDIR(info.st_mode);
+
+    snprintf(point, sizeof point, BUNDLE_MOUNT, index);
+    snprintf(by_fd, sizeof by_fd, "/proc/self/fd/%d", source);
+    if (is_file ? mknod(point, S_IFREG | 0600, 0) != 0
+                : mkdir(point, 0700) != 0 || chmod(point, 01777) != 0)
+        return err_errno(err, ERR_IO, errno, "create %s", point);
+    if (source >= 0 && mount(by_fd, point, NULL, MS_BIND | MS_REC, NULL) != 0)
+        return err_errno(err, ERR_IO, errno, "mount it");
+    return ERR_NONE;
+}
+
+int mounts_prepare(const struct container_order *order, int root, const struct bundle_user *user,
+                   struct err *err)
+{
+    const struct preparation p = {order, user, root,
+                                  open(order->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    char line[CONTAINER_MOUNT_LINE_MAX];
+    const char *rest = order->mounts;
+    struct kind_mount mount;
+    int rc = ERR_NONE;
+
+    if (p.data < 0)
+        return err_errno(err, ERR_IO, errno, "open its data folder");
+    for (size_t i = 0; rc == ERR_NONE && container_mount_next(&rest, line, &mount); i++) {
+        int source = -1;
+
+        rc = open_source(&p, &mount, &source, err);
+        if (rc == ERR_NONE)
+            rc = bind_source(source, i, err);
+        if (rc != ERR_NONE)
+            err_wrap(err, "its mount at %s", mount.path);
+        if (source >= 0)
+            close(source);
+    }
+    close(p.data);
+    return rc;
+}

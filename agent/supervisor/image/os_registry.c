@@ -1,0 +1,402 @@
+#include "agent/supervisor/image/os_registry.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/supervisor/image/interface.h"
+#include "agent/sys/os_child.h"
+
+#define TIMEOUT_MS 40000 /* more than curl's own limit below */
+#define HUB_HOST "registry-1.docker.io"
+#define URL_MAX 1024
+#define HEADER_MAX 1024
+#define MARK "\ncovey-status "  /* between curl's messages and the facts of its answer */
+#define CURL_BAD_CERTIFICATE 60 /* exit codes */
+#define CURL_NO_TLS 35
+
+enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
+enum { HTTP_TIMEOUT = 408, HTTP_TOO_MANY = 429, HTTP_SERVER_ERROR = 500 };
+
+static const char accepted[] =
+    "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json,"
+    " application/vnd.docker.distribution.manifest.list.v2+json,"
+    " application/vnd.docker.distribution.manifest.v2+json, */*";
+static const char answer_facts[] = "%{stderr}" MARK "%{http_code}\n%header{docker-content-digest}\n"
+                                   "%header{content-length}\n%header{www-authenticate}\n";
+
+struct answer {
+    struct child_result curl; /* its output is the body */
+    long status;
+    char challenge[HEADER_MAX], digest[HEADER_MAX], length[HEADER_MAX];
+};
+
+/* ---- one request ---- */
+
+/* Secrets go to curl on its standard input, because every user can read arguments. */
+static void put_option(struct text *config, const char *name, const char *prefix, const char *value)
+{
+    text_put(config, "%s = \"%s", name, prefix);
+    for (const char *c = value; *c != '\0'; c++) {
+        if (*c == '"' || *c == '\\')
+            text_put(config, "\\%c", *c);
+        else if ((unsigned char)*c >= ' ')
+            text_append(config, c, 1);
+    }
+    text_put(config, "\"\n");
+}
+
+static const char *take_line(const char *text, char line[HEADER_MAX])
+{
+    size_t length = strcspn(text, "\n");
+
+    snprintf(line, HEADER_MAX, "%.*s", (int)length, text);
+    return text + length + (text[length] == '\n');
+}
+
+static int explain_curl(const struct registry *registry, const struct child_result *curl,
+                        struct err *err)
+{
+    const char *host = registry->name.registry;
+    int length = (int)strcspn(curl->errors, "\n");
+
+    if (curl->status == CURL_BAD_CERTIFICATE)
+        return err_set(err, ERR_UNREACHABLE,
+                       "this Pi does not trust the certificate of %.80s. Check its clock, or give "
+                       "each Pi the registry's CA with update-ca-certificates",
+                       host);
+    if (curl->status == CURL_NO_TLS)
+        return err_set(err, ERR_UNREACHABLE,
+                       "%.80s does not answer with TLS. For a registry without it, begin the "
+                       "image's name with http://",
+                       host);
+    return err_set(err, ERR_UNREACHABLE,
+                   "the registry %.80s cannot be reached; check the name and the internet "
+                   "connection. %.*s",
+                   host, length, curl->errors);
+}
+
+/* curl follows redirects, and sends the credentials only to the first host. */
+static int run_curl(const struct registry *registry, const struct text *config,
+                    struct answer *answer, struct err *err)
+{
+    /* clang-format off */
+    const char *const argv[] = {
+        "curl", "--disable", "--silent", "--show-error", "--globoff", "--location",
+        "--proto", registry->name.is_plain_http ? "=http,https" : "=https",
+        "--connect-timeout", "15", "--max-time", "30", "--header", accepted,
+        "--write-out", answer_facts, "--config", "-", NULL};
+    /* clang-format on */
+    const struct child_spec spec = {.argv = argv,
+                                    .input = config->data,
+                                    .input_size = config->size,
+                                    .output_max = IMAGE_CONFIG_MAX,
+                                    .timeout_ms = TIMEOUT_MS};
+    char status[HEADER_MAX];
+    const char *facts;
+    int rc;
+
+    child_result_free(&answer->curl);
+    if (config->failed)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    rc = child_run(&spec, &answer->curl, err);
+    if (rc != ERR_NONE)
+        return rc;
+    facts = strstr(answer->curl.errors, MARK);
+    if (answer->curl.status != 0 || facts == NULL)
+        return explain_curl(registry, &answer->curl, err);
+    facts = take_line(facts + strlen(MARK), status);
+    facts = take_line(take_line(facts, answer->digest), answer->length);
+    (void)take_line(facts, answer->challenge);
+    answer->status = strtol(status, NULL, 10);
+    return ERR_NONE;
+}
+
+static int explain_status(const struct registry *registry, long status, struct err *err)
+{
+    const char *host = registry->name.registry;
+    bool is_refused = status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN;
+
+    /* Docker Hub and ghcr.io do not tell a missing repository from a private one. */
+    if (is_refused && registry->login == NULL)
+        return err_set(err, ERR_AUTH,
+                       "%.80s has no public image of that name. Check the spelling, or if it is "
+                       "private, give a login with --login USER",
+                       host);
+    if (is_refused)
+        return err_set(err, ERR_AUTH,
+                       "%.80s has refused the login, or has no such image for it. Check the name, "
+                       "and give the login again with --login USER",
+                       host);
+    if (status == HTTP_NOT_FOUND)
+        return err_set(err, ERR_NOTFOUND, "%.80s has no such %s. Check the spelling", host,
+                       registry->name.digest[0] != '\0' ? "image or digest" : "image or tag");
+    if (status == HTTP_TOO_MANY)
+        return err_set(err, ERR_UNREACHABLE,
+                       "the rate limit of %.80s is reached. Try again in some hours, or give a "
+                       "login with --login USER, which may have a higher limit",
+                       host);
+    if (status >= HTTP_SERVER_ERROR || status == HTTP_TIMEOUT)
+        return err_set(err, ERR_UNREACHABLE, "%.80s has answered with status %ld. Try again later",
+                       host, status);
+    return err_set(err, ERR_INVALID, "%.80s has answered with status %ld. Is it a registry?", host,
+                   status);
+}
+
+/* ---- authentication ---- */
+
+static int fetch_token(struct registry *registry, const char *challenge, struct err *err)
+{
+    char realm[URL_MAX], service[HEADER_MAX], scope[IMAGE_PART_MAX + 32];
+    struct answer answer = {0};
+    struct text config = {0};
+    json_t *document;
+    const char *token;
+    int rc;
+
+    if (!distribution_read_challenge(challenge, "realm", realm, sizeof realm))
+        return explain_status(registry, HTTP_UNAUTHORIZED, err);
+    snprintf(scope, sizeof scope, "repository:%s:pull", registry->name.repository);
+    text_put(&config, "get\n");
+    put_option(&config, "url", "", realm);
+    put_option(&config, "data-urlencode", "scope=", scope);
+    if (distribution_read_challenge(challenge, "service", service, sizeof service))
+        put_option(&config, "data-urlencode", "service=", service);
+    if (registry->login != NULL)
+        put_option(&config, "user", "", registry->login);
+    rc = run_curl(registry, &config, &answer, err);
+    text_free(&config);
+    if (rc == ERR_NONE && answer.status != HTTP_OK)
+        rc = explain_status(registry, answer.status, err);
+    document = rc == ERR_NONE ? json_loads(answer.curl.output, 0, NULL) : NULL;
+    token = distribution_text(document, "token");
+    if (rc == ERR_NONE)
+        put_option(&registry->credentials, "header", "Authorization: Bearer ",
+                   token[0] != '\0' ? token : distribution_text(document, "access_token"));
+    json_decref(document);
+    child_result_free(&answer.curl);
+    return rc;
+}
+
+static int authenticate(struct registry *registry, const char *challenge, struct err *err)
+{
+    text_free(&registry->credentials); /* a token lasts only minutes */
+    if (strncasecmp(challenge, "Bearer ", strlen("Bearer ")) == 0)
+        return fetch_token(registry, challenge, err);
+    if (registry->login == NULL)
+        return explain_status(registry, HTTP_UNAUTHORIZED, err);
+    put_option(&registry->credentials, "user", "", registry->login);
+    return ERR_NONE;
+}
+
+struct request {
+    const char *kind; /* "manifests" or "blobs" */
+    const char *reference;
+    bool is_head;
+};
+
+static int send_request(const struct registry *registry, struct request request,
+                        struct answer *answer, struct err *err)
+{
+    const struct image_name *name = &registry->name;
+    struct text config = {.failed = registry->credentials.failed};
+    char url[URL_MAX];
+    int rc;
+
+    snprintf(url, sizeof url, "http%s://%s/v2/%s/%s/%s", name->is_plain_http ? "" : "s",
+             strcmp(name->registry, IMAGE_DOCKER_HUB) == 0 ? HUB_HOST : name->registry,
+             name->repository, request.kind, request.reference);
+    put_option(&config, "url", "", url);
+    text_put(&config, "%s%s", request.is_head ? "head\n" : "",
+             registry->credentials.size > 0 ? registry->credentials.data : "");
+    rc = run_curl(registry, &config, answer, err);
+    text_free(&config);
+    return rc;
+}
+
+/* @answer starts as {0}. The caller frees its .curl, also after an error. */
+static int ask(struct registry *registry, struct request request, struct answer *answer,
+               struct err *err)
+{
+    int rc = send_request(registry, request, answer, err);
+
+    if (rc == ERR_NONE && answer->status == HTTP_UNAUTHORIZED) {
+        rc = authenticate(registry, answer->challenge, err);
+        if (rc == ERR_NONE)
+            rc = send_request(registry, request, answer, err);
+    }
+    if (rc == ERR_NONE && answer->status != HTTP_OK)
+        return explain_status(registry, answer->status, err);
+    return rc;
+}
+
+/* ---- documents ---- */
+
+static int compute_digest(const struct child_result *body, char digest[IMAGE_DIGEST_MAX],
+                          struct err *err)
+{
+    static const char *const argv[] = {"sha256sum", NULL};
+    const struct child_spec spec = {.argv = argv,
+                                    .input = body->output,
+                                    .input_size = body->output_size,
+                                    .output_max = HEADER_MAX,
+                                    .timeout_ms = TIMEOUT_MS};
+    struct child_result sum;
+    int rc = child_run(&spec, &sum, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    snprintf(digest, IMAGE_DIGEST_MAX, IMAGE_DIGEST_PREFIX "%.*s", IMAGE_DIGEST_DIGITS, sum.output);
+    if (!image_digest_is_valid(digest))
+        rc = child_failed(&sum, ERR_IO, err, "sha256sum");
+    child_result_free(&sum);
+    return rc;
+}
+
+/* If the @request names a digest, the document must have it. */
+static int fetch_document(struct registry *registry, struct request request, json_t **document,
+                          char digest[IMAGE_DIGEST_MAX], struct err *err)
+{
+    struct answer answer = {0};
+    int rc = ask(registry, request, &answer, err);
+
+    if (rc == ERR_NONE)
+        rc = compute_digest(&answer.curl, digest, err);
+    if (rc == ERR_NONE && image_digest_is_valid(request.reference) &&
+        strcmp(digest, request.reference) != 0)
+        rc = err_set(err, ERR_INVALID, "what %.80s has sent does not match its digest",
+                     registry->name.registry);
+    if (rc == ERR_NONE)
+        *document = json_loadb(answer.curl.output, answer.curl.output_size, 0, NULL);
+    if (rc == ERR_NONE && !json_is_object(*document))
+        rc = err_set(err, ERR_INVALID, "%.80s has not sent an image. Is it a registry?",
+                     registry->name.registry);
+    child_result_free(&answer.curl);
+    return rc;
+}
+
+int registry_check_tag(struct registry *registry, char digest[IMAGE_DIGEST_MAX], struct err *err)
+{
+    struct request request = {"manifests", registry->name.tag, .is_head = true};
+    struct answer answer = {0};
+    json_t *document = NULL;
+    int rc;
+
+    registry->name.digest[0] = '\0';
+    rc = ask(registry, request, &answer, err);
+    child_result_free(&answer.curl);
+    if (rc != ERR_NONE)
+        return rc;
+    if (image_digest_is_valid(answer.digest)) {
+        memcpy(digest, answer.digest, IMAGE_DIGEST_MAX);
+        return ERR_NONE;
+    }
+    request.is_head = false; /* older registries lack that header */
+    rc = fetch_document(registry, request, &document, digest, err);
+    json_decref(document);
+    return rc;
+}
+
+int registry_fetch_top(struct registry *registry, json_t **top, struct err *err)
+{
+    struct image_name *name = &registry->name;
+    const struct request request = {"manifests", .reference = name->digest[0] != '\0' ? name->digest
+                                                                                      : name->tag};
+    char digest[IMAGE_DIGEST_MAX];
+    int rc = fetch_document(registry, request, top, digest, err);
+
+    if (rc == ERR_NONE)
+        memcpy(name->digest, digest, sizeof digest);
+    return rc;
+}
+
+static int list_platforms(const json_t *index, struct err *err)
+{
+    char list[ERR_TEXT_MAX / 2] = "", platform[DISTRIBUTION_PLATFORM_MAX];
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(json_object_get(index, "manifests"), i, entry)
+    {
+        distribution_format_platform(json_object_get(entry, "platform"), platform);
+        if (!text_starts_with(platform, "unknown/")) /* Docker's records of how it was built */
+            text_join(list, sizeof list, ", ", "%s", platform);
+    }
+    return err_set(err, ERR_VERSION, "%s", list[0] != '\0' ? list : "nothing");
+}
+
+static int fetch_manifest(struct registry *registry, json_t *top, const char *architecture,
+                          struct registry_image *image, struct err *err)
+{
+    const char *chosen = distribution_choose(top, architecture);
+
+    if (!distribution_is_index(top)) {
+        image->manifest = json_incref(top);
+        memcpy(image->digest, registry->name.digest, sizeof image->digest);
+        return ERR_NONE;
+    }
+    if (chosen == NULL)
+        return list_platforms(top, err);
+    return fetch_document(registry, (struct request){"manifests", .reference = chosen},
+                          &image->manifest, image->digest, err);
+}
+
+int registry_fetch_image(struct registry *registry, json_t *top, const char *architecture,
+                         struct registry_image *image, struct err *err)
+{
+    char digest[IMAGE_DIGEST_MAX], platform[DISTRIBUTION_PLATFORM_MAX];
+    struct request config = {.kind = "blobs"};
+    int rc = fetch_manifest(registry, top, architecture, image, err);
+
+    if (rc == ERR_NONE)
+        rc = distribution_check_manifest(image->manifest, &image->sizes, err);
+    config.reference = distribution_text(json_object_get(image->manifest, "config"), "digest");
+    if (rc == ERR_NONE)
+        rc = fetch_document(registry, config, &image->config, digest, err);
+    if (rc != ERR_NONE || distribution_is_index(top) ||
+        distribution_rank_platform(image->config, architecture) > 0)
+        return rc;
+    distribution_format_platform(image->config, platform);
+    return err_set(err, ERR_VERSION, "%s", platform);
+}
+
+int registry_check_layers(struct registry *registry, const struct registry_image *image,
+                          struct err *err)
+{
+    const json_t *layer;
+    size_t i;
+
+    json_array_foreach(json_object_get(image->manifest, "layers"), i, layer)
+    {
+        const struct request request = {"blobs", distribution_text(layer, "digest"), true};
+        long long stated = json_integer_value(json_object_get(layer, "size"));
+        struct answer answer = {0};
+        int rc = ask(registry, request, &answer, err);
+
+        child_result_free(&answer.curl);
+        if (rc == ERR_NOTFOUND)
+            return err_set(err, ERR_INVALID, "the registry lacks its layer %zu", i + 1);
+        if (answer.status == HTTP_TOO_MANY)
+            return rc;
+        if (rc != ERR_NONE) /* a store of layers may refuse this kind of request */
+            break;
+        if (answer.length[0] != '\0' && strtoll(answer.length, NULL, 10) != stated)
+            return err_set(err, ERR_INVALID,
+                           "its layer %zu has %.20s bytes, and not the %lld that the image states",
+                           i + 1, answer.length, stated);
+    }
+    return ERR_NONE;
+}
+
+void registry_image_free(struct registry_image *image)
+{
+    json_decref(image->manifest);
+    json_decref(image->config);
+    *image = (struct registry_image){0};
+}
+
+void registry_close(struct registry *registry)
+{
+    text_free(&registry->credentials);
+}

@@ -1,0 +1,42 @@
+/* Asks a registry about an image, with curl. skopeo could do that too, but it is installed only for
+ * the first pull, and it reports the HTTP status only in sentences. These functions block.
+ *
+ * Errors: ERR_NOTFOUND, ERR_AUTH, ERR_INVALID; ERR_UNREACHABLE if another try may succeed. */
+#ifndef COVEY_IMAGE_OS_REGISTRY_H
+#define COVEY_IMAGE_OS_REGISTRY_H
+
+#include "agent/desired/image/name.h"
+#include "agent/supervisor/image/distribution.h"
+#include "proto/base/text.h"
+
+struct registry { /* starts as {0}, but for the first two members */
+    struct image_name name;
+    const char *login;       /* USER:PASSWORD, or NULL */
+    struct text credentials; /* a line of curl's configuration, once the registry has asked */
+};
+
+struct registry_image {            /* an image for one architecture; starts as {0} */
+    char digest[IMAGE_DIGEST_MAX]; /* of its manifest */
+    json_t *manifest, *config;
+    struct distribution_sizes sizes;
+};
+
+/* Finds what the name's tag stands for now. Docker Hub does not count this as a pull. */
+int registry_check_tag(struct registry *registry, char digest[IMAGE_DIGEST_MAX], struct err *err);
+
+/* Fetches the index or manifest of the name, and pins the name to it. */
+int registry_fetch_top(struct registry *registry, json_t **top, struct err *err);
+
+/* Fetches what @top has for @architecture. Errors: also ERR_VERSION (it has nothing), with the
+ * platforms that it has as the message. */
+int registry_fetch_image(struct registry *registry, json_t *top, const char *architecture,
+                         struct registry_image *image, struct err *err);
+
+/* After a failed pull: looks for a layer that the registry lacks, or has with another size. */
+int registry_check_layers(struct registry *registry, const struct registry_image *image,
+                          struct err *err);
+
+void registry_image_free(struct registry_image *image);
+void registry_close(struct registry *registry);
+
+#endif

@@ -1,0 +1,288 @@
+#include "agent/supervisor/instance/os_image.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/desired/hardware/storage.h"
+#include "agent/desired/kinds.h"
+#include "agent/desired/results.h"
+#include "agent/supervisor/image/interface.h"
+#include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/os_file.h"
+
+#define HOSTS_PER_BLOCK 254
+
+uint32_t os_image_find_loopback(uint32_t uid, const char *folder,
+                                const struct desired_container *container)
+{
+    const char *dot = strrchr(folder, '.');
+    unsigned long replica = dot != NULL ? strtoul(dot + 1, NULL, 10) : 0;
+
+    if (container != NULL)
+        return id_block_network(uid) + 1 + container_number(container);
+    return id_block_network(uid) + 1 + (uint32_t)(replica % HOSTS_PER_BLOCK);
+}
+
+const char *os_image_format_place(const struct desired_workload *workload,
+                                  char place[INSTANCE_PLACE_MAX])
+{
+    place[0] = '\0';
+    if (workload->container != NULL)
+        snprintf(place, INSTANCE_PLACE_MAX, OVERLAY_CONTAINERS "/%s/",
+                 workload->container->spec->name);
+    return place;
+}
+
+static struct schema_list find_mounts(const struct desired_workload *workload)
+{
+    return workload->container != NULL ? workload->spec->container->mounts
+                                       : (struct schema_list){0};
+}
+
+static void put_host_folder(const struct host_folder *folder, struct text *lines)
+{
+    const struct kind_mount mount = {.type = CONTAINER_MOUNT_FOLDER,
+                                     .source = folder->path + 1,
+                                     .path = folder->inside,
+                                     .is_read_only = !folder->is_writable};
+
+    container_mount_format(&mount, lines);
+}
+
+/* A container has one host folder for each mount of that type, in their order. */
+void os_image_list_mounts(const struct desired_workload *workload, struct text *lines)
+{
+    const struct schema_list mounts = find_mounts(workload);
+    const struct kind_mount *mount = mounts.items;
+    const struct desired_storage storage = storage_of(workload);
+    size_t listed = 0;
+
+    for (size_t i = 0; i < mounts.count; i++) {
+        if (mount[i].type == CONTAINER_MOUNT_FOLDER)
+            put_host_folder(&storage.folders[listed++], lines);
+        else
+            container_mount_format(&mount[i], lines);
+    }
+    while (listed < storage.folder_count)
+        put_host_folder(&storage.folders[listed++], lines);
+}
+
+static bool is_mounted_at(const struct desired_workload *workload, const char *path)
+{
+    const struct schema_list mounts = find_mounts(workload);
+    const struct kind_mount *mount = mounts.items;
+    const struct desired_storage storage = storage_of(workload);
+
+    for (size_t i = 0; i < mounts.count; i++)
+        if (strcmp(mount[i].path, path) == 0)
+            return true;
+    for (size_t i = 0; i < storage.folder_count; i++)
+        if (strcmp(storage.folders[i].inside, path) == 0)
+            return true;
+    return false;
+}
+
+/* All processes of a layer share one overlay, so one workload says how that is kept. */
+static const struct desired_workload *find_owner(const struct effect_start *effect)
+{
+    const struct desired_workload *w = effect->workload;
+    const char *name = w->container != NULL ? w->container->server : w->data_from;
+    const struct desired_workload *owner =
+        name != NULL ? desired_workload(effect->desired, name) : NULL;
+
+    return owner != NULL ? owner : w;
+}
+
+static int list_volumes(const struct desired_workload *owner, struct instance_image *image,
+                        struct err *err)
+{
+    struct text declared;
+    char path[PATH_MAX];
+    int rc = os_path_format(path, err, "%s/" IMAGE_VOLUMES, image->details);
+
+    if (rc == ERR_NONE)
+        rc = os_file_read(AT_FDCWD, path, 0, IMAGE_VOLUMES_TEXT_MAX, &declared, err);
+    if (rc != ERR_NONE)
+        return rc;
+    text_put(&image->volumes, "%s", "");
+    for (const char *rest = declared.data; text_next_line(&rest, path, sizeof path);)
+        if (!is_mounted_at(owner, path))
+            text_put(&image->volumes, "%s\n", path);
+    for (size_t i = 0; i < text_list_count(owner->spec->volumes); i++)
+        text_put(&image->volumes, "%s\n", owner->spec->volumes[i]);
+    text_free(&declared);
+    return ERR_NONE;
+}
+
+/* The image's user takes the place of the host folders' owners. Its root does if that user is not
+ * found, and the image then does not start. */
+static void find_folder_user(const struct desired_workload *w, struct instance_spec *spec)
+{
+    const char *wanted = w->spec->image_user != NULL ? w->spec->image_user : "";
+    struct shim_sandbox *sandbox = &spec->shim.sandbox;
+    char path[PATH_MAX], line[IMAGE_USER_LINE_MAX], name[IMAGE_USER_LINE_MAX];
+    const char *rest;
+    struct text users;
+    unsigned long uid, gid;
+    char *end;
+
+    snprintf(name, sizeof name, "%.*s:", (int)strcspn(wanted, ":"), wanted);
+    uid = strtoul(wanted, &end, 10);
+    gid = end != wanted && *end == ':' ? strtoul(end + 1, NULL, 10) : uid;
+    if (end == wanted &&
+        os_path_format(path, NULL, "%s/" IMAGE_USERS, spec->image.details) == ERR_NONE &&
+        os_file_read(AT_FDCWD, path, 0, IMAGE_USERS_TEXT_MAX, &users, NULL) == ERR_NONE) {
+        for (rest = users.data; text_next_line(&rest, line, sizeof line);)
+            if (text_starts_with(line, name)) {
+                uid = strtoul(line + strlen(name), &end, 10);
+                gid = *end == ':' ? strtoul(end + 1, NULL, 10) : uid;
+                break;
+            }
+        text_free(&users);
+    }
+    if (uid < ID_BLOCK_SIZE && gid < ID_BLOCK_SIZE) {
+        sandbox->folder_uid += (uint32_t)uid;
+        sandbox->folder_gid += (uint32_t)gid;
+    }
+}
+
+static const char *name_host(const struct desired_workload *w)
+{
+    if (w->container == NULL)
+        return w->data_from != NULL ? w->data_from : w->name;
+    return w->container->spec->hostname != NULL ? w->container->spec->hostname
+                                                : w->container->spec->name;
+}
+
+static void put_address(struct text *hosts, uint32_t address)
+{
+    const struct addr loopback = addr_from_ipv4_number(address);
+    char text[ADDR_TEXT];
+
+    addr_format_ip(&loopback, text);
+    text_put(hosts, "%s", text);
+}
+
+/* The lines of its /etc/hosts besides localhost. */
+static void list_hosts(const struct effect_start *effect, uint32_t uid, struct text *hosts)
+{
+    const struct desired_workload *w = effect->workload;
+    char folder[INSTANCE_MAX];
+
+    effect_folder_name(w, effect->instance, folder);
+    if (w->container == NULL) {
+        put_address(hosts, os_image_find_loopback(uid, folder, NULL));
+        text_put(hosts, " %s\n", name_host(w));
+        return;
+    }
+    for (size_t i = 0; i < text_list_count(w->spec->container->hosts); i++)
+        text_put(hosts, "%s\n", w->spec->container->hosts[i]);
+    for (size_t i = 0; i < w->container->group_count; i++) {
+        const struct desired_container *member = &w->container->group[i];
+
+        put_address(hosts, os_image_find_loopback(uid, folder, member));
+        if (member->spec->hostname != NULL)
+            text_put(hosts, " %s", member->spec->hostname);
+        text_put(hosts, " %s", member->spec->name);
+        for (size_t k = 0; k < text_list_count(member->spec->aliases); k++)
+            text_put(hosts, " %s", member->spec->aliases[k]);
+        text_put(hosts, "\n");
+    }
+}
+
+static void add_option(struct shim_spec *shim, const char *name, const char *value)
+{
+    size_t count = text_list_count(shim->runner);
+
+    if (value == NULL)
+        return;
+    shim->runner[count] = name;
+    shim->runner[count + 1] = value;
+}
+
+static void set_runner(const struct instance_keeper *keeper, const struct effect_start *effect,
+                       struct instance_spec *spec)
+{
+    const struct desired_workload *w = effect->workload;
+    struct instance_image *image = &spec->image;
+    struct shim_spec *shim = &spec->shim;
+
+    add_option(shim, keeper->config.image_program, "run");
+    add_option(shim, "--root", image->root);
+    add_option(shim, "--details", image->details);
+    add_option(shim, "--volumes", image->volumes.data);
+    add_option(shim, "--hostname", name_host(w));
+    add_option(shim, "--hosts", image->hosts.data);
+    add_option(shim, "--data", spec->folder);
+    add_option(shim, "--mounts", image->mounts.data);
+    add_option(shim, "--devices", image->devices.data);
+    add_option(shim, "--pushed", result_find_pushed(w) != NULL ? image->pushed : NULL);
+    add_option(shim, "--filter", shim->sandbox.seccomp);
+    add_option(shim, "--user", w->spec->image_user);
+    add_option(shim, "--cwd", w->working_dir);
+    add_option(shim, "--files", effect->file_count > 0 ? spec->files : NULL);
+    add_option(shim, "--stop-signal", w->stop_signal == 0 ? "image" : NULL);
+    shim->runner[text_list_count(shim->runner)] = "--";
+    shim->sandbox.seccomp = NULL; /* crun must mount, and loads the filter afterwards */
+}
+
+static int format_paths(const struct instance_keeper *keeper, const struct desired_workload *w,
+                        struct instance_spec *spec, struct err *err)
+{
+    struct instance_image *image = &spec->image;
+    char id[RESULT_ID_MAX];
+    int rc = os_path_format(image->root, err, "%s/%s" OVERLAY_MAIN, spec->folder,
+                            os_image_format_place(w, image->place));
+
+    result_format_id(w->image, keeper->config.platform, id);
+    if (rc == ERR_NONE)
+        rc = os_path_format(image->details, err, "%s/builds/images/%s", keeper->config.state_dir,
+                            id);
+    if (rc != ERR_NONE || result_find_pushed(w) == NULL)
+        return rc;
+    result_format_id(result_find_pushed(w), keeper->config.platform, id);
+    return os_path_format(image->pushed, err, "%s/builds/results/%s", keeper->config.state_dir, id);
+}
+
+int os_image_complete_spec(const struct instance_keeper *keeper, const struct effect_start *effect,
+                           struct instance_spec *spec, struct err *err)
+{
+    const struct desired_workload *owner = find_owner(effect);
+    struct instance_image *image = &spec->image;
+    struct shim_spec *shim = &spec->shim;
+    int rc;
+
+    if (!keeper->root)
+        return err_set(err, ERR_DENIED, "an image needs an agentd that runs as root");
+    rc = format_paths(keeper, effect->workload, spec, err);
+    if (rc == ERR_NONE)
+        rc = list_volumes(owner, image, err);
+    list_hosts(effect, shim->uid, &image->hosts);
+    os_image_list_mounts(effect->workload, &image->mounts);
+    if (rc == ERR_NONE && (image->volumes.failed || image->hosts.failed || image->mounts.failed ||
+                           image->devices.failed))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE)
+        rc = os_neighbours_show(&spec->neighbours, image->details, shim, err);
+    if (rc == ERR_NONE)
+        rc = os_neighbours_show_program(&spec->neighbours, keeper->config.image_program, shim, err);
+    if (rc == ERR_NONE && shim->sandbox.seccomp != NULL) {
+        rc = instance_make_image_filter(keeper, image->filter, err);
+        shim->sandbox.seccomp = image->filter;
+    }
+    if (rc == ERR_NONE && shim->sandbox.seccomp != NULL)
+        rc = os_neighbours_show_program(&spec->neighbours, image->filter, shim, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (shim->sandbox.folders[0] != NULL)
+        find_folder_user(effect->workload, spec);
+    shim->has_id_block = true;
+    shim->working_dir = spec->folder;
+    shim->sandbox.overlay.volumes = image->volumes.data;
+    shim->sandbox.overlay.resets = owner->spec->resets_image_files;
+    shim->sandbox.overlay.place = image->place[0] != '\0' ? image->place : NULL;
+    if (!effect->is_beside_image)
+        set_runner(keeper, effect, spec);
+    return ERR_NONE;
+}

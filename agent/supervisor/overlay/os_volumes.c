@@ -1,0 +1,89 @@
+#include "agent/supervisor/overlay/os_volumes.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "agent/supervisor/overlay/os_entry.h"
+#include "agent/supervisor/overlay/os_layer.h"
+#include "agent/sys/namespaces/os_root.h"
+#include "agent/sys/os_file.h"
+
+static bool is_filled(int directory)
+{
+    return fgetxattr(directory, LAYER_VOLUME, NULL, 0) >= 0;
+}
+
+/* The overlay copies a file to the layer before any change of its status, even an empty one. */
+static int copy_up(void *context, const struct tree_entry *entry, struct err *err)
+{
+    (void)context;
+    if (fchownat(entry->dir, entry->name, (uid_t)-1, (gid_t)-1, AT_SYMLINK_NOFOLLOW) != 0)
+        return err_errno(err, ERR_IO, errno, "copy %.100s", entry->path);
+    return ERR_NONE;
+}
+
+/* The mark comes last, so the next start completes what a power cut has interrupted. */
+static int fill_volume(int volume, struct err *err)
+{
+    int rc = os_folder_walk(volume, 0, copy_up, NULL, err);
+
+    if (rc == ERR_NONE && (syncfs(volume) != 0 || !os_layer_write(volume, LAYER_VOLUME, "1")))
+        rc = err_errno(err, ERR_IO, errno, "mark it");
+    return rc;
+}
+
+static bool is_same_directory(int a, int b)
+{
+    struct stat first, second;
+
+    return os_fstat(a, &first) == 0 && os_fstat(b, &second) == 0 && first.st_ino == second.st_ino;
+}
+
+int os_volumes_fill(const struct overlay_spec *spec, struct err *err)
+{
+    int root = os_layer_open(AT_FDCWD, spec->build), rc = ERR_NONE;
+    const char *rest = spec->volumes;
+    char path[PATH_MAX];
+
+    if (root < 0)
+        return err_errno(err, ERR_IO, errno, "open its image");
+    while (rc == ERR_NONE && text_next_line(&rest, path, sizeof path)) {
+        int volume = os_root_open(root, path, O_RDONLY | O_DIRECTORY);
+
+        if (volume < 0) /* agent-image makes it, because it knows the program's user */
+            continue;
+        if (!is_filled(volume) && !is_same_directory(volume, root) &&
+            fill_volume(volume, err) != ERR_NONE)
+            rc = err_wrap(err, "fill the volume %.100s from its image", path);
+        close(volume);
+    }
+    close(root);
+    return rc;
+}
+
+static int remove_whiteout(void *context, const struct tree_entry *entry, struct err *err)
+{
+    (void)context;
+    return os_layer_is_whiteout(&entry->stat) ? os_entry_remove(entry, err) : ERR_NONE;
+}
+
+/* An opaque directory would list whiteouts as files. Copies have neither of them, which is why the
+ * mark is an attribute of its own. */
+int os_volumes_detach(const struct tree_entry *entry, struct err *err)
+{
+    int volume = S_ISDIR(entry->stat.st_mode) ? os_layer_open(entry->dir, entry->name) : -1;
+    int rc = volume >= 0 && is_filled(volume) ? WALK_SKIP : ERR_NONE;
+
+    if (rc == WALK_SKIP && !os_entry_is_opaque(entry)) {
+        if (os_folder_walk(volume, WALK_LENIENT, remove_whiteout, NULL, err) != ERR_NONE)
+            rc = err->code;
+        else if (!os_layer_write(volume, LAYER_OPAQUE, "y"))
+            rc = err_errno(err, ERR_IO, errno, "detach the volume %.100s", entry->path);
+    }
+    if (volume >= 0)
+        close(volume);
+    return rc;
+}

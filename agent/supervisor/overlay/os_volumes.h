@@ -1,0 +1,17 @@
+/* The volumes of an image are directories of its layer. Each is filled from the image once. From
+ * then on it shows only its own files, and is the same under every later image. */
+#ifndef COVEY_OVERLAY_OS_VOLUMES_H
+#define COVEY_OVERLAY_OS_VOLUMES_H
+
+#include "agent/supervisor/overlay/spec.h"
+#include "agent/sys/os_folder.h"
+
+/* Fills each volume of @spec that exists and was not filled before. The overlay must be mounted,
+ * and no program may use it yet. Blocks. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
+int os_volumes_fill(const struct overlay_spec *spec, struct err *err);
+
+/* For an @entry of a layer that is not mounted: if it is a filled volume, makes it hide the image's
+ * files, and returns WALK_SKIP. Errors: ERR_IO, ERR_NOSPACE. */
+int os_volumes_detach(const struct tree_entry *entry, struct err *err);
+
+#endif
