@@ -7,7 +7,7 @@ import re
 import sys
 from pathlib import Path
 
-# How many strings follow the type's name in a key, as in tools/agentctl/admin/ssh_keys.c.
+# How many strings follow the type's name in a key, as in tools/agentctl/login/ssh_keys.c.
 KEY_STRINGS = {"ssh-ed25519": 1, "ssh-rsa": 2, "ecdsa-sha2-nistp256": 2, "ecdsa-sha2-nistp384": 2,
                "ecdsa-sha2-nistp521": 2, "sk-ssh-ed25519@openssh.com": 2,
                "sk-ecdsa-sha2-nistp256@openssh.com": 3}

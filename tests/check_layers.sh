@@ -57,17 +57,19 @@ agent/data agent/network/door agent/network/mdns agent/supervisor/one_off agent/
 agent/network/policy
 agent/daemon
 agent/main.+agent/no_tls.
-tools/agentctl/lib tools/agentctl/manifest
-tools/agentctl/branch tools/agentctl/catalog/catalog.
-tools/agentctl/data tools/agentctl/deploy tools/agentctl/shell
-tools/agentctl/compose tools/agentctl/hardware/disk_view.
-tools/agentctl/apps tools/agentctl/inspect
-tools/agentctl/admin tools/agentctl/hardware
-tools/agentctl/offsite
-tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s
-tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
-tools/agentctl/points
-tools/agentctl/data/cmd_data. tools/agentctl/db/cmd_db. tools/agentctl/image
+tools/agentctl/lib tools/agentctl/generate
+tools/agentctl/repository/branch tools/agentctl/apps/catalog/catalog. tools/agentctl/login
+tools/agentctl/data tools/agentctl/repository/progress
+tools/agentctl/repository/files
+tools/agentctl/generate/compose tools/agentctl/data/disks/disk_view.
+tools/agentctl/apps/change+tools/agentctl/apps/push tools/agentctl/apps/one_off tools/agentctl/status tools/agentctl/k3s tools/agentctl/login/cmd_ssh_key.
+tools/agentctl/data/disks tools/agentctl/login/cmd_shell. tools/agentctl/nodes/backup_file.
+tools/agentctl/data/offsite
+tools/agentctl/apps/catalog tools/agentctl/status/doctor tools/agentctl/worker/k3s
+tools/agentctl/data/db tools/agentctl/nodes tools/agentctl/repository tools/agentctl/apps
+tools/agentctl/data/points
+tools/agentctl/data/cmd_data. tools/agentctl/data/db/cmd_db. tools/agentctl/data/restore tools/agentctl/apps/image tools/agentctl/worker/points
+tools/agentctl/worker
 tools/agentctl tools/schema workloads'
 
 # "FILES: ALL THAT THEY MAY INCLUDE", for what must use less than the order above allows.
@@ -86,9 +88,9 @@ openssl/.*: agent/(k3s/manifest/sops|network/certificates/helper)/
 seccomp\.h: agent/supervisor/seccomp/
 avahi-.*\.h: agent/network/mdns/agent-names
 msgpack\.h: proto/wire/codec
-sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/manage/os_database
+sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/apps/one_off/os_database
 uv\.h: .*/(uv_|owner)|agent/(runtime|cluster/[a-z]+|daemon(/api|/api/[a-z]+|/space)?)/[^o/][^/]*$|agent/main\.c
-yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/admin/kube_file
+yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/k3s/kube_file
 jansson\.h: agent/(data|daemon/(api|web)|runtime/jobs|supervisor/(image|logs|one_off)|k3s)/|tools/|workloads/
 microhttpd\.h: agent/http/
 libpq-fe\.h: workloads/(lib/pg|smartbiz-(api|move-in))/
@@ -114,10 +116,10 @@ export PURE_HEADERS_BUT='^agent/(core|desired)/.*<signal\.h>' # names of signals
 
 # time_t has 32 bits on a 32-bit Debian 12. Only these files cast to it: a timer, the present or the past.
 TIME_T_CASTS='agent/data/copy/os_copies|agent/k3s/client/os_lease|agent/supervisor/shim/os_life'
-TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/agentctl/points/times'
+TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/agentctl/data/points/times'
 
 # agentctl waits in wait_until. These pause once, to measure: between two samples, and for ARP's answers.
-SLEEPERS='tools/agentctl/(lib/wait/wait|inspect/cmd_top|apps/os_address)'
+SLEEPERS='tools/agentctl/(lib/wait|status/cmd_top|repository/os_address)'
 
 sources() {
     { find proto agent store workloads tools -name '*.[ch]' 2>/dev/null || true; } | sort
@@ -233,7 +235,7 @@ check_time_t() {
 check_sleeps() {
     sources | { grep '^tools/agentctl/' || true; } | { grep -vE "^$SLEEPERS\.c$" || true; } |
         refuse '(^|[^A-Za-z0-9_.>])((os_clock_|u|nano|clock_nano)?sleep\(|sigtimedwait\(|poll\(NULL)' \
-            "agentctl waits only in wait_until: see tools/agentctl/lib/wait/wait.h"
+            "agentctl waits only in wait_until: see tools/agentctl/lib/wait.h"
 }
 
 check_failures() {

@@ -29,9 +29,9 @@ ALLOWED = {
     "agent/k3s/client/": {" is invalid: ", "field not declared in schema", "field is immutable"},
     "agent/k3s/manifest/os_render.c": {"error: ", "accumulation err='"},
     "agent/k3s/rules/": {" is forbidden: ", " is invalid: "},
-    "tools/agentctl/branch/os_publishable.c": {"version https://git-lfs.github.com/spec/v1\n"},
-    "tools/agentctl/deploy/os_push.c": {"but expected"},
-    "tools/agentctl/offsite/": {
+    "tools/agentctl/repository/branch/os_publishable.c": {"version https://git-lfs.github.com/spec/v1\n"},
+    "tools/agentctl/repository/files/os_push.c": {"but expected"},
+    "tools/agentctl/data/offsite/": {
         "Host key verification failed",
         "Unknown blob",
         "ignoring error for ",

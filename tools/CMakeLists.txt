@@ -10,19 +10,17 @@ set(first ${provisioning}/example/cluster.yaml ${provisioning}/first-commit/READ
 foreach(table IN ITEMS language language_common language_failure toolchain language_0_4 toolchain_0_4 first)
   list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c)
   covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c FORMAT table SYMBOL ${table}_file
-                    HEADER tools/agentctl/manifest/embedded.h FILES ${${table}})
+                    HEADER tools/agentctl/generate/embedded.h FILES ${${table}})
 endforeach()
 file(GLOB_RECURSE catalog CONFIGURE_DEPENDS ${provisioning}/catalog/*.yaml ${provisioning}/example/apps/*
      ${provisioning}/recipes/*)
 list(FILTER catalog EXCLUDE REGEX "/__pycache__/|/\\.[^/]*$|~$")
 list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/catalog_files.c)
 covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/catalog_files.c FORMAT table SYMBOL catalog_file BASE ${provisioning}
-                  HEADER tools/agentctl/manifest/embedded.h FILES ${catalog})
-covey_layer(agentctl SOURCES ${embedded}
-  FOLDERS agentctl agentctl/admin agentctl/apps agentctl/catalog agentctl/data agentctl/db agentctl/deploy agentctl/deploy/progress agentctl/doctor
-          agentctl/hardware agentctl/image agentctl/inspect agentctl/k3s agentctl/lib agentctl/manage agentctl/manifest agentctl/manifest/image agentctl/offsite agentctl/shell
-          agentctl/apps/change agentctl/apps/containers agentctl/compose agentctl/branch agentctl/upgrade
-          agentctl/lib/jobs agentctl/lib/wait agentctl/offsite/recovery agentctl/page agentctl/points agentctl/restore
+                  HEADER tools/agentctl/generate/embedded.h FILES ${catalog})
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS agentctl/*.c)
+list(FILTER sources EXCLUDE REGEX "/main\\.c$")
+covey_layer(agentctl SOURCES ${sources} ${embedded}
   LINKS covey_commit covey_listing covey_restore covey_offsite covey_mdns covey_git covey_process covey_net covey_join covey_keys
         covey_persist covey_copy covey_k3s_install covey_logs PkgConfig::JANSSON PkgConfig::YAML PkgConfig::SQLITE3)
 add_executable(agentctl agentctl/main.c)

@@ -1,5 +1,5 @@
 /* Which login each command of agentctl needs. The ssh login of the user covey enforces this table
- * (tools/agentctl/shell/access.h), and advice.h suggests commands by it. Pure. */
+ * (tools/agentctl/login/access.h), and advice.h suggests commands by it. Pure. */
 #ifndef COVEY_BASE_LOGIN_ACCESS_TABLE_H
 #define COVEY_BASE_LOGIN_ACCESS_TABLE_H
 

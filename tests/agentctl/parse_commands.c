@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/agentctl/shell/access.h"
+#include "tools/agentctl/login/access.h"
 
 #define LINE_SIZE 1024
 #define WORDS_MAX 64

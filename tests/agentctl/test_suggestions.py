@@ -29,7 +29,7 @@ RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
 NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
 # Three are older commands themselves. Scripts for earlier versions read the last one's advice.
 WITH_OLDER_COMMANDS = tuple(f"tools/agentctl/{name}.c" for name in (
-    "points/cmd_points", "offsite/cmd_file", "db/restore", "lib/failed_data"))
+    "data/points/cmd_points", "data/offsite/cmd_file", "data/db/restore", "lib/failed_data"))
 ANY = "ANY"  # what a format fills in
 FORMAT = re.compile(r"(%[-\d.*]*(?:s|[zl]*[du])|\{name\}|\{node\}|\{\{.*?\}\}|\$\(.*?\)|\.\.\.)+")
 COMMAND = re.compile(
@@ -201,7 +201,7 @@ class Suggestions(unittest.TestCase):
 
     def test_answers_to_the_commands_of_other_tools(self):
         """test_golden.py has written down what both logins answer."""
-        table = (c_strings.ROOT / "tools/agentctl/shell/other_tools.c").read_text()
+        table = (c_strings.ROOT / "tools/agentctl/login/other_tools.c").read_text()
         for name, prefix in ("guesses.txt", "agentctl"), ("guesses-ssh.txt", "ssh covey@pi2.local"):
             text = (Path(__file__).parent / "golden" / name).read_text()
             answers = set(re.findall(r"(?m)^  (To .*?): (.*)", text))

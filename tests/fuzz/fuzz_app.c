@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/manifest/manifest.h"
-#include "tools/agentctl/manifest/version_range.h"
-#include "tools/agentctl/apps/words.h"
+#include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/generate/recipes/version_range.h"
+#include "tools/agentctl/login/words.h"
 
 static void write_manifest(const char *path, const uint8_t *data, size_t size)
 {

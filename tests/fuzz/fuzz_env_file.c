@@ -4,7 +4,7 @@
 
 #include "proto/keys/seal.h"
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/deploy/env_file.h"
+#include "tools/agentctl/repository/files/env_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

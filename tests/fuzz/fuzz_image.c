@@ -7,7 +7,7 @@
 #include "agent/supervisor/image/distribution.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/image/image_release.h"
+#include "tools/agentctl/apps/image/image_release.h"
 
 #define NAME "a:1@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/offsite/sheet.h"
+#include "tools/agentctl/data/offsite/sheet.h"
 
 static const json_t *find_password(const json_t *sheet)
 {

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/manifest/setting.h"
-#include "tools/agentctl/manifest/settings_file.h"
+#include "tools/agentctl/generate/setting.h"
+#include "tools/agentctl/generate/settings_file.h"
 
 /* What is accepted must leave a file that can be read again. */
 static void write_setting(const struct setting *setting, const char *yaml)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/admin/ssh_keys.h"
+#include "tools/agentctl/login/ssh_keys.h"
 
 static void read_form(const uint8_t *data, size_t size, enum ssh_keys_form form)
 {

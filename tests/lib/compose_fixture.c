@@ -5,7 +5,7 @@
 
 #include "agent/desired/desired.h"
 #include "agent/desired/parse/sources.h"
-#include "tools/agentctl/compose/compose.h"
+#include "tools/agentctl/generate/compose/compose.h"
 
 #define DIGEST "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 #define ID "0000000000000000000000000000000000000000"

@@ -12,7 +12,7 @@
 #include "agent/desired/results.h"
 #include "agent/sys/os_file.h"
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/deploy/os_tree.h"
+#include "tools/agentctl/repository/files/os_tree.h"
 
 #define COMMIT "0123456789012345678901234567890123456789"
 #define RECORD_MAX 4096

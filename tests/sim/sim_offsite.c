@@ -11,8 +11,8 @@
 #include "agent/data/offsite_schedule.h"
 #include "proto/base/rfc3339.h"
 #include "proto/base/rng.h"
-#include "tools/agentctl/offsite/history.h"
-#include "tools/agentctl/offsite/routine.h"
+#include "tools/agentctl/data/offsite/history.h"
+#include "tools/agentctl/data/offsite/routine.h"
 
 #define HOUR_S INT64_C(3600)
 #define DAY_S (24 * HOUR_S)

@@ -5,8 +5,8 @@
 #include "agent/desired/yaml/report.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/shell/older_verbs.h"
-#include "tools/agentctl/shell/other_tools.h"
+#include "tools/agentctl/login/older_verbs.h"
+#include "tools/agentctl/login/other_tools.h"
 
 #define COMMANDS_MAX 80
 #define OPTION_TEXT 64

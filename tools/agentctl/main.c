@@ -7,7 +7,7 @@
 
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/shell/older_verbs.h"
+#include "tools/agentctl/login/older_verbs.h"
 
 static int execute(const struct context *context, const struct command *command, int argc,
                    char **argv)

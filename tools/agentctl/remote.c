@@ -11,9 +11,9 @@
 
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/admin/backup_file.h"
-#include "tools/agentctl/deploy/secret_file.h"
-#include "tools/agentctl/restore/restore.h"
+#include "tools/agentctl/nodes/backup_file.h"
+#include "tools/agentctl/repository/files/secret_file.h"
+#include "tools/agentctl/data/restore/restore.h"
 
 #define SSH_ARGS_MAX 32
 #define FOLDER_MAX 64

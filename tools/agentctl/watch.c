@@ -6,7 +6,7 @@
 
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/lib/wait/wait.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define INTERVAL_MS 1000
 #define CLEAR_SCREEN "\033[H\033[J" /* written past the output filter */

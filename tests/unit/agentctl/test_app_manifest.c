@@ -10,10 +10,10 @@
 
 #include "agent/desired/desired.h"
 #include "agent/desired/settings/settings.h"
-#include "tools/agentctl/manifest/embedded.h"
-#include "tools/agentctl/manifest/manifest.h"
-#include "tools/agentctl/manifest/version_range.h"
-#include "tools/agentctl/apps/words.h"
+#include "tools/agentctl/generate/embedded.h"
+#include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/generate/recipes/version_range.h"
+#include "tools/agentctl/login/words.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define WORKLOAD "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: a}\n"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "tests/unit/desired_fixture.h"
-#include "tools/agentctl/upgrade/connections.h"
+#include "tools/agentctl/repository/connections.h"
 
 #define SERVER                                                                                     \
     WORKLOAD_HEAD("wiki")                                                                          \

@@ -13,7 +13,7 @@
 
 #include "agent/desired/k3s_version.h"
 #include "agent/sys/os_child.h"
-#include "tools/agentctl/doctor/os_doctor.h"
+#include "tools/agentctl/status/doctor/os_doctor.h"
 
 #define TCP_HEAD "  sl  local_address rem_address   st tx_queue\n"
 

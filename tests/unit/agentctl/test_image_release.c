@@ -1,7 +1,7 @@
 /* The manifest that agentctl image derives from an image's configuration. */
 #include "agent/desired/kinds.h"
 #include "tests/unit/desired_fixture.h"
-#include "tools/agentctl/image/image_release.h"
+#include "tools/agentctl/apps/image/image_release.h"
 
 #define NAME "a:1@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tools/agentctl/admin/kube_file.h"
+#include "tools/agentctl/k3s/kube_file.h"
 
 #define CONFIG(server)                                                                             \
     "apiVersion: v1\nkind: Config\nclusters:\n- name: home\n  cluster:\n    server: " server "\n"  \

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "tools/agentctl/manifest/link_advice.h"
+#include "tools/agentctl/generate/recipes/link_advice.h"
 
 static void expect(const char *settings, const char *wanted)
 {

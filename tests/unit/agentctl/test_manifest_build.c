@@ -1,6 +1,6 @@
 /* The edit of agentctl rebuild, in the layouts that people write. */
 #include "tests/unit/desired_fixture.h"
-#include "tools/agentctl/manifest/manifest_build.h"
+#include "tools/agentctl/generate/recipes/manifest_build.h"
 
 #define HEAD "metadata: {name: web}\nspec:\n"
 #define OTHER "metadata: {name: api}\nspec:\n  build: {command: [make]}\n---\n"

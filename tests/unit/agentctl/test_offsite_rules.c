@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "proto/base/rfc3339.h"
-#include "tools/agentctl/offsite/history.h"
-#include "tools/agentctl/offsite/messages.h"
+#include "tools/agentctl/data/offsite/history.h"
+#include "tools/agentctl/data/offsite/messages.h"
 
 #define DAY INT64_C(86400)
 #define NOON (20000 * DAY + DAY / 2)

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "tools/agentctl/offsite/wait.h"
+#include "tools/agentctl/data/offsite/wait.h"
 
 static void a_child_without_progress_is_killed(void **state)
 {

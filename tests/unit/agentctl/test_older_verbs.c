@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/apps/words.h"
-#include "tools/agentctl/shell/older_verbs.h"
+#include "tools/agentctl/login/words.h"
+#include "tools/agentctl/login/older_verbs.h"
 
 #include <cmocka.h>
 

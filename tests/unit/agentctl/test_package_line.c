@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "tools/agentctl/deploy/progress/package_line.h"
+#include "tools/agentctl/repository/progress/package_line.h"
 
 static void expect_drawn(struct package_line *line, const char *expected)
 {

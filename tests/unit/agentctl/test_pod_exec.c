@@ -14,7 +14,7 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/wire/keys.h"
-#include "tools/agentctl/k3s/job.h"
+#include "tools/agentctl/worker/k3s/job.h"
 
 #define INTACT "exec \"$@\""
 #define NUMBERS "seq 100000" /* more than a pipe holds */

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "agent/desired/yaml/formats.h"
-#include "tools/agentctl/admin/pool_text.h"
+#include "tools/agentctl/repository/files/pool_text.h"
 
 static struct pool_move make_move(const char *from, const char *to)
 {

@@ -1,8 +1,8 @@
 /* What agentctl protect commits, and what it leaves out. */
 #include "agent/desired/parse/sources.h"
 #include "agent/desired/policy/recommended.h"
-#include "tools/agentctl/catalog/add_for.h"
-#include "tools/agentctl/upgrade/protections.h"
+#include "tools/agentctl/apps/catalog/add_for.h"
+#include "tools/agentctl/repository/protections.h"
 
 #include "tests/unit/desired_fixture.h" /* last, because cmocka's macro fail hides a function */
 

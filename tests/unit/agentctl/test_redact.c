@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "tools/agentctl/doctor/redact.h"
+#include "tools/agentctl/status/doctor/redact.h"
 
 static void expect(const char *first, const char *second, const char *line, const char *expected)
 {

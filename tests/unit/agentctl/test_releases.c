@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "agent/daemon/api/deploy/release_results.h"
-#include "tools/agentctl/apps/releases.h"
+#include "tools/agentctl/apps/change/releases.h"
 
 #define RELEASES_MAX 5
 

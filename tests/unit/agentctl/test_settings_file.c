@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "agent/desired/versions.h"
-#include "tools/agentctl/manifest/settings_file.h"
+#include "tools/agentctl/generate/settings_file.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define HEAD "apiVersion: covey.dev/v1\nkind: "

@@ -12,7 +12,7 @@
 
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/lib/options.h"
-#include "tools/agentctl/points/points.h"
+#include "tools/agentctl/data/points/points.h"
 
 #define LABEL                                                                                      \
     "{\"id\":\"p\",\"time\":210,\"reason\":\"push\",\"dumps\":{\"postgres\":205},"                 \

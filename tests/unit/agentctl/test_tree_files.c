@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "agent/desired/config/config.h"
-#include "tools/agentctl/deploy/os_tree.h"
+#include "tools/agentctl/repository/files/os_tree.h"
 
 static char top[64];
 

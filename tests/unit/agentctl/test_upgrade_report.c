@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #undef fail /* agentctl has a function of that name */
 
-#include "tools/agentctl/upgrade/upgrade_report.h"
+#include "tools/agentctl/nodes/upgrade_report.h"
 
 static json_t *snapshot(int pid, bool alive)
 {

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "tools/agentctl/lib/wait/wait.h" /* before cmocka, which has a macro fail */
+#include "tools/agentctl/lib/wait.h" /* before cmocka, which has a macro fail */
 
 #include <cmocka.h>
 

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/deploy/state_json.h"
-#include "tools/agentctl/deploy/os_tree.h"
+#include "tools/agentctl/repository/files/os_tree.h"
 #include "agent/daemon/web/status_json.h"
 #include "tests/unit/golden.h"
 

@@ -5,15 +5,15 @@
 #include <string.h>
 
 #include "agent/desired/yaml/formats.h"
-#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/config_import.h"
 #include "tools/agentctl/apps/change/first_push.h"
 #include "tools/agentctl/apps/change/regenerate.h"
-#include "tools/agentctl/manifest/manifest.h"
-#include "tools/agentctl/manifest/settings_file.h"
-#include "tools/agentctl/deploy/secret_file.h"
-#include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/repository/files/secret_file.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define SECRET_KEY "value"
 #define INSTEAD "Change the app's env in a clone of the cluster's repository, and push that."

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
-#include "tools/agentctl/apps/apps.h"
-#include "tools/agentctl/apps/os_import.h"
+#include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/push/os_import.h"
 
 #define INSTEAD                                                                                    \
     "Run agentctl import DIR --convert in a clone of the cluster's repository, and push that."

@@ -4,17 +4,17 @@
 #include <string.h>
 
 #include "agent/deploy/git/releases/os_git_releases.h"
-#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/os_rollback_note.h"
-#include "tools/agentctl/apps/releases.h"
-#include "tools/agentctl/apps/rollback_manifest.h"
-#include "tools/agentctl/branch/branch.h"
-#include "tools/agentctl/branch/os_precedence.h"
-#include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/apps/change/releases.h"
+#include "tools/agentctl/apps/change/rollback_manifest.h"
+#include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/repository/branch/os_precedence.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/manifest/manifest.h"
+#include "tools/agentctl/generate/recipes/manifest.h"
 
 #define PATH_SIZE 256
 #define INSTEAD "Revert the app's change in a clone of the cluster's repository, and push that."

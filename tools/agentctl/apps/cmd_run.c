@@ -6,8 +6,8 @@
 
 #include "agent/desired/desired.h"
 #include "agent/desired/versions.h"
-#include "tools/agentctl/manifest/manifest.h"
-#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
 
 #define ENV_MAX 32

@@ -19,7 +19,7 @@
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/wait/wait.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define DESCRIPTION_MAX 4096
 #define POLL_MS 200

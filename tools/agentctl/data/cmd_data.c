@@ -9,7 +9,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/os_hangup.h"
-#include "tools/agentctl/points/undo.h"
+#include "tools/agentctl/data/points/undo.h"
 
 struct call {
     const struct context *context;

@@ -8,10 +8,10 @@
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
 #include "proto/base/text.h"
-#include "tools/agentctl/catalog/catalog.h"
+#include "tools/agentctl/apps/catalog/catalog.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/call.h"
-#include "tools/agentctl/lib/wait/wait.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define CLEAR_LINE "\r\033[K" /* written past the output filter */
 #define POLL_MS 200

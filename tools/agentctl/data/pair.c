@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/wait/wait.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define POLL_MS 100
 #define CHANGE_S 180 /* unless --timeout is given: longer than most programs take to stop */

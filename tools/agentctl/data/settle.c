@@ -1,6 +1,6 @@
 /* Waits until the agent knows enough to say whose data a folder is, and where it may go. */
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/wait/wait.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define POLL_MS 1000
 

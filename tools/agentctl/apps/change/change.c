@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
-#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/apps/change/regenerate.h"
-#include "tools/agentctl/branch/os_precedence.h"
-#include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/repository/branch/os_precedence.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/commit_files.h"
 

@@ -2,7 +2,7 @@
 #ifndef COVEY_AGENTCTL_APPS_CHANGE_CHANGE_H
 #define COVEY_AGENTCTL_APPS_CHANGE_CHANGE_H
 
-#include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 struct file_change {
     json_t *before; /* the answer to GET /v1/files that was edited; NULL: there was no commit */

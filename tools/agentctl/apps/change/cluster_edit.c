@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
-#include "tools/agentctl/manifest/settings_file.h"
+#include "tools/agentctl/generate/settings_file.h"
 
 #define CLUSTER_FILE "cluster.yaml"
 #define FIELD_MAX 128

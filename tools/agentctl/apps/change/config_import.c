@@ -10,8 +10,8 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
 #include "proto/base/text.h"
-#include "tools/agentctl/deploy/secret_file.h"
-#include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/repository/files/secret_file.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define FOLDER "apps/%.63s/secret-"
 #define NAME_START "%.40s-dotenv-"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
-#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/apps.h"
 
 typedef bool file_filter(const char *path, const json_t *content, const char *top);
 

@@ -2,7 +2,7 @@
 #ifndef COVEY_AGENTCTL_APPS_CHANGE_FIRST_PUSH_H
 #define COVEY_AGENTCTL_APPS_CHANGE_FIRST_PUSH_H
 
-#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/apps.h"
 
 /* Checks that @app has workloads or settings in @before, which @desired is parsed from and which
  * may be NULL. With @may_begin, any name will do that a push could have. Errors: ERR_NOTFOUND,

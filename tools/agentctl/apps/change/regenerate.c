@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
-#include "tools/agentctl/apps/apps.h"
-#include "tools/agentctl/compose/compose.h"
-#include "tools/agentctl/compose/way.h"
-#include "tools/agentctl/manifest/settings_file.h"
+#include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/generate/compose/compose.h"
+#include "tools/agentctl/generate/compose/way.h"
+#include "tools/agentctl/generate/settings_file.h"
 
 static const char *read_file(const json_t *base, const char *path)
 {

@@ -2,7 +2,7 @@
 #ifndef COVEY_AGENTCTL_APPS_CHANGE_REGENERATE_H
 #define COVEY_AGENTCTL_APPS_CHANGE_REGENERATE_H
 
-#include "tools/agentctl/apps/os_import.h"
+#include "tools/agentctl/apps/push/os_import.h"
 
 /* @base is an answer to GET /v1/files, and @files has the changes to it. */
 

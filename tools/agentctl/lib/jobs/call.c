@@ -1,7 +1,7 @@
 #include "tools/agentctl/lib/jobs/call.h"
 
 #include "agent/sys/os_clock.h"
-#include "tools/agentctl/lib/wait/wait.h"
+#include "tools/agentctl/lib/wait.h"
 
 int job_call_ask(struct job_call *call, const char *method, const char *path, const json_t *body,
                  struct err *err)

@@ -1,0 +1,95 @@
+/* The passwords of an entry. They reach Git only sealed, and are printed at most once. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/sys/os_child.h"
+#include "proto/wire/keys.h"
+#include "tools/agentctl/apps/catalog/addition.h"
+#include "tools/agentctl/repository/files/secret_file.h"
+
+#define HASH_MS 60000
+#define HASH_SIZE 256
+
+void addition_make_password(char password[ADDITION_PASSWORD_SIZE])
+{
+    /* 32 characters that are hard to mix up, so each has 5 bits without a bias. */
+    static const char alphabet[] = "abcdefghijkmnpqrstuvwxyz23456789";
+
+    keys_random(password, ADDITION_PASSWORD_SIZE);
+    for (size_t i = 0; i < ADDITION_PASSWORD_SIZE; i++)
+        password[i] = alphabet[(unsigned char)password[i] % (sizeof alphabet - 1)];
+    password[ADDITION_PASSWORD_SIZE - 1] = '\0';
+}
+
+int addition_seal(struct addition *a, const char *app, const char *name, json_t *values,
+                  struct err *err)
+{
+    char path[DESIRED_PATH_MAX], *document = NULL;
+    int rc = secret_seal_values(a->context, name, values, &document, err);
+
+    snprintf(path, sizeof path, "apps/%.63s/secret-%.63s.yaml", app, name);
+    if (rc == ERR_NONE)
+        rc = addition_write(a, path, document, err);
+    free(document);
+    return rc;
+}
+
+int addition_make_htpasswd(const char *user, const char *password, json_t **values, struct err *err)
+{
+    static const char *const argv[] = {"openssl", "passwd", "-6", "-stdin", NULL};
+    const struct child_spec spec = {.argv = argv,
+                                    .input = password,
+                                    .input_size = strlen(password),
+                                    .output_max = HASH_SIZE,
+                                    .timeout_ms = HASH_MS};
+    struct child_result result = {0};
+    int rc = child_run(&spec, &result, err);
+
+    if (rc == ERR_NONE && result.status != 0)
+        rc = child_failed(&result, ERR_IO, err, "hash a password with openssl");
+    if (rc == ERR_NONE)
+        *values = json_pack("{s:s++}", "htpasswd", user, ":", result.output);
+    child_result_free(&result);
+    return rc;
+}
+
+static int generate_secret(struct addition *a, const char *app, const struct tree_node *secret,
+                           struct err *err)
+{
+    const char *key = tree_text(secret, "key"), *user = tree_text(secret, "user");
+    char password[ADDITION_PASSWORD_SIZE];
+    json_t *values = NULL;
+    int rc = ERR_NONE;
+
+    addition_make_password(password);
+    if (strcmp(key, "htpasswd") == 0)
+        rc = addition_make_htpasswd(user, password, &values, err);
+    else
+        values = json_pack("{s:s}", key, password);
+    if (rc == ERR_NONE)
+        rc = addition_seal(a, app, tree_text(secret, "name"), values, err);
+    if (rc == ERR_NONE && user[0] != '\0')
+        text_put(&a->logins, "log in to %s as %s with the password %s\n", app, user, password);
+    json_decref(values);
+    return rc;
+}
+
+int addition_generate_secrets(struct addition *a, const struct catalog_parts *parts, bool renews,
+                              struct err *err)
+{
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct tree_node *secret = patch_first(tree_get(parts->list[i], "secrets"));
+
+        for (; secret != NULL && rc == ERR_NONE; secret = secret->next) {
+            bool exists = desired_secret(a->desired, tree_text(secret, "name")) != NULL;
+            bool is_login = tree_get(secret, "user") != NULL;
+
+            if (!exists || (renews && is_login))
+                rc = generate_secret(a, parts->list[0]->key, secret, err);
+        }
+    }
+    return rc;
+}

@@ -1,0 +1,83 @@
+#include "tools/agentctl/apps/change/rollback_manifest.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/settings/settings.h"
+#include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/change/regenerate.h"
+#include "tools/agentctl/apps/push/os_import.h"
+#include "tools/agentctl/repository/progress/verdict.h"
+#include "tools/agentctl/generate/setting.h"
+
+static bool is_generated(const char *text)
+{
+    return generated_state(text, strlen(text)) == GENERATED_INTACT;
+}
+
+static enum manifest_change find_change(const char *then, const char *now)
+{
+    if (strcmp(then, now) == 0)
+        return MANIFEST_KEPT;
+    if (is_generated(now))
+        return is_generated(then) ? MANIFEST_REGENERATED : MANIFEST_CONVERTED;
+    return strstr(now, GENERATED_HEADER_0_4) != NULL ? MANIFEST_OF_0_4 : MANIFEST_KEPT;
+}
+
+int rollback_manifest_compare(const struct context *context, struct rollback_manifest *manifest,
+                              struct err *err)
+{
+    json_t *now = NULL, *then = NULL;
+    const char *old, *kept; /* the settings */
+    char path[DESIRED_PATH_MAX];
+    bool has_old_values;
+    int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, &now, NULL, err);
+
+    snprintf(path, sizeof path, "/v1/files?rev=%.40s", manifest->to);
+    if (rc == ERR_NONE)
+        rc = client_request(context, "GET", path, NULL, &then, NULL, err);
+    generated_path(manifest->app, path);
+    snprintf(manifest->head, sizeof manifest->head, "%s", member_string(now, "commit"));
+    manifest->change = find_change(member_string(json_object_get(then, "files"), path),
+                                   member_string(json_object_get(now, "files"), path));
+    settings_path(manifest->app, path);
+    old = member_string(json_object_get(then, "files"), path);
+    kept = member_string(json_object_get(now, "files"), path);
+    has_old_values = regenerate_is_compose(then, manifest->app) &&
+                     !regenerate_has_same_inputs(manifest->app, old, kept);
+    if (manifest->change != MANIFEST_CONVERTED &&
+        (has_old_values || !setting_agree_for_recipe(old, kept)))
+        manifest->change = MANIFEST_RECONFIGURED;
+    json_decref(then);
+    json_decref(now);
+    return rc;
+}
+
+int rollback_manifest_generate(const struct context *context,
+                               const struct rollback_manifest *manifest, json_t **body,
+                               struct err *err)
+{
+    struct import import = {.name = manifest->app, .is_rollback = true};
+    struct import_changes changes = {0};
+    int rc;
+
+    *body = NULL;
+    if (manifest->change == MANIFEST_KEPT || manifest->change == MANIFEST_REGENERATED)
+        return ERR_NONE;
+    rc = apps_plan_push(context, manifest->head, manifest->to, &import, &changes, err);
+    if (rc == ERR_DENIED && manifest->change == MANIFEST_OF_0_4) {
+        /* Release 0.5 has accepted this rollback. */
+        fprintf(stderr, VERDICT_PREFIX "warning: the manifest of %s stays as it is: %s\n",
+                manifest->app, err->text);
+        rc = ERR_NONE;
+    } else if (rc != ERR_NONE) {
+        err_wrap(err, "nothing was changed, because that release needs a new manifest");
+    } else if (changes.manifest.size > 0 &&
+               (changes.count > 1 || manifest->change == MANIFEST_RECONFIGURED)) {
+        *body = json_pack("{s:s}", "manifest", changes.manifest.data);
+        if (*body == NULL)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    import_changes_free(&changes);
+    return rc;
+}

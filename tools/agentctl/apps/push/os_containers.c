@@ -1,0 +1,377 @@
+#include "tools/agentctl/apps/push/os_containers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/desired/reference.h"
+#include "agent/desired/settings/settings.h"
+#include "proto/base/unicode.h"
+#include "tools/agentctl/apps/change/config_import.h"
+#include "tools/agentctl/apps/push/pins.h"
+#include "tools/agentctl/generate/compose/compose.h"
+#include "tools/agentctl/repository/files/secret_text.h"
+#include "tools/agentctl/repository/progress/verdict.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/generate/recipes/link_advice.h"
+#include "tools/agentctl/generate/settings_file.h"
+
+struct lookup { /* what compose_input's functions use */
+    const struct container_push *push;
+    const char *tree;
+    json_t *texts; /* the files that were read */
+    struct pins pins;
+    struct desired *desired; /* of the head; it is loaded for the first port */
+};
+
+static bool is_push(const struct import *import)
+{
+    return !import->is_rollback && import->settings == NULL;
+}
+
+/* ---- what the generator asks for ---- */
+
+static int list_files(const struct git_repo *repo, const char *tree, json_t *listing,
+                      struct err *err)
+{
+    const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--full-tree", tree},
+                                  .output_max = IMPORT_LISTING_MAX};
+    struct child_result result;
+    int rc = import_run_git(repo, &call, "list the app's files", &result, err);
+
+    for (size_t at = 0; rc == ERR_NONE && at < result.output_size;) {
+        const char *record = result.output + at; /* "MODE blob ID\tPATH" */
+        size_t length = strcspn(record, "\t");
+
+        if (json_object_set_new_nocheck(listing, record + length + 1,
+                                        json_stringn(record, length)) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        at += strlen(record) + 1;
+    }
+    child_result_free(&result);
+    return rc;
+}
+
+static json_t *decode(const json_t *bytes)
+{
+    size_t size = json_string_length(bytes);
+    char *text = json_is_string(bytes) && size <= COMPOSE_FILE_MAX ? malloc(size + 1) : NULL;
+    json_t *decoded = NULL;
+
+    if (text == NULL)
+        return NULL;
+    memcpy(text, json_string_value(bytes), size + 1);
+    if (secret_text_clean(&text, &size) == ERR_NONE)
+        decoded = json_string_nocheck(text);
+    free(text);
+    return decoded;
+}
+
+static const char *read_text(void *context, const char *path)
+{
+    const struct lookup *lookup = context;
+    json_t *wanted = json_pack("{s:n}", path);
+
+    if (json_object_get(lookup->texts, path) == NULL && path[0] != '\0' &&
+        strchr(path, '\n') == NULL &&
+        import_read_files(lookup->push->repo, lookup->tree, IMPORT_TOP, wanted, NULL) == ERR_NONE)
+        (void)json_object_set_new(lookup->texts, path, decode(json_object_get(wanted, path)));
+    json_decref(wanted);
+    return json_string_value(json_object_get(lookup->texts, path));
+}
+
+static int describe(void *context, const struct image_name *name, const json_t **description,
+                    struct err *err)
+{
+    return pins_describe(&((struct lookup *)context)->pins, name, description, err);
+}
+
+static bool has_port(const struct desired_workload *w, struct image_port port)
+{
+    for (size_t i = 0; i < w->port_count; i++) {
+        uint16_t outside =
+            w->listen == DESIRED_LISTEN_ALL ? w->ports[i].port : w->ports[i].published;
+
+        if (outside == port.published && w->ports[i].udp == port.udp)
+            return true;
+    }
+    return false;
+}
+
+/* Only the owner's push opens a port. A setting must not open what a limited key has pushed. */
+static const char *refuse_port(void *context, struct image_port port)
+{
+    struct lookup *lookup = context;
+    const struct container_push *push = lookup->push;
+    const struct desired *desired;
+
+    if (lookup->desired == NULL)
+        lookup->desired = git_load_desired(push->repo, push->head);
+    desired = lookup->desired;
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
+        if (has_port(&desired->workloads[i], port))
+            return strcmp(desired->workloads[i].app, push->import->name) == 0
+                       ? NULL
+                       : "another app has that number";
+    for (size_t i = 0; desired != NULL && i < desired->vip_count; i++)
+        if (desired_vip_port(&desired->vips[i], port.published, port.udp) != NULL)
+            return "a virtual IP has that number";
+    if (getenv(LIMITED_KEY_VARIABLE) != NULL || !is_push(push->import))
+        return "only a push by the cluster's owner opens a port";
+    return NULL;
+}
+
+static json_t *list_variables(const struct tree_node *settings)
+{
+    json_t *variables = json_object();
+
+    for (const struct tree_node *item = patch_first(tree_get(tree_get(settings, "spec"), "env"));
+         item != NULL; item = item->next)
+        if (tree_get(item, PATCH_REMOVE) == NULL)
+            (void)json_object_set_new(variables, tree_text(item, "name"),
+                                      json_string(tree_text(item, "value")));
+    return variables;
+}
+
+/* ---- the way ---- */
+
+static void print_way(const struct compose_input *input, const struct way_facts *facts,
+                      struct way_choice choice)
+{
+    const bool has[] = {[WAY_BY_LANGUAGE] = facts->has_language,
+                        [WAY_BY_DOCKERFILE] = facts->has_dockerfile,
+                        [WAY_BY_COMPOSE] = facts->has_compose_file};
+    char what[DESIRED_PATH_MAX] = "the recipe for its language", others[64] = "";
+
+    if (choice.way == WAY_BY_COMPOSE && !compose_find_file(input, what))
+        snprintf(what, sizeof what, "a Compose file");
+    if (choice.way == WAY_BY_DOCKERFILE && !compose_find_dockerfile(input, what))
+        snprintf(what, sizeof what, "a Dockerfile");
+    for (size_t way = 0; way < sizeof has / sizeof has[0]; way++)
+        if (has[way] && way != choice.way)
+            text_join(others, sizeof others, ", or ", "%s", way_names[way]);
+    if (choice.way == WAY_BY_LANGUAGE && others[0] == '\0')
+        return;
+    fprintf(stderr, VERDICT_PREFIX "%s runs by %s, because %s", input->app, what, choice.why);
+    if (others[0] != '\0')
+        fprintf(stderr, ". For another way: ssh covey@%s settings %s set source.way=%s",
+                input->host, input->app, others);
+    fputc('\n', stderr);
+}
+
+static void choose_way(struct container_push *push, const struct compose_input *input)
+{
+    const struct import *import = push->import;
+    char path[DESIRED_PATH_MAX];
+    struct way_facts facts = {.setting = recipe_read_setting(push->platform, "way"),
+                              .manifest = push->manifest,
+                              .has_compose_file = compose_find_file(input, path),
+                              .has_dockerfile = compose_find_dockerfile(input, path),
+                              .has_language = push->recipe != NULL};
+    struct way_choice choice;
+
+    facts.names_processes = patch_first(push->platform->processes) != NULL ||
+                            json_object_get(input->listing, "Procfile") != NULL;
+    if (push->manifest[0] == '\0' && (facts.has_compose_file || facts.has_dockerfile)) {
+        facts.can_run_images =
+            import->context != NULL && cluster_knows(import->context, SCHEMA_0_7);
+        facts.has_only_servers = facts.has_compose_file && compose_has_only_servers(input);
+    }
+    choice = way_choose(&facts);
+    push->way = choice.way;
+    push->has_dockerfile = facts.has_dockerfile;
+    if (is_push(import) && !import->is_repeated)
+        print_way(input, &facts, choice);
+    if (push->manifest[0] != '\0' && way_of_manifest(push->manifest) != choice.way &&
+        !import->is_repeated)
+        fprintf(stderr,
+                VERDICT_PREFIX
+                "warning: %s changes its way, and may not find the files that it has "
+                "written. They stay in its data folder: files %s get ~\n",
+                import->name, import->name);
+}
+
+/* ---- a pushed .env ---- */
+
+static int set_variables(json_t *values, struct compose_input *input,
+                         struct import_changes *changes, struct err *err)
+{
+    const char *name;
+    json_t *value;
+    int rc = ERR_NONE;
+
+    json_object_foreach(values, name, value)
+    {
+        if (rc == ERR_NONE)
+            rc = settings_file_set_variable(&changes->settings, changes->settings_path, "", name,
+                                            json_string_value(value), err);
+    }
+    (void)json_object_update(input->variables, values);
+    return rc;
+}
+
+/* The config is the owner's, and so may have references. What a push adds to it must have none. */
+static int check_clear_values(json_t *values, const char *path, struct err *err)
+{
+    struct reference reference;
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(values, name, value)
+    {
+        if (reference_next(json_string_value(value), 0, &reference, NULL) != 0)
+            return err_set(err, ERR_INVALID, "%s: the value of %.60s has a reference of Covey's",
+                           path, name);
+    }
+    return ERR_NONE;
+}
+
+/* Adds the variables that the config lacks to it, in the commit of the push. */
+static int import_env_file(const struct container_push *push, struct compose_input *input,
+                           const struct compose_output *first, struct import_changes *changes,
+                           struct err *err)
+{
+    json_t *values = json_copy(first->clear), *secrets = json_object();
+    int rc = check_clear_values(values, first->env_file, err);
+    void *secret;
+
+    if (rc == ERR_NONE)
+        rc = config_import_seal(push->import->context, input->app, first->private, values, secrets,
+                                err);
+    secret = json_object_iter(secrets);
+    if (secret != NULL) {
+        snprintf(changes->secret_path, sizeof changes->secret_path, "%s",
+                 json_object_iter_key(secret));
+        text_put(&changes->secret, "%s", json_string_value(json_object_iter_value(secret)));
+    }
+    if (rc == ERR_NONE && json_object_size(values) > 0) {
+        text_put(&changes->settings, "%s", push->settings_text);
+        if (push->settings == NULL)
+            settings_file_write(&changes->settings, input->app, "", NULL);
+        rc = set_variables(values, input, changes, err);
+    }
+    if (rc == ERR_NONE && !push->import->is_repeated && json_object_size(values) > 0)
+        fprintf(stderr,
+                VERDICT_PREFIX "%s stays out of the cluster's repository. The app's config gains "
+                               "%zu of its variables\n",
+                first->env_file, json_object_size(values));
+    if (rc == ERR_NONE && !push->import->is_repeated)
+        fprintf(stderr,
+                VERDICT_PREFIX "a push changes no variable that the config has. To change them, "
+                               "run: cat %s | ssh covey@%s config %s import\n",
+                first->env_file, input->host, input->app);
+    json_decref(values);
+    json_decref(secrets);
+    return rc;
+}
+
+/* ---- the plan ---- */
+
+static int plan_compose(const struct container_push *push, struct compose_input *input,
+                        struct compose_output *output, char env_file[DESIRED_PATH_MAX],
+                        struct import_changes *changes, struct err *err)
+{
+    int rc;
+
+    input->reads_env_file = is_push(push->import) && push->import->context != NULL;
+    rc = compose_plan(input, output, err);
+    if (rc != ERR_NONE || output->env_file[0] == '\0')
+        return rc;
+    memcpy(env_file, output->env_file, DESIRED_PATH_MAX);
+    rc = import_env_file(push, input, output, changes, err);
+    compose_output_free(output);
+    input->reads_env_file = false;
+    return rc == ERR_NONE ? compose_plan(input, output, err) : rc;
+}
+
+static void print_notes(const struct import *import, const struct compose_output *output, int rc)
+{
+    if (import->is_repeated)
+        return;
+    if (is_push(import) || rc != ERR_NONE)
+        print_prefixed(VERDICT_PREFIX, output->notes.data);
+    if (rc == ERR_NONE)
+        print_prefixed(VERDICT_PREFIX, output->warnings.data);
+    if (rc == ERR_NONE && output->unused.size > 0)
+        fprintf(stderr,
+                VERDICT_PREFIX
+                "note: no service gets %.300s. The Compose file must pass a variable on, "
+                "as in \"NAME: ${NAME}\"\n",
+                output->unused.data);
+}
+
+/* A push stores the pins among the app's files, and takes the .env out of them. */
+static int change_tree(const struct container_push *push, const char *env_file,
+                       struct import_changes *changes, struct err *err)
+{
+    const struct git_change list[] = {{.path = COMPOSE_PINS, .content = changes->pins.data},
+                                      {.path = env_file}};
+    char before[COMMIT_TEXT];
+
+    memcpy(before, changes->tree, sizeof before);
+    return git_change_tree(push->repo, before, list, env_file[0] != '\0' ? 2 : 1, changes->tree,
+                           err);
+}
+
+static int plan_container(struct container_push *push, struct compose_input *input,
+                          struct lookup *lookup, struct import_changes *changes, struct err *err)
+{
+    const struct import *import = push->import;
+    const struct tree_node *own =
+        tree_get(tree_get(tree_get(push->settings, "spec"), "workloads"), import->name);
+    struct compose_output output = {0};
+    char env_file[DESIRED_PATH_MAX] = "";
+    int rc = pins_open(&lookup->pins, push->repo, push->head, import,
+                       tree_text(tree_get(own, "nodeSelector"), "covey.dev/node"), err);
+
+    if (rc == ERR_NONE)
+        rc = push->way == WAY_BY_COMPOSE
+                 ? plan_compose(push, input, &output, env_file, changes, err)
+                 : compose_plan_dockerfile(input, &output, err);
+    print_notes(import, &output, rc);
+    if (rc == ERR_NONE) {
+        pins_write(&lookup->pins, &changes->pins);
+        changes->has_new_pins =
+            changes->pins.size > 0 && !json_equal(lookup->pins.used, lookup->pins.before);
+        text_put(&push->generated, "%s", output.manifest.data);
+        changes->clear_variables = json_incref(output.in_manifest);
+    }
+    if (rc == ERR_NONE && (changes->pins.failed || push->generated.failed))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && is_push(import) && (changes->pins.size > 0 || env_file[0] != '\0'))
+        rc = change_tree(push, env_file, changes, err);
+    compose_output_free(&output);
+    pins_close(&lookup->pins);
+    return rc;
+}
+
+int containers_plan(struct container_push *push, struct import_changes *changes, struct err *err)
+{
+    const struct recipe_plan *recipe = push->recipe;
+    struct lookup lookup = {push, changes->tree, .texts = json_object()};
+    struct compose_input input = {
+        .app = push->import->name,
+        .host = push->platform->host[0] != '\0' ? push->platform->host : EXAMPLE_HOST,
+        .source = push->platform->source,
+        .devices = settings_file_find_field(push->settings, push->import->name, "devices"),
+        .folders = settings_file_find_field(push->settings, push->import->name, "folders"),
+        .previous = push->manifest,
+        .listing = json_object(),
+        .variables = list_variables(push->settings),
+        .is_worker = recipe != NULL && recipe->web.size == 0,
+        .context = &lookup,
+        .read = read_text,
+        .describe = describe,
+        .refuse_port = refuse_port};
+    int rc = list_files(push->repo, changes->tree, input.listing, err);
+
+    if (rc == ERR_NONE)
+        choose_way(push, &input);
+    if (rc == ERR_NONE && push->way != WAY_BY_LANGUAGE)
+        rc = plan_container(push, &input, &lookup, changes, err);
+    json_decref(input.listing);
+    json_decref(input.variables);
+    json_decref(lookup.texts);
+    desired_free(lookup.desired);
+    return rc;
+}

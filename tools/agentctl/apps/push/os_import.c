@@ -1,0 +1,115 @@
+#include "tools/agentctl/apps/push/os_import.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/unicode.h"
+
+int import_run_git(const struct git_repo *repo, const struct git_call *call, const char *what,
+                   struct child_result *result, struct err *err)
+{
+    int rc;
+
+    memset(result, 0, sizeof *result);
+    rc = git_run(repo, call, result, err);
+    return rc == ERR_NONE && result->status != 0 ? git_failed(result, ERR_IO, err, what) : rc;
+}
+
+int import_read_id(const struct git_repo *repo, const struct git_call *call, const char *what,
+                   char id[COMMIT_TEXT], struct err *err)
+{
+    struct child_result result;
+    int rc = import_run_git(repo, call, what, &result, err);
+
+    if (rc == ERR_NONE && result.output_size != COMMIT_TEXT)
+        rc = err_set(err, ERR_INVALID, "cannot %s: Git printed no SHA-1 id", what);
+    if (rc == ERR_NONE)
+        snprintf(id, COMMIT_TEXT, "%.*s", COMMIT_TEXT - 1, result.output);
+    child_result_free(&result);
+    return rc;
+}
+
+static bool is_submodule(const void *context, const char *record)
+{
+    (void)context;
+    return strncmp(record, "160000 ", strlen("160000 ")) == 0;
+}
+
+int import_list_submodules(const struct git_repo *repo, const char *tree,
+                           struct child_result *result, struct err *err)
+{
+    const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--full-tree", tree},
+                                  .keep = is_submodule,
+                                  .output_max = IMPORT_LISTING_MAX};
+
+    return import_run_git(repo, &call, "list the app's files", result, err);
+}
+
+static json_t *copy_with_lf(char *text, size_t size, bool keeps_cr)
+{
+    bool is_wide = utf16_has_bom(text, size) || memchr(text, '\0', size) != NULL;
+
+    if (is_wide || (keeps_cr && newline_is_cr(text, size)))
+        return json_stringn_nocheck(text, size);
+    return json_stringn_nocheck(text, newline_convert(text, size, NEWLINE_ANY_CR));
+}
+
+int import_read_files(const struct git_repo *repo, const char *tree, const char *folder,
+                      json_t *files, struct err *err)
+{
+    return import_read_texts(repo, tree, folder, false, files, err);
+}
+
+int import_read_texts(const struct git_repo *repo, const char *tree, const char *folder,
+                      bool keeps_cr, json_t *files, struct err *err)
+{
+    struct git_call call = {.args = {"cat-file", "--batch", "--buffer"},
+                            .output_max = GIT_PUSH_MAX};
+    struct child_result result = {0};
+    struct text names = {0};
+    const char *path;
+    json_t *unused;
+    size_t at = 0;
+    int rc;
+
+    json_object_foreach(files, path, unused)
+        text_put(&names, "%s:%s%s%s\n", tree, folder, folder[0] && path[0] ? "/" : "", path);
+    call.input = names.data;
+    call.input_size = names.size;
+    rc = names.failed || files == NULL
+             ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+             : import_run_git(repo, &call, "read the app's files", &result, err);
+    json_object_foreach(files, path, unused)
+    {
+        char *header, *body;
+        size_t size;
+
+        if (rc != ERR_NONE || at >= result.output_size)
+            break;
+        header = result.output + at; /* "ID TYPE SIZE", or "NAME missing" */
+        body = header + strcspn(header, "\n") + 1;
+        at = (size_t)(body - result.output);
+        if (body - header <= COMMIT_TEXT || header[COMMIT_TEXT - 1] != ' ')
+            continue;
+        size = strtoul(header + COMMIT_TEXT + strcspn(header + COMMIT_TEXT, " "), NULL, 10);
+        at += size + 1;
+        if (at <= result.output_size && header[COMMIT_TEXT] == 'b')
+            json_object_set_new(files, path, copy_with_lf(body, size, keeps_cr));
+        else if (path[0] == '\0')
+            json_object_set_new(files, path, json_stringn(header, COMMIT_TEXT - 1));
+    }
+    child_result_free(&result);
+    text_free(&names);
+    return rc;
+}
+
+void import_changes_free(struct import_changes *changes)
+{
+    text_free(&changes->manifest);
+    text_free(&changes->settings);
+    text_free(&changes->steps);
+    text_free(&changes->pins);
+    text_free(&changes->secret);
+    json_decref(changes->clear_variables);
+}

@@ -1,0 +1,129 @@
+#include "tools/agentctl/data/offsite/index.h"
+
+#include "agent/data/os_offsite.h"
+#include "agent/sys/os_clock.h"
+#include "proto/wire/keys.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/data/offsite/recovery/recovery.h"
+
+/* The time of the data @name that this process has backed up, or NULL. */
+static json_t *read_gathered_time(const char *name)
+{
+    json_t *description = NULL, *time;
+    char path[PATH_MAX];
+
+    if (os_path_format(path, NULL, OFFSITE_TREE "/data/%s/" DATA_DESCRIPTION, name) == ERR_NONE)
+        description = json_load_file(path, 0, NULL);
+    time = json_incref(json_object_get(description, "time"));
+    json_decref(description);
+    return time;
+}
+
+static json_t *describe_snapshot(const json_t *snapshot, bool is_gathered)
+{
+    json_t *item = json_deep_copy(snapshot), *times = json_object();
+    const json_t *name;
+    size_t i;
+
+    json_array_foreach(json_object_get(snapshot, "data"), i, name)
+    {
+        json_t *time = is_gathered ? read_gathered_time(json_string_value(name)) : NULL;
+
+        json_object_set_new(times, json_string_value(name),
+                            time != NULL ? time : json_incref(json_object_get(snapshot, "time")));
+    }
+    json_object_set_new(item, "data", times);
+    return item;
+}
+
+void index_update(const struct offsite *offsite, const char *former, bool has_saved)
+{
+    json_t *old = NULL, *snapshots = NULL, *index = json_array();
+    const json_t *snapshot, *newest;
+    struct err err;
+    size_t i;
+    int rc = restic_snapshots(offsite, &snapshots, &err);
+
+    (void)offsite_load(offsite, OFFSITE_INDEX, &old, NULL);
+    newest = has_saved ? snapshot_find(snapshots, NULL, offsite->host, NULL) : NULL;
+    json_array_foreach(snapshots, i, snapshot)
+    {
+        const json_t *known = member_find(old, "id", member_string(snapshot, "id"));
+        const char *cluster = member_string(snapshot, "cluster");
+
+        if (known != NULL)
+            json_array_append_new(index, json_deep_copy(known));
+        else if (text_equals(cluster, offsite->host) || text_equals(cluster, former))
+            json_array_append_new(index, describe_snapshot(snapshot, snapshot == newest));
+    }
+    if (rc != ERR_NONE || offsite_store(offsite, OFFSITE_INDEX, index, &err) != ERR_NONE)
+        offsite_note(offsite, "the list of off-site restore points is outdated: %s", err.text);
+    json_decref(old);
+    json_decref(snapshots);
+    json_decref(index);
+}
+
+bool index_add(const struct offsite *offsite, const char *id, json_t *names)
+{
+    json_t *index = NULL, *snapshot;
+    char now[RFC3339_TEXT];
+    bool is_added;
+
+    rfc3339_format(os_clock_wall_ms() * 1000, 6, now);
+    snapshot = json_pack("{s:s, s:s, s:s, s:O}", "id", id, "time", now, "cluster", offsite->host,
+                         "data", names);
+    is_added = id[0] != '\0' && offsite_load(offsite, OFFSITE_INDEX, &index, NULL) == ERR_NONE &&
+               json_array_insert_new(index, 0, describe_snapshot(snapshot, true)) == 0 &&
+               offsite_store(offsite, OFFSITE_INDEX, index, NULL) == ERR_NONE;
+    json_decref(snapshot);
+    json_decref(index);
+    return is_added;
+}
+
+json_t *offsite_fetch_index(const struct context *context)
+{
+    return client_get(context, "/v1/offsite/index", NULL);
+}
+
+int offsite_fetch_export(const struct context *context, const char *id, const char *name,
+                         const char *only, const char *folder, struct err *err)
+{
+    struct offsite offsite;
+    struct download download = {.offsite = &offsite, .name = name, .only = only};
+    json_t *snapshots = NULL;
+    int rc = offsite_open(&offsite, context, err);
+
+    if (rc == ERR_NONE)
+        rc = offsite_lock(&offsite, err);
+    if (rc == ERR_NONE)
+        rc = restic_snapshots(&offsite, &snapshots, err);
+    download.snapshot = snapshot_find(snapshots, id, NULL, name);
+    if (rc == ERR_NONE && download.snapshot == NULL)
+        rc = err_set(err, ERR_NOTFOUND, "no off-site snapshot %s has the data of %s", id, name);
+    if (rc == ERR_NONE)
+        rc = download_unpack_whole(&download, folder, err);
+    json_decref(download.damaged);
+    json_decref(snapshots);
+    offsite_close(&offsite);
+    return rc;
+}
+
+int offsite_fetch_revision(const struct context *context, const json_t *snapshot, const char *app,
+                           char commit[COMMIT_TEXT], struct err *err)
+{
+    struct offsite offsite;
+    struct recovery recovery = {.offsite = &offsite};
+    int rc = offsite_open(&offsite, context, err);
+
+    if (rc == ERR_NONE)
+        rc = keys_start(err);
+    if (rc == ERR_NONE)
+        rc = offsite_lock(&offsite, err);
+    if (rc == ERR_NONE)
+        rc = os_path_format(recovery.card, err, "%s/staged", offsite.folder);
+    if (rc == ERR_NONE)
+        rc = recovery_read_revision(&recovery, snapshot, app, commit, err);
+    offsite_close(&offsite);
+    return rc;
+}

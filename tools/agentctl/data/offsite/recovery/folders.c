@@ -1,0 +1,363 @@
+/* Brings back the data folders of a recovery, each as soon as its app is applied. */
+#include <string.h>
+
+#include "agent/data/os_offsite.h"
+#include "agent/sys/os_clock.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/data/offsite/recovery/recovery.h"
+
+#define CLAIM_MS 60000     /* for all members to store a claim */
+#define START_MS 600000    /* for an app that has its data, and that another Pi checks */
+#define ATTEMPT_MS 3600000 /* for the apps to be built and checked, after the last folder */
+
+struct filling {
+    const struct recovery *recovery;
+    json_t *folders;
+    json_t *parts;    /* the set of the apps, and cluster.yaml, which has the backups' settings */
+    json_t *failures; /* by a folder's name: why this attempt has given it up */
+    json_t *shown;    /* by app: the state that was printed last */
+    mono_t moved_at;  /* when something was last under way */
+    mono_t ends_at;
+
+    /* These are of one round. */
+    json_t *status;
+    json_t *stuck;  /* by app: why its data does not come */
+    size_t missing; /* folders */
+    bool is_moving; /* something is under way that will end by itself */
+    bool is_starting;
+    bool is_open; /* an app has no verdict */
+    bool has_failed;
+};
+
+/* ---- claims ---- */
+
+static enum wait_state check_claim(struct wait *wait, struct err *err)
+{
+    const json_t *folder = *(const json_t **)wait->subject;
+    json_t *answer = NULL;
+    bool is_stored;
+
+    if (client_request(wait->context, "POST", "/v1/offsite/claims", folder, &answer, NULL, err) !=
+        ERR_NONE)
+        return WAIT_FAILED;
+    is_stored = member_true(answer, "stored");
+    json_decref(answer);
+    return is_stored
+               ? WAIT_DONE
+               : wait_pending(err, "not every Pi has stored that %s has data: see agentctl status",
+                              member_string(folder, "name"));
+}
+
+static int claim_folder(const struct recovery *recovery, const json_t *folder, struct err *err)
+{
+    struct wait wait = {recovery->context, &folder, wait_deadline(CLAIM_MS),
+                        .interval_ms = RECOVERY_POLL_MS};
+
+    return wait_until(&wait, check_claim, err);
+}
+
+int recovery_claim_folders(const struct recovery *recovery, struct err *err)
+{
+    const json_t *folders = json_object_get(recovery->plan, "folders");
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(folders); i++)
+        rc = claim_folder(recovery, json_array_get(folders, i), err);
+    return rc;
+}
+
+/* Any other claim means that this recovery or the owner has given the instance a folder. */
+static bool is_missing(const json_t *folder, const struct listing_item *item)
+{
+    return item->claim.exists && member_is(folder, "nodeId", item->claim.node_id);
+}
+
+/* The agent keeps a claim whose workload exists. That one then waits for the owner's choice. */
+void recovery_release_folders(const struct recovery *recovery)
+{
+    struct listing list = {0};
+    const json_t *folder;
+    struct err ignored;
+    size_t i;
+
+    (void)client_get_data(recovery->context, "/v1/data?all=1", &list, &ignored);
+    json_array_foreach(json_object_get(recovery->plan, "folders"), i, folder)
+    {
+        struct listing_item item = listing_find(&list, member_string(folder, "name"));
+
+        if (is_missing(folder, &item))
+            (void)client_post(recovery->context, "/v1/data/forget",
+                              json_pack("{s:s}", "name", item.name), NULL, NULL);
+    }
+    listing_free(&list);
+}
+
+/* ---- one folder ---- */
+
+static int store_plan(const struct recovery *recovery, struct err *err)
+{
+    return offsite_store(recovery->offsite, OFFSITE_REQUEST, recovery->request, err);
+}
+
+static int refuse_damaged(const json_t *folder, struct err *err)
+{
+    return err_set(err, ERR_CORRUPT,
+                   "%s is damaged in the backup. To take its intact files, and to be shown an "
+                   "earlier snapshot: restore %s --snapshot %s",
+                   member_string(folder, "name"), member_string(folder, "name"),
+                   member_string(folder, "snapshot"));
+}
+
+static int fetch_folder(const struct recovery *recovery, json_t *folder,
+                        const struct listing_item *item, struct err *err)
+{
+    const char *id = member_string(folder, "snapshot");
+    struct download download = {.offsite = recovery->offsite,
+                                .snapshot = snapshot_find(recovery->snapshots, id, NULL, NULL),
+                                .name = item->name,
+                                .is_dump = member_true(folder, "dump")};
+    struct listing_entry copy;
+    int rc;
+
+    if (download.snapshot == NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "no snapshot has %s. To start it empty: restore %s --empty", item->name,
+                       item->name);
+    if (member_true(folder, "damaged"))
+        return refuse_damaged(folder, err);
+    offsite_say(recovery->offsite, "Fetching %s from snapshot %s", item->name, id);
+    rc = data_import(recovery->context, item, download_unpack_whole, &download, "the snapshot",
+                     &copy, err);
+    json_decref(download.damaged);
+    if (rc == ERR_NONE)
+        json_object_update_new(folder, json_pack("{s:O, s:b, s:s}", "copy", copy.json, "empty",
+                                                 download.entries == 0, "time", download.time));
+    json_decref(copy.json);
+    if (rc == ERR_CORRUPT)
+        json_object_set_new(folder, "damaged", json_true());
+    return rc == ERR_NONE || rc == ERR_CORRUPT ? store_plan(recovery, err) : rc;
+}
+
+static int install_folder(const struct recovery *recovery, const json_t *folder,
+                          const struct listing_item *item, const char *node, struct err *err)
+{
+    const struct listing_entry copy = listing_read_entry(json_object_get(folder, "copy"));
+    int rc;
+
+    json_object_set_new(recovery->plan, "retries", json_true());
+    rc = store_plan(recovery, err);
+    if (rc == ERR_NONE)
+        rc = data_install(recovery->context, item, member_true(folder, "empty") ? NULL : &copy,
+                          node, err);
+    if (rc == ERR_NONE)
+        offsite_say(recovery->offsite, "%s is on %s, with its data of %.19sZ", item->name, node,
+                    member_string(folder, "time"));
+    return rc;
+}
+
+/* Takes the next step for the missing @folder. True: it has, so the list is outdated. */
+static bool advance_folder(struct filling *f, json_t *folder, const struct listing_item *item)
+{
+    json_t *failure = json_object_get(f->failures, item->name);
+    const char *app = member_string(folder, "app"), *node;
+    struct err err;
+    int rc;
+
+    if (failure != NULL) {
+        json_object_set(f->stuck, app, failure);
+        return false;
+    }
+    if (item->operation != NULL) { /* of an attempt that was interrupted */
+        f->is_moving = true;
+        return false;
+    }
+    if (json_object_get(folder, "copy") == NULL) {
+        rc = fetch_folder(f->recovery, folder, item, &err);
+    } else if (item->workload[0] == '\0') { /* its app is still at a gate */
+        return false;
+    } else {
+        node = choose_node(item, NULL, member_string(folder, "newNode"), &err);
+        if (node == NULL) {
+            json_object_set_new(f->stuck, app, json_string_nocheck(err.text));
+            return false;
+        }
+        rc = install_folder(f->recovery, folder, item, node, &err);
+    }
+    if (rc != ERR_NONE)
+        json_object_set_new(f->failures, item->name, json_string_nocheck(err.text));
+    return true;
+}
+
+/* ---- the apps ---- */
+
+static const json_t *find_candidate(const struct filling *f, const char *app)
+{
+    return json_object_get(app_revisions_find(f->status, app), "candidate");
+}
+
+/* The state of the app's candidate, or "ready" once it has none and its replicas are. */
+static const char *find_state(const struct filling *f, const char *app)
+{
+    const json_t *candidate = find_candidate(f, app), *workload;
+    size_t i;
+
+    if (json_is_object(candidate) && !member_is(candidate, "state", "untried"))
+        return member_string(candidate, "state");
+    json_array_foreach(json_object_get(f->status, "apps"), i, workload)
+    {
+        bool should_run = member_is(workload, "app", app) &&
+                          member_is(workload, "kind", "Workload") &&
+                          member_integer(workload, "desired") > 0;
+        const json_t *completed =
+            member_find(json_object_get(workload, "instances"), "state", "completed");
+
+        if (should_run && member_integer(workload, "ready") == 0 && completed == NULL)
+            return "starting";
+    }
+    return "ready";
+}
+
+static void view_app(struct filling *f, const char *app)
+{
+    static const char *const moving[] = {"building", "checking", NULL};
+    static const char *const news[] = {"building", "ready", "failed", NULL};
+    const char *state = find_state(f, app);
+
+    /* An app that waits for its data has not started, whatever its state is called. */
+    if (!member_is(f->shown, app, state) && text_list_has(news, state)) {
+        offsite_say(f->recovery->offsite, "  %s: %s", app, state);
+        json_object_set_new(f->shown, app, json_string(state));
+    }
+    if (text_equals(state, "failed"))
+        f->has_failed = true;
+    else if (!text_equals(state, "ready"))
+        f->is_open = true;
+    if (json_object_get(f->stuck, app) != NULL)
+        return;
+    f->is_moving = f->is_moving || text_list_has(moving, state);
+    f->is_starting = f->is_starting || text_equals(state, "starting");
+}
+
+static int run_round(struct filling *f, struct err *err)
+{
+    const struct recovery *recovery = f->recovery;
+    struct listing list = {0};
+    bool has_advanced = false;
+    const char *app;
+    json_t *value;
+    int rc;
+
+    json_decref(f->status);
+    f->status = client_get(recovery->context, "/v1/status", err);
+    rc = f->status != NULL ? client_get_data(recovery->context, "/v1/data?all=1", &list, err)
+                           : err->code;
+    if (rc != ERR_NONE)
+        return rc;
+    json_object_clear(f->stuck);
+    f->missing = 0;
+    f->is_moving = f->is_starting = f->is_open = f->has_failed = false;
+    for (size_t i = 0; i < json_array_size(f->folders) && !has_advanced; i++) {
+        json_t *folder = json_array_get(f->folders, i);
+        struct listing_item item = listing_find(&list, member_string(folder, "name"));
+
+        if (!is_missing(folder, &item))
+            continue;
+        f->missing++;
+        has_advanced = advance_folder(f, folder, &item);
+    }
+    listing_free(&list);
+    json_object_foreach(f->parts, app, value) view_app(f, app);
+    if (has_advanced) {
+        f->is_moving = true;
+        f->ends_at = mono_add(os_clock_now(), ATTEMPT_MS);
+    }
+    return ERR_NONE;
+}
+
+/* An app may have run out of time while it waited for data. */
+static int retry_failed(struct filling *f, struct err *err)
+{
+    int rc = recovery_retry_apps(f->recovery, err);
+
+    f->is_moving = true;
+    json_object_del(f->recovery->plan, "retries");
+    return rc == ERR_NONE ? store_plan(f->recovery, err) : rc;
+}
+
+static enum wait_state check_round(struct wait *wait, struct err *err)
+{
+    struct filling *f = wait->subject;
+    int rc = run_round(f, err);
+    bool may_retry = f->has_failed && member_true(f->recovery->plan, "retries");
+    mono_t rests_at;
+
+    if (rc == ERR_NONE && may_retry && !f->is_moving)
+        rc = retry_failed(f, err);
+    if (rc != ERR_NONE)
+        return WAIT_FAILED;
+    if (f->is_moving)
+        f->moved_at = os_clock_now();
+    else if (!f->is_open && f->missing == 0)
+        return WAIT_DONE;
+    rests_at = mono_add(f->moved_at, f->is_starting ? START_MS : DATA_SETTLE_MS);
+    return mono_reached(os_clock_now(), mono_min(rests_at, f->ends_at)) ? WAIT_DONE : WAIT_PENDING;
+}
+
+static int run_rounds(struct filling *f, struct err *err)
+{
+    struct wait wait = {NULL, f, MONO_NEVER, .interval_ms = RECOVERY_POLL_MS};
+
+    f->moved_at = os_clock_now();
+    return wait_until(&wait, check_round, err);
+}
+
+static int report_apps(const struct filling *f, struct err *err)
+{
+    json_t *value;
+    const char *app;
+    size_t count = 0;
+
+    json_object_foreach(f->parts, app, value)
+    {
+        const char *why = member_string(f->stuck, app), *state = find_state(f, app);
+
+        if (why[0] == '\0' && text_equals(state, "ready"))
+            continue;
+        if (why[0] == '\0')
+            why = member_string(find_candidate(f, app), "cause");
+        offsite_note(f->recovery->offsite, "%s is not back: %s", app, why[0] != '\0' ? why : state);
+        count++;
+    }
+    if (count == 0 && f->missing == 0)
+        return data_check_restored(f->recovery->context, NULL, err);
+    return err_set(err, ERR_DEGRADED,
+                   "not all apps run, and %zu of %zu data folders are missing: see agentctl status",
+                   f->missing, json_array_size(f->folders));
+}
+
+int recovery_fill_folders(const struct recovery *recovery, struct err *err)
+{
+    struct filling f = {.recovery = recovery,
+                        .folders = json_object_get(recovery->plan, "folders"),
+                        .parts = json_copy(json_object_get(recovery->plan, "apps")),
+                        .failures = json_object(),
+                        .shown = json_object(),
+                        .stuck = json_object(),
+                        .ends_at = mono_add(os_clock_now(), ATTEMPT_MS)};
+    bool has_memory = f.failures != NULL && f.stuck != NULL &&
+                      json_object_set_new(f.parts, "cluster.yaml", json_true()) == 0;
+    int rc = has_memory ? run_rounds(&f, err) : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+
+    if (rc == ERR_NONE && f.missing == 0)
+        rc = offsite_discard(recovery->offsite, OFFSITE_REQUEST, err);
+    if (rc == ERR_NONE)
+        rc = report_apps(&f, err);
+    json_decref(f.parts);
+    json_decref(f.failures);
+    json_decref(f.shown);
+    json_decref(f.stuck);
+    json_decref(f.status);
+    return rc;
+}

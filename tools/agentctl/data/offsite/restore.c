@@ -1,0 +1,385 @@
+/* agentctl offsite recover, which makes a new SD card the node of a snapshot, and agentctl offsite
+ * restore, which gives the workloads their data. Neither overwrites any. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/data/os_offsite.h"
+#include "agent/k3s/k3s.h"
+#include "tools/agentctl/nodes/backup_file.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/offsite/offsite.h"
+
+#define AGE_TEXT 24
+#define DEFAULT_STATE_DIR "/var/lib/covey"
+
+/* ---- the node ---- */
+
+static const json_t *choose_node_snapshot(const struct offsite *offsite, const json_t *snapshots,
+                                          struct err *err)
+{
+    const char *id = option_value(offsite->context, "--snapshot");
+    const json_t *found = snapshot_find(snapshots, id, NULL, NULL);
+    const json_t *other;
+    size_t i;
+
+    if (found == NULL)
+        err_set(err, ERR_NOTFOUND, "%s has no snapshot %s", offsite->repository,
+                id != NULL ? id : "of a cluster");
+    json_array_foreach(snapshots, i, other)
+    {
+        if (id != NULL || member_is(other, "cluster", member_string(found, "cluster")))
+            continue;
+        err_set(err, ERR_CONFLICT,
+                "the repository has snapshots of several clusters. Choose one with --snapshot ID: "
+                "sudo agentctl offsite list %s",
+                offsite->repository);
+        return NULL;
+    }
+    return found;
+}
+
+int offsite_open_archive(const struct offsite *offsite, const json_t *snapshots,
+                         const json_t *snapshot, FILE **archive, struct err *err)
+{
+    const char *const args[] = {"dump", "--no-lock", member_string(snapshot, "id"),
+                                ("/" OFFSITE_ARCHIVE), NULL};
+    const json_t *older = snapshot_find_older(snapshots, snapshot, NULL);
+    int rc = restic_open_output(offsite, args, 0, archive, err);
+
+    if (*archive == NULL && older != NULL)
+        return err_wrap(
+            err,
+            "the snapshot cannot be read. To use the one before it, add --snapshot %s. The cause",
+            member_string(older, "id"));
+    return rc;
+}
+
+static int recover_from(const struct offsite *offsite, const json_t *snapshots,
+                        const json_t *snapshot, struct err *err)
+{
+    const char *state_dir = option_value(offsite->context, "--state-dir");
+    char text[AGE_TEXT];
+    FILE *archive;
+    int rc = offsite_open_archive(offsite, snapshots, snapshot, &archive, err);
+
+    if (archive == NULL)
+        return rc;
+    rc = restore_node_plain(offsite->context, archive, err);
+    (void)fclose(archive);
+    if (rc == ERR_NONE)
+        rc = os_offsite_write_recovered(state_dir != NULL ? state_dir : DEFAULT_STATE_DIR,
+                                        offsite->repository, err);
+    if (rc == ERR_NONE && offsite->context->json)
+        print_member(offsite->context, "OffsiteRecover", "snapshot", member_string(snapshot, "id"));
+    else if (rc == ERR_NONE && !offsite->context->quiet)
+        printf("This card is the node of snapshot %s, which is %s old. Next:\n\n"
+               "  1. sudo systemctl start agentd\n"
+               "  2. for each other Pi that has a new card:\n"
+               "     sudo agentctl -q node replace NAME | ssh NAME sudo agentctl join -\n"
+               "  3. sudo agentctl restore --offsite\n",
+               member_string(snapshot, "id"),
+               age(json_object_get(snapshot, "time"), text, sizeof text));
+    return rc;
+}
+
+int offsite_recover(struct offsite *offsite, struct err *err)
+{
+    json_t *snapshots = NULL;
+    const json_t *snapshot;
+    int rc = restic_snapshots(offsite, &snapshots, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    snapshot = choose_node_snapshot(offsite, snapshots, err);
+    rc = snapshot != NULL ? recover_from(offsite, snapshots, snapshot, err) : err->code;
+    json_decref(snapshots);
+    return rc;
+}
+
+/* ---- one data folder ---- */
+
+static void offer_older(const json_t *snapshots, const struct download *download)
+{
+    const json_t *older = snapshot_find_older(snapshots, download->snapshot, download->name);
+    char text[AGE_TEXT];
+
+    if (older != NULL)
+        fprintf(stderr,
+                "For one file of an earlier snapshot, add --file PATH to an id from: agentctl "
+                "restore %s --list\n"
+                "To restore the snapshot before it (%s old): agentctl restore %s "
+                "--snapshot %s\n",
+                download->name, age(json_object_get(older, "time"), text, sizeof text),
+                download->name, member_string(older, "id"));
+}
+
+/* A database that lacks a file may start and be wrong, so its intact files only become a copy. */
+static int install_download(const struct listing_item *item, const struct listing_entry *copy,
+                            const char *node, const struct download *download, struct err *err)
+{
+    const struct context *context = download->offsite->context;
+    const char *name = download->name, *id = member_string(download->snapshot, "id");
+    size_t damaged = json_object_size(download->damaged);
+    bool is_k3s = k3s_is_data_name(name);
+    char text[AGE_TEXT];
+
+    if (damaged > 0 &&
+        (is_k3s || copy->kind == LISTING_DUMP || item->backup == LISTING_BACKUP_STOP))
+        return err_set(err, ERR_CORRUPT,
+                       "%s was not restored, because %zu of its files are damaged. To use the "
+                       "others all the same: agentctl restore %s %s",
+                       name, damaged, name, copy->id);
+    if (!is_k3s &&
+        data_install(context, item, download->entries > 0 ? copy : NULL, node, err) != ERR_NONE)
+        return err->code;
+    if (damaged > 0)
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s was restored on %s from snapshot %s, but without the damaged files (%zu)", name,
+            node, id, damaged);
+    age(json_object_get(download->snapshot, "time"), text, sizeof text);
+    if (!context->quiet && !context->json && is_k3s)
+        printf("%s has a copy from snapshot %s (%s old). To use it: agentctl restore %s %s "
+               "--node NODE\n",
+               name, id, text, name, copy->id);
+    else if (!context->quiet && !context->json)
+        printf("%s was restored on %s from snapshot %s (%s old).\n", name, node, id, text);
+    return ERR_NONE;
+}
+
+static int restore_item(const struct offsite *offsite, const struct listing_item *item,
+                        const json_t *snapshots, const json_t *snapshot, struct err *err)
+{
+    const struct context *context = offsite->context;
+    const char *name = item->name;
+    struct download download = {offsite, snapshot, name,
+                                .is_dump = item->backup == LISTING_BACKUP_DUMP};
+    const char *node = k3s_is_data_name(name) ? "" : choose_node(item, offsite->node, NULL, err);
+    struct listing_entry copy;
+    int rc;
+
+    if (node == NULL)
+        return err->code;
+    offsite_say(offsite, "Reading %s from snapshot %s", name, member_string(snapshot, "id"));
+    rc = data_import(context, item, download_unpack, &download, "the snapshot", &copy, err);
+    if (rc == ERR_NONE)
+        rc = install_download(item, &copy, node, &download, err);
+    else
+        err_wrap(err, "%s was not restored", name);
+    if (rc == ERR_CORRUPT)
+        offer_older(snapshots, &download);
+    json_decref(download.damaged);
+    json_decref(copy.json);
+    return rc;
+}
+
+/* ---- which ones ---- */
+
+/* After a fire, the snapshots of the former cluster count until this one has its own. */
+static void add_snapshots(const struct offsite *offsite, const json_t *snapshots, const char *name,
+                          struct restore_sources *sources)
+{
+    bool has_own = snapshot_find(snapshots, NULL, offsite->host, name) != NULL;
+    const json_t *snapshot;
+    json_t *index = NULL;
+    size_t i;
+
+    (void)offsite_load(offsite, OFFSITE_INDEX, &index, NULL);
+    json_array_foreach(snapshots, i, snapshot)
+    {
+        struct restore_source source = source_describe_snapshot(snapshot);
+
+        source.needs_name = has_own ? !member_is(snapshot, "cluster", offsite->host)
+                                    : member_find(index, "id", source.id) == NULL;
+        if (listing_has_name(json_object_get(snapshot, "data"), name))
+            restore_sources_add(sources, source);
+    }
+    json_decref(index);
+}
+
+static int refuse_snapshot(const struct offsite *offsite, const struct listing_item *item,
+                           const struct restore_choice *choice, struct err *err)
+{
+    const char *name = item->name, *id = choice->source.id;
+
+    switch (choice->refusal) {
+    case RESTORE_NO_SUCH_ID:
+        return err_set(err, ERR_NOTFOUND, "no snapshot %s has the data of %s: see agentctl offsite",
+                       offsite->snapshot, name);
+    case RESTORE_NO_SOURCE:
+        return err_set(err, ERR_NOTFOUND,
+                       "no snapshot of this cluster has the data of %s: see agentctl offsite",
+                       name);
+    case RESTORE_NOT_LOST:
+        return err_set(err, ERR_CONFLICT,
+                       "%s has its data. To set that aside and go back to the newest snapshot: "
+                       "agentctl restore %s --snapshot %s",
+                       name, name, id);
+    case RESTORE_PI_IS_SILENT:
+        return err_set(err, ERR_CONFLICT,
+                       "the data of %s is on %s, which does not answer. Start that Pi, or if "
+                       "its card is gone: agentctl node replace %s",
+                       name, item->node, item->node);
+    case RESTORE_PIS_HAVE_DATA:
+        return err_set(err, ERR_CONFLICT,
+                       "the cluster has data of %s, which may be newer: agentctl restore %s. "
+                       "For the snapshot: agentctl restore %s --snapshot %s",
+                       name, name, name, id);
+    default:
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+}
+
+/* A user who names both the data and the snapshot gets them, whatever the cluster has. The data of
+ * k3s only becomes a copy. Whether a snapshot lacks files of this item shows when it is read. */
+static int restore_chosen(const struct offsite *offsite, const struct listing *list,
+                          const struct listing_item *item, const json_t *snapshots, bool is_named,
+                          struct err *err)
+{
+    bool is_k3s = k3s_is_data_name(item->name);
+    struct restore_sources sources = {0};
+    struct restore_request request = {.sources = &sources,
+                                      .parts = {source_add_item(&sources, list, item)},
+                                      .part_count = 1,
+                                      .wants_snapshot = true,
+                                      .only_if_lost = !is_k3s && !(is_named && offsite->snapshot)};
+    struct restore_plan plan;
+
+    request.parts[0].id = offsite->snapshot;
+    add_snapshots(offsite, snapshots, item->name, &sources);
+    restore_plan_make(&request, &plan);
+    restore_sources_free(&sources);
+    if (plan.choices[0].source.origin != NULL && !is_k3s &&
+        (item->data != LISTING_KEEP || item->workload[0] == '\0'))
+        return err_set(err, ERR_CONFLICT, "no workload with data: keep owns %s", item->name);
+    if (plan.refusal != RESTORE_ACCEPTED)
+        return refuse_snapshot(offsite, item, &plan.choices[0], err);
+    return restore_item(offsite, item, snapshots, plan.choices[0].source.origin, err);
+}
+
+/* One failure does not keep the other workloads down. Returns the number of failures. */
+static size_t try_restore(const struct offsite *offsite, const struct listing *list,
+                          const struct listing_item *item, const json_t *snapshots)
+{
+    struct err err;
+
+    if (restore_chosen(offsite, list, item, snapshots, false, &err) == ERR_NONE)
+        return 0;
+    (void)fail(&err);
+    return 1;
+}
+
+/* k3s' data has no claim, so the newest snapshot says what there was. */
+static int restore_all(const struct offsite *offsite, const struct listing *list,
+                       const json_t *snapshots, struct err *err)
+{
+    const json_t *newest = snapshot_find(snapshots, NULL, offsite->host, NULL), *name;
+    size_t i, failures = 0, count = 0;
+
+    for (i = 0; i < list->count; i++)
+        if (list->items[i].state == LISTING_WAITING) {
+            failures += try_restore(offsite, list, &list->items[i], snapshots);
+            count++;
+        }
+    json_array_foreach(json_object_get(newest, "data"), i, name)
+    {
+        struct listing_item item = listing_find(list, json_string_value(name));
+
+        if (k3s_is_data_name(item.name) && item.copies == NULL) {
+            failures += try_restore(offsite, list, &item, snapshots);
+            count++;
+        }
+    }
+    if (failures > 0)
+        return err_set(err, ERR_IO, "%zu of %zu data folders were not restored completely",
+                       failures, count);
+    if (!offsite->context->quiet && !offsite->context->json)
+        puts(count > 0 ? "The workloads are starting: agentctl --timeout 300 wait healthy"
+                       : "No workload waits for its data, so nothing was restored.");
+    return ERR_NONE;
+}
+
+/* A failure is the owner's to decide, unless a Pi or its agent has gone away meanwhile. */
+static int finish_stored(const struct offsite *offsite, const struct listing *list,
+                         const json_t *snapshots, struct err *err)
+{
+    struct listing after = {0};
+    struct err ignored;
+    int rc = restore_all(offsite, list, snapshots, err);
+    bool was_interrupted = false;
+
+    if (rc != ERR_NONE) {
+        (void)client_get_data(offsite->context, "/v1/data", &after, &ignored);
+        was_interrupted = json_array_size(after.nodes) < json_array_size(list->nodes);
+        listing_free(&after);
+    }
+    if (!was_interrupted)
+        (void)offsite_discard(offsite, OFFSITE_REQUEST, NULL); /* else the next attempt does */
+    return rc;
+}
+
+/* Each folder takes effect by itself, so agentd must finish the list after an interruption. An
+ * unfinished recovery has a stored request already. */
+static int store_and_restore_all(const struct offsite *offsite, const struct listing *list,
+                                 const json_t *snapshots, struct err *err)
+{
+    json_t *request;
+    int rc;
+
+    if (os_offsite_has_request(offsite->state_dir))
+        return restore_all(offsite, list, snapshots, err);
+    request = json_pack("{s:s, s:s*, s:s*}", "verb", "restore", "snapshot", offsite->snapshot,
+                        "node", offsite->node);
+    rc = json_object_update_new(request, offsite_read_sheet(offsite)) == 0
+             ? offsite_store(offsite, OFFSITE_REQUEST, request, err)
+             : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_decref(request);
+    return rc == ERR_NONE ? finish_stored(offsite, list, snapshots, err) : rc;
+}
+
+int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct err *err)
+{
+    struct listing list = {0};
+    json_t *snapshots = NULL;
+    int rc = offsite_use_sheet(offsite, stored, err);
+
+    offsite->snapshot = json_string_value(json_object_get(stored, "snapshot"));
+    offsite->node = json_string_value(json_object_get(stored, "node"));
+    if (rc == ERR_NONE)
+        rc = restic_snapshots(offsite, &snapshots, err);
+    if (rc == ERR_NONE)
+        rc = data_fetch_settled(offsite->context, NULL, &list, err);
+    if (rc == ERR_NONE && list.problems != NULL)
+        rc = err_set(err, ERR_UNREACHABLE, "%s does not answer", list.problems->node);
+    if (rc == ERR_NONE)
+        rc = finish_stored(offsite, &list, snapshots, err);
+    listing_free(&list);
+    json_decref(snapshots);
+    return rc;
+}
+
+int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
+{
+    struct listing list = {0};
+    json_t *snapshots = NULL;
+    const struct listing_item *item;
+    int rc = offsite_lock(offsite, err);
+
+    offsite->snapshot = option_value(offsite->context, "--snapshot");
+    offsite->node = option_value(offsite->context, "--node");
+    if (rc == ERR_NONE)
+        rc = offsite_list(offsite, &snapshots, err);
+    if (rc == ERR_NONE)
+        rc = data_fetch_settled(offsite->context, NULL, &list, err);
+    if (rc == ERR_NONE && name == NULL) {
+        rc = store_and_restore_all(offsite, &list, snapshots, err);
+    } else if (rc == ERR_NONE) {
+        item = choose_item(&list, name, err);
+        rc = item != NULL ? restore_chosen(offsite, &list, item, snapshots, true, err) : err->code;
+    }
+    if (rc == ERR_NONE && offsite->context->json)
+        print_member(offsite->context, "OffsiteRestore", "repository", offsite->repository);
+    listing_free(&list);
+    json_decref(snapshots);
+    return rc;
+}

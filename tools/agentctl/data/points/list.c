@@ -1,0 +1,254 @@
+/* agentctl points list. */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/rfc3339.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/stored_points.h"
+#include "tools/agentctl/data/points/points.h"
+
+#define ROWS_MAX 5 /* for each reason, without --all */
+#define FIXED_COLUMNS 5
+#define PART_COLUMNS_MAX (TABLE_COLUMNS_MAX - FIXED_COLUMNS)
+#define DAY_LEN (sizeof "2026-01-31 " - 1)
+#define PLACES_TEXT 128
+
+const char *points_describe_reason(const char *reason)
+{
+    static const char *const words[][2] = {
+        {"first", "as the first"},         {"create", "on request"},
+        {"push", "before a release step"}, {"restore", "before a restore"},
+        {"copy", "with a copy"},           {"dump", "with a dump"},
+        {POINT_OFFSITE, "as a snapshot"}};
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (strcmp(words[i][0], reason) == 0)
+            return words[i][1];
+    return reason;
+}
+
+static json_t *list_places(const struct timeline *timeline, const struct point *point)
+{
+    json_t *places = json_array();
+
+    for (const struct listing_entry *copy = timeline->stored.copies; copy; copy = copy->next) {
+        json_t *label = stored_point_label(copy);
+
+        if (member_is(label, "id", point->id) && !copy->damaged)
+            json_array_insert_new(places, 0, json_string(copy->node));
+        json_decref(label);
+    }
+    if (point->label == NULL && point->copy != NULL)
+        json_array_append_new(places, json_string(point->copy->node));
+    if (member_find(timeline->snapshots, "id", point->id) != NULL)
+        json_array_append_new(places, json_string("off-site"));
+    return places;
+}
+
+json_t *points_describe(const struct timeline *timeline, const struct point *point)
+{
+    json_t *parts = json_object();
+    struct restore_plan plan;
+
+    timeline_describe(timeline, point, &plan);
+    for (size_t i = 0; i < timeline->part_count; i++) {
+        const struct restore_choice *choice = &plan.choices[i];
+
+        if (choice->refusal == RESTORE_ACCEPTED && choice->source.kind != RESTORE_FROM_NOTHING)
+            json_object_set_new(parts, timeline->parts[i].name,
+                                json_pack("{s:o, s:b}", "time",
+                                          listing_time(choice->moment_ms / 1000), "empty",
+                                          choice->source.kind == RESTORE_FROM_EMPTY));
+    }
+    return json_pack("{s:s, s:o, s:s, s:s, s:o, s:O*, s:o}", "id", point->id, "time",
+                     listing_time(point->time), "reason", point->reason, "release",
+                     member_string(timeline_release(timeline, point), "commit"), "parts", parts,
+                     "file", json_object_get(point->label, "file"), "on",
+                     list_places(timeline, point));
+}
+
+/* ---- the table ---- */
+
+static const char *format_part(const json_t *point, const char *name, char text[POINT_TIME_TEXT])
+{
+    const json_t *part = json_object_get(json_object_get(point, "parts"), name);
+    int64_t time = member_time(part, "time") / RFC3339_SECOND;
+    char day[POINT_TIME_TEXT];
+
+    if (part == NULL)
+        return "-";
+    if (member_true(part, "empty"))
+        return "none";
+    if (json_object_get(point, "file") != NULL)
+        return "one file";
+    point_time_format(member_time(point, "time") / RFC3339_SECOND, day);
+    point_time_format(time, text);
+    text[strlen("2026-01-31 16:55")] = '\0';
+    return strncmp(text, day, DAY_LEN) == 0 ? text + DAY_LEN : text;
+}
+
+static void add_row(struct table *table, const json_t *point, const struct part *parts,
+                    size_t count)
+{
+    const json_t *nodes = json_object_get(point, "on");
+    const char *release = member_string(point, "release");
+    char text[POINT_TIME_TEXT], places[PLACES_TEXT] = "";
+
+    table_cell(table, TABLE_PLAIN, "%s", member_string(point, "id"));
+    table_cell(table, TABLE_PLAIN, "%s",
+               point_time_format(member_time(point, "time") / RFC3339_SECOND, text));
+    for (size_t i = 0; i < count; i++)
+        table_cell(table, TABLE_PLAIN, "%s", format_part(point, parts[i].name, text));
+    table_cell(table, TABLE_PLAIN, "%.10s", release[0] != '\0' ? release : "-");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        text_join(places, sizeof places, ",", "%s", json_string_value(json_array_get(nodes, i)));
+    table_cell(table, TABLE_PLAIN, "%s", places);
+    table_cell(table, TABLE_PLAIN, "%s", points_describe_reason(member_string(point, "reason")));
+}
+
+/* The hourly copies must not hide the point before yesterday's migration. */
+size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < index; i++)
+        count += strcmp(timeline->points[i].reason, timeline->points[index].reason) == 0;
+    return count;
+}
+
+/* Of too many parts, the first folders have no column. */
+static void print_table(const struct context *context, const struct timeline *timeline,
+                        const json_t *points)
+{
+    size_t count =
+        timeline->part_count < PART_COLUMNS_MAX ? timeline->part_count : PART_COLUMNS_MAX;
+    const struct part *parts = timeline->parts + timeline->part_count - count;
+    bool has_folders = count > 1 && part_is_folder(&parts[1]);
+    const char *columns[TABLE_COLUMNS_MAX + 1] = {"ID", "TIME"};
+    size_t hidden = 0, used = 2;
+    char names[PART_COLUMNS_MAX][INSTANCE_MAX];
+    struct table *table;
+
+    for (size_t i = 0; i < count; i++) {
+        snprintf(names[i], sizeof names[i], "%s",
+                 part_is_folder(&parts[i]) && !has_folders ? "files" : parts[i].name);
+        for (char *at = names[i]; *at != '\0'; at++)
+            *at = (char)toupper((unsigned char)*at);
+        columns[used++] = names[i];
+    }
+    columns[used++] = "RELEASE";
+    columns[used++] = "ON";
+    columns[used] = "MADE";
+    table = table_new(context, columns);
+    for (size_t i = 0; i < json_array_size(points); i++) {
+        if (option_given(context, "--all") || points_count_newer_of_kind(timeline, i) < ROWS_MAX)
+            add_row(table, json_array_get(points, i), parts, count);
+        else
+            hidden++;
+    }
+    table_print(table);
+    if (hidden > 0)
+        printf("--all shows %zu more.\n", hidden);
+}
+
+/* The archive is the whole server's, so it may begin before the app. */
+static void print_spans(const struct timeline *timeline, const struct part *part)
+{
+    char from[POINT_TIME_TEXT], to[POINT_TIME_TEXT];
+
+    for (size_t i = 0; i < part->span_count; i++) {
+        int64_t first = part->spans[i].from;
+
+        if (first < timeline->began)
+            first = timeline->began;
+        if (first <= part->spans[i].to)
+            printf("%s also goes back to any time from %s to %s.\n", part->name,
+                   point_time_format(first, from), point_time_format(part->spans[i].to, to));
+    }
+    if (part->span_count > 0 && part->item.standby == NULL)
+        printf("Those times are only on the card of %s. To keep them on a second Pi too: agentctl "
+               "add %s --update --pair\n",
+               part->item.node, part->name);
+}
+
+/* Such a folder is in no point, and may have writes that the app lacks. */
+static void print_other_folders(const char *app, const struct part *part)
+{
+    for (const struct listing_entry *other = part->item.others; other; other = other->next)
+        if (part_is_folder(part) && other->kind == LISTING_FOLDER)
+            printf("%s has another folder of %s. To go back to it: agentctl restore %s %s\n",
+                   other->node, part->name, app, other->id);
+}
+
+static void print_restore(const struct context *context, const char *app)
+{
+    json_t *states, *state;
+    bool is_held = false;
+    const char *node;
+    struct err ignored; /* the status has the restore too */
+
+    (void)points_ask(context, "state", app, json_object(), &states, &ignored);
+    json_object_foreach(states, node, state)
+    {
+        if (member_is(state, "hold", ""))
+            continue;
+        is_held = true;
+        if (!member_is(state, "lastError", ""))
+            print_paragraph("The last attempt on %s: %s", node, member_string(state, "lastError"));
+    }
+    if (is_held)
+        print_paragraph(
+            "%s is stopped until the Pi that began its restore has finished or undone "
+            "that. To start it on its data as it is: agentctl restore %s --cancel --force",
+            app, app);
+    json_decref(states);
+}
+
+static void print_list(const struct context *context, const struct survey *survey)
+{
+    const struct timeline *timeline = &survey->timeline;
+    json_t *points = json_array();
+
+    for (size_t i = 0; i < timeline->count; i++)
+        json_array_append_new(points, points_describe(timeline, &timeline->points[i]));
+    data_warn_incomplete(&survey->list);
+    if (survey->desired->offsite != NULL && survey->offsite == NULL && !context->quiet)
+        fputs("No responding Pi has the list of off-site snapshots. See: agentctl offsite list\n",
+              stderr);
+    if (context->json) {
+        print_document(context, "RestorePointList", json_pack("{s:o}", "items", points));
+        return;
+    }
+    if (timeline->count > 0)
+        print_table(context, timeline, points);
+    else
+        printf("%s has no restore point yet. To make one: agentctl data backup %s --with-db\n",
+               survey->app, survey->app);
+    for (size_t i = 0; i < timeline->part_count; i++) {
+        print_spans(timeline, &timeline->parts[i]);
+        print_other_folders(survey->app, &timeline->parts[i]);
+    }
+    print_restore(context, survey->app);
+    json_decref(points);
+}
+
+int points_list(const struct context *context, const char *app)
+{
+    struct survey survey = {0};
+    struct timeline *timeline = &survey.timeline;
+    struct err err;
+    int rc = survey_read(context, app, &survey, &err);
+
+    if (rc == ERR_NONE && timeline->part_count == 0 && timeline->count == 0)
+        rc = err_set(&err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
+    for (size_t i = 0; i < timeline->part_count && rc == ERR_NONE; i++)
+        if (survey_read_spans(context, &timeline->parts[i], &err) != ERR_NONE && !context->quiet)
+            fprintf(stderr,
+                    "The log archive of %s cannot be asked, so this lists only its dumps.\n",
+                    timeline->parts[i].name);
+    if (rc == ERR_NONE)
+        print_list(context, &survey);
+    survey_free(&survey);
+    return rc == ERR_NONE ? 0 : fail(&err);
+}

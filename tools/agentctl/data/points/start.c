@@ -1,0 +1,166 @@
+/* Waits until an app runs on its restored data, and names an earlier point if it does not. */
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/rfc3339.h"
+#include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/data/points/points.h"
+
+#define READY_S 120 /* the default of --timeout */
+
+struct start {
+    const char *app;
+    char instance[INSTANCE_MAX]; /* whose crashes are counted */
+    struct crash_count crashes;
+};
+
+/* The first workload of @app that should run and has no ready replica, or NULL. */
+static const json_t *find_unready(const json_t *status, const char *app)
+{
+    const json_t *workloads = json_object_get(status, "apps");
+
+    for (size_t i = 0; i < json_array_size(workloads); i++) {
+        const json_t *w = json_array_get(workloads, i);
+
+        if (member_is(w, "app", app) && member_is(w, "schedule", "") &&
+            member_integer(w, "desired") > 0 && member_integer(w, "ready") == 0)
+            return w;
+    }
+    return NULL;
+}
+
+/* Errors: ERR_DEGRADED (the app cannot start, because a silent node has its files). */
+static int check_files_are_present(const struct context *context, const char *app, struct err *err)
+{
+    struct survey survey = {0};
+    int rc = ERR_NONE;
+
+    (void)survey_read(context, app, &survey, err); /* else the wait for the app shows it */
+    for (size_t i = 0; i < survey.timeline.part_count && rc == ERR_NONE; i++) {
+        const struct part *part = &survey.timeline.parts[i];
+
+        if (part_is_folder(part) && part->item.claim.exists &&
+            listing_lacks(&survey.list, part->item.node))
+            rc = err_set(err, ERR_DEGRADED,
+                         "the data is restored, but %s waits for %s, which has its files. See: "
+                         "agentctl status",
+                         app, part->item.node);
+    }
+    survey_free(&survey);
+    return rc;
+}
+
+static enum wait_state judge_start(struct start *start, const json_t *workload, struct err *err)
+{
+    const json_t *instance =
+        member_find(json_object_get(workload, "instances"), "name", start->instance);
+
+    if (instance == NULL) {
+        instance = json_array_get(json_object_get(workload, "instances"), 0);
+        snprintf(start->instance, sizeof start->instance, "%s", member_string(instance, "name"));
+        start->crashes = (struct crash_count){0};
+    }
+    if (!data_keeps_crashing(&start->crashes, instance))
+        return wait_pending(err, "the data is restored, but %s is not ready. See: agentctl logs %s",
+                            start->app, start->app);
+    err_set(err, ERR_DEGRADED,
+            "the data is restored, but %s does not start from it: %.120s. See: agentctl logs -p %s",
+            start->app, member_string(instance, "reason"), start->instance);
+    return WAIT_FAILED;
+}
+
+static enum wait_state check_app(struct wait *wait, struct err *err)
+{
+    struct start *start = wait->subject;
+    json_t *status = client_get(wait->context, "/v1/status", NULL);
+    const json_t *workload = find_unready(status, start->app);
+    enum wait_state state =
+        status != NULL && workload == NULL ? WAIT_DONE : judge_start(start, workload, err);
+
+    json_decref(status);
+    return state;
+}
+
+/* The newest point from before all the @parts that were restored, or NULL. */
+static const struct point *find_before(const struct timeline *timeline, json_t *parts)
+{
+    int64_t oldest = INT64_MAX;
+    const char *name;
+    json_t *text;
+
+    json_object_foreach(parts, name, text)
+    {
+        int64_t time = member_time(parts, name) / RFC3339_SECOND;
+
+        oldest = time < oldest ? time : oldest;
+    }
+    for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++)
+        if (p->time < oldest && strcmp(p->reason, "restore") != 0)
+            return p;
+    return NULL;
+}
+
+static void suggest_before(const struct context *context, const char *app, const json_t *order,
+                           const json_t *result)
+{
+    static const char *const options[] = {"only", "file"};
+    const char *from = member_string(order, "from");
+    struct text command = {0};
+    struct survey survey = {0};
+    const struct point *point;
+    char time[POINT_TIME_TEXT];
+    struct err ignored; /* there is no point then */
+
+    (void)survey_read(context, from, &survey, &ignored);
+    point = find_before(&survey.timeline, json_object_get(result, "parts"));
+    if (point != NULL) {
+        text_put(&command, "agentctl restore %s %s", from, point->id);
+        for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+            if (!member_is(order, options[i], ""))
+                text_put(&command, " --%s %s", options[i], member_string(order, options[i]));
+        if (strcmp(from, app) != 0)
+            text_put(&command, " --into %s", app);
+    }
+    if (command.data != NULL)
+        fprintf(stderr, "The point before it is from %s: %s\n",
+                point_time_format(point->time, time), command.data);
+    text_free(&command);
+    survey_free(&survey);
+}
+
+static int await_ready(const struct context *context, struct start *start)
+{
+    struct wait wait = {context, start, wait_deadline(wait_timeout_s(context, READY_S) * 1000LL),
+                        .interval_ms = POINTS_POLL_MS};
+    struct err err;
+
+    if (!context->quiet)
+        fprintf(stderr, "Waiting until %s is ready. Ctrl-C ends only the waiting\n", start->app);
+    if (wait_until(&wait, check_app, &err) != ERR_NONE)
+        return fail(&err);
+    if (!context->quiet)
+        fprintf(stderr, "%s is ready\n", start->app);
+    return 0;
+}
+
+int points_await_start(const struct context *context, const char *app, const json_t *order,
+                       const json_t *result)
+{
+    struct start start = {.app = app};
+    struct err err;
+    int status;
+
+    if (!member_is(result, "commit", ""))
+        status = apps_await_commit(context, member_string(result, "commit"), app);
+    else if (check_app(&(struct wait){context, .subject = &start}, &err) == WAIT_DONE)
+        return 0;
+    else if (check_files_are_present(context, app, &err) != ERR_NONE)
+        return fail(&err);
+    else
+        status = await_ready(context, &start);
+    if (status != 0)
+        suggest_before(context, app, order, result);
+    return status;
+}

@@ -1,0 +1,108 @@
+/* Warns of changes that pass every health check, and yet cut an app off from its data. */
+#include <string.h>
+
+#include "agent/desired/settings/patch.h"
+#include "tools/agentctl/generate/compose/inside.h"
+
+static const json_t *list_mounts(const struct service *s)
+{
+    return json_object_get(json_object_get(s->spec, "container"), "mounts");
+}
+
+static const char *read_member(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+static bool is_mounted(const struct compose *c, const char *type, const char *source)
+{
+    for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
+        for (size_t i = 0; i < json_array_size(list_mounts(s)); i++) {
+            const json_t *mount = json_array_get(list_mounts(s), i);
+            const char *own = read_member(mount, "source");
+
+            if (text_equals(read_member(mount, "type"), type) && own != NULL &&
+                (strcmp(own, ".") == 0 || strcmp(own, source) == 0 ||
+                 path_below(source, own) != NULL))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* What has a revision has come with a push. */
+static void compare_mounts(struct compose *c, const struct tree_node *container)
+{
+    for (const struct tree_node *mount = patch_first(tree_get(container, "mounts")); mount != NULL;
+         mount = mount->next) {
+        const char *type = tree_text(mount, "type"), *source = tree_text(mount, "source");
+        bool is_volume = strcmp(type, container_mount_types[CONTAINER_MOUNT_VOLUME]) == 0;
+        bool is_own_folder = strcmp(type, container_mount_types[CONTAINER_MOUNT_PROJECT]) == 0 &&
+                             tree_get(mount, "revision") == NULL;
+
+        if ((is_volume || is_own_folder) && !is_mounted(c, type, source))
+            compose_warn(c,
+                         "no service uses %s any more, and a new name begins empty. Its data "
+                         "stays in the app's folder, as ~/%s/%s",
+                         source, is_volume ? CONTAINER_VOLUMES : CONTAINER_PROJECT, source);
+    }
+}
+
+static const char *find_value(const struct service *s, const char *name)
+{
+    const json_t *variables = json_object_get(s->spec, "env");
+
+    for (size_t i = 0; i < json_array_size(variables); i++)
+        if (text_equals(read_member(json_array_get(variables, i), "name"), name))
+            return read_member(json_array_get(variables, i), "value");
+    return NULL;
+}
+
+/* The official images read these only while their data folder is empty. */
+static void compare_passwords(struct compose *c, const struct service *s,
+                              const struct tree_node *spec)
+{
+    static const char *const names[] = {"POSTGRES_PASSWORD",
+                                        "MYSQL_PASSWORD",
+                                        "MYSQL_ROOT_PASSWORD",
+                                        "MARIADB_PASSWORD",
+                                        "MARIADB_ROOT_PASSWORD",
+                                        "MONGO_INITDB_ROOT_PASSWORD",
+                                        NULL};
+
+    for (const struct tree_node *old = patch_first(tree_get(spec, "env")); old != NULL;
+         old = old->next) {
+        const char *name = tree_text(old, "name"), *value = find_value(s, name);
+
+        if (text_list_has(names, name) && value != NULL &&
+            strcmp(value, tree_text(old, "value")) != 0)
+            compose_warn(c,
+                         "%s keeps the password of its first start, whatever %s says. If this is "
+                         "another one, change it in the database too",
+                         s->name, name);
+    }
+}
+
+void compare_with_previous(struct compose *c)
+{
+    const char *previous = c->input->previous;
+    const struct tree_document *document = NULL;
+
+    if (previous == NULL ||
+        tree_parse(&c->arena, "", previous, strlen(previous), &document, NULL) != ERR_NONE)
+        return;
+    for (; document != NULL; document = document->next) {
+        const struct tree_node *spec = tree_get(document->root, "spec");
+        const struct tree_node *container = tree_get(spec, "container");
+        const struct service *s = compose_find_service(c, tree_text(container, "name"));
+
+        compare_mounts(c, container);
+        if (s != NULL && process_find_database_port(s) != 0)
+            compare_passwords(c, s, spec);
+        if (s == NULL && container != NULL)
+            compose_warn(c,
+                         "the service %s is gone, and one with a new name begins with its image's "
+                         "files. What it wrote outside named volumes stays as ~/containers/%s",
+                         tree_text(container, "name"), tree_text(container, "name"));
+    }
+}

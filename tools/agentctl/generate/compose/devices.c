@@ -1,0 +1,113 @@
+/* A service gets the devices that it lists, but only those of the app's setting "devices". So no
+ * push gains one, and the owner has said on which Pi they are. */
+#include <string.h>
+
+#include "agent/desired/hardware/device.h"
+#include "agent/desired/settings/patch.h"
+#include "tools/agentctl/generate/compose/inside.h"
+
+/* The entry of the setting that stands for @wanted, or NULL. It may have a stabler path. */
+static const char *find_grant(const struct compose *c, const struct device *wanted)
+{
+    const char *by_inside = NULL;
+
+    for (const struct tree_node *item = patch_first(c->input->devices); item != NULL;
+         item = item->next) {
+        struct device granted;
+
+        if (item->text == NULL || !device_parse(item->text, &granted) ||
+            strcmp(granted.inside, wanted->inside) != 0)
+            continue;
+        if (strcmp(granted.path, wanted->path) == 0)
+            return item->text;
+        by_inside = item->text;
+    }
+    return by_inside;
+}
+
+/* "PATH[:INSIDE[:PERMISSIONS]]" or a map, in the form of spec.devices. NULL: that is not known. */
+static const char *read_device(struct compose *c, const struct entry *item)
+{
+    static const char *const keys[] = {"source", "target", NULL};
+    static const char *const idle[] = {"permissions", NULL};
+    const char *text, *last;
+
+    if (item->kind == TREE_MAP) {
+        const char *target = entry_clear_text(c, entry_get(item, "target"));
+
+        keys_check_map(c, item, keys, idle);
+        text = entry_clear_text(c, entry_get(item, "source"));
+        return text != NULL && target != NULL ? compose_format(c, "%s:%s", text, target) : text;
+    }
+    text = entry_clear_text(c, item);
+    last = text != NULL ? strrchr(text, ':') : NULL;
+    if (last == NULL || last[1] == '\0' || last[1 + strspn(last + 1, "rwm")] != '\0')
+        return text;
+    if (strchr(last, 'w') == NULL)
+        compose_note(c, item, "it may write to this device too");
+    return compose_format(c, "%.*s", (int)(last - text), text);
+}
+
+void devices_read(struct compose *c)
+{
+    for (const struct entry *item = entry_first(entry_get(c->current->entry, "devices"));
+         item != NULL; item = item->next) {
+        const char *text = read_device(c, item), *grant;
+        struct device wanted;
+
+        if (text == NULL)
+            continue;
+        if (!device_parse(text, &wanted)) {
+            compose_refuse(c, item, "expected a device such as /dev/ttyUSB0:/dev/ttyACM0");
+            continue;
+        }
+        grant = find_grant(c, &wanted);
+        if (grant != NULL) {
+            (void)json_array_append_new(compose_array(c->current->spec, "devices"),
+                                        json_string(grant));
+            continue;
+        }
+        if (strcmp(wanted.path, wanted.inside) == 0)
+            text = compose_format(c, "%s", wanted.path);
+        compose_refuse(
+            c, item, "the app has not been given the device %s. Set it, or remove this line", text);
+        compose_offer_skip(c);
+        (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
+    }
+}
+
+/* Whether the setting has that device, but without the name that a service wants for it. */
+static bool lacks_inside_name(const struct compose *c, const char *granted)
+{
+    const json_t *path;
+    const char *text;
+
+    json_object_foreach(c->lacking_devices, text, path)
+    {
+        if (text_equals(json_string_value(path), granted))
+            return true;
+    }
+    return false;
+}
+
+void devices_report(struct compose *c)
+{
+    struct text list = {0};
+    const json_t *unused;
+    const char *text;
+
+    if (json_object_size(c->lacking_devices) == 0)
+        return;
+    for (const struct tree_node *item = patch_first(c->input->devices); item != NULL;
+         item = item->next)
+        if (item->text != NULL && !lacks_inside_name(c, item->text))
+            text_put(&list, "%s,", item->text);
+    json_object_foreach(c->lacking_devices, text, unused) text_put(&list, "%s,", text);
+    if (!list.failed)
+        compose_refuse(
+            c, NULL,
+            "to give it those, the cluster's owner runs this with the Pi that "
+            "has them: %s",
+            compose_suggest(c, compose_format(c, "devices=%.*s", (int)list.size - 1, list.data)));
+    text_free(&list);
+}

@@ -1,0 +1,281 @@
+/* A service's variables, and what the app's config must have for them. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/reference.h"
+#include "tools/agentctl/generate/compose/inside.h"
+#include "tools/agentctl/repository/files/env_file.h"
+
+#define WORD_VARIABLE "COVEY_WORD_"
+#define SAFE_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:@,+-"
+
+/* ---- one service ---- */
+
+/* The app's config takes the place of .env, and of any such file that Git does not have. */
+static void take_config(struct compose *c, json_t *values)
+{
+    json_t *all = interpolate_list_all(c);
+
+    (void)json_object_update(values, all);
+    json_decref(all);
+}
+
+/* The file's own values win over those of the config, which then reach no service. */
+static void note_used(struct compose *c, json_t *values)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(values, name, value)
+    {
+        if (text_equals(interpolate_find(c, name), json_string_value(value)))
+            (void)json_object_set_new(c->used, name, json_true());
+    }
+}
+
+/* The file may name the app's variables. Its own are those that parsing replaces or adds. */
+static void take_file(struct compose *c, const struct entry *item, const char *path, json_t *values)
+{
+    const char *text = c->input->read(c->input->context, path), *name;
+    json_t *before = interpolate_list_all(c), *after, *value;
+    struct text warnings = {0};
+    struct err err;
+
+    (void)json_object_update_missing(before, values);
+    after = json_copy(before);
+    if (text == NULL)
+        compose_refuse(c, item, "%.200s cannot be read", path);
+    else if (!env_file_is_empty(text) &&
+             env_file_parse(path, text, after, &warnings, &err) != ERR_NONE)
+        compose_refuse(c, NULL, "%s", err.text);
+    json_object_foreach(after, name, value)
+    {
+        if (value != json_object_get(before, name))
+            (void)json_object_set(values, name, value);
+        if (text != NULL && (strstr(text, compose_format(c, "${%s", name)) != NULL ||
+                             strstr(text, compose_format(c, "$%s", name)) != NULL))
+            (void)json_object_set_new(c->used, name, json_true());
+    }
+    text_free(&warnings);
+    json_decref(before);
+    json_decref(after);
+}
+
+static void read_env_file(struct compose *c, const struct entry *item, json_t *values)
+{
+    static const char *const keys[] = {"path", "required", NULL};
+    bool is_long = item->kind == TREE_MAP;
+    const struct entry *required = entry_get(item, "required");
+    const char *written = entry_clear_text(c, is_long ? entry_get(item, "path") : item);
+    const char *path = written != NULL ? path_resolve(c, item->folder, written) : NULL;
+    bool is_own = path != NULL && text_equals(path_below(path, c->folder), ".env");
+
+    if (is_long)
+        keys_check_map(c, item, keys, NULL);
+    if (written == NULL)
+        return;
+    if (path != NULL && !is_own && path_is_file(c->input, path)) {
+        take_file(c, item, path, values);
+        return;
+    }
+    take_config(c, values);
+    if ((required == NULL || entry_is_true(required)) && !(is_own && path_is_file(c->input, path)))
+        c->missing_env = path != NULL ? path : written;
+    if (!is_own)
+        compose_note(c, item,
+                     "the push has no %.100s, so it gets all variables of the app's config",
+                     written);
+}
+
+static void add_variable(struct compose *c, const char *name, const char *value)
+{
+    json_t *variable = json_pack("{s:s, s:s}", "name", name, "value", value);
+
+    if (variable == NULL)
+        compose_refuse(c, c->current->entry, "the value of %.60s is not UTF-8", name);
+    else if (!format_image_variable.check(name))
+        compose_refuse(c, c->current->entry, "\"%.60s\" cannot be the name of a variable", name);
+    else if (strlen(value) >= DESIRED_ENV_VALUE_MAX)
+        compose_refuse(c, c->current->entry, "the value of %s has more than %d bytes", name,
+                       DESIRED_ENV_VALUE_MAX - 1);
+    (void)json_array_append_new(compose_array(c->current->spec, "env"), variable);
+}
+
+/* Some makers' examples list hundreds of variables, nearly all without a value. */
+static void drop_empty(struct compose *c, json_t *values)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+
+    json_object_foreach_safe(values, next, name, value)
+    {
+        if (json_string_length(value) == 0)
+            (void)json_object_del(values, name);
+    }
+    compose_note(c, c->current->entry,
+                 "it gets no empty variables, because the limit for all is %d", DESIRED_ENV_MAX);
+}
+
+void environment_read(struct compose *c)
+{
+    const struct entry *service = c->current->entry;
+    json_t *values = json_object(), *value;
+    const char *name;
+
+    for (const struct entry *item = entry_first(entry_get(service, "env_file")); item != NULL;
+         item = item->next)
+        read_env_file(c, item, values);
+    for (const struct entry *pair = entry_first(entry_get(service, "environment"));
+         pair != NULL && pair->key != NULL; pair = pair->next) {
+        /* A name without a value passes the app's variable on, if there is one. */
+        const char *text = entry_text(c, pair);
+
+        if (pair->text == NULL) {
+            text = interpolate_find(c, pair->key);
+            (void)json_object_set_new(c->used, pair->key, json_true());
+        }
+        if (text != NULL)
+            (void)json_object_set_new(values, pair->key, json_string_nocheck(text));
+    }
+    if (entry_get(service, "env_file") != NULL)
+        note_used(c, values);
+    if (json_object_size(values) > DESIRED_ENV_MAX)
+        drop_empty(c, values);
+    json_object_foreach(values, name, value) add_variable(c, name, json_string_value(value));
+    if (json_object_size(values) > DESIRED_ENV_MAX)
+        compose_refuse(c, service, "it has %zu variables, and the limit is %d",
+                       json_object_size(values), DESIRED_ENV_MAX);
+    json_decref(values);
+}
+
+json_t *environment_make_word(struct compose *c, const char *word)
+{
+    struct reference reference;
+    const char *name;
+
+    if (reference_next(word, 0, &reference, NULL) == 0)
+        return json_string(word);
+    name = compose_format(c, WORD_VARIABLE "%zu",
+                          json_array_size(json_object_get(c->current->spec, "env")));
+    add_variable(c, name, word);
+    return json_sprintf(IMAGE_VARIABLE_WORD "%s)", name);
+}
+
+/* ---- the whole app ---- */
+
+const char *environment_find_example(struct compose *c, const char *folder)
+{
+    static const char *const names[] = {".env.example", ".env.sample", ".env.template",
+                                        ".env.dist",    "example.env", "sample.env",
+                                        "env.example",  "env.sample",  NULL};
+
+    for (const char *const *name = names; *name != NULL; name++) {
+        const char *path = path_resolve(c, folder, *name);
+
+        if (path != NULL && path_is_file(c->input, path))
+            return path;
+    }
+    return NULL;
+}
+
+static json_t *read_example(const struct compose *c, const char *path)
+{
+    const char *text = path != NULL ? c->input->read(c->input->context, path) : NULL;
+    json_t *values = json_object();
+    struct text warnings = {0};
+    struct err err;
+
+    if (text != NULL)
+        (void)env_file_parse(path, text, values, &warnings, &err);
+    text_free(&warnings);
+    return values;
+}
+
+static const char *join_names(struct compose *c, json_t *names, const char *separator,
+                              const json_t *examples)
+{
+    struct text list = {0};
+    const json_t *unused;
+    const char *name, *joined;
+
+    json_object_foreach(names, name, unused)
+    {
+        const char *value = json_string_value(json_object_get(examples, name));
+        bool is_safe = value != NULL && strspn(value, SAFE_BYTES) == strlen(value);
+
+        text_put(&list, "%s%s", list.size > 0 ? separator : "", name);
+        if (examples != NULL)
+            text_put(&list, "=%s", is_safe ? value : "VALUE");
+    }
+    joined = compose_format(c, "%s", list.size > 0 ? list.data : "");
+    text_free(&list);
+    return joined;
+}
+
+static bool has_any(json_t *names, const json_t *among)
+{
+    const json_t *unused;
+    const char *name;
+
+    json_object_foreach(names, name, unused)
+    {
+        if (json_object_get(among, name) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* A database that has started once with an empty password keeps it. So an app that plainly expects
+ * a .env does not start without any variable. */
+static void check_config(struct compose *c)
+{
+    const char *config = compose_format(c, "ssh covey@%s config %s", c->input->host, c->input->app);
+    const char *example = environment_find_example(c, c->folder);
+    json_t *examples = read_example(c, example);
+    bool has_none = json_object_size(c->input->variables) + json_object_size(c->pushed) == 0;
+    bool expects_some = c->missing_env != NULL || has_any(c->unset, examples) || c->lacks_required;
+
+    if (has_none && expects_some)
+        compose_refuse(c, NULL,
+                       "its variables come from the app's config, which is empty. Fill in "
+                       "%s%s, keep that out of Git, and run: cat .env | %s import",
+                       example != NULL ? compose_format(c, "a copy of %s as ", example) : "",
+                       ".env", config);
+    else if (json_object_size(c->unset) > 0 && json_object_size(c->needed_in_clear) == 0)
+        compose_note(c, NULL,
+                     "warning: these variables have no value, and count as empty: %s. To "
+                     "set one, run: %s set NAME=VALUE, or seal NAME",
+                     join_names(c, c->unset, ", ", NULL), config);
+    if (json_object_size(c->needed_in_clear) > 0)
+        compose_refuse(c, NULL,
+                       "images, ports and paths need their variables set, and not sealed. "
+                       "%s: %s set %s",
+                       has_none && expects_some ? "After the import, run" : "Run", config,
+                       join_names(c, c->needed_in_clear, " ", examples));
+    json_decref(examples);
+}
+
+void environment_report(struct compose *c)
+{
+    struct compose_output *output = c->output;
+    const char *name;
+    json_t *value;
+
+    check_config(c);
+    json_object_foreach(c->pushed, name, value)
+    {
+        if (json_object_get(c->used, name) == NULL)
+            continue;
+        snprintf(output->env_file, sizeof output->env_file, "%s",
+                 path_resolve(c, c->folder, ".env"));
+        if (json_object_get(c->input->variables, name) == NULL &&
+            json_object_get(output->clear, name) == NULL)
+            (void)json_object_set(output->private, name, value);
+    }
+    json_object_foreach(c->input->variables, name, value)
+    {
+        if (json_object_get(c->used, name) == NULL)
+            text_put(&output->unused, "%s%s", output->unused.size > 0 ? ", " : "", name);
+    }
+}

@@ -1,0 +1,213 @@
+/* What the files of this folder share. A step that finds a fault records it and goes on, so that
+ * one push names them all. */
+#ifndef COVEY_AGENTCTL_COMPOSE_INSIDE_H
+#define COVEY_AGENTCTL_COMPOSE_INSIDE_H
+
+#include "agent/desired/desired.h"
+#include "agent/desired/image/container.h"
+#include "tools/agentctl/generate/compose/compose.h"
+#include "tools/agentctl/generate/compose/way.h"
+
+#define COMPOSE_FILES_MAX 64      /* that are merged, included or extended */
+#define COMPOSE_VALUES_MAX 100000 /* of all those files, with their aliases written out */
+#define COMPOSE_KEYS_MAX 2000     /* of one map */
+#define COMPOSE_TEXT_MAX 262144   /* bytes of one value, with its variables filled in */
+#define COMPOSE_FAULTS_MAX 20     /* that one push prints */
+#define COMPOSE_PORTS_MAX 64      /* that are read of one service */
+
+/* A value of a Compose file, without aliases and with its variables filled in. */
+struct entry {
+    enum tree_kind kind;
+    const char *key;  /* NULL in a list */
+    const char *text; /* of a scalar; NULL: it is null */
+    const char *tag;  /* such as "!reset", or NULL */
+    const char *file;
+    int line;
+    const char *folder;    /* of the app, at which its relative paths begin; "": the top */
+    const char *variables; /* those that it names, each after a space; or NULL */
+    const char *unset;     /* likewise, those of them that have neither a value nor a default */
+    const char *fault;     /* why its variables cannot be filled in, or NULL */
+    bool lacks_required;   /* that is because a ${NAME:?} has no value */
+    struct entry *first, *next;
+};
+
+struct service {
+    const char *name;
+    const char *workload;
+    const struct entry *entry;
+    json_t *spec;        /* of its Workload */
+    json_t *config;      /* of its image, as far as that is known */
+    const char *context; /* the folder from which it is built, or NULL */
+    const char *tag;     /* under which other services can name what it builds; or NULL */
+    struct image_port ports[COMPOSE_PORTS_MAX]; /* .published 0: only for this host */
+    const struct entry *port_entries[COMPOSE_PORTS_MAX];
+    size_t port_count;
+    uint16_t web_port; /* 0: it is not behind the app's Route */
+    bool is_needed;    /* another service depends on it */
+    bool runs_once;
+};
+
+struct compose {
+    const struct compose_input *input;
+    struct compose_output *output;
+    struct arena arena;
+    struct entry spare; /* takes the place of one for which there is no memory */
+    bool lacks_memory;
+    size_t values, files;
+
+    const char *file, *folder; /* the first Compose file, and where it is */
+    struct entry *top;
+    json_t *pushed;          /* the variables of the pushed .env; or NULL */
+    json_t *used, *unset;    /* sets of variables */
+    json_t *needed_in_clear; /* those that a manifest must have in clear, but cannot */
+    json_t *passed_over;     /* the set of keys that have no effect here */
+    json_t *lacking_devices; /* the path of each entry that the setting "devices" lacks */
+    json_t *lacking_folders; /* for each path that "folders" lacks, whether it is written to */
+    struct text faults;      /* lines */
+    size_t fault_count;
+    struct text to_skip;     /* the services that cannot run here, with commas between them */
+    const char *missing_env; /* a required env_file that is not in the push, or NULL */
+    bool lacks_required;     /* as one of the entries that were read */
+
+    struct service services[CONTAINERS_MAX];
+    size_t service_count;
+    struct service *main;    /* the workload with the app's name, which owns the data folder */
+    struct service *current; /* about which messages are; or NULL */
+    bool has_skipped;
+    bool asks_registries;
+};
+
+/* ---- entry.c ---- */
+
+void compose_begin(struct compose *c, const struct compose_input *input,
+                   struct compose_output *output);
+void compose_end(struct compose *c);
+
+/* The result lives in the arena. It is "" if there is no memory. */
+const char *compose_format(struct compose *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* A new entry without children, at the place of @origin. */
+struct entry *entry_new(struct compose *c, const struct entry *origin, enum tree_kind kind,
+                        const char *key, const char *text);
+struct entry *entry_copy(struct compose *c, const struct entry *entry);
+void entry_append(struct entry *parent, struct entry *child);
+
+/* These take NULL, and return it for what is not there. A null counts as not there. */
+struct entry *entry_get(const struct entry *map, const char *key);
+struct entry *entry_first(const struct entry *parent);
+bool entry_is_true(const struct entry *entry);
+
+/* The text of a scalar, which may have references to secrets. Anything else is a fault. */
+const char *entry_text(struct compose *c, const struct entry *entry);
+/* The same for a text that decides the manifest, and so cannot be sealed. NULL also if one of its
+ * variables is sealed or has no value, which is recorded. */
+const char *entry_clear_text(struct compose *c, const struct entry *entry);
+
+/* Each records a line about @entry. */
+void compose_refuse(struct compose *c, const struct entry *entry, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void compose_note(struct compose *c, const struct entry *entry, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void compose_warn(struct compose *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void compose_offer_skip(struct compose *c); /* c->current needs what no container gets */
+void compose_pass_over(struct compose *c, const char *key);
+
+/* The command that gives the app @setting, such as "source.skip=proxy". */
+const char *compose_suggest(struct compose *c, const char *setting);
+/* The value of the setting source.@name, or NULL. */
+const char *compose_read_setting(const struct compose_input *input, const char *name);
+/* Whether @list, which may be NULL, has @name between its commas. */
+bool compose_list_has(const char *list, const char *name);
+struct service *compose_find_service(struct compose *c, const char *name); /* NULL: none */
+/* The object @key of @parent, or the array; each is added if need be. */
+json_t *compose_object(json_t *parent, const char *key);
+json_t *compose_array(json_t *parent, const char *key);
+
+/* ---- paths.c: paths in the app, in which "" is its top ---- */
+
+/* NULL: @path is absolute, or leads out of the app. */
+const char *path_resolve(struct compose *c, const char *folder, const char *path);
+const char *path_folder(struct compose *c, const char *path);
+/* The part of @path below @folder, or NULL. */
+const char *path_below(const char *path, const char *folder);
+bool path_is_file(const struct compose_input *input, const char *path);
+/* A hash of the file or of all in the folder @path; 0: the push has nothing there. */
+uint64_t path_hash(const struct compose *c, const char *path);
+
+/* ---- load.c, merge.c ---- */
+
+void load_project(struct compose *c); /* sets .file, .folder, .pushed and .top */
+/* Gives the keys of @service that have a short and a long form the long one. */
+void merge_normalize(struct compose *c, struct entry *service);
+/* Changes the map @base by @change, as a later file changes an earlier one. */
+void merge_entries(struct compose *c, struct entry *base, const struct entry *change);
+
+/* ---- interpolate.c ---- */
+
+const char *interpolate_find(const struct compose *c, const char *name); /* NULL: it is not set */
+json_t *interpolate_list_all(const struct compose *c);                   /* a new object */
+void interpolate_entry(struct compose *c, struct entry *scalar);
+/* Appends @text with @variables filled in, as in a Dockerfile. */
+void interpolate_text(const json_t *variables, const char *text, struct text *out);
+
+/* ---- values.c ---- */
+
+/* Splits @line as a shell would, but expands nothing. NULL: a quotation has no end. */
+json_t *value_split_words(const char *line);
+bool value_parse_duration(const char *text, int64_t *nanoseconds);
+bool value_parse_bytes(const char *text, uint64_t *bytes);
+
+/* ---- each of these reads some keys of c->current ---- */
+
+void keys_check_top(struct compose *c);
+void keys_check_service(struct compose *c);
+/* Refuses the keys of @map that are in neither list, and passes over those of the second. */
+void keys_check_map(struct compose *c, const struct entry *map, const char *const *read,
+                    const char *const *passed_over);
+void devices_read(struct compose *c);
+/* For mounts.c. False: the app may not mount the Pi's folder @source, and that has been said. */
+bool host_folders_grant(struct compose *c, const struct entry *entry, const char *source,
+                        bool is_read_only);
+void environment_read(struct compose *c);
+/* @word, or if it has a reference, a word that stands for a new variable with that value. */
+json_t *environment_make_word(struct compose *c, const char *word);
+void mounts_read(struct compose *c);
+void ports_read(struct compose *c);
+void process_read(struct compose *c);
+void process_read_health(struct compose *c);                  /* after its image and the web port */
+uint16_t process_find_database_port(const struct service *s); /* of its image; 0: it is none */
+void source_read_build(struct compose *c);
+/* Returns its new spec.build. @dockerfile must be below @context. */
+json_t *source_begin_build(struct compose *c, const char *context, const char *dockerfile);
+void source_read_image(struct compose *c); /* after the builds of all services */
+
+void ports_publish(struct compose *c); /* after its health check */
+void order_read(struct compose *c);    /* sets .is_needed and .runs_once of the others */
+void order_write(struct compose *c);   /* after the workloads have their names */
+
+/* ---- across the services ---- */
+
+void ports_choose_web(struct compose *c);
+bool ports_serve_pages(struct compose *c); /* a service other than a developer's tool does */
+void compare_with_previous(struct compose *c);
+void devices_report(struct compose *c);
+void host_folders_report(struct compose *c);
+void environment_report(struct compose *c);
+/* The file of @folder in which the app's makers list its variables, or NULL. */
+const char *environment_find_example(struct compose *c, const char *folder);
+
+/* ---- dockerfile_config.c ---- */
+
+/* What the stage @target of the Dockerfile @text, or for NULL its last one, says about its image:
+ * ExposedPorts, Healthcheck and Env as an object, and besides those the "Base" image, its
+ * "Arguments", and the lines "CMD" and "ENTRYPOINT". NULL: it has no such stage. */
+json_t *dockerfile_read_config(const char *text, const char *target, const json_t *arguments);
+
+/* ---- write.c ---- */
+
+/* Writes the manifest of the services, or gives the reasons why there is none. @way is for its
+ * first lines. Errors: ERR_INVALID, ERR_NOMEM. */
+int write_result(struct compose *c, const char *way, struct err *err);
+
+#endif

@@ -1,0 +1,95 @@
+/* How a later file, or a service that extends another, changes what is there: the rules of "Merge
+ * and override" in the Compose specification. */
+#include <string.h>
+
+#include "tools/agentctl/generate/compose/inside.h"
+
+/* The entry of @map with @key, also if it is null; or else the end of the map. */
+static struct entry **find_link(struct entry *map, const char *key)
+{
+    struct entry **link = &map->first;
+
+    while (*link != NULL && !text_equals((*link)->key, key))
+        link = &(*link)->next;
+    return link;
+}
+
+static void put_child(struct entry *map, struct entry *child)
+{
+    struct entry **link = find_link(map, child->key);
+
+    child->next = *link != NULL && *link != child ? (*link)->next : NULL;
+    *link = child;
+}
+
+/* Turns a list of "NAME=VALUE" and "NAME" into a map. The last of one name counts. */
+static void make_map(struct compose *c, struct entry *list)
+{
+    struct entry *item = list != NULL && list->kind == TREE_LIST ? list->first : NULL;
+
+    if (list == NULL || list->kind != TREE_LIST)
+        return;
+    list->kind = TREE_MAP;
+    list->first = NULL;
+    for (; item != NULL; item = item->next) {
+        const char *text = item->text != NULL ? item->text : "", *equals = strchr(text, '=');
+        struct entry *pair =
+            entry_new(c, item, item->kind, compose_format(c, "%.*s", (int)strcspn(text, "="), text),
+                      equals != NULL ? equals + 1 : NULL);
+
+        put_child(list, pair);
+    }
+}
+
+/* Makes a scalar the only child of a list, or of a map with @key. */
+static void wrap_scalar(struct compose *c, struct entry *entry, const char *key)
+{
+    if (entry == NULL || entry->kind != TREE_SCALAR)
+        return;
+    entry->first = entry_new(c, entry, TREE_SCALAR, key, entry->text);
+    entry->first->tag = NULL;
+    entry->kind = key != NULL ? TREE_MAP : TREE_LIST;
+    entry->text = NULL;
+}
+
+void merge_normalize(struct compose *c, struct entry *service)
+{
+    static const char *const maps[] = {"environment", "labels", "depends_on", "networks", NULL};
+    static const char *const lists[] = {"env_file", "tmpfs", NULL};
+
+    for (const char *const *key = maps; *key != NULL; key++)
+        make_map(c, entry_get(service, *key));
+    for (const char *const *key = lists; *key != NULL; key++)
+        wrap_scalar(c, entry_get(service, *key), NULL);
+    wrap_scalar(c, entry_get(service, "build"), "context");
+    wrap_scalar(c, entry_get(service, "extends"), "service");
+    make_map(c, entry_get(entry_get(service, "build"), "args"));
+}
+
+/* Of two mounts at one path, and of two equal ports, the readers take the last. */
+static bool is_appended(const struct entry *base, const struct entry *change)
+{
+    static const char *const commands[] = {"command", "entrypoint", "test", NULL};
+
+    return base->kind == TREE_LIST && change->kind == TREE_LIST &&
+           !text_list_has(commands, change->key);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): TREE_DEPTH_MAX bounds it */
+void merge_entries(struct compose *c, struct entry *base, const struct entry *change)
+{
+    for (const struct entry *next = change->first; next != NULL; next = next->next) {
+        struct entry **link = find_link(base, next->key), *old = *link;
+        bool is_merged = old != NULL && !text_equals(next->tag, "!override");
+        bool is_null = next->kind == TREE_SCALAR && next->text == NULL;
+
+        if (text_equals(next->tag, "!reset"))
+            *link = old != NULL ? old->next : NULL;
+        else if (is_merged && old->kind == TREE_MAP && next->kind == TREE_MAP)
+            merge_entries(c, old, next);
+        else if (is_merged && is_appended(old, next))
+            entry_append(old, entry_copy(c, next)->first);
+        else if (!is_merged || !is_null || old->kind != TREE_MAP)
+            put_child(base, entry_copy(c, next));
+    }
+}

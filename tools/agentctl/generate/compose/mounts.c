@@ -1,0 +1,418 @@
+/* volumes, tmpfs, secrets and configs: all that a service sees in place of its image's files. */
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/agentctl/generate/compose/inside.h"
+
+#define SECRETS_FOLDER "/run/secrets/"
+#define HOME_FOLDER ".home" /* in the project, for paths that begin with ~/ */
+#define SYMBOLIC_LINK_MODE "120000"
+
+struct wish { /* one mount, as the file asks for it */
+    const struct entry *entry;
+    const char *path;
+    bool is_read_only;
+};
+
+/* ---- the list ---- */
+
+/* The last mount at a path counts, and an outer path comes before an inner one. */
+static void add_mount(struct compose *c, const struct wish *wish, enum container_mount_type type,
+                      const char *source, uint64_t revision)
+{
+    json_t *mounts = compose_array(compose_object(c->current->spec, "container"), "mounts");
+    json_t *mount = json_pack("{s:s, s:s*, s:s}", "type", container_mount_types[type], "source",
+                              source, "path", wish->path);
+    size_t at = 0;
+
+    if (source != NULL && !format_mount_source.check(source))
+        compose_refuse(c, wish->entry, "expected %s", format_mount_source.expected);
+    if (revision != 0)
+        (void)json_object_set_new(mount, "revision", json_sprintf("%016" PRIx64, revision));
+    if (wish->is_read_only)
+        (void)json_object_set_new(mount, "readOnly", json_true());
+    for (; at < json_array_size(mounts); at++) {
+        int order = strcmp(json_string_value(json_object_get(json_array_get(mounts, at), "path")),
+                           wish->path);
+
+        if (order == 0)
+            (void)json_array_remove(mounts, at);
+        if (order >= 0)
+            break;
+    }
+    (void)json_array_insert_new(mounts, at, mount);
+    if (json_array_size(mounts) == CONTAINER_MOUNTS_MAX + 1)
+        compose_refuse(c, wish->entry, "a service has at most %d mounts", CONTAINER_MOUNTS_MAX);
+}
+
+/* Sets wish->path from @target. */
+static bool read_target(struct compose *c, struct wish *wish, const char *target)
+{
+    const char *inside =
+        target[0] == '/' ? path_resolve(c, "", target + strspn(target, "/")) : NULL;
+
+    wish->path = compose_format(c, "/%s", inside != NULL ? inside : "");
+    if (format_mount_path.check(wish->path))
+        return true;
+    compose_refuse(c, wish->entry, "\"%.80s\" is not %s", target, format_mount_path.expected);
+    return false;
+}
+
+/* A file that agentd writes from the manifest, with the secrets that @content names. Images read
+ * such files after they have given up root. */
+static void add_written_file(struct compose *c, const struct wish *wish, const char *content)
+{
+    json_t *files = compose_array(c->current->spec, "files");
+    const char *name = compose_format(c, "file-%zu", json_array_size(files));
+
+    (void)json_array_append_new(
+        files, json_pack("{s:s, s:s, s:s}", "path", name, "content", content, "mode", "0444"));
+    add_mount(c, wish, CONTAINER_MOUNT_FILE, name, 0);
+}
+
+/* ---- sources ---- */
+
+/* The app's config takes the place of its .env. */
+static void add_env_file(struct compose *c, const struct wish *wish, const char *path)
+{
+    json_t *all = interpolate_list_all(c), *value;
+    struct text lines = {0};
+    const char *name;
+
+    (void)json_object_update(c->used, all);
+    json_object_foreach(all, name, value)
+        text_put(&lines, "%s='%s'\n", name, json_string_value(value));
+    if (!path_is_file(c->input, path))
+        c->missing_env = ".env";
+    add_written_file(c, wish, lines.size > 0 ? lines.data : "\n");
+    text_free(&lines);
+    json_decref(all);
+}
+
+static bool looks_like_file(const char *path)
+{
+    const char *name = strrchr(path, '/') != NULL ? strrchr(path, '/') + 1 : path;
+    const char *dot = strrchr(name, '.');
+
+    return text_ends_with(name, "file") || (dot != NULL && dot != name && strcmp(dot, ".d") != 0);
+}
+
+static void add_project_path(struct compose *c, const struct wish *wish, const char *path)
+{
+    const char *mode = json_string_value(json_object_get(c->input->listing, path));
+    uint64_t revision = path_hash(c, path);
+
+    if (text_equals(path_below(path, c->folder), ".env")) {
+        add_env_file(c, wish, path);
+        return;
+    }
+    if (mode != NULL && text_starts_with(mode, SYMBOLIC_LINK_MODE))
+        compose_refuse(c, wish->entry, "%.100s is a symbolic link: name what it leads to", path);
+    if (revision == 0 && looks_like_file(path) && looks_like_file(wish->path))
+        compose_note(c, wish->entry,
+                     "warning: the push has no %.100s, so that becomes an empty "
+                     "folder. If it is to be a file, commit it",
+                     path);
+    add_mount(c, wish, CONTAINER_MOUNT_PROJECT, path[0] != '\0' ? path : ".", revision);
+}
+
+static void add_host_path(struct compose *c, const struct wish *wish, const char *source)
+{
+    static const char *const clocks[] = {"/etc/localtime", "/etc/timezone", NULL};
+    const char *path = path_resolve(c, wish->entry->folder, source);
+    const char *in_home =
+        text_starts_with(source, "~/") ? path_resolve(c, HOME_FOLDER, source + 2) : NULL;
+    const char *on_pi = source[0] == '/' ? path_resolve(c, "", source + strspn(source, "/")) : NULL;
+    bool has_drive = isalpha((unsigned char)source[0]) && source[1] == ':';
+
+    if (path != NULL && !has_drive) {
+        add_project_path(c, wish, path);
+    } else if (in_home != NULL) {
+        compose_note(c, wish->entry, "%.80s is a folder in the app's data here, which begins empty",
+                     source);
+        add_project_path(c, wish, in_home);
+    } else if (text_list_has(clocks, source)) {
+        compose_pass_over(c, "the Pi's time zone (set the variable TZ)");
+    } else if (text_starts_with(source, "/dev/")) {
+        compose_refuse(c, wish->entry, "list %.80s under devices, in place of volumes", source);
+    } else if (text_ends_with(source, "docker.sock") || text_ends_with(source, "podman.sock")) {
+        compose_refuse(c, wish->entry, "there is no Docker on the Pis, and so no %.60s", source);
+        compose_offer_skip(c);
+    } else if (on_pi != NULL) {
+        if (host_folders_grant(c, wish->entry, compose_format(c, "/%s", on_pi), wish->is_read_only))
+            add_mount(c, wish, CONTAINER_MOUNT_FOLDER, on_pi, 0);
+    } else {
+        compose_refuse(c, wish->entry,
+                       "%.80s is outside the app. For its data, write a volume's name or ./FOLDER, "
+                       "and for a folder of the Pi, its absolute path",
+                       source);
+    }
+}
+
+static void add_named_volume(struct compose *c, const struct wish *wish, const char *name)
+{
+    static const char *const keys[] = {"name", "driver", "driver_opts", "external", NULL};
+    static const char *const idle[] = {"labels", NULL};
+    const struct entry *declared = entry_first(entry_get(c->top, "volumes")), *options;
+    const char *driver;
+
+    while (declared != NULL && !text_equals(declared->key, name))
+        declared = declared->next;
+    if (declared == NULL || !format_container_name.check(name)) {
+        compose_refuse(c, wish->entry,
+                       "the file's own volumes have no %.60s. Add it there, or write "
+                       "./%.60s for a folder",
+                       name, name);
+        return;
+    }
+    if (declared->kind == TREE_MAP)
+        keys_check_map(c, declared, keys, idle);
+    driver = entry_clear_text(c, entry_get(declared, "driver"));
+    options = entry_get(declared, "driver_opts");
+    if (text_equals(entry_clear_text(c, entry_get(options, "type")), "tmpfs")) {
+        add_mount(c, wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
+        return;
+    }
+    if (entry_first(options) != NULL || (driver != NULL && strcmp(driver, "local") != 0))
+        compose_refuse(c, declared, "a volume is a folder in the app's data, and has no driver");
+    if (entry_is_true(entry_get(declared, "external")))
+        compose_note(c, declared, "this volume is the app's own here, and begins empty");
+    add_mount(c, wish, CONTAINER_MOUNT_VOLUME, name, 0);
+}
+
+/* ---- the keys ---- */
+
+/* "[SOURCE:]TARGET[:OPTIONS]" */
+static void read_short_volume(struct compose *c, const struct entry *item)
+{
+    const char *text = entry_clear_text(c, item), *source = NULL, *target, *options;
+    struct wish wish = {.entry = item};
+    size_t drive, length;
+
+    if (text == NULL)
+        return;
+    drive = isalpha((unsigned char)text[0]) && text[1] == ':' && text[2] == '\\' ? 2 : 0;
+    length = drive + strcspn(text + drive, ":");
+    target = text;
+    if (text[length] == ':' && text[length + 1] == '/') {
+        source = compose_format(c, "%.*s", (int)length, text);
+        target += length + 1;
+    }
+    options = strchr(target, ':');
+    wish.is_read_only = options != NULL && compose_list_has(options + 1, "ro");
+    if (!read_target(c, &wish, compose_format(c, "%.*s", (int)strcspn(target, ":"), target)))
+        return;
+    if (source == NULL)
+        add_mount(c, &wish, CONTAINER_MOUNT_IMAGE, NULL, 0);
+    else if (source[0] == '.' || strpbrk(source, "/\\~") != NULL)
+        add_host_path(c, &wish, source);
+    else
+        add_named_volume(c, &wish, source);
+}
+
+static void read_long_volume(struct compose *c, const struct entry *item)
+{
+    static const char *const keys[] = {"type", "source", "target", "read_only", "volume", NULL};
+    static const char *const idle[] = {"bind", "tmpfs", "consistency", NULL};
+    static const char *const none[] = {NULL}, *const idle_of_volume[] = {"nocopy", "labels", NULL};
+    const char *type = entry_clear_text(c, entry_get(item, "type"));
+    const char *source = entry_clear_text(c, entry_get(item, "source"));
+    const char *target = entry_clear_text(c, entry_get(item, "target"));
+    struct wish wish = {item, .is_read_only = entry_is_true(entry_get(item, "read_only"))};
+
+    keys_check_map(c, item, keys, idle);
+    keys_check_map(c, entry_get(item, "volume"), none, idle_of_volume);
+    if (!read_target(c, &wish, target != NULL ? target : "") ||
+        (source == NULL && entry_get(item, "source") != NULL))
+        return;
+    if (text_equals(type, "tmpfs"))
+        add_mount(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
+    else if (text_equals(type, "bind") && source != NULL)
+        add_host_path(c, &wish, source);
+    else if (text_equals(type, "volume") && source != NULL)
+        add_named_volume(c, &wish, source);
+    else if (text_equals(type, "volume"))
+        add_mount(c, &wish, CONTAINER_MOUNT_IMAGE, NULL, 0);
+    else
+        compose_refuse(c, item, "expected the type volume or tmpfs, or bind with a source");
+}
+
+static void read_volumes(struct compose *c, const struct entry *service)
+{
+    for (const struct entry *item = entry_first(entry_get(service, "volumes")); item != NULL;
+         item = item->next) {
+        if (item->kind == TREE_MAP)
+            read_long_volume(c, item);
+        else
+            read_short_volume(c, item);
+    }
+}
+
+/* "SERVICE[:ro]". What the other service has without a name is its own. */
+static void read_volumes_from(struct compose *c, const struct entry *item)
+{
+    const char *text = entry_clear_text(c, item);
+    const struct entry *other =
+        text != NULL ? entry_get(entry_get(c->top, "services"),
+                                 compose_format(c, "%.*s", (int)strcspn(text, ":"), text))
+                     : NULL;
+
+    if (other == NULL || entry_get(other, "volumes") == NULL) {
+        compose_refuse(c, item, "volumes_from needs a service that lists volumes");
+        return;
+    }
+    compose_note(c, item, "it gets the named volumes and folders of %s, as that service has them",
+                 other->key);
+    read_volumes(c, other);
+}
+
+/* DB_PASSWORD for db-password */
+static const char *name_variable(struct compose *c, const char *secret)
+{
+    char name[CONTAINER_NAME_MAX + 1];
+
+    snprintf(name, sizeof name, "%s", secret);
+    for (char *at = name; *at != '\0'; at++)
+        *at = isalnum((unsigned char)*at) ? (char)toupper((unsigned char)*at) : '_';
+    return compose_format(c, "%s", name);
+}
+
+/* A secret that Git does not have comes from the app's config. */
+static void add_declared(struct compose *c, const struct wish *wish, const struct entry *declared)
+{
+    static const char *const keys[] = {"file", "environment", "content", "external", "name", NULL};
+    static const char *const idle[] = {"labels", NULL};
+    const struct entry *file = entry_get(declared, "file");
+    const char *written = entry_clear_text(c, file);
+    const char *path = written != NULL ? path_resolve(c, file->folder, written) : NULL;
+    const char *variable = entry_clear_text(c, entry_get(declared, "environment"));
+    const char *content = entry_text(c, entry_get(declared, "content"));
+
+    keys_check_map(c, declared, keys, idle);
+    if (path != NULL && path_hash(c, path) != 0) {
+        add_project_path(c, wish, path);
+        return;
+    }
+    if (variable == NULL)
+        variable = name_variable(c, declared->key);
+    if (content == NULL) {
+        content = interpolate_find(c, variable);
+        (void)json_object_set_new(c->used, variable, json_true());
+    }
+    if (content != NULL)
+        add_written_file(c, wish, content);
+    else /* in the same words for each service, so that it is said once */
+        compose_refuse(
+            c, NULL,
+            "%s:%d: %s: the push lacks this file. Run: cat %.100s | ssh covey@%s config %s "
+            "seal %.100s",
+            declared->file, declared->line, declared->key, written != NULL ? written : "FILE",
+            c->input->host, c->input->app, variable);
+}
+
+/* @key is "secrets" or "configs". A target that is only a name is in @folder. */
+static void read_files(struct compose *c, const char *key, const char *folder)
+{
+    static const char *const keys[] = {"source", "target", NULL};
+    static const char *const idle[] = {"uid", "gid", "mode", NULL};
+
+    for (const struct entry *item = entry_first(entry_get(c->current->entry, key)); item != NULL;
+         item = item->next) {
+        const char *name =
+            entry_clear_text(c, item->kind == TREE_MAP ? entry_get(item, "source") : item);
+        const char *target = entry_clear_text(c, entry_get(item, "target"));
+        const struct entry *declared =
+            name != NULL ? entry_get(entry_get(c->top, key), name) : NULL;
+        struct wish wish = {item, .is_read_only = true};
+
+        if (item->kind == TREE_MAP)
+            keys_check_map(c, item, keys, idle);
+        if (target == NULL)
+            target = name;
+        if (declared == NULL)
+            compose_refuse(c, item, "the file's own %s have no such entry", key);
+        else if (read_target(c, &wish,
+                             compose_format(c, "%s%s", target[0] == '/' ? "" : folder, target)))
+            add_declared(c, &wish, declared);
+    }
+}
+
+/* A volume without a name needs a mount only inside another one, where it shows the image's files.
+ * Elsewhere it is a volume of the image. */
+static void settle_unnamed(json_t *spec)
+{
+    json_t *container = json_object_get(spec, "container");
+    json_t *mounts = json_object_get(container, "mounts");
+
+    for (size_t i = json_array_size(mounts); i-- > 0;) {
+        const json_t *mount = json_array_get(mounts, i);
+        const char *path = json_string_value(json_object_get(mount, "path"));
+        bool is_inside = false;
+
+        for (size_t k = 0; k < i; k++)
+            is_inside |= path_below(path, json_string_value(json_object_get(
+                                              json_array_get(mounts, k), "path"))) != NULL;
+        if (is_inside || !text_equals(json_string_value(json_object_get(mount, "type")),
+                                      container_mount_types[CONTAINER_MOUNT_IMAGE]))
+            continue;
+        if (format_volume.check(path))
+            (void)json_array_append_new(compose_array(spec, "volumes"), json_string(path));
+        (void)json_array_remove(mounts, i);
+    }
+    if (json_array_size(mounts) == 0)
+        (void)json_object_del(container, "mounts");
+}
+
+/* These installers put the dependencies beside the code. With Docker, a developer installs them
+ * there on the PC too. */
+static void note_hidden_build(struct compose *c)
+{
+    const json_t *mounts =
+        json_object_get(json_object_get(c->current->spec, "container"), "mounts");
+    const char *context = c->current->context;
+
+    if (context == NULL || !(path_is_file(c->input, path_resolve(c, context, "package.json")) ||
+                             path_is_file(c->input, path_resolve(c, context, "composer.json"))))
+        return;
+    for (size_t i = 0; i < json_array_size(mounts); i++) {
+        const json_t *mount = json_array_get(mounts, i), *next = json_array_get(mounts, i + 1);
+        const char *path = json_string_value(json_object_get(mount, "path"));
+        bool is_context = json_object_get(mount, "revision") != NULL &&
+                          text_equals(json_string_value(json_object_get(mount, "source")),
+                                      context[0] != '\0' ? context : ".");
+        bool has_exception =
+            next != NULL &&
+            path_below(json_string_value(json_object_get(next, "path")), path) != NULL;
+
+        if (is_context && !has_exception)
+            compose_note(c, c->current->entry,
+                         "warning: its mount at %s hides what the build has installed there, such "
+                         "as node_modules. If it is only for development, remove it",
+                         path);
+    }
+}
+
+void mounts_read(struct compose *c)
+{
+    const struct entry *service = c->current->entry;
+
+    for (const struct entry *item = entry_first(entry_get(service, "volumes_from")); item != NULL;
+         item = item->next)
+        read_volumes_from(c, item);
+    read_volumes(c, service);
+    for (const struct entry *item = entry_first(entry_get(service, "tmpfs")); item != NULL;
+         item = item->next) {
+        const char *text = entry_clear_text(c, item);
+        struct wish wish = {.entry = item};
+
+        if (text != NULL &&
+            read_target(c, &wish, compose_format(c, "%.*s", (int)strcspn(text, ":"), text)))
+            add_mount(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
+    }
+    read_files(c, "secrets", SECRETS_FOLDER);
+    read_files(c, "configs", "/");
+    settle_unnamed(c->current->spec);
+    note_hidden_build(c);
+}

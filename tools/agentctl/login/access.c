@@ -1,0 +1,239 @@
+#include "tools/agentctl/login/access.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/agentctl/login/older_verbs.h"
+
+/* A forced command is "[allow RIGHTS] [push-only APP]". Release 0.4 knows only the second part, and
+ * refuses a key with the first. */
+#define ALLOW "allow "
+#define PUSH_ONLY "push-only "
+#define RIGHTS_TEXT_MAX 128
+#define VERBS_TEXT_MAX 128
+
+/* In the order of the bits of enum access_right. */
+static const char *const right_names[] = {"view", "logs", "restart", "config",
+                                          "run",  "data", "admin"};
+
+#define RIGHT_COUNT (sizeof right_names / sizeof right_names[0])
+#define RIGHTS_ALL ((1U << RIGHT_COUNT) - 1)
+
+/* ---- keys ---- */
+
+static bool is_word(const char *text, size_t len, const char *word)
+{
+    return strlen(word) == len && strncmp(text, word, len) == 0;
+}
+
+static unsigned find_right(const char *name, size_t len)
+{
+    for (size_t i = 0; i < RIGHT_COUNT; i++)
+        if (is_word(name, len, right_names[i]))
+            return 1U << i;
+    return is_word(name, len, "all") ? RIGHTS_ALL : 0;
+}
+
+static const char *name_right(enum access_right right)
+{
+    for (size_t i = 0; i < RIGHT_COUNT; i++)
+        if ((unsigned)right == 1U << i)
+            return right_names[i];
+    return "all";
+}
+
+int access_parse_rights(const char *list, unsigned *rights, struct err *err)
+{
+    unsigned found = 0;
+
+    do {
+        size_t len = strcspn(list, ",");
+
+        if (find_right(list, len) == 0)
+            return err_set(err, ERR_INVALID,
+                           "there is no right \"%.*s\"; expected all, or some of "
+                           "view,logs,restart,config,run,data,admin",
+                           (int)len, list);
+        found |= find_right(list, len);
+        list += len;
+    } while (*list++ == ',');
+    *rights = found;
+    return ERR_NONE;
+}
+
+void access_put_rights(struct text *out, unsigned rights)
+{
+    const char *separator = "";
+
+    for (size_t i = 0; i < RIGHT_COUNT; i++) {
+        if ((rights & 1U << i) == 0)
+            continue;
+        text_put(out, "%s%s", separator, right_names[i]);
+        separator = ",";
+    }
+}
+
+void access_put_forced(struct text *out, const struct access_key *key)
+{
+    if (key->granted != 0) {
+        text_put(out, ALLOW);
+        access_put_rights(out, key->granted);
+    }
+    if (key->app[0] != '\0')
+        text_put(out, "%s" PUSH_ONLY "%s", key->granted != 0 ? " " : "", key->app);
+}
+
+int access_parse_forced(const char *line, struct access_key *key, struct err *err)
+{
+    *key = (struct access_key){0};
+    if (text_starts_with(line, ALLOW)) {
+        char rights[RIGHTS_TEXT_MAX];
+
+        line += strlen(ALLOW);
+        snprintf(rights, sizeof rights, "%.*s", (int)strcspn(line, " "), line);
+        if (access_parse_rights(rights, &key->granted, err) != ERR_NONE)
+            return ERR_INVALID;
+        line += strlen(rights);
+        if (*line++ == '\0')
+            return ERR_NONE;
+    } else if (!text_starts_with(line, PUSH_ONLY)) {
+        return ERR_NOTFOUND;
+    }
+    if (!text_starts_with(line, PUSH_ONLY) || !name_valid(line + strlen(PUSH_ONLY)))
+        return err_set(err, ERR_INVALID,
+                       "this key's line in authorized_keys is damaged: remove the key, and add it "
+                       "again with agentctl ssh-key");
+    snprintf(key->app, sizeof key->app, "%s", line + strlen(PUSH_ONLY));
+    return ERR_NONE;
+}
+
+/* ---- the decision ---- */
+
+bool access_allows(const struct access_key *key, bool needs_signatures,
+                   const struct access_row *row)
+{
+    bool is_granted = (key->granted & (unsigned)row->right) != 0;
+
+    if (key->app[0] != '\0')
+        return is_granted && row->scope != SCOPE_CLUSTER;
+    /* Without signatures, this key can push a program that runs as root. */
+    return is_granted || row->is_like_git || !needs_signatures;
+}
+
+static int refuse_command(const struct access_key *key, const struct access_row *row,
+                          struct err *err)
+{
+    if (key->app[0] == '\0' && row->is_like_root)
+        return err_set(err, ERR_DENIED,
+                       "this cluster accepts only signed commits, so only root may run %s. Log in "
+                       "to a Pi as yourself, and use sudo",
+                       row->name);
+    if (key->app[0] == '\0')
+        return err_set(err, ERR_DENIED,
+                       "this cluster accepts only signed commits, so a key needs a grant for %s. "
+                       "On a Pi, run: agentctl ssh-key add --all --allow %s KEY.pub",
+                       row->name, name_right(row->right));
+    if (row->scope == SCOPE_CLUSTER)
+        return err_set(err, ERR_DENIED,
+                       "this key is limited to %s, and this command can reach other apps",
+                       key->app);
+    return err_set(err, ERR_DENIED,
+                   "this key may only push to %s.git%s. For %s, the cluster's owner must grant it "
+                   "the right \"%s\": agentctl help ssh-key",
+                   key->app, key->granted != 0 ? " and run what help lists" : "", row->name,
+                   name_right(row->right));
+}
+
+static int check_options(const struct command_line *line, const struct access_row *row,
+                         struct err *err)
+{
+    for (size_t i = 0; i < line->option_count; i++) {
+        const struct parsed_option *parsed = &line->options[i];
+
+        if (!access_has_option(parsed->global ? NULL : row, parsed->option->name))
+            return err_set(err, ERR_DENIED,
+                           "the user covey cannot use %s with %s. Leave it out. If you need it, "
+                           "log in to a Pi as yourself, and run agentctl there",
+                           parsed->option->name, row->name);
+    }
+    return ERR_NONE;
+}
+
+/* A plain value can name any app's secret, and opens the way to each service that it names. */
+static bool writes_plain_values(const struct access_row *row, const struct command_line *line)
+{
+    static const char *const harmless_verbs[] = {"seal", "import", "unset", NULL};
+
+    return strcmp(row->name, "config") == 0 && line->argc > 1 &&
+           !text_list_has(harmless_verbs, line->argv[1]);
+}
+
+static int check_scope(const struct access_request *request, const struct access_row *row,
+                       const char **workload, struct err *err)
+{
+    const struct command_line *line = request->line;
+    const char *app = request->key->app;
+    int at = row->verb != NULL ? 1 : 0;
+
+    if (at >= line->argc || (row->scope == SCOPE_APP && strcmp(line->argv[at], app) != 0))
+        return err_set(err, ERR_DENIED, "this key is limited to %s: name that app", app);
+    if (writes_plain_values(row, line))
+        return err_set(err, ERR_DENIED,
+                       "a plain value can refer to other apps, so a limited key must seal it: "
+                       "config %s seal NAME",
+                       app);
+    if (row->scope == SCOPE_WORKLOAD)
+        *workload = line->argv[at];
+    return ERR_NONE;
+}
+
+static int refuse_verb(const char *name, struct err *err)
+{
+    char verbs[VERBS_TEXT_MAX] = "";
+    const struct access_row *row;
+
+    for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
+        if (strcmp(row->name, name) == 0 && row->verb != NULL && row->verb[0] != '\0' &&
+            !older_verbs_have(name, row->verb))
+            text_join(verbs, sizeof verbs, ", ", "%s", row->verb);
+    if (verbs[0] == '\0')
+        return err_set(err, ERR_DENIED,
+                       "the user covey has no such command. \"help\" lists the commands");
+    return err_set(err, ERR_DENIED,
+                   "after %s, the user covey can write: %s. \"help %s\" explains them", name, verbs,
+                   name);
+}
+
+static int check_line(const struct access_request *request, const char **workload, struct err *err)
+{
+    const char *first = request->line->argv[0];
+    const struct access_row *row = access_find_row(request->name, first);
+
+    if (row == NULL)
+        return refuse_verb(request->name, err);
+    if (!access_allows(request->key, request->needs_signatures, row))
+        return refuse_command(request->key, row, err);
+    if (check_options(request->line, row, err) != ERR_NONE)
+        return ERR_DENIED;
+    return request->key->app[0] != '\0' ? check_scope(request, row, workload, err) : ERR_NONE;
+}
+
+int access_check(const struct access_request *request, const char **workload, struct err *err)
+{
+    struct access_request translated = *request;
+    struct command_line older;
+    int rc;
+
+    *workload = NULL;
+    if (!older_verbs_apply_to(request->line))
+        return check_line(request, workload, err);
+    if (older_verbs_translate(request->line, &older)) {
+        translated.name = older.name;
+        translated.line = &older;
+        rc = check_line(&translated, workload, err);
+    } else {
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    command_line_free(&older);
+    return rc;
+}

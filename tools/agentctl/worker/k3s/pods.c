@@ -1,0 +1,178 @@
+/* The pods that use a volume.
+ *
+ * A pod is stopped by deleting it while its node has a taint. Its replacement can only run on that
+ * node, where the volume is, and so it waits. Unlike scaling to zero, this works with any
+ * controller and changes no object that a commit or an operator would change back. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "agent/k3s/install/os_node_name.h"
+#include "agent/sys/os_file.h"
+#include "tools/agentctl/worker/k3s/job.h"
+#include "tools/agentctl/lib/wait.h"
+
+#define TAINT "covey.dev/backup"
+#define DELETE_MS 900000 /* Prometheus asks for ten minutes to shut down */
+#define POLL_MS 2000
+
+static const char *name_of(const json_t *object)
+{
+    return member_string(json_object_get(object, "metadata"), "name");
+}
+
+static bool uses_claim(const json_t *pod, const struct claim *claim)
+{
+    const json_t *spec = json_object_get(pod, "spec"), *status = json_object_get(pod, "status");
+    const json_t *volume;
+    size_t i;
+
+    if (member_is(spec, "nodeName", "") || member_is(status, "phase", "Succeeded") ||
+        member_is(status, "phase", "Failed"))
+        return false;
+    json_array_foreach(json_object_get(spec, "volumes"), i, volume)
+    {
+        if (member_is(json_object_get(volume, "persistentVolumeClaim"), "claimName", claim->name))
+            return true;
+    }
+    return false;
+}
+
+int pods_find(struct job *job, const struct claim *claim, json_t **pods, struct err *err)
+{
+    const struct kubectl_call call = {.words = {"get", "pods", "-n", claim->space, "-o", "json"}};
+    json_t *list = NULL, *pod;
+    int rc = kubectl_run(job, &call, &list, err);
+    size_t i;
+
+    *pods = json_array();
+    json_array_foreach(json_object_get(list, "items"), i, pod)
+    {
+        if (uses_claim(pod, claim) && json_array_append(*pods, pod) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    json_decref(list);
+    return rc;
+}
+
+int pods_delete(struct job *job, const struct claim *claim, bool dry_run, struct err *err)
+{
+    const json_t *pod;
+    json_t *pods;
+    int rc = pods_find(job, claim, &pods, err);
+    size_t i;
+
+    json_array_foreach(pods, i, pod)
+    {
+        if (json_array_size(json_object_get(json_object_get(pod, "metadata"), "ownerReferences")) ==
+            0)
+            rc = err_set(
+                err, ERR_CONFLICT,
+                "the pod %s has no controller that would start it again: delete it yourself first",
+                name_of(pod));
+    }
+    for (i = 0; rc == ERR_NONE && !dry_run && i < json_array_size(pods); i++) {
+        const char *name = name_of(json_array_get(pods, i));
+        const struct kubectl_call call = {
+            .words = {"delete", "pod", name, "-n", claim->space, "--ignore-not-found"},
+            .timeout_ms = DELETE_MS};
+
+        job_progress("Stopping the pod %s", name);
+        rc = kubectl_run(job, &call, NULL, err);
+    }
+    json_decref(pods);
+    return rc;
+}
+
+static const char *find_ready(const json_t *pods)
+{
+    const json_t *pod, *condition;
+    size_t i, k;
+
+    json_array_foreach(pods, i, pod)
+    {
+        json_array_foreach(json_object_get(json_object_get(pod, "status"), "conditions"), k,
+                           condition)
+        {
+            if (member_is(condition, "type", "Ready") && member_is(condition, "status", "True"))
+                return name_of(pod);
+        }
+    }
+    return NULL;
+}
+
+struct search {
+    struct job *job;
+    const struct claim *claim;
+    json_t *pods;
+};
+
+static enum wait_state check_pods(struct wait *wait, struct err *err)
+{
+    struct search *search = wait->subject;
+
+    json_decref(search->pods);
+    search->pods = NULL;
+    if (pods_find(search->job, search->claim, &search->pods, err) != ERR_NONE)
+        return WAIT_FAILED;
+    if (find_ready(search->pods) != NULL)
+        return WAIT_DONE;
+    err_set(err, ERR_UNREACHABLE, "no pod that uses the volume is ready");
+    return WAIT_PENDING;
+}
+
+int pods_exec(struct job *job, const struct claim *claim, const struct exec_call *call, int wait_s,
+              struct err *err)
+{
+    struct search search = {job, claim, NULL};
+    struct wait wait = {NULL, &search, wait_deadline(wait_s * 1000LL), .interval_ms = POLL_MS};
+    int rc = wait_until(&wait, check_pods, err);
+
+    if (rc == ERR_NONE) {
+        const char *pod = find_ready(search.pods);
+
+        job_progress("Running its command in the pod %s", pod);
+        rc = exec_run(job, claim->space, pod, call, err);
+    }
+    json_decref(search.pods);
+    return rc;
+}
+
+static int set_taint(struct job *job, struct err *err)
+{
+    static const char taint[] = TAINT ":NoSchedule";
+    char node[NODE_NAME_TEXT];
+    const struct kubectl_call call = {.words = {"taint", "--overwrite", "node", node, taint}};
+
+    os_node_name_read(job->node, node);
+    return kubectl_run(job, &call, NULL, err);
+}
+
+int pods_block(struct job *job, struct err *err)
+{
+    char mark[PATH_MAX];
+    int rc = os_path_format(mark, err, "%s/" K3S_TAINTED, job->dir);
+
+    if (rc == ERR_NONE)
+        rc = os_file_replace(AT_FDCWD, mark, "", 0, 0600, OS_DURABLE, err);
+    return rc == ERR_NONE ? set_taint(job, err) : rc;
+}
+
+int pods_unblock(struct job *job, struct err *err)
+{
+    static const char removal[] = TAINT "-";
+    char node[NODE_NAME_TEXT];
+    const struct kubectl_call call = {.words = {"taint", "node", node, removal}};
+    char mark[PATH_MAX];
+    int rc = os_path_format(mark, err, "%s/" K3S_TAINTED, job->dir);
+
+    if (rc != ERR_NONE || access(mark, F_OK) != 0)
+        return rc;
+    os_node_name_read(job->node, node);
+    /* kubectl fails to remove a taint that is not there. */
+    rc = set_taint(job, err);
+    if (rc == ERR_NONE)
+        rc = kubectl_run(job, &call, NULL, err);
+    if (rc != ERR_NONE)
+        return err_wrap(err, "remove the taint " TAINT " from %s", job->node);
+    return unlink(mark) == 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "remove %s", mark);
+}

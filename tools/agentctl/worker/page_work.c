@@ -1,0 +1,113 @@
+/* The job that lists an app's releases and restore points for its view on the status page.
+ * struct page_app in agent/daemon/web/page.h describes the lines of its output, a JSON array. */
+#include <stdlib.h>
+
+#include "proto/base/text.h"
+#include "tools/agentctl/apps/change/releases.h"
+#include "tools/agentctl/lib/jobs/work.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/data/points/points.h"
+
+#define RELEASES_SHOWN 8
+#define POINTS_SHOWN 3 /* for each reason */
+
+/* Takes @line over. */
+static void add_line(json_t *lines, const char *list, json_t *line)
+{
+    json_object_set_new(line, "list", json_string(list));
+    json_array_append_new(lines, line);
+}
+
+/* A rollback brings back code and keeps the settings, so the same code would change nothing. */
+static bool can_return_to(const struct timeline *timeline, const json_t *release)
+{
+    const json_t *running = timeline_flagged_release(timeline, "running");
+
+    return member_is(release, "result", "ready") && !member_is(release, "code", "") &&
+           !member_is(release, "code", member_string(running, "code"));
+}
+
+static void add_release(json_t *lines, const struct timeline *timeline, const json_t *release)
+{
+    static const char *const members[] = {"commit", "time",    "subject", "result",
+                                          "reason", "running", NULL};
+    const json_t *push = releases_find_push(timeline->releases, release);
+    json_t *line = json_pack("{s:s, s:b}", "source", member_string(push, "sourceCommit"),
+                             "canReturn", can_return_to(timeline, release));
+
+    for (const char *const *name = members; *name != NULL; name++)
+        json_object_set(line, *name, json_object_get(release, *name));
+    add_line(lines, "releases", line);
+}
+
+/* Many failed pushes must not hide the release that runs. */
+static void add_releases(json_t *lines, const struct timeline *timeline)
+{
+    for (size_t i = 0; i < json_array_size(timeline->releases); i++) {
+        const json_t *release = json_array_get(timeline->releases, i);
+
+        if (i < RELEASES_SHOWN || member_true(release, "running"))
+            add_release(lines, timeline, release);
+    }
+}
+
+static bool lacks_part(const struct timeline *timeline, const struct point *point)
+{
+    struct restore_plan plan;
+
+    timeline_describe(timeline, point, &plan);
+    return plan.refusal != RESTORE_ACCEPTED;
+}
+
+static void add_points(json_t *lines, const struct survey *survey)
+{
+    const struct timeline *timeline = &survey->timeline;
+
+    for (size_t i = 0; i < timeline->count; i++) {
+        json_t *line;
+
+        if (points_count_newer_of_kind(timeline, i) >= POINTS_SHOWN)
+            continue;
+        line = points_describe(timeline, &timeline->points[i]);
+        if (json_object_get(line, "file") != NULL) /* its name is the app's data */
+            json_object_set_new(line, "file", json_true());
+        json_object_set_new(line, "lacksPart",
+                            json_boolean(lacks_part(timeline, &timeline->points[i])));
+        json_object_set_new(line, "made",
+                            json_string(points_describe_reason(timeline->points[i].reason)));
+        add_line(lines, "points", line);
+    }
+    if (survey->list.problems != NULL)
+        add_line(lines, "points",
+                 json_pack("{s:s+}", "problem", survey->list.problems->node, " does not answer"));
+}
+
+/* The log archive is not asked, because that would run a script of its server. */
+int page_work(const struct context *context, const char *id, json_t *order)
+{
+    const char *app = member_string(order, "app");
+    struct survey survey = {0};
+    struct err err;
+    json_t *lines;
+    int rc;
+
+    (void)id;
+    if (!name_valid(app))
+        return usage(JOBS_COMMAND, "needs the name of an app");
+    /* With this variable, the agent hides what its messages quote. */
+    if (!member_true(order, "output") && setenv(LIMITED_KEY_VARIABLE, app, 1) != 0)
+        return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    lines = json_array();
+    rc = survey_read(context, app, &survey, &err);
+    add_releases(lines, &survey.timeline);
+    if (rc != ERR_NONE && survey.timeline.releases == NULL)
+        add_line(lines, "releases", json_pack("{s:s}", "problem", err.text));
+    if (rc != ERR_NONE)
+        add_line(lines, "points", json_pack("{s:s}", "problem", err.text));
+    else
+        add_points(lines, &survey);
+    survey_free(&survey);
+    rc = json_dumpfd(lines, JOBS_OUTPUT_FD, JSON_COMPACT) == 0 ? ERR_NONE : ERR_IO;
+    json_decref(lines);
+    return err_exit_status(rc);
+}

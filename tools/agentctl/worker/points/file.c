@@ -1,0 +1,134 @@
+/* Restores one file or directory. This runs as root in a folder that an app has filled, so it
+ * follows no link in there. The app is stopped, and cannot make one meanwhile. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/data/copy/os_copies.h"
+#include "agent/supervisor/overlay/spec.h"
+#include "agent/sys/os_data_root.h"
+#include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+#include "tools/agentctl/worker/points/job.h"
+
+#define COPY_MS 86400000
+#define FETCHED JOB_LOAD "/" POINT_FILES
+
+/* SQLite would apply another version's journal to the file. */
+static const char *const suffixes[] = {"", "-wal", "-shm", "-journal", NULL};
+
+/* ---- fetching ---- */
+
+static int take_export(const char *top, struct err *err)
+{
+    if (rename(top, FETCHED) == 0)
+        return ERR_NONE;
+    return errno == ENOENT ? os_folder_make(FETCHED, 0700, 0700, err)
+                           : err_errno(err, ERR_IO, errno, "rename %s", top);
+}
+
+int file_fetch(const struct job *job, const struct restore_source *source, const char *path,
+               json_t **found, struct err *err)
+{
+    static const char *const places[] = {"", OVERLAY_MAIN "/", NULL};
+    char full[PATH_MAX];
+    struct stat info;
+
+    if (!copy_path_valid(path))
+        return err_set(err, ERR_USAGE,
+                       "--file needs a path in the data folder, such as uploads/logo.png, without "
+                       "\".\", \"..\" or a \"/\" at either end");
+    /* If the point of an earlier restore lacks its file, that restore has created it. */
+    if (source->kind == RESTORE_FROM_POINT) {
+        if (job_export(job, source->origin, POINT_FILES, err) != ERR_NONE ||
+            take_export(JOB_SCRATCH "/" POINT_FILES, err) != ERR_NONE)
+            return err->code;
+        *found = json_string(path);
+        return ERR_NONE;
+    }
+    for (size_t i = 0; places[i] != NULL && source->origin != NULL; i++) {
+        if (os_path_format(full, err, "%s%s", places[i], path) != ERR_NONE ||
+            job_export(job, source->origin, full, err) != ERR_NONE)
+            return err->code;
+        if (!os_tree_stat(JOB_SCRATCH, full, &info))
+            continue;
+        if (take_export(JOB_SCRATCH, err) != ERR_NONE)
+            return err->code;
+        *found = json_string(full);
+        return ERR_NONE;
+    }
+    return err_set(err, ERR_NOTFOUND, "the app had no file %.200s then", path);
+}
+
+/* ---- the app's folder ---- */
+
+static int find_folder(const struct job *job, const json_t *file, char folder[PATH_MAX],
+                       struct err *err)
+{
+    char parent[PATH_MAX];
+    struct stat info;
+
+    if (os_data_path(folder, err, job->state_dir, "instances/%s", member_string(file, "name")) !=
+            ERR_NONE ||
+        os_path_format(parent, err, "%s", member_string(file, "path")) != ERR_NONE)
+        return ERR_LIMIT;
+    for (char *slash; (slash = strrchr(parent, '/')) != NULL;) {
+        *slash = '\0';
+        if (os_tree_stat(folder, parent, &info) && !S_ISDIR(info.st_mode))
+            return err_set(err, ERR_CONFLICT,
+                           "%.100s is no directory now. To restore all of it: --file %.100s",
+                           parent, parent);
+    }
+    return ERR_NONE;
+}
+
+/* Makes @path below the absolute @to what it is below @from, where it may be missing. */
+static int mirror(const char *from, const char *to, const char *path, struct err *err)
+{
+    char name[PATH_MAX], old[PATH_MAX];
+    const char *const argv[] = {"env", "-C", from, "cp", "-a", "--parents", "--", name, to, NULL};
+    struct stat info;
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; suffixes[i] != NULL && rc == ERR_NONE; i++) {
+        rc = os_path_format(name, err, "%s%s", path, suffixes[i]);
+        if (rc == ERR_NONE)
+            rc = os_path_format(old, err, "%s/%s", to, name);
+        if (rc == ERR_NONE)
+            rc = os_folder_remove(old, err);
+        if (rc == ERR_NONE && os_tree_stat(from, name, &info))
+            rc = child_call(argv, "", COPY_MS, err);
+    }
+    return rc;
+}
+
+int file_keep(const struct job *job, const json_t *file, struct err *err)
+{
+    char folder[PATH_MAX], kept[PATH_MAX];
+    int rc = find_folder(job, file, folder, err);
+
+    if (rc == ERR_NONE)
+        rc = os_path_format(kept, err, "%s/" POINTS_AREA "/%s/" POINTS_NEW "/" POINT_FILES,
+                            job->state_dir, job->app);
+    if (rc == ERR_NONE)
+        rc = os_folder_make(kept, 0700, 0700, err);
+    return rc == ERR_NONE ? mirror(folder, kept, member_string(file, "path"), err) : rc;
+}
+
+int file_replace(const struct job *job, const json_t *file, struct err *err)
+{
+    char folder[PATH_MAX];
+    struct stat owner;
+    int rc = find_folder(job, file, folder, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (os_stat(folder, &owner) != 0)
+        return err_errno(err, ERR_IO, errno, "find %s", folder);
+    job_say("Replacing %s", member_string(file, "path"));
+    rc = os_folder_give(FETCHED, owner.st_uid, owner.st_gid, NULL, err);
+    if (rc == ERR_NONE)
+        rc = mirror(FETCHED, folder, member_string(file, "path"), err);
+    return rc == ERR_NONE ? os_folder_sync(folder, err) : rc;
+}

@@ -1,0 +1,339 @@
+/* Performs the steps of a restore. agent/data/restore/machine.h decides their order.
+ *
+ * The journal has the plan (job.h), and: id; nodes and others (hold_begin); label,
+ * of the point with what is replaced; and struct restore_journal as begun, installs, forward and
+ * each folder's isDone. Covey 0.6 has the same format. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/data/restore/machine.h"
+#include "agent/sys/os_file.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/worker/points/job.h"
+
+struct run {
+    struct job *job;
+    json_t *journal;
+    struct restore machine;
+    struct err err;   /* of the last step that has failed */
+    struct err cause; /* of the first one; or ERR_NONE */
+};
+
+const struct part *restore_find_part(const struct job *job, const char *name, struct err *err)
+{
+    const struct part *part = name != NULL ? survey_find_part(&job->survey, name) : NULL;
+
+    if (part == NULL)
+        err_set(err, ERR_CONFLICT, "%s has lost a folder or a link during the restore", job->app);
+    return part;
+}
+
+const struct part *restore_find_database(const struct job *job, const json_t *journal, size_t index,
+                                         struct err *err)
+{
+    const json_t *name = json_array_get(json_object_get(journal, "databases"), index);
+
+    return restore_find_part(job, json_string_value(name), err);
+}
+
+static json_t *get_folder(const struct run *run, size_t index)
+{
+    return json_array_get(json_object_get(run->journal, "folders"), index);
+}
+
+/* ---- the journal ---- */
+
+static struct restore_parts read_parts(const json_t *journal)
+{
+    return (struct restore_parts){json_array_size(json_object_get(journal, "databases")),
+                                  json_array_size(json_object_get(journal, "folders")),
+                                  json_object_get(journal, "file") != NULL};
+}
+
+static struct restore_journal read_progress(const struct run *run)
+{
+    struct restore_journal progress = {.begun = (size_t)member_integer(run->journal, "begun"),
+                                       .installs = member_true(run->journal, "installs"),
+                                       .forward = member_true(run->journal, "forward")};
+
+    while (member_true(get_folder(run, progress.installed), "isDone"))
+        progress.installed++;
+    return progress;
+}
+
+static int store_journal(struct run *run)
+{
+    const struct restore_journal *progress = &run->machine.journal;
+    json_t *members = json_pack("{s:I, s:b, s:b}", "begun", (json_int_t)progress->begun, "installs",
+                                progress->installs, "forward", progress->forward);
+    bool is_whole = json_object_update_new(run->journal, members) == 0;
+
+    for (size_t i = 0; i < progress->installed && is_whole; i++)
+        is_whole = json_object_set_new(get_folder(run, i), "isDone", json_true()) == 0;
+    return is_whole ? job_write_json(JOB_JOURNAL, run->journal, &run->err)
+                    : err_set(&run->err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+}
+
+/* ---- the steps ---- */
+
+static enum restore_outcome outcome_of(int rc)
+{
+    return rc == ERR_NONE ? RESTORE_SUCCEEDED : RESTORE_FAILED;
+}
+
+/* That release would start on the restored data, or be dropped by the rollback. */
+static int check_no_push(const struct job *job, struct err *err)
+{
+    if (timeline_has_open_push(job->survey.timeline.releases))
+        return err_set(err, ERR_CONFLICT,
+                       "a push of %s is under way. Wait for it, or take it back: agentctl rollback "
+                       "%s",
+                       job->app, job->app);
+    return ERR_NONE;
+}
+
+static int fetch(struct run *run, struct err *err)
+{
+    if (check_no_push(run->job, err) != ERR_NONE ||
+        plan_restore(run->job, run->journal, err) != ERR_NONE)
+        return err->code;
+    if (member_true(run->job->order, "dryRun"))
+        job_say("This was a dry run, so nothing has changed.");
+    else
+        run->machine.parts = read_parts(run->journal);
+    return ERR_NONE;
+}
+
+static int share(const struct run *run, struct err *err)
+{
+    if (check_no_push(run->job, err) != ERR_NONE)
+        return err->code;
+    return keep_share(run->job, json_object_get(run->journal, "label"), err);
+}
+
+static enum restore_outcome load(const struct run *run, struct err *err)
+{
+    const struct part *part = restore_find_database(run->job, run->journal, run->machine.part, err);
+    bool puts_back = run->machine.step == RESTORE_PUT_BACK, is_unchanged;
+
+    if (part == NULL)
+        return RESTORE_REFUSED;
+    if (puts_back)
+        job_say("Putting %s back as it was", part->name);
+    else
+        job_say("Loading %s", part->name);
+    if (job_load(run->job, part, puts_back ? POINTS_NEW : JOB_LOAD, &is_unchanged, err) == ERR_NONE)
+        return RESTORE_SUCCEEDED;
+    return is_unchanged ? RESTORE_REFUSED : RESTORE_FAILED;
+}
+
+/* The folder keeps its identity, so that its copies stay one series. */
+static int install(const struct run *run, struct err *err)
+{
+    const json_t *folder = get_folder(run, run->machine.part);
+    const struct part *part = restore_find_part(run->job, member_string(folder, "name"), err);
+    struct listing_entry source = listing_read_entry(json_object_get(folder, "source"));
+
+    if (part == NULL)
+        return ERR_CONFLICT;
+    job_say("Replacing the files of %s", part->name);
+    if (part->item.claim.exists) {
+        source.name = part->name;
+        source.folder = part->item.folder;
+    }
+    return data_install(run->job->context, &part->item, source.json != NULL ? &source : NULL,
+                        member_string(folder, "node"), err);
+}
+
+static int roll_back(const struct run *run, struct err *err)
+{
+    if (json_object_get(run->journal, "release") != NULL &&
+        code_roll_back(run->job, run->journal, err) != ERR_NONE)
+        return err->code;
+    return code_forget_steps(run->job, member_string(run->journal, "ran"), err);
+}
+
+static enum restore_outcome confirm_hold(const struct run *run, struct err *err)
+{
+    bool is_overruled;
+    int rc = hold_confirm(run->job, json_object_get(run->journal, "nodes"), &is_overruled, err);
+
+    return is_overruled ? RESTORE_OVERRULED : outcome_of(rc);
+}
+
+/* An operation that was interrupted may have replaced the folder, which only its node can tell. */
+static enum restore_outcome inspect(const struct run *run, struct err *err)
+{
+    const json_t *folder = get_folder(run, 0);
+    const char *node = member_string(folder, "node");
+    const struct part *part;
+
+    if (job_refresh(run->job, err) != ERR_NONE)
+        return RESTORE_FAILED;
+    if (!restore_is_in_doubt(&run->machine))
+        return RESTORE_SUCCEEDED;
+    part = restore_find_part(run->job, member_string(folder, "name"), err);
+    if (part == NULL)
+        return RESTORE_FAILED;
+    if (!listing_has_name(run->job->survey.list.nodes, node) || part->item.operation != NULL)
+        return outcome_of(
+            err_set(err, ERR_BUSY, "it waits for %s, which was replacing the files", node));
+    if (part->item.claim.epoch != member_integer(folder, "epoch") ||
+        keep_find_aside(&part->item, folder) != NULL)
+        return RESTORE_REPLACED;
+    return RESTORE_SUCCEEDED;
+}
+
+/* The journal goes first: once the app has run, nothing of it may be repeated. */
+static int release(const struct run *run, struct err *err)
+{
+    if (unlink(JOB_JOURNAL) != 0 && errno != ENOENT)
+        return err_errno(err, ERR_IO, errno, "remove the restore's journal");
+    if (os_file_sync_parent(AT_FDCWD, JOB_JOURNAL, err) != ERR_NONE)
+        return ERR_IO;
+    hold_end(run->job, run->journal);
+    return ERR_NONE;
+}
+
+static enum restore_outcome perform(struct run *run)
+{
+    struct err *err = &run->err;
+
+    if (restore_needs_journal(&run->machine) && store_journal(run) != ERR_NONE)
+        return RESTORE_REFUSED;
+    switch (run->machine.step) {
+    case RESTORE_FETCH:
+        return outcome_of(fetch(run, err));
+    case RESTORE_HOLD:
+        return outcome_of(hold_begin(run->job, run->journal, err));
+    case RESTORE_KEEP:
+        return outcome_of(keep_present(run->job, run->journal, err));
+    case RESTORE_SHARE:
+        return outcome_of(share(run, err));
+    case RESTORE_LOAD:
+    case RESTORE_PUT_BACK:
+        return load(run, err);
+    case RESTORE_INSTALL:
+        return outcome_of(install(run, err));
+    case RESTORE_PATCH:
+        return outcome_of(file_replace(run->job, json_object_get(run->journal, "file"), err));
+    case RESTORE_RECORD:
+        return outcome_of(keep_complete(run->job, run->journal, err));
+    case RESTORE_ROLL_BACK:
+        return outcome_of(roll_back(run, err));
+    case RESTORE_CONFIRM:
+        return confirm_hold(run, err);
+    case RESTORE_INSPECT:
+        return inspect(run, err);
+    case RESTORE_RELEASE:
+        return outcome_of(release(run, err));
+    case RESTORE_DONE:
+    case RESTORE_WAIT:
+        break;
+    }
+    return RESTORE_REFUSED;
+}
+
+/* ---- the jobs ---- */
+
+/* Otherwise the newest copy would be of the files that were replaced. */
+static void copy_restored_folders(const struct job *job, const json_t *folders)
+{
+    struct err ignored; /* the status reports a backup that fails */
+
+    for (size_t i = 0; i < json_array_size(folders); i++) {
+        const char *name = member_string(json_array_get(folders, i), "name");
+        const struct part *part = survey_find_part(&job->survey, name);
+
+        if (part == NULL || part->item.backup != LISTING_BACKUP_FILES || part_is_empty(part))
+            continue;
+        job_say("Backing up the restored files of %s, while the app starts", name);
+        (void)make_copy(job, part, &ignored);
+    }
+}
+
+static void run_steps(struct run *run)
+{
+    while (!restore_has_ended(&run->machine)) {
+        enum restore_outcome outcome = perform(run);
+        bool has_failed = outcome == RESTORE_FAILED || outcome == RESTORE_REFUSED;
+
+        if (has_failed && run->cause.code == ERR_NONE)
+            run->cause = run->err;
+        restore_advance(&run->machine, outcome);
+    }
+    if (run->machine.step != RESTORE_DONE || run->machine.result != RESTORE_COMPLETE)
+        return;
+    code_withdraw_failed(run->job, run->journal);
+    keep_say_how_to_undo(run->job, json_object_get(run->journal, "label"));
+    copy_restored_folders(run->job, json_object_get(run->journal, "folders"));
+}
+
+int restore_job_begin(struct job *job, struct err *err)
+{
+    struct run run = {job, json_pack("{s:s, s:[], s:[]}", "id", job->id, "databases", "folders"),
+                      .machine = restore_begin()};
+
+    if (run.journal == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    run_steps(&run);
+    json_decref(run.journal);
+    *err = run.cause;
+    if (run.machine.step == RESTORE_WAIT)
+        return err_wrap(err,
+                        "%s stays stopped while %s tries to finish or undo the restore. See: "
+                        "agentctl restore %s --list. The cause",
+                        job->app, job->node, job->app);
+    (void)job_clear(NULL); /* else the next job does */
+    if (run.machine.result == RESTORE_COMPLETE || run.cause.code == ERR_NONE)
+        return ERR_NONE;
+    return err_wrap(err, "nothing was restored");
+}
+
+/* A journal of another restore was left by one that the owner has cancelled with --force. */
+static int load_journal(struct run *run, struct err *err)
+{
+    struct restore_journal progress;
+    struct restore_parts parts;
+    bool is_own, is_lost;
+
+    run->journal = json_load_file(JOB_JOURNAL, 0, NULL);
+    is_own = member_is(run->journal, "id", run->job->id);
+    is_lost = run->journal == NULL && (access(JOB_JOURNAL, F_OK) == 0 || errno != ENOENT);
+    parts = read_parts(run->journal);
+    progress = read_progress(run);
+    if (is_lost || (is_own && !restore_journal_fits(parts, &progress)))
+        return err_set(err, ERR_CORRUPT, "the restore's journal on %s cannot be read",
+                       run->job->node);
+    run->machine = restore_resume(parts, is_own ? &progress : NULL);
+    return ERR_NONE;
+}
+
+int restore_job_resume(struct job *job, struct err *err)
+{
+    struct run run = {.job = job};
+    int rc;
+
+    job->id = member_string(job->order, "restore");
+    rc = load_journal(&run, err);
+    if (rc == ERR_NONE)
+        run_steps(&run);
+    json_decref(run.journal);
+    if (rc != ERR_NONE)
+        return rc;
+    if (run.machine.step == RESTORE_WAIT) {
+        *err = run.cause;
+        return err->code;
+    }
+    if (run.machine.result == RESTORE_UNFINISHED)
+        json_object_set_new(job->result, "message",
+                            json_sprintf("a restore of %s is left unfinished, because the app was "
+                                         "started again. Its parts may be from different times",
+                                         job->app));
+    else if (run.machine.result == RESTORE_UNCHANGED && run.machine.is_kept)
+        json_object_set_new(
+            job->result, "message",
+            json_sprintf("a restore of %s was interrupted, and is undone", job->app));
+    return job_clear(err);
+}
