@@ -1,4 +1,4 @@
-# The folders below add their owner*.c files to agentd, and daemon/ adds the rest.
+# The folders below add their DAEMON files to agentd, and daemon/ adds the rest.
 add_executable(agentd main.c no_tls.c)
 # Only GnuTLS refers to this symbol of no_tls.c, so some linkers would not export it.
 target_link_options(agentd PRIVATE LINKER:--export-dynamic-symbol=_gnutls_global_init_skip)

@@ -42,13 +42,18 @@ add_link_options(LINKER:--as-needed)
 
 include(${CMAKE_CURRENT_LIST_DIR}/embed.cmake)
 
-# covey_layer(NAME [FOLDERS folder...] [SOURCES file...] LINKS target...)
+# covey_layer(NAME [FOLDERS folder...] [SOURCES file...] [DAEMON pattern...] LINKS target...)
 # The static library covey_NAME. It holds every .c file of FOLDERS, and SOURCES; with neither, every
-# .c file of the current folder. Two kinds of files are left out: a program's main (main.c, agent-*.c),
-# and owner*.c, which connects a feature to the daemon and is part of agentd.
+# .c file of the current folder. A program's main (main.c, agent-*.c) is left out. So are the files
+# that match DAEMON: they connect a feature to the daemon, and are compiled into agentd.
 # tests/check_layers.sh has the order in which folders may use each other.
 function(covey_layer name)
-  cmake_parse_arguments(LAYER "" "" "FOLDERS;SOURCES;LINKS" ${ARGN})
+  cmake_parse_arguments(LAYER "" "" "FOLDERS;SOURCES;DAEMON;LINKS" ${ARGN})
+  set(of_daemon "")
+  if(LAYER_DAEMON)
+    file(GLOB of_daemon CONFIGURE_DEPENDS ${LAYER_DAEMON})
+    target_sources(agentd PRIVATE ${of_daemon})
+  endif()
   if(NOT LAYER_FOLDERS AND NOT LAYER_SOURCES)
     set(LAYER_FOLDERS .)
   endif()
@@ -56,9 +61,8 @@ function(covey_layer name)
     cmake_path(ABSOLUTE_PATH folder NORMALIZE)
     file(GLOB files CONFIGURE_DEPENDS ${folder}/*.c)
     foreach(file IN LISTS files)
-      if(file MATCHES "/owner[^/]*$")
-        target_sources(agentd PRIVATE ${file})
-      elseif(NOT file MATCHES "/(main|agent-[^/]*)\\.c$")
+      cmake_path(NORMAL_PATH file)
+      if(NOT file IN_LIST of_daemon AND NOT file MATCHES "/(main|agent-[^/]*)\\.c$")
         list(APPEND LAYER_SOURCES ${file})
       endif()
     endforeach()

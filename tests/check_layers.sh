@@ -89,7 +89,7 @@ seccomp\.h: agent/supervisor/seccomp/
 avahi-.*\.h: agent/network/mdns/agent-names
 msgpack\.h: proto/wire/codec
 sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/apps/one_off/os_database
-uv\.h: .*/(uv_|owner)|agent/(runtime|cluster/[a-z]+|daemon(/api|/api/[a-z]+|/space)?)/[^o/][^/]*$|agent/main\.c
+uv\.h: .*/uv_|agent/(runtime|cluster/[a-z]+|daemon(/api|/api/[a-z]+|/space)?)/[^o/][^/]*$|agent/main\.c
 yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/k3s/kube_file
 jansson\.h: agent/(data|daemon/(api|web)|runtime/jobs|supervisor/(image|logs|one_off)|k3s)/|tools/|workloads/
 microhttpd\.h: agent/http/
@@ -104,8 +104,8 @@ linux/.*: .*/os_|agent/(network/net|supervisor/shim)/'
 
 # Every file of proto/ and agent/ is pure: it has no clock, no randomness of its own, no files and no
 # output, and it includes no header that has. The exceptions are the prefixes os_ and uv_, a program's
-# main, a feature's owner*.c, and the daemon's own folders.
-export IMPURE='/(os_|uv_|agent-|main\.c)|/owner|/k3s/k3s\.h'
+# main, and the daemon's own folders.
+export IMPURE='/(os_|uv_|agent-|main\.c)|/k3s/k3s\.h'
 IMPURE+='|^agent/(runtime|daemon)/[^/]*$|^agent/(cluster|daemon/(api|space))/'
 # Files of release b555b41 keep their names, although they have side effects or declare some.
 IMPURE+='|^agent/(no_tls\.c|http/|supervisor/shim/(clients|files|life|log|message|processes|sandbox)\.h)'
@@ -316,7 +316,7 @@ self_test() {
     breaks agent/network/door/plan/plan.c '    x = time(NULL);'
     breaks agent/k3s/rules/x.c '#include "agent/k3s/client/os_api.h"'
     breaks agent/k3s/reconcile/x.c '    os_api_get(api);'
-    breaks agent/daemon/x.c '#include "agent/k3s/owner.h"'
+    breaks agent/daemon/x.c '#include "agent/k3s/uv_k3s.h"'
     breaks tools/agentctl/data/x.c '#include "agent/k3s/storage/os_storage.h"'
     breaks agent/network/vip/uv_x.c '#include "agent/daemon/agent.h"'
     breaks agent/daemon/web/x.c '#include "store/store.h"'

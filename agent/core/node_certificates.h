@@ -1,4 +1,5 @@
-/* The record "certificates" of each member. agent/network/certificates decides what follows from them. */
+/* The record "certificates" of each member. agent/network/certificates decides what follows from
+ * them. */
 #ifndef COVEY_CORE_NODE_CERTIFICATES_H
 #define COVEY_CORE_NODE_CERTIFICATES_H
 

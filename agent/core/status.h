@@ -1,5 +1,6 @@
 /* A snapshot of what this node knows of the whole flock, for the command line, the page and tests.
- * Made from the node's machine (node_status) and rendered to JSON by agent/daemon/web/status_json.h.
+ * Made from the node's machine (node_status) and rendered to JSON by
+ * agent/daemon/web/status_json.h.
  *
  * Its texts are only printed. One that has a code or a command was written from the struct problem
  * beside it, which may otherwise be all zero. */

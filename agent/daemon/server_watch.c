@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/node_troubles.h"
-#include "agent/data/folders/owner_reports.h"
+#include "agent/data/folders/uv_folders_reports.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"

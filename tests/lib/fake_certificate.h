@@ -1,4 +1,5 @@
-/* Certificates with only what agent/network/certificates/leaf.c reads, for tests without OpenSSL. */
+/* Certificates with only what agent/network/certificates/leaf.c reads, for tests without OpenSSL.
+ */
 #ifndef COVEY_TESTS_FAKE_CERTIFICATE_H
 #define COVEY_TESTS_FAKE_CERTIFICATE_H
 

@@ -1,5 +1,5 @@
-/* Builds, as agent/deploy/builds/owner.c runs them by the real plan. The card has no room for a result
- * that may be removed. */
+/* Builds, as agent/deploy/builds/uv_builder.c runs them by the real plan. The card has no room for
+ * a result that may be removed. */
 #include "tests/sim/cluster_internal.h"
 
 #include <stdio.h>

@@ -1,6 +1,7 @@
 /* A client on the network, and the gateway, where it stands. It believes the last announcement of
- * an address that has reached it. As agent/network/vip/announce.h has it, a holder repeats itself until it
- * is believed. The gateway keeps its ARP cache by the last writer, and announcements are writes. */
+ * an address that has reached it. As agent/network/vip/announce.h has it, a holder repeats itself
+ * until it is believed. The gateway keeps its ARP cache by the last writer, and announcements are
+ * writes. */
 #include "tests/sim/cluster_internal.h"
 
 #include <string.h>
@@ -149,9 +150,9 @@ static void report_host(struct machine *m, const struct machine *host)
                    &(struct node_event){.type = NODE_HOST, .host = {head->addr, world_addr(host)}});
 }
 
-/* As agent/network/vip/uv_vip_hosts.c: a request goes to the member's MAC address, and only an agent
- * answers for a former address. The network delivers nothing to a machine whose agent does not run,
- * so its kernel answers here. */
+/* As agent/network/vip/uv_vip_hosts.c: a request goes to the member's MAC address, and only an
+ * agent answers for a former address. The network delivers nothing to a machine whose agent does
+ * not run, so its kernel answers here. */
 void host_ask(struct machine *m, const struct addr *address)
 {
     struct cluster *c = m->cluster;

@@ -56,7 +56,8 @@ void house_report(struct machine *m)
         agent_post(m, &event);
 }
 
-/* As agent/cluster/link/rediscover.c: a broadcast is answered, and both learn the other's address. */
+/* As agent/cluster/link/rediscover.c: a broadcast is answered, and both learn the other's address.
+ */
 bool house_broadcasts(struct machine *m, size_t to)
 {
     struct cluster *c = m->cluster;

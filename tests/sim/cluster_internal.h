@@ -157,7 +157,7 @@ struct sim_current { /* the current copy of an instance's folder on one card */
     int64_t read_at; /* true time */
 };
 
-struct sim_data { /* what agent/data/owner.c has */
+struct sim_data { /* what agent/data/uv_data_runner.c has */
     struct data_machine machine;
     struct job_queue queue; /* of its backups; no build waits for one, or the reverse */
     struct data_call *calls;

@@ -1,5 +1,5 @@
-/* Merges of diverged histories, as agent/deploy/git/os_git_merge.c makes them by the real merge_choose.
- * The parts are the apps a, b and c, and everything else. */
+/* Merges of diverged histories, as agent/deploy/git/os_git_merge.c makes them by the real
+ * merge_choose. The parts are the apps a, b and c, and everything else. */
 #include <string.h>
 
 #include "agent/deploy/git/merge.h"

@@ -1,7 +1,8 @@
 /* Requests between agents over the TCP link. A request is one line of text: "bundle HAVE WANT"
- * (HAVE is "-" for none), "move ADDRESS NODE", "logs …" (see agent/supervisor/logs/os_pages.h), "ask NAME {…}"
- * (answered by daemon/api), "seal SECRET" (answered by trust/reseal.c), "certificates" (see
- * agent/network/certificates/entries.h), or "copy …" (see agent/data/copy/request.h). */
+ * (HAVE is "-" for none), "move ADDRESS NODE", "logs …" (see agent/supervisor/logs/os_pages.h),
+ * "ask NAME {…}" (answered by daemon/api), "seal SECRET" (answered by trust/reseal.c),
+ * "certificates" (see agent/network/certificates/entries.h), or "copy …" (see
+ * agent/data/copy/request.h). */
 #include <stdio.h>
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include "agent/daemon/api/inside.h"
 #include "agent/data/listing.h"
 #include "agent/data/os_offsite.h"
-#include "agent/data/owner_offsite.h"
+#include "agent/data/uv_offsite_runner.h"
 #include "agent/desired/offsite.h"
 #include "proto/base/encoding.h"
 

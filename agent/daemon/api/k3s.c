@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "agent/daemon/api/inside.h"
-#include "agent/k3s/owner.h"
+#include "agent/k3s/uv_k3s.h"
 #include "agent/k3s/install/plan.h"
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_file.h"

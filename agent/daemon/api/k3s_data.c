@@ -1,13 +1,14 @@
-/* The jobs that copy and restore k3s' data (agent/k3s/storage/owner.h): users start and follow them
- * from any node, and the jobs ask here for transfers and for the key of a sealed copy. */
+/* The jobs that copy and restore k3s' data (agent/k3s/storage/uv_k3s_jobs.h): users start and
+ * follow them from any node, and the jobs ask here for transfers and for the key of a sealed copy.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "agent/daemon/api/inside.h"
-#include "agent/data/copy/owner.h"
-#include "agent/k3s/owner.h"
+#include "agent/data/copy/uv_copier.h"
+#include "agent/k3s/uv_k3s.h"
 #include "proto/keys/seal.h"
 
 static const char *string_of(const json_t *object, const char *name)

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "agent/network/policy/owner.h"
+#include "agent/network/policy/uv_enforcer.h"
 
 /* This node's refusals for the workload @name, which may be NULL. NULL: @err says why. */
 json_t *policy_json_refusals(struct enforcer *enforcer, const char *name, struct err *err);

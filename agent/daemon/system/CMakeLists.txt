@@ -1,3 +1,3 @@
-covey_layer(system LINKS covey_process)
+covey_layer(system DAEMON uv_*.c LINKS covey_process)
 
 configure_file(agent-system.sh ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/agent-system COPYONLY)

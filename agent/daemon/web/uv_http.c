@@ -13,7 +13,7 @@
 #include "proto/base/quote.h"
 
 #define FILES_BODY_MAX ((size_t)1 << 20) /* bytes of the files of one commit */
-#define MEMORY_PER_CONNECTION 32768 /* request line and headers; more is answered by 431 */
+#define MEMORY_PER_CONNECTION 32768      /* request line and headers; more is answered by 431 */
 #define TEXT_MAX 1024
 #define MESSAGE_TYPE "text/plain; charset=utf-8"
 

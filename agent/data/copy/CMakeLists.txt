@@ -1,4 +1,4 @@
-covey_layer(copy LINKS covey_wire covey_sys covey_desired covey_overlay covey_record)
+covey_layer(copy DAEMON uv_*.c LINKS covey_wire covey_sys covey_desired covey_overlay covey_record)
 
 # agent-data is a separate program, so that files never pass through agentd.
 covey_layer(transfer FOLDERS transfer instant LINKS covey_copy covey_overlay covey_process PkgConfig::SQLITE3)

@@ -1,1 +1,1 @@
-covey_layer(folders LINKS covey_runtime covey_overlay)
+covey_layer(folders DAEMON uv_folders*.c LINKS covey_runtime covey_overlay)

@@ -1,5 +1,6 @@
-/* Everything that the data machine needs from outside. agent/data/owner.c implements it for agentd,
- * and tests/sim/cluster_data_io.c on a virtual clock. The first argument is data_machine.context.
+/* Everything that the data machine needs from outside. agent/data/uv_data_runner.c implements it
+ * for agentd, and tests/sim/cluster_data_io.c on a virtual clock. The first argument is
+ * data_machine.context.
  *
  * A function with a callback calls it exactly once, unless it returns an error. Only ask may call
  * it before it returns. */
@@ -28,7 +29,7 @@ struct data_io {
     /* Sends the query "data {…}" to the data_machine_answer of @node, which may be this node. */
     void (*ask)(void *io, node_id node, const char *query, data_answered *done, void *context);
 
-    /* As in agent/data/folders/owner.h, but @staged is the name of a staged directory. */
+    /* As in agent/data/folders/uv_folders.h, but @staged is the name of a staged directory. */
     int (*assign)(void *io, const char *instance, node_id node, uint64_t folder, data_done *done,
                   void *context, struct err *err);
     int (*install)(void *io, const char *instance, const char *staged, uint64_t folder,
@@ -53,7 +54,7 @@ struct data_io {
                         enum data_fate fate, data_done *done, void *context, struct err *err);
 
     /* As copier_start, copier_cancel, copier_run_hook, copier_verify_now and
-     * copier_end_export (copy/owner.h). */
+     * copier_end_export (copy/uv_copier.h). */
     int (*copy)(void *io, node_id from, node_id to, const struct copy_request *request,
                 const struct copy_watcher *watcher, struct copy_job **job, struct err *err);
     void (*cancel)(struct copy_job *job);

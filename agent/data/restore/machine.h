@@ -1,6 +1,6 @@
 /* The order of the steps of a restore, which replaces the parts of a stopped app, all or none.
- * Pure: tools/agentctl/worker/points/restore.c performs the steps, and tests/sim/sim_restore.c models
- * them.
+ * Pure: tools/agentctl/worker/points/restore.c performs the steps, and tests/sim/sim_restore.c
+ * models them.
  *
  * A restore may end at any point, by a power cut or a cancellation, and is then resumed from its
  * journal. That is safe because:

@@ -1,1 +1,1 @@
-covey_layer(builds LINKS covey_build_results covey_git covey_instance covey_jobs covey_process)
+covey_layer(builds DAEMON uv_*.c LINKS covey_build_results covey_git covey_instance covey_jobs covey_process)

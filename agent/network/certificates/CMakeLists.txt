@@ -1,4 +1,4 @@
-covey_layer(certificates LINKS covey_keys covey_process covey_jobs)
+covey_layer(certificates DAEMON uv_*.c LINKS covey_keys covey_process covey_jobs)
 
 # agent-cert is a separate program, so that agentd needs no TLS library.
 covey_layer(certificates_helper FOLDERS helper LINKS covey_certificates PkgConfig::CRYPTO)

@@ -1,5 +1,5 @@
 /* Lists the cluster's mDNS names: the .local hosts of all Routes and Ingresses, each with its
- * address. Pure. owner.h publishes them through agent-names. */
+ * address. Pure. uv_names.h publishes them through agent-names. */
 #ifndef COVEY_MDNS_NAMES_H
 #define COVEY_MDNS_NAMES_H
 

@@ -43,7 +43,8 @@ struct log_line { /* borrows its text */
     size_t len;
 };
 
-/* Reads one frame, without its line end, in the format of agent/supervisor/shim/shim.h. False: it is none. */
+/* Reads one frame, without its line end, in the format of agent/supervisor/shim/shim.h. False: it
+ * is none. */
 bool log_frame_read(const char *data, size_t len, struct log_frame *frame);
 
 /* "2026-01-31T13:37:00.123Z" to milliseconds since 1970; false: it is no such time. */

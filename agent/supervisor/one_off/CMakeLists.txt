@@ -1,1 +1,1 @@
-covey_layer(one_off LINKS covey_runtime PkgConfig::JANSSON)
+covey_layer(one_off DAEMON uv_*.c LINKS covey_runtime PkgConfig::JANSSON)

@@ -167,7 +167,8 @@ int main(int argc, char **argv)
     rc = text == MAP_FAILED ? err_errno(&err, ERR_IO, errno, "read the specification")
                             : shim_spec_decode(text, (size_t)st.st_size, &spec, &err);
     detach(rc == ERR_NONE ? spec.listen : 0, rc == ERR_NONE && spec.is_attached);
-    fcntl(SHIM_FD_SPEC, F_SETFD, FD_CLOEXEC); /* stays open: agent/supervisor/process/os_environment.h */
+    fcntl(SHIM_FD_SPEC, F_SETFD,
+          FD_CLOEXEC); /* stays open: agent/supervisor/process/os_environment.h */
     fcntl(SHIM_FD_CLIENT, F_SETFD, FD_CLOEXEC);
     shim.lock = -1;
     shim.walls = -1;

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/k3s/install/owner_join.h"
+#include "agent/k3s/install/uv_k3s_join.h"
 
 static wire_done *pending;
 

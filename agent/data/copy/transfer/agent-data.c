@@ -5,7 +5,7 @@
  *   agent-data local STATE RUN [GROUP...] both sides
  *   agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN
  *   agent-data prepare-begin|prepare-end STATE RUN
- *   agent-data verify-STEP STATE RUN      a step of a test restore (owner_verify.c), when idle
+ *   agent-data verify-STEP STATE RUN      a step of a test restore (uv_copier_verify.c), when idle
  *   agent-data root-prepare|root-switch|root-sweep STATE RUN   see os_relocation.h
  *   agent-data sweep STATE RUN            removes what interrupted jobs have left
  *   agent-data snapshot FROM NAME TO      copies a live SQLite file, for agent-software

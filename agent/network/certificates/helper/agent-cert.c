@@ -1,5 +1,6 @@
 /* agent-cert creates the cluster CA, has it sign certificates, and orders certificates with lego.
- * agentd starts one process for each job; agent/network/certificates/job.h describes the input and output.
+ * agentd starts one process for each job; agent/network/certificates/job.h describes the input and
+ * output.
  */
 #include <signal.h>
 #include <stdio.h>

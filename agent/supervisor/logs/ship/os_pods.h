@@ -1,5 +1,5 @@
-/* Ships the logs of k3s pods, one source per container. agent/supervisor/logs/os_pods.h describes the
- * files. */
+/* Ships the logs of k3s pods, one source per container. agent/supervisor/logs/os_pods.h describes
+ * the files. */
 #ifndef COVEY_LOGS_SHIP_OS_PODS_H
 #define COVEY_LOGS_SHIP_OS_PODS_H
 

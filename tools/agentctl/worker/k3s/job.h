@@ -1,5 +1,5 @@
 /* The jobs that copy and restore k3s' datastore and volumes. agentd runs them as root, on the node
- * that has the data (agent/k3s/storage/owner.h), and performs their transfers. */
+ * that has the data (agent/k3s/storage/uv_k3s_jobs.h), and performs their transfers. */
 #ifndef COVEY_AGENTCTL_K3S_JOB_H
 #define COVEY_AGENTCTL_K3S_JOB_H
 

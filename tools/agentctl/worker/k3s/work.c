@@ -1,4 +1,5 @@
-/* The jobs of agentd for k3s' data. agent/k3s/storage/owner.h describes the order and the result.
+/* The jobs of agentd for k3s' data. agent/k3s/storage/uv_k3s_jobs.h describes the order and the
+ * result.
  */
 #include <signal.h>
 #include <string.h>

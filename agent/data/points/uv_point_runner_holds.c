@@ -1,0 +1,267 @@
+/* Keeps an app stopped on this node while its parts may be from different times. A hold is the file
+ * APP.hold with the ids of the restore and of its node, so it outlasts a power cut. A third word
+ * names the app that is restored, which is another one if APP only uses its database. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/data/points/uv_point_runner_inside.h"
+#include "agent/runtime/task.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+
+#define HOLD_TEXT (2 * NODE_ID_TEXT + NODE_NAME_MAX + 3)
+
+struct hold_task {
+    struct point_runner *runner;
+    struct point_hold hold; /* a copy */
+    bool is_over;
+};
+
+struct point_hold *point_holds_find(const struct point_runner *runner, const char *app)
+{
+    struct point_hold *hold = runner->holds;
+
+    while (hold != NULL && strcmp(hold->app, app) != 0)
+        hold = hold->next;
+    return hold;
+}
+
+bool point_hold_is_for_other(const struct point_runner *runner, const struct point_hold *hold)
+{
+    const struct point_hold *first = point_holds_find(runner, hold->restored);
+
+    return first != NULL && first != hold && strcmp(first->id, hold->id) == 0;
+}
+
+static struct point_hold *find_original(const struct hold_task *task)
+{
+    struct point_hold *hold = point_holds_find(task->runner, task->hold.app);
+
+    return hold != NULL && strcmp(hold->id, task->hold.id) == 0 ? hold : NULL;
+}
+
+/* ---- the file ---- */
+
+static void write_hold(void *value, struct store *store)
+{
+    struct hold_task *task = value;
+    char path[PATH_MAX], owner[NODE_ID_TEXT], text[HOLD_TEXT];
+
+    (void)store;
+    if (os_path_format(path, NULL, "%s/" POINTS_AREA "/%s.hold",
+                       task->runner->self->config->state_dir, task->hold.app) != ERR_NONE)
+        return;
+    node_id_format(task->hold.owner, owner);
+    snprintf(text, sizeof text, "%s %s %s\n", task->hold.id, owner, task->hold.restored);
+    if (task->is_over && unlink(path) == 0)
+        (void)os_file_sync_parent(AT_FDCWD, path, NULL); /* else its owner ends it again */
+    else if (!task->is_over && os_folder_make_parents(path, 0700, true, NULL) == ERR_NONE)
+        task->hold.is_stored =
+            os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_DURABLE, NULL) == ERR_NONE;
+}
+
+/* A bad card in another Pi must not prevent a restore. Its own node needs the file to resume it. */
+static void on_written(void *value)
+{
+    const struct hold_task *task = value;
+    struct point_hold *hold = find_original(task);
+
+    if (hold != NULL)
+        hold->is_stored =
+            task->hold.is_stored || !node_id_equal(hold->owner, task->runner->self->identity.id);
+}
+
+static int store_hold(struct point_runner *runner, const struct point_hold *hold, bool is_over,
+                      struct err *err)
+{
+    const struct hold_task task = {runner, *hold, is_over};
+
+    return task_start_durable(*runner->worker, hash64_string(hold->app) | 1U, write_hold,
+                              on_written, &task, sizeof task, err);
+}
+
+/* ---- the node ---- */
+
+static void tell_node(const struct point_runner *runner, const struct point_hold *hold, bool on)
+{
+    const char *app = hold->app;
+    struct node_event event = {.type = NODE_POINT, .point = {.kind = NODE_POINT_HOLD, .on = on}};
+    char subject[sizeof POINTS_TROUBLE + NODE_NAME_MAX];
+    struct problem problem = {0};
+
+    snprintf(event.point.name, sizeof event.point.name, "%s", app);
+    queue_submit(runner->queue, &event);
+    snprintf(subject, sizeof subject, POINTS_TROUBLE "%s", app);
+    if (on) {
+        problem_describe(&problem, "%s is stopped for a restore", app);
+        advice_set(&problem.next, "To see how far it is, run: {}");
+        advice_add_command(&problem.next, "agentctl restore %s --list", hold->restored);
+    }
+    queue_problem(runner->queue, subject, &problem);
+}
+
+static int add_hold(struct point_runner *runner, const struct point_hold *wanted, struct err *err)
+{
+    struct point_hold *hold;
+    size_t count = 0;
+
+    for (hold = runner->holds; hold != NULL; hold = hold->next)
+        count++;
+    if (count == NODE_HELD_APPS_MAX)
+        return err_set(err, ERR_LIMIT, "%d apps are being restored already", NODE_HELD_APPS_MAX);
+    hold = malloc(sizeof *hold);
+    if (hold == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    *hold = *wanted;
+    hold->next = runner->holds;
+    runner->holds = hold;
+    tell_node(runner, hold, true);
+    return ERR_NONE;
+}
+
+int point_hold_begin(struct point_runner *runner, const json_t *request, struct err *err)
+{
+    const struct point_hold *present = point_holds_find(runner, listing_text(request, "app"));
+    const char *restored = listing_text(request, "restored");
+    struct point_hold hold = {0};
+    node_id id;
+
+    if (node_id_parse(listing_text(request, "id"), &id) != ERR_NONE ||
+        node_id_parse(listing_text(request, "owner"), &hold.owner) != ERR_NONE)
+        return err_set(err, ERR_INVALID, "expected the ids of a restore and of its node");
+    snprintf(hold.app, sizeof hold.app, "%s", listing_text(request, "app"));
+    snprintf(hold.restored, sizeof hold.restored, "%s", name_valid(restored) ? restored : hold.app);
+    node_id_format(id, hold.id);
+    if (present != NULL && strcmp(present->id, hold.id) != 0)
+        return err_set(err, ERR_CONFLICT,
+                       "another restore of %s has not ended. See: agentctl restore %s --list",
+                       present->restored, present->restored);
+    if (present != NULL)
+        return ERR_NONE;
+    if (add_hold(runner, &hold, err) != ERR_NONE)
+        return err->code;
+    return store_hold(runner, &hold, false, err);
+}
+
+/* The holds of the apps that use its databases end with it. */
+void point_hold_end(struct point_runner *runner, struct point_hold *hold)
+{
+    const struct point_hold ended = *hold;
+    struct err ignored; /* the next agentd finds that the restore is over */
+
+    for (struct point_hold **at = &runner->holds; (hold = *at) != NULL;) {
+        bool belongs_to_it =
+            strcmp(hold->app, ended.app) == 0 || strcmp(hold->restored, ended.app) == 0;
+
+        if (!belongs_to_it || strcmp(hold->id, ended.id) != 0) {
+            at = &hold->next;
+            continue;
+        }
+        *at = hold->next;
+        (void)store_hold(runner, hold, true, &ignored);
+        tell_node(runner, hold, false);
+        free(hold);
+    }
+}
+
+/* ---- a release that this node has missed ---- */
+
+static void on_owner_answered(void *context, int code, uint8_t *data, size_t size,
+                              const char *reason)
+{
+    struct hold_task *task = context;
+    struct point_hold *hold = find_original(task);
+    json_t *state = code == ERR_NONE ? json_loadb((char *)data, size, 0, NULL) : NULL;
+    bool goes_on = text_equals(listing_text(state, "hold"), task->hold.id) ||
+                   text_equals(listing_text(state, "job"), task->hold.id);
+
+    (void)reason;
+    if (hold != NULL && json_object_get(state, "hold") != NULL && !goes_on)
+        point_hold_end(task->runner, hold);
+    json_decref(state);
+    free(data);
+    free(task);
+}
+
+void point_hold_ask_owner(struct point_runner *runner, const struct point_hold *hold)
+{
+    struct hold_task *task = malloc(sizeof *task);
+    char line[NODE_NAME_MAX + 64];
+
+    if (task == NULL)
+        return;
+    *task = (struct hold_task){.runner = runner, .hold = *hold};
+    snprintf(line, sizeof line, "points {\"verb\":\"state\",\"app\":\"%s\"}", hold->app);
+    wire_query(runner->wire, hold->owner, line, on_owner_answered, task);
+}
+
+/* ---- a node that has missed the beginning ---- */
+
+/* The peer's record shows the result. */
+static void ignore_answer(void *context, int code, uint8_t *data, size_t size, const char *reason)
+{
+    (void)context;
+    (void)code;
+    (void)size;
+    (void)reason;
+    free(data);
+}
+
+void point_hold_extend(struct point_runner *runner, const struct point_hold *hold)
+{
+    const struct agent_job *job = point_jobs_find(runner, hold->restored);
+    char line[2 * NODE_NAME_MAX + 128], owner[NODE_ID_TEXT];
+    node_id peer;
+
+    /* To a job that resumes the restore, a missing hold means that the owner has cancelled it. */
+    if (!agent_job_is_running(job) || strcmp(job->id, hold->id) != 0)
+        return;
+    node_id_format(hold->owner, owner);
+    snprintf(line, sizeof line,
+             "points {\"verb\":\"hold\",\"app\":\"%s\",\"id\":\"%s\",\"owner\":\"%s\","
+             "\"restored\":\"%s\"}",
+             hold->app, hold->id, owner, hold->restored);
+    for (size_t at = 0; node_next_unheld_peer(runner->self->node, hold->app, &at, &peer);)
+        wire_query(runner->wire, peer, line, ignore_answer, NULL);
+}
+
+/* ---- the start and the end of agentd ---- */
+
+/* A file that cannot be read still holds its app, until the owner cancels the restore. */
+static void load_hold(struct point_runner *runner, const char *path)
+{
+    struct point_hold hold = {.is_stored = true, .is_inherited = true};
+    char text[HOLD_TEXT] = "", owner[NODE_ID_TEXT];
+    const char *name = strrchr(path, '/') + 1, *at = text;
+
+    snprintf(hold.app, sizeof hold.app, "%.*s", (int)strcspn(name, "."), name);
+    (void)os_file_read_into(AT_FDCWD, path, O_NOFOLLOW, text, sizeof text);
+    if (copy_read_word(&at, hold.id, sizeof hold.id) && copy_read_word(&at, owner, sizeof owner))
+        (void)node_id_parse(owner, &hold.owner);
+    if (!copy_read_word(&at, hold.restored, sizeof hold.restored) || !name_valid(hold.restored))
+        memcpy(hold.restored, hold.app, sizeof hold.restored);
+    if (name_valid(hold.app))
+        (void)add_hold(runner, &hold, NULL);
+}
+
+void point_holds_load(struct point_runner *runner)
+{
+    glob_t found;
+
+    (void)os_folder_glob(runner->self->config->state_dir, POINTS_AREA "/*.hold", 0, &found, NULL);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        load_hold(runner, found.gl_pathv[i]);
+    globfree(&found);
+}
+
+void point_holds_free(struct point_runner *runner)
+{
+    while (runner->holds != NULL) {
+        struct point_hold *hold = runner->holds;
+
+        runner->holds = hold->next;
+        free(hold);
+    }
+}

@@ -1,0 +1,68 @@
+#include "agent/deploy/prerequisites/uv_provider.h"
+
+#include "agent/deploy/prerequisites/uv_devices.h"
+#include "agent/deploy/prerequisites/uv_mounts.h"
+
+#define SUBJECT "packages"
+
+static void post_event(void *context, const struct node_event *event)
+{
+    queue_submit(((struct provider *)context)->queue, event);
+}
+
+static void on_report(void *context, const struct job_report *report)
+{
+    struct provider *provider = context;
+    const struct install *install = installs_take_report(report);
+    const struct node_event event = {.type = NODE_PREREQUISITE, .prerequisite = install->shown};
+
+    if (install->job.kind == JOB_INSTALL && report->word == JOB_READY)
+        journal_report(provider->journal, EFFECT_INFO, SUBJECT, "installed: %.200s",
+                       install->names);
+    queue_submit(provider->queue, &event);
+    queue_trouble(provider->queue, SUBJECT, installs_failure(&provider->installs));
+}
+
+static void on_start(void *context, struct queued_job *job)
+{
+    struct provider *provider = context;
+    const struct install *install = (const struct install *)job;
+    const char *const args[] = {provider->program, job->kind == JOB_CHECK ? "check" : "install",
+                                provider->self->config->state_dir, install->names, NULL};
+
+    if (job->kind == JOB_INSTALL && install->failure[0] == '\0')
+        journal_report(provider->journal, EFFECT_INFO, SUBJECT, "installing: %.200s",
+                       install->names);
+    (void)uv_jobs_spawn(provider->jobs, job, args);
+}
+
+void provider_set(struct provider *provider, const struct effect_prerequisites *needed)
+{
+    const struct post post = {.event = post_event, .context = provider};
+    struct err err;
+
+    uv_mounts_close(provider->mounts);
+    if (uv_mounts_create(provider->self->loop, needed, post, &provider->mounts, &err) != ERR_NONE)
+        journal_report(provider->journal, EFFECT_ERROR, "node",
+                       "required mounts cannot be checked until the next commit: %s", err.text);
+    if (uv_devices_watch(provider->self->loop, needed, post, &provider->devices, &err) != ERR_NONE)
+        journal_report(provider->journal, EFFECT_ERROR, "node",
+                       "devices cannot be checked until the next commit: %s", err.text);
+    provider->installs.queue = &provider->jobs->queue;
+    provider->jobs->owners[JOB_CHECK] = provider->jobs->owners[JOB_INSTALL] =
+        (struct job_owner){on_start, on_report, provider};
+    if (installs_set(&provider->installs, needed) != ERR_NONE)
+        journal_report(provider->journal, EFFECT_ERROR, SUBJECT,
+                       "packages cannot be checked until the next commit: %s", err_text(ERR_NOMEM));
+    uv_jobs_wake(provider->jobs);
+    queue_trouble(provider->queue, SUBJECT, installs_failure(&provider->installs));
+}
+
+void provider_close(struct provider *provider)
+{
+    uv_mounts_close(provider->mounts);
+    provider->mounts = NULL;
+    uv_devices_close(provider->devices);
+    provider->devices = NULL;
+    installs_free(&provider->installs);
+}
