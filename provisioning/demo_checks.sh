@@ -127,7 +127,7 @@ check_all() {
     check "two replicas of rest-api on two Pis, metrics-app on one" check_placement
     check "ports are given, probes make ready, HTTP answers" check_ports
     must "a virtual IP has one owner and answers" check_vip
-    check "it routes to a program on the other Pi, and by a host name" check_door
+    check "it routes to a program on the other Pi, and by a host name" check_proxy
     check "the status page" check_page
     check "every listing of agentctl is JSON with kind and apiVersion" check_json
     check "agentctl reports an unreachable agent" check_unreachable
@@ -245,7 +245,7 @@ by_name() {
 }
 
 # metrics-app has one instance: at most one of both holders of the address runs it.
-check_door() {
+check_proxy() {
     local from to
     from=$(owner pi1)
     to=$(other "$from")

@@ -135,7 +135,7 @@ TEXT
     fi
 }
 
-# shop METHOD PATH [BODY [KEY]]: the shop's reply, as the client gets it through the front door.
+# shop METHOD PATH [BODY [KEY]]: the shop's reply, as the client gets it through the reverse proxy.
 shop() {
     at client curl -sf --max-time 8 -u "$shop_login" -H "Host: smartbiz.local" -X "$1" "http://$shop_address/api$2" \
         ${3:+-H "Content-Type: application/json" -H "Idempotency-Key: ${4:-}" -d "$3"}

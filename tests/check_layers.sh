@@ -52,8 +52,8 @@ agent/k3s/client agent/k3s/rules
 agent/k3s/reconcile
 agent/k3s/adopt
 agent/k3s
-agent/network/door/plan agent/data/machine
-agent/data agent/network/door agent/network/mdns agent/supervisor/one_off agent/daemon/system
+agent/network/proxy/plan agent/data/machine
+agent/data agent/network/proxy agent/network/mdns agent/supervisor/one_off agent/daemon/system
 agent/network/policy
 agent/daemon
 agent/main.+agent/no_tls.
@@ -312,8 +312,8 @@ self_test() {
     breaks agent/core/address/x.c '#include "agent/core/work/work.h"'
     breaks agent/core/work/x.c '#include "agent/core/node.h"'
     breaks agent/cluster/link/os_x.c '#include "agent/cluster/link/uv_link.h"'
-    breaks agent/network/door/plan/plan.c '#include "agent/sys/os_child.h"'
-    breaks agent/network/door/plan/plan.c '    x = time(NULL);'
+    breaks agent/network/proxy/plan/plan.c '#include "agent/sys/os_child.h"'
+    breaks agent/network/proxy/plan/plan.c '    x = time(NULL);'
     breaks agent/k3s/rules/x.c '#include "agent/k3s/client/os_api.h"'
     breaks agent/k3s/reconcile/x.c '    os_api_get(api);'
     breaks agent/daemon/x.c '#include "agent/k3s/uv_k3s.h"'

@@ -45,7 +45,7 @@ ALLOWED = {
     "agent/core/history.c": {"covey history 1 "},
     "agent/daemon/upgrade.c": {"of unknown version"},
     "agent/desired/parse/metallb.c": {"kind: "},
-    "agent/network/door/plan/rules.c": {"\nadd rule "},
+    "agent/network/proxy/plan/rules.c": {"\nadd rule "},
     "agent/k3s/install/uv_k3s_runner.c": {"as it is"},
     "proto/base/advice.c": {"ssh covey@"},
     "tools/agentctl/": {"not ready"},  # a state in JSON

@@ -35,8 +35,8 @@ usage: tests/run.sh                   unit tests, simulations and the short lab 
                                       long simulations, the models and each benchmark's smallest form
        tests/run.sh --search MINUTES  looks for new bugs with new seeds, the fuzzers and the campaign
        tests/run.sh --build [NAME...] only installs and builds, for all tests or for these
-       tests/run.sh NAME...           only these tests: lab.door, 'unit.*'
-       tests/run.sh FOLDER            the unit tests of agent/network/door, and all tests named after it
+       tests/run.sh NAME...           only these tests: lab.proxy, 'unit.*'
+       tests/run.sh FOLDER            the unit tests of agent/network/proxy, and all tests named after it
        tests/run.sh -L LABEL ...      options go to ctest
 
 It needs Debian 12 or 13, a network, and root or sudo. With CI=true a skipped test is a failure.

@@ -20,7 +20,7 @@ ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|bro
 NOT_UNDER_QEMU=(unit.git unit.trial unit.cron unit.port_redirect)
 # --all repeats these on Debian 13, because each meets another version of a foreign program there.
 ON_DEBIAN_13=(
-    lab.{door,https,forward_auth}                          # HAProxy
+    lab.{proxy,https,forward_auth}                          # HAProxy
     postgres.{archive_pair,rewind,dumps,query_limits,links} # PostgreSQL and its tools
     smartbiz.api                                           # libpq and libmicrohttpd
     lab.links_queues                                       # Redis and RabbitMQ

@@ -152,7 +152,7 @@ enum node_event_type {
     NODE_FENCE,        /* fence: result of EFFECT_FENCE_OPEN or _CLOSE */
     NODE_CONFLICT,     /* conflict: a host outside the cluster answers for a virtual address */
     NODE_CLIENTS,      /* clients: the hosts that this node talks to while it holds an address */
-    NODE_DOOR,         /* door: this node's front door has opened or closed */
+    NODE_PROXY,        /* proxy: this node's reverse proxy has opened or closed */
     NODE_PROXIED,      /* proxied: the endpoints that this node's reverse proxy uses */
     NODE_REQUESTS,     /* requests: a reading of that proxy's counts */
     NODE_OWN,          /* own: this machine's own addresses in its interface's network */
@@ -237,10 +237,10 @@ struct node_event_quarantine {
     bool on;
 };
 
-struct node_event_door {
+struct node_event_proxy {
     bool needed; /* false: there is nothing to serve */
     bool open;
-    bool refused;   /* the door was open, and HAProxy rejects the new configuration */
+    bool refused;   /* the proxy was open, and HAProxy rejects the new configuration */
     bool reloading; /* HAProxy gets a new configuration; another event follows with the result */
 };
 
@@ -328,7 +328,8 @@ struct node_event_drift {
 struct node_event_requests {
     int64_t ms; /* since the last reading */
     size_t count;
-    struct request_counts { /* of a workload that has answered in that time; see struct door_stat */
+    struct request_counts { /* of a workload that has answered in that time; see struct proxy_stat
+                             */
         uint64_t workload;  /* the hash of its name */
         uint32_t good, refused, failed;
     } list[NODE_REQUESTS_MAX];
@@ -495,7 +496,7 @@ struct node_event {
         struct value_clients clients;
         struct node_event_own own;
         struct node_event_move move;
-        struct node_event_door door;
+        struct node_event_proxy proxy;
         struct proxied proxied;
         struct node_event_requests requests;
         struct node_event_instance instance;

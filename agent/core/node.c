@@ -260,9 +260,9 @@ void node_dispatch(struct node *node, const struct node_event *event)
     case NODE_MOVE:
         holder_move(addresses, &event->move);
         break;
-    case NODE_DOOR:
-        front_door_publish(addresses, &event->door);
-        commits_door(&node->commits, &event->door);
+    case NODE_PROXY:
+        proxy_publish(addresses, &event->proxy);
+        commits_proxy(&node->commits, &event->proxy);
         concern_mark_clients(work);
         break;
     case NODE_PROXIED:

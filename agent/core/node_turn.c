@@ -171,7 +171,7 @@ static enum reach find_reach(const struct node_event *event)
     case NODE_PREREQUISITE:
     case NODE_CRON:
     case NODE_TROUBLE:
-    case NODE_DOOR:
+    case NODE_PROXY:
     case NODE_PROXIED:
     case NODE_REQUESTS:
     case NODE_HEARD:

@@ -94,7 +94,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
         memcpy(out->public_key, peer->head.public_key, sizeof out->public_key);
         (void)commits_read_holdup(work->commits, peer, &out->holdup);
         commits_find_unhealthy(work->commits, peer, out->unhealthy);
-        out->has_door = front_door_state(work->flock, peer, &out->door_open);
+        out->has_proxy = proxy_state(work->flock, peer, &out->proxy_open);
         flock_load_of(work->flock, peer, &out->load);
         flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
         out->system = systems_of_node(work->flock, peer->id);

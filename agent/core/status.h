@@ -60,8 +60,8 @@ struct status_node {
     struct value_commit commit;
     char unhealthy[COMMIT_TEXT]; /* a commit that is not ready there and stays applied, or "" */
     struct value_keys keys;
-    bool has_door; /* it has something to serve by a front door, */
-    bool door_open;
+    bool has_proxy; /* it has something to serve by a reverse proxy, */
+    bool proxy_open;
     struct value_load load;
     uint8_t public_key[32];
     char architecture[16];      /* "armhf"; "": unknown */

@@ -1,4 +1,4 @@
-/* Checks whether each virtual address reaches its workloads. With an open front door it reaches
+/* Checks whether each virtual address reaches its workloads. With an open reverse proxy it reaches
  * every ready replica on a node to which the holder has a path. Without one it reaches only
  * replicas on the holder that belong to the address's app and have "listen: all", on their declared
  * ports. A replica that found its declared port in use listens on another one, which clients do not
@@ -51,11 +51,11 @@ static void check_ports(const struct desired_workload *w, const struct status *s
                      (unsigned)w->ports[i].port);
 }
 
-static bool has_open_door(const struct status *status, node_id owner)
+static bool has_open_proxy(const struct status *status, node_id owner)
 {
     for (size_t i = 0; i < status->node_count; i++)
         if (node_id_equal(status->nodes[i].id, owner))
-            return status->nodes[i].door_open;
+            return status->nodes[i].proxy_open;
     return false;
 }
 
@@ -97,7 +97,7 @@ static void check_paths(const struct status *status, const struct status_app *ap
 static void check_vip(const struct desired *desired, const struct status *status,
                       struct status_vip *vip)
 {
-    bool forwards = has_open_door(status, vip->owner);
+    bool forwards = has_open_proxy(status, vip->owner);
 
     if (forwards &&
         (vip->is_pair || status_is_service(vip) || !has_cut_path(status, vip->owner_name, NULL)))

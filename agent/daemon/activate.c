@@ -94,7 +94,7 @@ static void on_changed(void *context)
     api_changed(&agent->api);
     certifier_sync(&agent->certifier);
     enforcer_sync(&agent->executor.enforcer);
-    door_sync(&agent->door);
+    proxy_sync(&agent->proxy);
     k3s_poll(agent->k3s);
     wire_arm(&agent->wire);
 }

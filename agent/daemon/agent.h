@@ -19,7 +19,7 @@
  *   k3s             installs k3s; applies manifests and follows Services
  *   history         the last 24 hours, for the status page
  *   certifier       issues and renews the certificates of Routes
- *   door            configures HAProxy
+ *   proxy            configures HAProxy
  *   copier          copies data folders, and makes backups
  *   executor        executes the effects of the node's state machine
  *   data            moves, restores and removes data folders
@@ -41,7 +41,7 @@
 #include "agent/daemon/space/space_guard.h"
 #include "agent/data/uv_offsite_runner.h"
 #include "agent/data/roots/uv_relocator.h"
-#include "agent/network/door/uv_proxy.h"
+#include "agent/network/proxy/uv_proxy.h"
 #include "agent/daemon/system/uv_updater.h"
 
 struct agent {
@@ -65,7 +65,7 @@ struct agent {
     struct ship ship;
     struct k3s *k3s;
     struct certifier certifier;
-    struct door door;
+    struct proxy proxy;
     struct copier copier;
     struct executor executor;
     struct data_runner data;

@@ -83,11 +83,11 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         persist_fact(executor->persist, FACT_REGISTER, &effect->gateway.kept, 1);
         break;
     case EFFECT_FENCE_OPEN:
-        door_cancel_drain(executor->door, &effect->fence);
+        proxy_cancel_drain(executor->proxy, &effect->fence);
         uv_vip_open(executor->vip, &effect->fence);
         break;
     case EFFECT_FENCE_CLOSE:
-        if (!door_drain_address(executor->door, &effect->fence))
+        if (!proxy_drain_address(executor->proxy, &effect->fence))
             uv_vip_shut(executor->vip, &effect->fence);
         break;
     case EFFECT_ANNOUNCE:
@@ -303,8 +303,8 @@ int executor_open(struct executor *executor, const struct node_saved *saved, str
                                                   .find_desired = find_desired,
                                                   .admit = enforcer_admit_process,
                                                   .admit_context = &executor->enforcer,
-                                                  .guard = door_guard_ports,
-                                                  .guard_context = executor->door};
+                                                  .guard = proxy_guard_ports,
+                                                  .guard_context = executor->proxy};
     struct post post = {.event = post_event, .context = executor};
     struct addr resumed[NODE_SAVED_ADDRESSES_MAX];
     size_t count = 0;

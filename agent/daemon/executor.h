@@ -6,7 +6,7 @@
 #include "agent/data/copy/uv_copier.h"
 #include "agent/data/machine/machine.h"
 #include "agent/data/points/uv_point_runner.h"
-#include "agent/network/door/uv_proxy.h"
+#include "agent/network/proxy/uv_proxy.h"
 #include "agent/data/folders/uv_folders.h"
 #include "agent/daemon/hooks.h"
 #include "agent/k3s/k3s.h"
@@ -29,7 +29,7 @@ struct executor {
     struct trust *trust;
     struct repository *repository;
     struct hooks *hooks;
-    struct door *door;
+    struct proxy *proxy;
     struct names *names;
     struct ship *ship;
     struct k3s *k3s;
@@ -55,7 +55,7 @@ int executor_open(struct executor *executor, const struct node_saved *saved, str
 /* Executes the effects of one step, at once and in order. */
 void executor_step(struct executor *executor, const struct node_out *out);
 
-/* Completes EFFECT_FENCE_CLOSE after the front door has released the address. */
+/* Completes EFFECT_FENCE_CLOSE after the reverse proxy has released the address. */
 void executor_close_fence(void *executor, const struct effect_fence *effect);
 
 /* @keep: leave addresses and fences in place for the next run. The executor can be reopened. */

@@ -99,7 +99,7 @@ void agent_close(struct agent *agent)
     updater_close(&agent->updater);
     certifier_close(&agent->certifier);
     enforcer_close(&agent->executor.enforcer);
-    door_close(&agent->door);
+    proxy_close(&agent->proxy);
     lag_close(&agent->self.lag);
     close_timer(&agent->periodic);
     close_timer(&agent->leave);
@@ -157,7 +157,7 @@ void agent_shut_down(struct agent *agent)
         return;
     queue_submit(&agent->queue, &(struct node_event){.type = NODE_SHUTDOWN});
     if (agent->self.node != NULL && node_is_handing_over(agent->self.node))
-        door_drain_node(&agent->door, true);
+        proxy_drain_node(&agent->proxy, true);
     uv_timer_start(&agent->leave, on_shutting_down, STOPPED_MS, STOPPED_MS);
 }
 

@@ -240,12 +240,12 @@ static void update_drain(void *context)
 {
     struct agent *agent = context;
 
-    door_drain_node(&agent->door, trust_must_drain(&agent->trust));
+    proxy_drain_node(&agent->proxy, trust_must_drain(&agent->trust));
 }
 
 static void restart_proxy(void *agent)
 {
-    door_restart(&((struct agent *)agent)->door);
+    proxy_restart(&((struct agent *)agent)->proxy);
 }
 
 static void on_restart_checked(void *context, int code, const char *text)
@@ -330,15 +330,15 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                                       .cluster = &a->trust.cluster,
                                       .program = a->cert_program,
                                       .packages = a->packages_program,
-                                      .serve = door_serve_certificates,
-                                      .context = &a->door};
-    a->door = (struct door){self,
-                            queue,
-                            .shim = a->shim,
-                            .entries = &a->certifier.entries,
-                            .shut = executor_close_fence,
-                            .context = &a->executor,
-                            .locker = {.self = self, .queue = queue}};
+                                      .serve = proxy_serve_certificates,
+                                      .context = &a->proxy};
+    a->proxy = (struct proxy){self,
+                              queue,
+                              .shim = a->shim,
+                              .entries = &a->certifier.entries,
+                              .shut = executor_close_fence,
+                              .context = &a->executor,
+                              .locker = {.self = self, .queue = queue}};
     a->names = (struct names){self, journal, queue, .program = a->publisher};
     a->ship = (struct ship){self, journal, queue, .program = a->shipper};
     a->job_table = (struct job_table){self, .agentctl = a->agentctl};
@@ -353,7 +353,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                                     &a->trust,
                                     &a->repository,
                                     &a->hooks,
-                                    &a->door,
+                                    &a->proxy,
                                     &a->names,
                                     &a->ship,
                                     a->k3s,
@@ -366,16 +366,16 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->executor.builder =
         (struct builder){self, journal, queue, jobs, a->build_program, .repo = &a->repository.repo};
     a->executor.enforcer =
-        (struct enforcer){self, queue, &a->door, .instances = &a->executor.instances};
+        (struct enforcer){self, queue, &a->proxy, .instances = &a->executor.instances};
     a->executor.builder.image_program = a->image_program;
     a->executor.builder.admit = enforcer_admit_build;
     a->executor.builder.admit_context = &a->executor.enforcer;
     a->upgrade = (struct upgrade){self,           journal,        &a->persist,
                                   &a->repository, &a->executor,   .config_path = path,
                                   .argv = argv,   .trial = *trial};
-    a->api = (struct api){self,     journal,       queue,          &a->persist,
-                          &a->wire, &a->trust,     &a->repository, &a->executor,
-                          &a->door, &a->retention, &a->recorder,   .upgrade = &a->upgrade};
+    a->api = (struct api){self,      journal,       queue,          &a->persist,
+                          &a->wire,  &a->trust,     &a->repository, &a->executor,
+                          &a->proxy, &a->retention, &a->recorder,   .upgrade = &a->upgrade};
     a->updater =
         (struct updater){self,
                          journal,

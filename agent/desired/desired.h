@@ -103,7 +103,7 @@ struct desired_port {
     uint16_t port;    /* wanted; 0: any free one */
     uint16_t inside;  /* what an image binds, while @port is 0; else 0 */
     uint16_t published; /* on the virtual IPs; 0: it is not */
-    bool proxy;         /* the front door begins with the client's address: PROXY protocol 2 */
+    bool proxy;         /* the reverse proxy begins with the client's address: PROXY protocol 2 */
     bool udp;
     enum desired_app_protocol app_protocol;
     struct addr stable; /* what ${service:...} gives (reference.h); family 0: it has none */
@@ -313,7 +313,7 @@ struct desired_forward {
     const char *const *headers; /* more that the program gets; NULL-terminated, or NULL */
 };
 
-/* What the front door does with a request: the longest path of its host wins. */
+/* What the reverse proxy does with a request: the longest path of its host wins. */
 struct desired_route {
     const char *app, *name, *file;
     int line;

@@ -7,9 +7,9 @@
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/reference.h"
 
-#define DOOR_PORT ":15000" /* where local programs reach the front door */
-#define PAGE_PORT ":8800"  /* the default port of the status page */
-#define PRIVATE_PREFIX 8   /* no private network is larger than 10.0.0.0/8 */
+#define PROXY_PORT ":15000" /* where local programs reach the reverse proxy */
+#define PAGE_PORT ":8800"   /* the default port of the status page */
+#define PRIVATE_PREFIX 8    /* no private network is larger than 10.0.0.0/8 */
 
 struct walk {
     const struct desired *desired;
@@ -95,7 +95,7 @@ bool exposure_is_tunnel(const struct desired_workload *w)
                 return true;
     return (w->startup.path != NULL && strcmp(w->startup.path, DESIRED_TUNNEL_PATH) == 0) ||
            mentions(w, "cloudflared tunnel") || mentions(w, "tailscale funnel") ||
-           mentions(w, "127.0.0.1" DOOR_PORT) || mentions(w, "localhost" DOOR_PORT);
+           mentions(w, "127.0.0.1" PROXY_PORT) || mentions(w, "localhost" PROXY_PORT);
 }
 
 /* ---- the list ---- */
@@ -242,7 +242,7 @@ static void visit_tunnel(struct walk *walk)
 
     if (names_page)
         report(walk, &page);
-    if (visit_routes(walk) || (names_port && !mentions(walk->tunnel, DOOR_PORT)))
+    if (visit_routes(walk) || (names_port && !mentions(walk->tunnel, PROXY_PORT)))
         return;
     walk->possible = true;
     visit_routes(walk);
@@ -280,7 +280,7 @@ static void add_tunnel_risk(void *context, const struct exposure *e)
              "%s:%d\tthe tunnel %s %s %s (%s) to the internet without a password: ", tunnel->file,
              tunnel->line, tunnel->name, e->possible ? "may open" : "opens", e->at, e->workload);
     if (e->route == NULL)
-        text_put(context, "point it at a Route with spec.auth, through 127.0.0.1" DOOR_PORT "\n");
+        text_put(context, "point it at a Route with spec.auth, through 127.0.0.1" PROXY_PORT "\n");
     else if (desired_route_has_auth(e->route))
         text_put(context,
                  "it is in spec.auth.exemptPaths of the Route %s, so the program must check it\n",

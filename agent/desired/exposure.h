@@ -2,7 +2,7 @@
  *
  * Only the passwords of Routes count: the documents do not show whether a program has a login of
  * its own. A tunnel is a workload that runs a known tunnel program, probes /quicktunnel or names
- * the front door's local port. Its targets are the Route hosts, services and ports that its
+ * the reverse proxy's local port. Its targets are the Route hosts, services and ports that its
  * command, environment and files name. One that names none may reach every Route. */
 #ifndef COVEY_DESIRED_EXPOSURE_H
 #define COVEY_DESIRED_EXPOSURE_H

@@ -15,7 +15,7 @@
  *                     value_stage); none: it may take a lease with any two votes
  *   "register"        whether the gateway keeps its ARP cache by the last writer, as the node has
  *                     tested it (struct value_register)
- *   "door"            whether the node's front door is open (struct value_door); none: it has
+ *   "door"            whether the node's reverse proxy is open (struct value_proxy); none: it has
  *                     nothing to serve. The record "trouble/door" says why it is not
  *   "keys"            the newest key epoch that the node has (struct value_keys)
  *   "paths"           which nodes it hears, and how well (struct value_paths)
@@ -276,12 +276,12 @@ static const struct field value_register_fields[] = {
     {FIELD(value_register, kept)},
 };
 
-struct value_door {
+struct value_proxy {
     bool open;
 };
 
-static const struct field value_door_fields[] = {
-    {FIELD(value_door, open)},
+static const struct field value_proxy_fields[] = {
+    {FIELD(value_proxy, open)},
 };
 
 struct value_keys {

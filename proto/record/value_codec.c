@@ -56,7 +56,7 @@ FIELDS_CODEC(value_voters, NULL, value_voters_encode, value_voters_decode);
 FIELDS_CODEC(value_adopted, NULL, value_adopted_encode, value_adopted_decode);
 FIELDS_CODEC(value_stage, NULL, value_stage_encode, value_stage_decode);
 FIELDS_CODEC(value_register, NULL, value_register_encode, value_register_decode);
-FIELDS_CODEC(value_door, NULL, value_door_encode, value_door_decode);
+FIELDS_CODEC(value_proxy, NULL, value_proxy_encode, value_proxy_decode);
 FIELDS_CODEC(value_pool, NULL, value_pool_encode, value_pool_decode);
 
 /* ---- work ---- */

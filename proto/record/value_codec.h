@@ -23,7 +23,7 @@
 /* For code that handles any value: value_NAME_codec belongs to struct value_NAME (fields.h). */
 extern const struct value_codec value_adopted_codec, value_certificates_codec, value_clients_codec,
     value_commit_codec, value_copies_codec, value_cron_codec, value_culprit_codec, value_data_codec,
-    value_door_codec, value_drift_codec, value_failure_codec, value_head_codec, value_holdup_codec,
+    value_proxy_codec, value_drift_codec, value_failure_codec, value_head_codec, value_holdup_codec,
     value_instance_codec, value_k3s_codec, value_keys_codec, value_load_codec, value_node_codec,
     value_object_codec, value_pair_codec, value_paths_codec, value_pool_codec, value_register_codec,
     value_release_codec, value_service_codec, value_services_codec, value_stage_codec,
@@ -60,8 +60,8 @@ int value_register_decode(const uint8_t *data, size_t len, struct value_register
 
 int value_load_encode(const struct value_load *v, uint8_t *out, size_t cap, size_t *len);
 int value_load_decode(const uint8_t *data, size_t len, struct value_load *v);
-int value_door_encode(const struct value_door *v, uint8_t *out, size_t cap, size_t *len);
-int value_door_decode(const uint8_t *data, size_t len, struct value_door *v);
+int value_proxy_encode(const struct value_proxy *v, uint8_t *out, size_t cap, size_t *len);
+int value_proxy_decode(const uint8_t *data, size_t len, struct value_proxy *v);
 
 int value_keys_encode(const struct value_keys *v, uint8_t *out, size_t cap, size_t *len);
 int value_keys_decode(const uint8_t *data, size_t len, struct value_keys *v);

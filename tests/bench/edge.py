@@ -1,4 +1,4 @@
-"""tests/bench/edge: the front door beside a HAProxy configured by hand. See edge --help."""
+"""tests/bench/edge: the reverse proxy beside a HAProxy configured by hand. See edge --help."""
 
 import argparse
 import contextlib
@@ -89,7 +89,7 @@ def wrk(flock: lab.Flock, url: str, seconds: int) -> dict[str, Any]:
 
 
 def start_by_hand(flock: lab.Flock, holder: lab.Pi, port: int) -> subprocess.Popen:
-    """In a session of its own, as the door is: the kernel shares the processor out by sessions."""
+    """In a session of its own, as the proxy is: the kernel shares the processor out by sessions."""
     config = flock.folder / f"hand-{port}.cfg"
     text = BY_HAND.format(folder=flock.folder, address=holder.address, port=port)
     for number, instance in enumerate(flock.pi1.instances("api").values()):
@@ -106,8 +106,8 @@ def answers(flock: lab.Flock, url: str) -> bool:
     return flock.inside("client", "curl", "-sf", url, check=False).returncode == 0
 
 
-def door_pids(flock: lab.Flock, pi: lab.Pi) -> list[int]:
-    """Of the front door's HAProxy, while there is none by hand."""
+def proxy_pids(flock: lab.Flock, pi: lab.Pi) -> list[int]:
+    """Of the reverse proxy's HAProxy, while there is none by hand."""
     found = []
     for pid in lab.run("ip", "netns", "pids", f"{flock.prefix}-{pi.name}").stdout.split():
         with contextlib.suppress(OSError):  # a git or nft of the agent has ended since
@@ -118,7 +118,7 @@ def door_pids(flock: lab.Flock, pi: lab.Pi) -> list[int]:
 
 def pss_mib(flock: lab.Flock, pi: lab.Pi) -> float:
     rollups = [Path(f"/proc/{pid}/smaps_rollup").read_text(encoding="utf-8")
-               for pid in door_pids(flock, pi)]
+               for pid in proxy_pids(flock, pi)]
     return sum(int(re.search(r"^Pss:\s+(\d+)", text, re.M)[1]) for text in rollups) / 1024
 
 
@@ -163,12 +163,12 @@ def measure(flock: lab.Flock, url: str, pid: int) -> dict[str, Any]:
 
 def speed(flock: lab.Flock, holder: lab.Pi, address: str, turns: int, report: Report) -> None:
     """Beside two that are the same: what these differ by is the noise. A turn's first round stands
-    apart, for the door keeps a copy of each request until it has seen that there are very many."""
+    apart, for the proxy keeps a copy of each request until it has seen that there are very many."""
     ports = {"hand": HAND_PORT, "twin": HAND_PORT + 1}
-    pids = {"door": door_pids(flock, holder)[0]}
+    pids = {"proxy": proxy_pids(flock, holder)[0]}
     by_hand = {which: start_by_hand(flock, holder, port) for which, port in ports.items()}
     pids |= {which: process.pid for which, process in by_hand.items()}
-    urls = {"door": f"http://{address}:5000/health",
+    urls = {"proxy": f"http://{address}:5000/health",
             **{which: f"http://{holder.address}:{port}/health" for which, port in ports.items()}}
     found: dict[str, list[dict[str, Any]]] = {which: [] for which in urls}
     first: dict[str, list[dict[str, Any]]] = {which: [] for which in urls}
@@ -183,17 +183,17 @@ def speed(flock: lab.Flock, holder: lab.Pi, address: str, turns: int, report: Re
         for process in by_hand.values():
             process.kill()
             process.wait()
-    if min(r["cpu"] for r in found["door"]) < 1:
+    if min(r["cpu"] for r in found["proxy"]) < 1:
         raise Failed(f"requests have not gone through the HAProxy of {holder.name}")
     for what, unit in (("rate", "requests/s"), ("p99", "ms")):
-        door, hand, twin = (median([r[what] for r in results]) for results in found.values())
+        proxy, hand, twin = (median([r[what] for r in results]) for results in found.values())
         goal = 1.10 * hand if what == "p99" else None
-        report.add(f"through Covey's proxy: {what}", door, unit, goal, hand)
+        report.add(f"through Covey's proxy: {what}", proxy, unit, goal, hand)
         report.add("  through a second HAProxy by hand", twin, unit, peer=hand)
-        door, hand, _ = (median([r[what] for r in results]) for results in first.values())
-        report.add("  Covey's first second after a pause", door, unit, peer=hand)
-    door, hand = (median([r["cpu"] for r in found[which]]) for which in ("door", "hand"))
-    report.add("HAProxy's processor time for a request", door, "µs", peer=hand)
+        proxy, hand, _ = (median([r[what] for r in results]) for results in first.values())
+        report.add("  Covey's first second after a pause", proxy, unit, peer=hand)
+    proxy, hand = (median([r["cpu"] for r in found[which]]) for which in ("proxy", "hand"))
+    report.add("HAProxy's processor time for a request", proxy, "µs", peer=hand)
 
 
 def cut_power(flock: lab.Flock, pi: lab.Pi) -> None:
@@ -333,7 +333,7 @@ def main() -> int:
         move(flock, holder)  # what somebody has moved stays
         lab.eventually(lambda: flock.owner() is holder, "the address does not move")
         lab.eventually(lambda: answers(flock, f"http://{address}:5000/health"),
-                       "the door is not open")
+                       "the proxy is not open")
         speed(flock, holder, address, 1 if SMOKE else 3 if options.quick else 18, report)
         report.add("memory of the proxy (PSS)", pss_mib(flock, holder), "MiB", goal=15)
         if not options.quick:

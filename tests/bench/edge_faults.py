@@ -88,9 +88,9 @@ def dns(report: Report) -> None:
         targets = ((address, DNS_PORT), (flock.pi2.address, DNS_PORT),
                    (flock.pi1.address, BY_HAND_PORT))
         rounds = [[queries_per_second(flock, *to) for to in targets] for _ in range(DNS_ROUNDS)]
-        door, direct, by_hand = (median(list(rates)) for rates in zip(*rounds, strict=True))
-        report.add("DNS to the other Pi, beside asking it directly", door, "queries/s", peer=direct)
-        report.add("  beside NAT by hand on the same Pi", door, "queries/s", peer=by_hand)
+        proxy, direct, by_hand = (median(list(rates)) for rates in zip(*rounds, strict=True))
+        report.add("DNS to the other Pi, beside asking it directly", proxy, "queries/s", peer=direct)
+        report.add("  beside NAT by hand on the same Pi", proxy, "queries/s", peer=by_hand)
         cut_off(flock, "pi1")
         cut = time.monotonic()
         lab.eventually(lambda: is_answered(flock, address), "DNS does not come back")

@@ -12,7 +12,7 @@ decoders() {
         proto/*/*.h agent/desired/desired.h agent/desired/config/config.h agent/network/net/arp_frame.h \
         agent/supervisor/shim/shim.h |
         tr -d '(' | sort -u
-    grep -hoE '\b(log_(frame|page|query)|door_stats|document|inventory|sops)_read\(' agent/supervisor/logs/*.h agent/network/door/plan/stats.h \
+    grep -hoE '\b(log_(frame|page|query)|proxy_stats|document|inventory|sops)_read\(' agent/supervisor/logs/*.h agent/network/proxy/plan/stats.h \
         agent/k3s/*/*.h agent/k3s/manifest/sops/*.h |
         tr -d '(' | sort -u
 }

@@ -43,7 +43,7 @@ static union {
     struct value_trouble trouble;
     struct problem finding;
     struct value_waits waits;
-    struct value_door door;
+    struct value_proxy proxy;
     struct value_load load;
     struct value_k3s k3s;
     struct value_object object;
@@ -194,7 +194,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         TRY(trouble)
         break;
     case 17:
-        TRY(door)
+        TRY(proxy)
         break;
     case 18:
         TRY(load)

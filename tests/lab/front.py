@@ -1,4 +1,4 @@
-"""Documents, a workload and a raw HTTP client for tests of the front door."""
+"""Documents, a workload and a raw HTTP client for tests of the reverse proxy."""
 
 import base64
 import http.client

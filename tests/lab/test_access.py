@@ -106,7 +106,7 @@ class Access(FrontTest):
         self.assertEqual(self.ask("odd.lan", "/caf%C3%A9").status, 200)
         self.assertIn("http://odd.lan/%[src]\n", self.ask("none.lan").text)
 
-    def test_only_the_door_names_the_user(self) -> None:
+    def test_only_the_proxy_names_the_user(self) -> None:
         forged = ("X-User: boss", "X_User: boss", "x.user: boss")
         self.assertEqual(self.ask("a.lan", "/", ANN, *forged).values("x-user"), ["ann"])
         self.assertEqual(self.ask("a.lan", "/", basic("boss:wrong"), ANN).status, 400)

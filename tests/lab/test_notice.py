@@ -1,5 +1,5 @@
-"""A replica is out of every front door before it is told to end. The program here dies of its
-signal at once, and is asked what no door may ask twice. The notice is only 0.2 s, so this test
+"""A replica is out of every reverse proxy before it is told to end. The program here dies of its
+signal at once, and is asked what no proxy may ask twice. The notice is only 0.2 s, so this test
 runs alone."""
 
 import json
@@ -33,7 +33,7 @@ class Notice(FlockTest):
             cls.flock.hand_to(pi, name)
         cls.urls = [f"http://{vip['address']}:5005/" for vip in cls.pi1.items("vip")]
         eventually(lambda: cls.flock.inside("client", "curl", "-sfm5", "--fail-early", *cls.urls,
-                                            check=False).returncode == 0, "a door is not open")
+                                            check=False).returncode == 0, "a proxy is not open")
 
     def loses_nothing(self, change: Callable[[], object], ended: int, left: int) -> None:
         """While @change ends that many processes, and leaves that many."""

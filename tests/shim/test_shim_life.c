@@ -248,7 +248,7 @@ static void garbage_on_its_socket_is_survived(void **state)
         bool last = i == sizeof bad / sizeof bad[0];
         assert_true(recv(fd, answer, sizeof answer, 0) > 0);
         assert_true(send(fd, last ? big : bad[i], last ? sizeof big : strlen(bad[i]), 0) > 0);
-        assert_int_equal(recv(fd, answer, sizeof answer, 0), 0); /* shown the door */
+        assert_int_equal(recv(fd, answer, sizeof answer, 0), 0); /* shown the proxy */
         close(fd);
     }
     /* Too many at a time: the oldest go, the newest is served. */

@@ -230,7 +230,7 @@ uint64_t cluster_jobs(const struct cluster *c);   /* cron jobs that ended well *
  * last. */
 void cluster_services(struct cluster *c, size_t node, unsigned count);
 bool cluster_knows_services(const struct cluster *c); /* every agent that runs knows all of them */
-/* A front door leads to the pod of web/any on @node. */
+/* A reverse proxy leads to the pod of web/any on @node. */
 bool cluster_leads_to(const struct cluster *c, size_t node);
 
 /* cluster_applier.c. Whose agent-kube lives; -1: nobody's. Two at a time break the cluster. */

@@ -27,7 +27,7 @@ void agent_begin(struct machine *m)
 {
     struct cluster *c = m->cluster;
     struct node_event first = {.type = NODE_TIMER};
-    struct node_event door = {.type = NODE_DOOR, .door = {.needed = true, .open = true}};
+    struct node_event proxy = {.type = NODE_PROXY, .proxy = {.needed = true, .open = true}};
     struct node_config config = {.self = m->id,
                                  .head = m->heads[m->index],
                                  .boot = ++m->boot,
@@ -95,7 +95,7 @@ void agent_begin(struct machine *m)
     m->working = false;
     agent_post(m, &first);
     house_report(m);
-    agent_post(m, &door);
+    agent_post(m, &proxy);
     git_branch(m);
     services_begin(m);
 }

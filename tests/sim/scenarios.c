@@ -7,7 +7,7 @@
 #define BEGIN_MS 120000  /* from nothing to everything ready */
 #define SETTLE_MS 480000 /* after faults: a workload may have reached its start limit (5.5 min) */
 #define LOOK_MS 20
-#define PODS_MS 2000 /* of a node that is gone are out of the front doors */
+#define PODS_MS 2000 /* of a node that is gone are out of the reverse proxys */
 #define NEWS_MS 1500 /* a record may be this late: lost once or twice */
 
 const char *const measure_names[MEASURES] = {

@@ -176,7 +176,7 @@ def processes(pattern: str) -> list[str]:
             and "check.service" not in line]
 
 
-def door_answers() -> bool:
+def proxy_answers() -> bool:
     return run(*OUTSIDE, sys.executable, "-c", "import urllib.request as u; u.urlopen(u.Request("
                f"'http://{ADDRESS}/', headers={{'Host': 'web.local'}}), timeout=2)",
                check=False).returncode == 0
@@ -301,7 +301,7 @@ class Packages(unittest.TestCase):
                                 env={**os.environ, "GIT_SSH_COMMAND": SSH}).returncode, 0)
 
     def test_3_unattended_upgrades(self) -> None:
-        """Of Covey, the library of all that runs, and the front door's program; needrestart may
+        """Of Covey, the library of all that runs, and the reverse proxy's program; needrestart may
         restart what it likes after each."""
         # The witness is in the unit of these tests.
         Path("/etc/needrestart/conf.d/check.conf").write_text(
@@ -310,9 +310,9 @@ class Packages(unittest.TestCase):
         route.write_text(ROUTE)
         ctl("ssh-key", "add", f"{KEY}.pub")
         push()
-        eventually(door_answers, lambda: ctl("routes").stdout + journal())
-        door = "haproxy -db|http.server"
-        before = processes(door)
+        eventually(proxy_answers, lambda: ctl("routes").stdout + journal())
+        proxy = "haproxy -db|http.server"
+        before = processes(proxy)
         self.assertEqual(len(before), 2)
         names = ("covey", "libc6", "haproxy")
         offer_updates(*names)
@@ -320,8 +320,8 @@ class Packages(unittest.TestCase):
             said = run("unattended-upgrade", "--verbose")
         for name in names:
             self.assertRegex(version(name), r"\+later$", said.stdout + said.stderr)
-        self.assertEqual(processes(door), before)
-        self.assertTrue(door_answers())
+        self.assertEqual(processes(proxy), before)
+        self.assertTrue(proxy_answers())
         route.unlink()
 
     def test_4_needrestart(self) -> None:

@@ -222,18 +222,17 @@ const char *tie_breaker_find_problem(const struct addresses *addresses, uint64_t
 void balance_acquired(struct addresses *addresses, struct held_vip *vip, bool handed);
 void balance_tick(struct addresses *addresses);
 
-/* ---- whose front door is open: front_door.c ---- */
-void front_door_publish(struct addresses *addresses, const struct node_event_door *event);
-/* Sets *@open for the front door of @peer. False: the peer publishes no state, because it serves
- * nothing or its version has no front door. */
-bool front_door_state(const struct flock *flock, const struct peer *peer, bool *open);
-/* If any usable node has an open front door, marks the nodes without one as unusable. */
-void front_door_prefer_open(const struct addresses *addresses, struct place_node *nodes,
-                            size_t count);
+/* ---- whose reverse proxy is open: proxy.c ---- */
+void proxy_publish(struct addresses *addresses, const struct node_event_proxy *event);
+/* Sets *@open for the reverse proxy of @peer. False: the peer publishes no state, because it serves
+ * nothing or its version has no reverse proxy. */
+bool proxy_state(const struct flock *flock, const struct peer *peer, bool *open);
+/* If any usable node has an open reverse proxy, marks the nodes without one as unusable. */
+void proxy_prefer_open(const struct addresses *addresses, struct place_node *nodes, size_t count);
 /* Likewise for the nodes that run a workload with a published UDP port, which sees its clients'
  * addresses only on the VIP's node. Of two such workloads, the first one decides. */
-void front_door_prefer_udp_servers(const struct addresses *addresses, struct place_node *nodes,
-                                   size_t count);
+void proxy_prefer_udp_servers(const struct addresses *addresses, struct place_node *nodes,
+                              size_t count);
 
 /* ---- the gateway's ARP cache: register.c ---- */
 void register_create(struct addresses *addresses);

@@ -38,8 +38,8 @@ static node_id find_preferred(const struct addresses *addresses, const struct he
             services_may_hold(addresses, vip, addresses->flock->peers[i].id))
             nodes[count++] =
                 (struct place_node){.id = addresses->flock->peers[i].id, .usable = true};
-    front_door_prefer_open(addresses, nodes, count);
-    front_door_prefer_udp_servers(addresses, nodes, count);
+    proxy_prefer_open(addresses, nodes, count);
+    proxy_prefer_udp_servers(addresses, nodes, count);
     /* No lease outlasts such pauses, so a VIP that moved back would fail over at the next one. */
     for (size_t i = 0; i < count; i++)
         is_sticky = is_sticky || leases_longest_pause(addresses->leases, addresses->core->now,

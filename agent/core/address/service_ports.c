@@ -1,4 +1,4 @@
-/* Lists the pods behind each Service port. The front door connects to them directly, so no
+/* Lists the pods behind each Service port. The reverse proxy connects to them directly, so no
  * connection goes to a dead node, even before k3s notices the failure. */
 #include <stdlib.h>
 #include <string.h>

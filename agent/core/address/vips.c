@@ -151,7 +151,7 @@ void addresses_rank(struct addresses *addresses)
         nodes[count++] = (struct place_node){
             .id = peer->id, .usable = peer->self || (flock_present(peer) && !peer->facts.draining)};
     }
-    front_door_prefer_open(addresses, nodes, count);
+    proxy_prefer_open(addresses, nodes, count);
     for (size_t i = 0; self != SIZE_MAX && i < addresses->vip_count; i++) {
         struct held_vip *vip = &addresses->vips[i];
         uint32_t rank =

@@ -84,7 +84,7 @@ struct commits {
     uint64_t unfit;          /* workloads of the last good state that fit no node, as bits */
     struct value_k3s k3s;    /* as published; state 0: this node applies nothing to k3s */
     bool k3s_awaited;        /* this node applies to k3s, or will once it has the lease */
-    bool door_reloading;     /* the verdicts wait for what HAProxy makes of it */
+    bool proxy_reloading;    /* the verdicts wait for what HAProxy makes of it */
 
     struct suspensions suspensions;
     mono_t suspend_at;  /* the next expiry check; MONO_NEVER: none expires */
@@ -181,8 +181,8 @@ enum desired_drift commits_drift(const struct commits *commits, const char *app)
  * differs from *@shown. */
 void commits_show_drift(struct commits *commits, const char *subject, const char *app,
                         enum drift_kind kind, uint8_t *shown);
-/* Records whether HAProxy refuses the front door configuration of the running commit. */
-void commits_door(struct commits *commits, const struct node_event_door *door);
+/* Records whether HAProxy refuses the reverse proxy configuration of the running commit. */
+void commits_proxy(struct commits *commits, const struct node_event_proxy *proxy);
 
 /* ---- the commit's k3s objects: k3s.c ---- */
 void commits_k3s(struct commits *commits, const struct value_k3s *value);

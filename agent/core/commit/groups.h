@@ -49,7 +49,7 @@ struct group {
 
     struct rollout rollout; /* ROLLOUT_NONE until its candidates run, or can be tried */
     struct blame unready;   /* what the trial found last; without a commit, all was ready */
-    bool door_refused;      /* HAProxy has refused its configuration */
+    bool proxy_refused;     /* HAProxy has refused its configuration */
 };
 
 void groups_update(struct commits *commits); /* may free any group */

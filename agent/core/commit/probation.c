@@ -324,22 +324,22 @@ static void give_verdict(struct commits *commits, struct commit_view *view)
 }
 
 /* HAProxy took the configuration before the last group began to run, so that one is at fault. */
-void commits_door(struct commits *commits, const struct node_event_door *door)
+void commits_proxy(struct commits *commits, const struct node_event_proxy *proxy)
 {
     struct group *last = NULL;
 
-    commits->door_reloading = door->reloading;
-    if (door->reloading || (!door->refused && !door->open))
+    commits->proxy_reloading = proxy->reloading;
+    if (proxy->reloading || (!proxy->refused && !proxy->open))
         return;
     for (struct group *group = commits->groups; group != NULL; group = group->next) {
-        if (door->refused && group->door_refused)
+        if (proxy->refused && group->proxy_refused)
             return;
-        group->door_refused = false;
+        group->proxy_refused = false;
         if (group_is_checked(group) && (last == NULL || group->number > last->number))
             last = group;
     }
     if (last != NULL)
-        last->door_refused = door->refused;
+        last->proxy_refused = proxy->refused;
 }
 
 void commits_add_evidence(const struct commits *commits, struct commit_view *view,
@@ -368,14 +368,14 @@ void commits_evaluate(struct commits *commits, struct commit_view *view)
     struct group *group = view->group;
 
     assert(commits_can_judge(commits) && group_is_checked(group));
-    if (group->door_refused)
+    if (group->proxy_refused)
         commits_add_evidence(commits, view, &refused);
     commits_view_k3s(commits, view);
     view->cause = judge_evidence(view->items, view->count, &view->rollout);
     view_peers(commits, group, &view->rollout);
     group->unready = view->rollout.ready ? (struct blame){0} : failure_describe(group, view->cause);
     group->unready.failure.waited = view->rollout.blocked;
-    if (!commits->outbox->no_memory && !commits->door_reloading && !commits->lacks_records)
+    if (!commits->outbox->no_memory && !commits->proxy_reloading && !commits->lacks_records)
         give_verdict(commits, view);
     free(view->items);
 }

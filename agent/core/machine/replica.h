@@ -1,4 +1,4 @@
-/* The front door's backends: ready replicas of workloads, and pods of k3s Services. */
+/* The reverse proxy's backends: ready replicas of workloads, and pods of k3s Services. */
 #ifndef COVEY_CORE_REPLICA_H
 #define COVEY_CORE_REPLICA_H
 

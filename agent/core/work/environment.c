@@ -109,7 +109,7 @@ static bool has_proxy_failed(const struct work *work)
 {
     bool open;
 
-    return front_door_state(work->flock, flock_self(work->flock), &open) && !open;
+    return proxy_state(work->flock, flock_self(work->flock), &open) && !open;
 }
 
 /* A cron run would be missed. A release step runs before the proxy knows its commit. A one-off

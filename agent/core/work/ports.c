@@ -1,6 +1,6 @@
 /* Returns a process to a declared port that was in use when it started. Meanwhile it listens on
- * another port, which only the front door knows. Once the declared port has been free for a while,
- * the process is replaced as for a new version: by hand-over, or in its rollout slot.
+ * another port, which only the reverse proxy knows. Once the declared port has been free for a
+ * while, the process is replaced as for a new version: by hand-over, or in its rollout slot.
  *
  * Also checks that the incoming process of a hand-over listens before it takes over. */
 #include <assert.h>

@@ -143,9 +143,9 @@ static bool outlasts_dependents(const struct work *work, const struct desired_wo
            work->shutdown.phase == SHUTDOWN_NONE;
 }
 
-/* A request sent to a stopping process is lost or must be retried. So the front doors are notified
- * first, if they have another replica to use. Those before release 0.4 do not say when they have
- * switched, and get a fixed time. */
+/* A request sent to a stopping process is lost or must be retried. So the reverse proxys are
+ * notified first, if they have another replica to use. Those before release 0.4 do not say when
+ * they have switched, and get a fixed time. */
 static int64_t choose_fixed_notice(const struct work *work, const struct process *process)
 {
     const struct desired_workload *w;
@@ -157,7 +157,7 @@ static int64_t choose_fixed_notice(const struct work *work, const struct process
                    ? WORK_LAST_NOTICE_MS + records_pace_ms(work->flock->records)
                    : 0;
     if (!process_counts(process) || process->port_count == 0 || process->judge == NULL ||
-        !front_door_state(work->flock, flock_self(work->flock), &open))
+        !proxy_state(work->flock, flock_self(work->flock), &open))
         return 0;
     w = desired_workload(work->core->desired, process->judge->name);
     if (w == NULL || w->cron || w->singleton || w->pair != NULL || w->replicas == 0)

@@ -23,8 +23,8 @@
 #define WORK_ENDPOINT_GRACE_MS 5000 /* an endpoint must be gone this long to restart its users */
 #define WORK_DRIFT_MS 1500          /* interval between checks of a process's files */
 #define WORK_STARTS_PER_TICK 2      /* a start blocks the event loop, and with it the leases */
-#define WORK_NOTICE_MS 200          /* front doors' notice before a replica is replaced */
-#define WORK_LAST_NOTICE_MS 1000    /* notice before its removal: front doors may be reloading */
+#define WORK_NOTICE_MS 200          /* reverse proxys' notice before a replica is replaced */
+#define WORK_LAST_NOTICE_MS 1000    /* notice before its removal: reverse proxys may be reloading */
 #define WORK_DEPENDENTS_MS 30000 /* an old version runs on while its dependents move to the new */
 #define WORK_PROVE_MS 1000       /* a changed replica stays ready so long before it is probed */
 #define WORK_PROVE_UNPROBED_MS 5000 /* the same without a probe */

@@ -9,7 +9,7 @@
 #include "agent/daemon/api/page/app_lists.h"
 #include "agent/daemon/api/page/page_keys.h"
 #include "agent/data/uv_data_runner.h"
-#include "agent/network/door/uv_proxy.h"
+#include "agent/network/proxy/uv_proxy.h"
 #include "agent/deploy/git/branch/turns.h"
 #include "agent/k3s/k3s.h"
 #include "agent/daemon/history.h"
@@ -50,7 +50,7 @@ struct api {
     struct trust *trust;
     struct repository *repository;
     struct executor *executor;
-    struct door *door;
+    struct proxy *proxy;
     struct log_retention *retention;
     const struct history_recorder *recorder;
     struct upgrade *upgrade;

@@ -139,7 +139,7 @@ api_answer api_answer_pods;
 const json_t *api_pods(struct api *api);
 /* usage.c: resource usage of all live nodes and their instances */
 api_handler api_get_usage;
-/* door.c: GET /v1/policies?name=WORKLOAD */
+/* proxy.c: GET /v1/policies?name=WORKLOAD */
 api_handler api_get_policies;
 api_answer api_answer_refusals;
 /* pending.c: GET /v1/pending[?node=NODE] */
@@ -151,11 +151,11 @@ api_answer api_answer_builds, api_answer_build_log;
 /* secret.c */
 api_lister api_secret_keys;
 api_handler api_post_reseal;
-/* door.c */
+/* proxy.c */
 api_lister api_routes;
 api_handler api_get_names, api_get_ca;
 struct exposition;
-void api_door_metrics(const struct api *api, struct exposition *e);
+void api_proxy_metrics(const struct api *api, struct exposition *e);
 /* events.c: GET /v1/events[?limit=N][&since=NUMBER] lists this node's events. With
  * flock=1[&node=NODE][&near=1][&after=PLACES] it lists those of all nodes by time (near=1: only
  * this node's), with a cursor for the next request. */

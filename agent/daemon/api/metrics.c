@@ -285,7 +285,7 @@ void api_get_metrics(struct api *api, struct http_request *request)
         write_crons(e, status);
         write_drift(e, status);
         write_troubles(e, api, status);
-        api_door_metrics(api, e);
+        api_proxy_metrics(api, e);
         uv_instances_stats(api->executor->instances, &stats, &count);
         write_instances(e, stats, count);
     }

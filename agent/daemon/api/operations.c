@@ -120,7 +120,7 @@ static int read_move(struct api *api, struct node_event_move *move, struct pendi
         if (strcmp(status->nodes[i].name, to) == 0) {
             const struct status_node *node = &status->nodes[i];
             move->to = node->id;
-            if (node->has_door && !node->door_open)
+            if (node->has_proxy && !node->proxy_open)
                 snprintf(pending->warning, sizeof pending->warning,
                          "%s serves only its own workloads, because its reverse proxy is not "
                          "running: see agentctl status",
@@ -219,7 +219,7 @@ static json_t *set_drain(struct api *api, const char *node, const json_t *argume
         err_set(err, ERR_INVALID, "expected {\"drain\": true}");
         return NULL;
     }
-    door_drain_node(api->door, drain != 0 || api->self->is_updating);
+    proxy_drain_node(api->proxy, drain != 0 || api->self->is_updating);
     persist_fact(api->persist, FACT_DRAIN, &(bool){drain != 0}, 1);
     if (drain == 0 && api->self->is_updating)
         return api_message("Drain", "%s stays drained until it is updated: see agentctl system",

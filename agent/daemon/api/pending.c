@@ -50,7 +50,7 @@ static void add_features(const struct api *api, struct pending_list *list)
                           point_runner_is_busy(&api->executor->points);
     bool is_pending[PENDING_UNKNOWN] = {
         [PENDING_COMMIT] = api->repository->sync != NULL && !uv_sync_idle(api->repository->sync),
-        [PENDING_PROXY] = door_is_changing(api->door) || api->executor->enforcer.is_outdated,
+        [PENDING_PROXY] = proxy_is_changing(api->proxy) || api->executor->enforcer.is_outdated,
         [PENDING_CERTIFICATE] = api->certifier->is_waiting,
         [PENDING_DATA] = has_operations || folders_await_scan(api->executor->folders),
     };

@@ -16,7 +16,7 @@
 #define REBOOT_REQUIRED "/run/reboot-required"
 #define KERNEL "vmlinuz-"
 #define PACKAGE_FILES "/var/lib/dpkg/info/" /* dpkg writes PACKAGE.list at each installation */
-#define PROXY_FOLDER "door"                 /* OS_DOOR_FOLDER */
+#define PROXY_FOLDER "door"                 /* OS_HAPROXY_FOLDER */
 #define ANCESTORS_MAX 64                    /* between a process and its shim */
 
 /* ---- reboots ---- */

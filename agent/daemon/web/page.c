@@ -138,7 +138,7 @@ static void apps(struct html *html, const struct page *page)
 static void addresses(struct html *html, const struct page *page)
 {
     page_vips(html, page);
-    page_door(html, page);
+    page_proxy(html, page);
 }
 
 static void events(struct html *html, const struct page *page)

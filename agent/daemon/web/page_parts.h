@@ -53,8 +53,8 @@ void page_availability(struct html *html, const struct page *page, const char *a
 /* page_overview.c: "Last backup: 5 min ago". */
 void page_last_backup(struct html *html, const struct status *status, const struct status_app *app);
 
-/* page_door.c */
-void page_door(struct html *html, const struct page *page);
+/* page_proxy.c */
+void page_proxy(struct html *html, const struct page *page);
 /* Where a browser finds what @route leads to; false: it speaks something else, no address is
  * held, or it has only a wildcard or a loopback address. */
 bool page_route_url(const struct status *status, const json_t *route, char url[PAGE_URL_MAX]);

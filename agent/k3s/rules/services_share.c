@@ -67,7 +67,7 @@ static bool may_join(const struct services *services, const struct service *lead
 }
 
 /* The order in which Services become leaders. It depends only on the cluster, so every server
- * chooses the same. k3s' Traefik goes first, because the front door looks for its name. */
+ * chooses the same. k3s' Traefik goes first, because the reverse proxy looks for its name. */
 static void format_rank(const struct service *service, char *rank, size_t size)
 {
     bool traefik = strcmp(service->ns, "kube-system") == 0 && strcmp(service->name, "traefik") == 0;

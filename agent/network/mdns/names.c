@@ -30,7 +30,7 @@ static struct addr find_route_address(const struct desired *desired,
 }
 
 /* Orders by host name, then by Route; the array of Routes is sorted by name. Ingresses come last,
- * as at the front door. */
+ * as at the reverse proxy. */
 static int compare_names(const void *left, const void *right)
 {
     const struct names_entry *a = left, *b = right;

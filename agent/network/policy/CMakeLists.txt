@@ -1,1 +1,1 @@
-covey_layer(policy DAEMON uv_*.c LINKS covey_door covey_instance)
+covey_layer(policy DAEMON uv_*.c LINKS covey_proxy covey_instance)

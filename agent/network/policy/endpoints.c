@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/network/door/plan/config.h"
+#include "agent/network/proxy/plan/config.h"
 #include "proto/base/array.h"
 
 #define LOOPBACK_NETWORK 127
@@ -146,7 +146,7 @@ static void add_workload(struct policy_lister *lister, const struct desired_work
     }
 }
 
-static void add_route_ports(struct policy_lister *lister, const struct door_plan *plan)
+static void add_route_ports(struct policy_lister *lister, const struct proxy_plan *plan)
 {
     uint16_t ports[] = {DESIRED_HTTP_PORT, DESIRED_NODE_PORT, 0};
 
@@ -164,21 +164,21 @@ static void add_route_ports(struct policy_lister *lister, const struct door_plan
         }
 }
 
-void policy_list_declared(struct policy_lister *lister, const struct door_plan *plan)
+void policy_list_declared(struct policy_lister *lister, const struct proxy_plan *plan)
 {
     const struct desired *desired = lister->view->desired;
 
     for (size_t i = 0; i < desired->workload_count; i++)
         add_workload(lister, &desired->workloads[i]);
-    for (uint16_t port = DOOR_PORT_NAMES; port <= DOOR_PORT_DETECT; port++)
+    for (uint16_t port = PROXY_PORT_NAMES; port <= PROXY_PORT_DETECT; port++)
         add_endpoint(lister, (struct policy_endpoint){POLICY_HERE, POLICY_PROXY, .port = port});
     add_route_ports(lister, plan);
     /* A program that listens on all addresses also answers on the virtual ones of its node. */
     for (size_t i = 0; i < plan->vip_count; i++)
         policy_list_machine(lister, &plan->vips[i].address);
     for (size_t i = 0; i < plan->listener_count; i++) {
-        const struct door_listener *listener = &plan->listeners[i];
-        const struct door_service *service = &plan->services[listener->service];
+        const struct proxy_listener *listener = &plan->listeners[i];
+        const struct proxy_service *service = &plan->services[listener->service];
         enum policy_claim claim = listener->written ? POLICY_PUBLISHED : POLICY_CURRENT;
 
         if (service->workload == NULL || listener->is_published)

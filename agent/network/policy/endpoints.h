@@ -2,7 +2,7 @@
 #ifndef COVEY_POLICY_ENDPOINTS_H
 #define COVEY_POLICY_ENDPOINTS_H
 
-#include "agent/network/door/plan/plan.h"
+#include "agent/network/proxy/plan/plan.h"
 #include "agent/network/policy/view.h"
 #include "proto/base/mono.h"
 
@@ -39,7 +39,7 @@ mono_t policy_list_remembered(struct policy_lister *lister, struct policy_memory
                               mono_t now);
 
 /* Then adds what the manifests declare, and what the reverse proxy serves. */
-void policy_list_declared(struct policy_lister *lister, const struct door_plan *plan);
+void policy_list_declared(struct policy_lister *lister, const struct proxy_plan *plan);
 
 /* The endpoint that a refused packet was meant for, or NULL. @is_local: @to is this node's. */
 const struct policy_endpoint *policy_find_endpoint(const struct policy_view *view,

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/network/door/plan/rules.h"
+#include "agent/network/proxy/plan/rules.h"
 #include "agent/network/net/os_sets.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_child.h"
@@ -199,7 +199,7 @@ static int send_changes(struct policy_table *table, struct text *script,
 {
     struct os_sets_batch batch = {&table->netlink, .table = POLICY_TABLE};
     uint32_t hash = (uint32_t)hash64_string(script->data);
-    int rule_count = (int)door_rules_count(script->data);
+    int rule_count = (int)proxy_rules_count(script->data);
 
     if (hash != table->script || rule_count != table->rule_count) {
         table->script = hash;

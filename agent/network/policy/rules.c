@@ -5,7 +5,7 @@
 
 #include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
-#include "agent/network/door/plan/rules.h"
+#include "agent/network/proxy/plan/rules.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/network/policy/sets.h"
 #include "agent/sys/namespaces/id_block.h"
@@ -137,7 +137,7 @@ static void put_image_ports(struct text *script)
     text_put(script,
              RULE "to_image meta mark and " CLOSED_MARK " != 0 socket wildcard 1 goto refuse\n");
     text_put(script, RULE "to_image iifname lo accept\n");
-    text_put(script, RULE "to_image meta mark and " DOOR_MARK " != 0 accept\n");
+    text_put(script, RULE "to_image meta mark and " PROXY_MARK " != 0 accept\n");
     text_put(script, RULE "to_image ip saddr @machines accept\n");
     text_put(script, RULE "to_image socket mark & %#x != 0 goto refuse\n", IMAGE_SOCKET_MARK);
 }

@@ -3,7 +3,7 @@
 #ifndef COVEY_POLICY_UV_ENFORCER_H
 #define COVEY_POLICY_UV_ENFORCER_H
 
-#include "agent/network/door/uv_proxy.h"
+#include "agent/network/proxy/uv_proxy.h"
 #include "agent/supervisor/instance/uv_instances.h"
 #include "agent/network/policy/endpoints.h"
 #include "agent/network/policy/os_table.h"
@@ -12,7 +12,7 @@
 struct enforcer {
     struct self *self;
     struct queue *queue;
-    const struct door *door;
+    const struct proxy *proxy;
     struct uv_instances *const *instances;
 
     struct policy_table table;

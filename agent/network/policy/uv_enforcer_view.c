@@ -91,9 +91,9 @@ static void add_local_process(void *context, const char *name, struct replica *p
 
 static void add_other_nodes(struct survey *survey)
 {
-    struct addr machines[DOOR_MACHINES_MAX];
+    struct addr machines[PROXY_MACHINES_MAX];
     struct replica *processes = NULL;
-    size_t count = node_machines(survey->self->node, machines, DOOR_MACHINES_MAX);
+    size_t count = node_machines(survey->self->node, machines, PROXY_MACHINES_MAX);
 
     for (size_t i = 0; i < count; i++)
         policy_list_machine(&survey->lister, &machines[i]);
@@ -115,7 +115,7 @@ int enforcer_make_view(struct enforcer *enforcer, const struct policy_caller *st
     struct survey survey = {enforcer->self, .lister.view = view};
     mono_t now = os_clock_now();
     struct replica *replicas;
-    struct door_plan plan;
+    struct proxy_plan plan;
     int rc;
 
     *view = (struct policy_view){.desired = running != NULL ? running : &nothing,
@@ -130,10 +130,10 @@ int enforcer_make_view(struct enforcer *enforcer, const struct policy_caller *st
     uv_instances_visit_ports(*enforcer->instances, add_local_process, &survey);
     add_other_nodes(&survey);
     enforcer->memory_deadline = policy_list_remembered(&survey.lister, &enforcer->memory, now);
-    rc = door_current_plan(enforcer->door, &replicas, &plan);
+    rc = proxy_current_plan(enforcer->proxy, &replicas, &plan);
     if (rc == ERR_NONE)
         policy_list_declared(&survey.lister, &plan);
-    door_plan_free(&plan);
+    proxy_plan_free(&plan);
     free(replicas);
     if (rc != ERR_NONE || survey.lister.failed)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

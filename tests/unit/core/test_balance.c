@@ -164,15 +164,15 @@ static void who_is_not_fit_gets_nothing(void **state)
     assert_int_equal(offered_within(2 * STEADY), -1);
 }
 
-static void an_open_front_door_is_preferred_where_there_is_one(void **state)
+static void an_open_proxy_is_preferred_where_there_is_one(void **state)
 {
-    struct node_event_door door = {.needed = true, .open = true};
+    struct node_event_proxy proxy = {.needed = true, .open = true};
     (void)state;
 
-    front_door_publish(&node->addresses, &door); /* the other node says nothing of one */
+    proxy_publish(&node->addresses, &proxy); /* the other node says nothing of one */
     assert_int_equal(offered_within(2 * STEADY), -1);
-    door.open = false;
-    front_door_publish(&node->addresses, &door);
+    proxy.open = false;
+    proxy_publish(&node->addresses, &proxy);
     assert_in_range(offered_within(2 * STEADY), STEADY, STEADY + 2 * LOOK);
 }
 
@@ -276,7 +276,7 @@ int main(void)
         TEST(it_goes_to_the_preferred_node_after_half_a_minute),
         TEST(who_was_away_meanwhile_waits_anew),
         TEST(who_is_not_fit_gets_nothing),
-        TEST(an_open_front_door_is_preferred_where_there_is_one),
+        TEST(an_open_proxy_is_preferred_where_there_is_one),
         TEST(what_was_moved_by_hand_stays_until_the_preference_changes),
         TEST(a_sticky_one_stays_while_its_holder_can_serve_it),
         TEST(nobody_looks_while_nothing_is_held),

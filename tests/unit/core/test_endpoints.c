@@ -247,7 +247,7 @@ static void a_client_of_a_stable_address_outlasts_a_move(void **state)
 static void without_a_proxy_a_client_gets_the_replica(void **state)
 {
     (void)state;
-    step_node(&(struct node_event){.type = NODE_DOOR, .door.needed = true}, 0);
+    step_node(&(struct node_event){.type = NODE_PROXY, .proxy.needed = true}, 0);
     assert_string_equal(given, "10.0.0.2:5000");
 }
 

@@ -37,7 +37,7 @@ static int set_up(void **state)
     (void)state;
     w = &world;
     *w = (struct world){
-        .nodes = {{.id = PI1, .name = "pi1", .door_open = true}, {.id = PI2, .name = "pi2"}},
+        .nodes = {{.id = PI1, .name = "pi1", .proxy_open = true}, {.id = PI2, .name = "pi2"}},
         .vip = {.name = "front", .app = "web", .owner = PI1, .owner_name = "pi1"},
         .app = {.name = "web", .app = "web", .desired = 1, .ready = 1, .count = 1},
         .instance = {.name = "web.0",
@@ -179,13 +179,13 @@ static void nobody_holds_the_address(void **state)
                   "pi2 uses it. Give that Pi another address, or move the pool with agentctl pool");
 }
 
-/* Without a front door clients connect to the port that the document names. */
+/* Without a reverse proxy clients connect to the port that the document names. */
 static void the_address_leads_nowhere(void **state)
 {
     (void)state;
     w->instance.value.ports[0].port = 20000;
     expect_status(STATUS_OK, "All good");
-    w->nodes[0].door_open = false;
+    w->nodes[0].proxy_open = false;
     expect_status(STATUS_DEGRADED, "web.0 on pi1 has port 20000, because 80 was in use");
 }
 

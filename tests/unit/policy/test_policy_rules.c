@@ -181,7 +181,7 @@ static void make_rules(struct world *world, enum situation situation, int64_t no
                                .is_learning = situation == RESTARTED};
     struct policy_lister lister = {.view = &view};
     struct policy_elements before = world->elements;
-    struct door_plan plan;
+    struct proxy_plan plan;
 
     policy_list_machine(&lister, &here);
     policy_list_machine(&lister, &there);
@@ -202,7 +202,7 @@ static void make_rules(struct world *world, enum situation situation, int64_t no
             policy_list_process(&lister, &process);
     }
     policy_list_remembered(&lister, &world->memory, (mono_t){now_ms});
-    assert_int_equal(door_plan_make(&(struct door_view){world->desired, .vips = &vip}, &plan),
+    assert_int_equal(proxy_plan_make(&(struct proxy_view){world->desired, .vips = &vip}, &plan),
                      ERR_NONE);
     policy_list_declared(&lister, &plan);
     world->elements = (struct policy_elements){0};
@@ -210,7 +210,7 @@ static void make_rules(struct world *world, enum situation situation, int64_t no
     text_free(&world->script);
     policy_rules(&view, &world->script);
     policy_elements_free(&before);
-    door_plan_free(&plan);
+    proxy_plan_free(&plan);
     policy_view_free(&view);
 }
 

@@ -181,7 +181,7 @@ static void test_small_ones(void **state)
     struct value_adopted adopted = {.number = UINT32_MAX}, adopted_back;
     struct value_stage stage = {.number = UINT32_MAX, .joint = true}, stage_back;
     struct value_register kept = {.kept = true}, kept_back;
-    struct value_door door = {.open = true}, door_back;
+    struct value_proxy proxy = {.open = true}, proxy_back;
     struct value_load load = {7, 0, 254, VALUE_LOAD_NONE}, load_back;
     struct value_keys keys = {.epoch = UINT32_MAX, .holder = true}, keys_back;
     struct value_paths paths = {0}, paths_back;
@@ -236,8 +236,8 @@ static void test_small_ones(void **state)
     assert_true(stage_back.number == stage.number && stage_back.joint);
     ROUND_TRIP(register, kept, kept_back);
     assert_true(kept_back.kept);
-    ROUND_TRIP(door, door, door_back);
-    assert_true(door_back.open);
+    ROUND_TRIP(proxy, proxy, proxy_back);
+    assert_true(proxy_back.open);
     ROUND_TRIP(keys, keys, keys_back);
     assert_int_equal(keys_back.epoch, keys.epoch);
     assert_true(keys_back.holder);

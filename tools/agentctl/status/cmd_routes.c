@@ -1,4 +1,4 @@
-/* agentctl routes: lists the host names and ports that the front door (HAProxy) serves. */
+/* agentctl routes: lists the host names and ports that the reverse proxy (HAProxy) serves. */
 #include <stdio.h>
 
 #include "proto/base/text.h"

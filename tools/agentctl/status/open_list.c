@@ -60,7 +60,7 @@ static void add_exposure(void *context, const struct exposure *e)
     text_free(&note);
 }
 
-/* The documents do not show the ports of k3s and its Services, but the front door knows them. */
+/* The documents do not show the ports of k3s and its Services, but the reverse proxy knows them. */
 static void add_k3s(json_t *items, const json_t *routes)
 {
     const json_t *route;

@@ -241,7 +241,7 @@ const struct doctor_check doctor_checks[] = {
     {"arp_ignore", doctor_arp_ignore},
     {"rp_filter", doctor_rp_filter},
     {"fence", doctor_fence},
-    {"front-door", doctor_door},
+    {"front-door", doctor_proxy},
     {"clock", clock_right},
     {"cgroups", cgroup_controllers},
     {"disk", disk_space},

@@ -27,6 +27,6 @@ void doctor_firmware_arp(const struct doctor_where *where, struct doctor_finding
 void doctor_arp_ignore(const struct doctor_where *where, struct doctor_finding *f);
 void doctor_rp_filter(const struct doctor_where *where, struct doctor_finding *f);
 void doctor_fence(const struct doctor_where *where, struct doctor_finding *f);
-void doctor_door(const struct doctor_where *where, struct doctor_finding *f);
+void doctor_proxy(const struct doctor_where *where, struct doctor_finding *f);
 
 #endif

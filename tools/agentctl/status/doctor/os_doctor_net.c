@@ -220,7 +220,7 @@ void doctor_fence(const struct doctor_where *where, struct doctor_finding *f)
 }
 
 /* HAProxy, and the kernel's part: the rule is tried, not put in force. */
-void doctor_door(const struct doctor_where *where, struct doctor_finding *f)
+void doctor_proxy(const struct doctor_where *where, struct doctor_finding *f)
 {
     static const char rule[] = "table inet covey_doctor {\n"
                                "  chain c { type filter hook prerouting priority -150; fib daddr "

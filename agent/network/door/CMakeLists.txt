@@ -1,2 +1,0 @@
-covey_layer(door FOLDERS . plan DAEMON uv_proxy*.c uv_locker.c
-  LINKS covey_certificates covey_net covey_process covey_runtime)

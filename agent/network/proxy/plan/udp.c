@@ -1,0 +1,133 @@
+#include "agent/network/proxy/plan/udp.h"
+
+#include <stdlib.h>
+
+#include "agent/network/proxy/plan/rules.h"
+
+#define TABLE "inet " PROXY_UDP_TABLE
+#define SET_MARK "meta mark set meta mark or " PROXY_MARK
+#define TO_SERVICE                                                                                 \
+    "ip daddr . udp dport @ports fib daddr type local ip daddr . udp dport vmap @services"
+
+/* "admit" runs before the lock, and the NAT chains before those of kube-proxy. */
+static const char chains[] =
+    "add table " TABLE "\n"
+    "add set " TABLE " ports { type ipv4_addr . inet_service; }\n"
+    "add map " TABLE " services { type ipv4_addr . inet_service : verdict; }\n"
+    "add chain " TABLE " admit { type filter hook prerouting priority -300; }\n"
+    "add chain " TABLE " in { type nat hook prerouting priority -110; }\n"
+    "add chain " TABLE " own { type nat hook output priority -110; }\n"
+    "add chain " TABLE " out { type nat hook postrouting priority 90; }\n"
+    "add rule " TABLE " admit ip daddr . udp dport @ports " SET_MARK "\n"
+    "add rule " TABLE " in " TO_SERVICE "\n"
+    "add rule " TABLE " own " TO_SERVICE "\n"
+    "add rule " TABLE " out meta mark and " PROXY_MARK " != 0 ct status dnat oifname != lo "
+    "masquerade\n";
+
+static const char no_routing[] =
+    "add chain " TABLE " transit { type filter hook forward priority 0; }\n"
+    "add rule " TABLE " transit ct status dnat accept\n"
+    "add rule " TABLE " transit meta nfproto ipv4 iifname \"%s\" drop\n";
+
+static unsigned count_used(const struct addr *slots, uint8_t count)
+{
+    unsigned used = 0;
+
+    for (uint8_t i = 0; i < count; i++)
+        used += slots[i].family != 0;
+    return used;
+}
+
+/* Of n endpoints the first takes one flow in n, the second one in n - 1 of the rest, and so on. */
+static void put_service(struct text *rules, size_t index, const struct proxy_row *row)
+{
+    const struct addr *slots = count_used(row->here, row->slots) > 0 ? row->here : row->remote;
+    unsigned left = count_used(slots, row->slots);
+    char to[ADDR_TEXT];
+
+    text_put(rules, "add chain " TABLE " service%zu\n", index);
+    for (uint8_t i = 0; i < row->slots; i++) {
+        if (slots[i].family == 0)
+            continue;
+        addr_format(&slots[i], to);
+        text_put(rules, "add rule " TABLE " service%zu meta l4proto udp ", index);
+        if (left > 1)
+            text_put(rules, "numgen random mod %u == 0 ", left);
+        text_put(rules, SET_MARK " dnat ip to %s\n", to);
+        left--;
+    }
+}
+
+static void add_listener(struct proxy_udp *udp, const struct proxy_listener *listener,
+                         const struct proxy_row *row)
+{
+    size_t first = udp->target_count;
+    unsigned port = listener->at.port;
+    char ip[ADDR_TEXT];
+
+    for (unsigned i = 0; i < 2U * row->slots; i++) {
+        const struct addr *to = proxy_row_slot(row, i);
+        if (to->family != 0)
+            udp->targets[udp->target_count++] = (struct proxy_udp_target){listener->at, *to};
+    }
+    if (udp->target_count == first) {
+        udp->targets[udp->target_count++].at = listener->at;
+        return;
+    }
+    addr_format_ip(&listener->at, ip);
+    text_put(&udp->rules,
+             "add element " TABLE " ports { %s . %u }\n"
+             "add element " TABLE " services { %s . %u : goto service%zu }\n",
+             ip, port, ip, port, listener->service);
+}
+
+int proxy_udp_make(const struct proxy_plan *plan, const struct proxy_slots *slots,
+                   const char *interface, bool router, struct proxy_udp *udp)
+{
+    size_t capacity = 0;
+
+    *udp = (struct proxy_udp){0};
+    text_put(&udp->rules, "add table " TABLE "\ndelete table " TABLE "\n");
+    for (size_t i = 0; i < plan->listener_count; i++)
+        if (slots->rows[plan->listeners[i].service].udp)
+            capacity += 2 * (size_t)slots->rows[plan->listeners[i].service].slots;
+    if (capacity == 0)
+        return udp->rules.failed ? ERR_NOMEM : ERR_NONE;
+    udp->targets = calloc(capacity, sizeof *udp->targets);
+    if (udp->targets == NULL)
+        return ERR_NOMEM;
+    text_put(&udp->rules, "%s", chains);
+    if (!router)
+        text_put(&udp->rules, no_routing, interface);
+    for (size_t i = 0; i < slots->count; i++)
+        if (slots->rows[i].udp)
+            put_service(&udp->rules, i, &slots->rows[i]);
+    for (size_t i = 0; i < plan->listener_count; i++)
+        if (slots->rows[plan->listeners[i].service].udp)
+            add_listener(udp, &plan->listeners[i], &slots->rows[plan->listeners[i].service]);
+    return udp->rules.failed ? ERR_NOMEM : ERR_NONE;
+}
+
+void proxy_udp_free(struct proxy_udp *udp)
+{
+    text_free(&udp->rules);
+    free(udp->targets);
+    *udp = (struct proxy_udp){0};
+}
+
+bool proxy_udp_is_stale(const struct proxy_udp *before, const struct proxy_udp *now,
+                        const struct proxy_udp_target *flow)
+{
+    bool served = false;
+
+    for (size_t i = 0; i < now->target_count; i++) {
+        if (!addr_equal(&now->targets[i].at, &flow->at))
+            continue;
+        if (addr_equal(&now->targets[i].to, &flow->to))
+            return false;
+        served = true;
+    }
+    for (size_t i = 0; i < before->target_count && !served; i++)
+        served = addr_equal(&before->targets[i].at, &flow->at);
+    return served;
+}
