@@ -2,10 +2,10 @@
 
     python3 tests/check_docs.py AGENTCTL
 
-Links lead somewhere, and so does each path of a page that the source names, or that an earlier
-version has printed or stored. Nothing tells the diary of the project. Every command of agentctl,
-every script of provisioning/ and every option of theirs that a page names exists. The commands for
-the PC suit PowerShell 5.1, and no page teaches an older command about data."""
+Links lead somewhere, and so does each path of a page that the source names. A table has the paths
+that earlier versions have printed or stored. Nothing tells the diary of the project. Every command
+of agentctl, every script of provisioning/ and every option of theirs that a page names exists. The
+commands for the PC suit PowerShell 5.1, and no page teaches an older command about data."""
 
 import re
 import subprocess
@@ -25,8 +25,10 @@ SOURCE_FOLDERS = ("agent", "cmake", "docs", "proto", "provisioning", "store", "t
                   "workloads")
 PAGE_PATH = re.compile(rb"\bdocs/[a-z0-9/-]+\.(?:md|png)")
 URL = re.compile(rb"https://\S+")
-# Versions up to 0.5 have printed these paths, or written them into a cluster's repository. Each is
-# now one line that links to today's pages.
+MOVED = "docs/moved.md"
+MOVED_ROW = re.compile(r"^\| `(\S+)` \| \[.+\]\(.+\) \|$", re.M)
+# Versions up to 0.5 have printed these paths, or written them into a cluster's repository. Each has
+# a row in MOVED that links to today's pages.
 EARLIER_PATHS = {f"docs/{name}.md" for name in (
     "app-files", "app-settings", "building", "cards", "catalog", "compose", "data-and-backups",
     "databases", "failures", "https", "installation", "k3s", "languages", "monitoring", "move",
@@ -105,25 +107,36 @@ class Manual:
         return found
 
 
+def check_moved() -> list[str]:
+    """Holds the table of moved pages against the earlier paths. check() follows its links."""
+    listed = set(MOVED_ROW.findall((ROOT / MOVED).read_text()))
+    return [*(f"{MOVED}: no row leads from {path} to a page, but an earlier version names it"
+              for path in sorted(EARLIER_PATHS - listed)),
+            *(f"{MOVED}: {path} is not in EARLIER_PATHS"
+              for path in sorted(listed - EARLIER_PATHS)),
+            *(f"{MOVED}: {path} is said to have moved, but is there"
+              for path in sorted(listed) if (ROOT / path).exists())]
+
+
 def check_paths() -> list[str]:
-    """Finds the paths of pages that lead nowhere, in messages, comments and earlier versions."""
-    wrong = [f"{path} is not there, but an earlier version names it"
-             for path in sorted(EARLIER_PATHS) if not (ROOT / path).exists()]
+    """Finds the paths of pages that lead nowhere, in messages and comments."""
+    wrong = []
     files = [file for folder in SOURCE_FOLDERS for file in (ROOT / folder).rglob("*")
              if file.is_file() and not {"corpus", "__pycache__"} & set(file.parts)]
     for file in [*ROOT.glob("*.md"), *files]:
         name = str(file.relative_to(ROOT))
         content = URL.sub(b"", file.read_bytes())
         for path in {match.decode() for match in PAGE_PATH.findall(content)}:
-            if not (ROOT / path).exists():
+            if path in EARLIER_PATHS:
+                if name != MOVED and not STORED_TEXT.match(name):
+                    wrong.append(f"{name}: {path} has moved; name the page that {MOVED} gives")
+            elif not (ROOT / path).exists():
                 wrong.append(f"{name}: {path} is not there")
-            elif path in EARLIER_PATHS and not STORED_TEXT.match(name):
-                wrong.append(f"{name}: {path} has moved; name the page that it links to")
     return wrong
 
 
 def check(agentctl: str) -> list[str]:
-    wrong = check_paths()
+    wrong = check_moved() + check_paths()
     manual = Manual(agentctl)
     index = (ROOT / "docs/README.md").read_text()
     for page in PAGES:
