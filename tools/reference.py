@@ -11,7 +11,8 @@ import json
 import re
 import subprocess
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -25,16 +26,37 @@ LITERAL = r'"((?:[^"\\]|\\.)*)"'
 
 Field = dict[str, Any]  # as "covey-schema tables" prints it
 
+# The formats that many fields have. A row gives only the name, and one table the words.
+FORMATS = {
+    "name": "a name of at most 63 of a-z, 0-9 and -, such as rest-api",
+    "label": "at most 63 letters, digits, '-', '.' and '_'",
+    "text": "a text that is not empty",
+    "value": "a text of at most 4095 bytes",
+    "variable": "letters, digits and _, not beginning with a digit, such as LOG_LEVEL",
+    "size": "a whole number with a unit, 1Mi to 1Ti, such as 32Mi",
+    "path": "an absolute path, such as /var/lib/app",
+    "URL path": "a path without spaces that begins with '/', such as /health",
+    "port": "the name or the number of one of the workload's ports",
+    "address": "the IPv4 address of a host, such as 192.168.1.210",
+    "network": "an IPv4 network such as 192.168.1.0/24, or one address",
+    "time zone": "a time zone's name, such as Europe/Berlin",
+}
+SHARED_OPTION_COMMANDS = 3  # an option that so many commands describe alike is listed once
+COMMAND_LINE = re.compile(r"^  (?!help )(\S+)", re.M)
+OPTION_LINE = re.compile(r"^  (--\S+(?: [A-Z]+)?)  +(.+)\n(?!   )", re.M)
+
 MANIFESTS = """\
 These are the kinds that Covey reads from `cluster.yaml` and from the YAML files in `apps/`.
 `agentctl explain KIND.FIELD` prints the same descriptions, and `agentctl validate` checks a
 repository. `[]` marks the entries of a list. A required field of an optional object is required
-only if the object is present. See also the [limits](limits.md)."""
+only if the object is present. A type in italics is a string with one of [these formats](#formats).
+See also the [limits](limits.md)."""
 
 CONFIG = """\
 `/etc/covey/agent.yaml` configures one node, and is not part of the Git repository. Every top-level
 key is optional. After a change, run `sudo systemctl restart agentd`. The comments in
-[the default file](../../provisioning/agent.yaml) explain the keys further, with examples."""
+[the default file](../../provisioning/agent.yaml) explain the keys further, with examples.
+A type in italics is a string with one of [these formats](manifests.md#formats)."""
 
 CONTROL = """\
 `agentctl` uses this API: HTTP with JSON on the Unix socket `/run/covey/agent.sock`. Root and the
@@ -76,8 +98,16 @@ def block(text: str, language: str = "text") -> str:
     return f"```{language}\n" + text.strip("\n") + "\n```"
 
 
+def format_name(field: Field) -> str | None:
+    """Of a format in FORMATS, also if the field adds an example to it."""
+    return next((name for name, words in FORMATS.items()
+                 if words in (field.get("format"), field.get("format", "").split(", such as")[0])),
+                None)
+
+
 def field_type(field: Field) -> str:
-    schema = field["schema"]
+    schema, name = field["schema"], format_name(field)
+    strings = f"_{name}_" if name else "strings"
     if "type" not in schema:
         values = schema.get("enum") or [schema["const"]]
         return ", ".join(f"`{value}`" for value in values if value is not None)
@@ -85,11 +115,11 @@ def field_type(field: Field) -> str:
     if kind == "integer":
         return f"integer, {schema['minimum']} to {schema['maximum']}"
     if kind == "array":
-        entries = "objects" if field["fields"] else "strings"
+        entries = "objects" if field["fields"] else strings
         return f"list of {entries}, at most {schema['maxItems']}"
     if "maxProperties" in schema:
-        return f"map of strings, at most {schema['maxProperties']}"
-    return str(kind)
+        return f"map of {strings}, at most {schema['maxProperties']}"
+    return strings if name else str(kind)
 
 
 def field_rows(fields: list[Field], parent: str, defaults: dict[str, str],
@@ -108,7 +138,7 @@ def field_rows(fields: list[Field], parent: str, defaults: dict[str, str],
         if described and (field["required"] or (value and value != described)):
             description = field["help"]  # it says more than the column does
         description = description.rstrip(".") + "."
-        if "format" in field:
+        if "format" in field and not format_name(field):
             description += f" Format: {field['format']}."
         same = next((other for other, inner in listed.items() if inner == field["fields"]), None)
         if same:
@@ -124,7 +154,8 @@ def field_rows(fields: list[Field], parent: str, defaults: dict[str, str],
 def manifests(kinds: list[Field]) -> list[str]:
     parts = [MANIFESTS, "\n".join(
         f"- [{kind['name']}](#{kind['name'].lower()}): {escape(kind['help'])}" for kind in kinds)]
-    rows = {kind["name"]: list(field_rows(kind["fields"], "", {}, {})) for kind in kinds}
+    rows = {kind["name"]: [row for row in field_rows(kind["fields"], "", {}, {})
+                           if row[0] != "`kind`"] for kind in kinds}
     common = [row for row in rows["Workload"] if all(row in own for own in rows.values())]
     shared = [row for row in rows["Workload"] if row in rows["CronWorkload"] and row not in common]
     for name, own in rows.items():
@@ -133,8 +164,10 @@ def manifests(kinds: list[Field]) -> list[str]:
                       table(FIELD_COLUMNS, shared)]
         elsewhere = common + shared if name.endswith("Workload") else common
         parts += [f"## {name}", table(FIELD_COLUMNS, (row for row in own if row not in elsewhere))]
-    parts[2:2] = ["Every kind has these fields.", table(FIELD_COLUMNS, common)]
-    return parts
+    parts[2:2] = ["Every manifest has `kind`, with one of these names, and the following fields.",
+                  table(FIELD_COLUMNS, common)]
+    formats = ([f"_{name}_", f"{words}."] for name, words in FORMATS.items())
+    return [*parts, "## Formats", table(("Type", "Format"), formats)]
 
 
 def agent_yaml(fields: list[Field]) -> list[str]:
@@ -146,15 +179,28 @@ def agent_yaml(fields: list[Field]) -> list[str]:
     return [CONFIG, table(FIELD_COLUMNS, field_rows(fields, "", defaults, {}))]
 
 
-def command(text: str) -> list[str]:
-    """A command's help as a heading, its prose, and one block of what is laid out in columns."""
+def shared_options(helps: dict[str, str]) -> dict[tuple[str, str], list[str]]:
+    """The names of the commands by each option and description that several of them have."""
+    commands_of = defaultdict(list)
+    for name, text in helps.items():
+        for option in OPTION_LINE.findall(text):
+            commands_of[option].append(name)
+    return {option: names for option, names in commands_of.items()
+            if len(names) >= SHARED_OPTION_COMMANDS}
+
+
+def command(text: str, shared: Container[tuple[str, ...]]) -> list[str]:
+    """A command's help as a heading, its prose, and one block of what is laid out in columns.
+    It leaves out the @shared options."""
     usage, summary, *paragraphs = text.strip().split("\n\n")
     prose = [part for part in paragraphs if not re.search("^ ", part, re.M)]
     prose[:1] = ["\n".join([summary[0].upper() + summary[1:], *prose[:1]])]
     columns = "\n".join(part for part in paragraphs if re.search("^ ", part, re.M))
-    # The heading already shows the bare command, and examples alone need no label.
-    bare = re.escape(" ".join(usage.split()[1:3]))
-    columns = re.sub(rf"^  {bare}\n", "", columns + "\n", flags=re.M)
+    columns = OPTION_LINE.sub(lambda line: "" if line.groups() in shared else line[0],
+                              columns + "\n")
+    # The heading already shows an example that has only verbs and names.
+    columns = re.sub(r"^  agentctl(?: [a-z][a-z0-9-]*)+\n", "", columns, flags=re.M)
+    columns = re.sub(r"^options:\n(?! )", "", columns, flags=re.M)
     columns = columns.removeprefix("examples:\n").removesuffix("examples:\n")
     return [f"### `{' '.join(usage.split()[1:])}`",
             *("\n".join(map(escape, part.splitlines())) for part in prose),
@@ -163,20 +209,24 @@ def command(text: str) -> list[str]:
 
 def commands(agentctl: Path) -> list[str]:
     groups, found, rest = run(agentctl, "help", "--all").partition("\noptions:\n")
+    helps = {name: run(agentctl, "help", name) for name in COMMAND_LINE.findall(groups)}
+    shared = shared_options(helps)
     parts, index = [], []
     for heading, body in re.findall(r"^(\S.*):\n((?:  .*\n)+)", groups, re.M):
         parts.append(f"## {heading}")
         links = []
-        for name in re.findall(r"^  (?!help )(\S+)", body, re.M):
-            title, *text = command(run(agentctl, "help", name))
+        for name in COMMAND_LINE.findall(body):
+            title, *text = command(helps[name], shared)
             anchor = re.sub(r"[^\w -]", "", title.lower()).strip().replace(" ", "-")
             links.append(f"[{name}](#{anchor})")
             parts += [title, *text]
         index.append(f"- {heading}: {', '.join(links)}")
     if not any("[status]" in line for line in index):
         sys.exit("the list of commands was not found in the output of agentctl help --all")
-    return ["`agentctl help COMMAND` prints the same texts. These options work with every command:",
-            block(found + rest), "\n".join(index), *parts]
+    rows = ([f"`{option}`", words, ", ".join(names)] for (option, words), names in shared.items())
+    return ["`agentctl help COMMAND` prints the same texts, with more examples. These options work "
+            "with every command:", block(found + rest), "Several commands share these options:",
+            table(("Option", "Meaning", "Commands"), rows), "\n".join(index), *parts]
 
 
 def control_routes() -> Iterator[list[str]]:
