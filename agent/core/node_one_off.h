@@ -1,4 +1,4 @@
-/* The node's decisions about one-off commands, as work/one_off/one_off.h describes them. */
+/* The node's decisions about one-off commands, as work/one_off.h describes them. */
 #ifndef COVEY_CORE_NODE_ONE_OFF_H
 #define COVEY_CORE_NODE_ONE_OFF_H
 

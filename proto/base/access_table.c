@@ -32,7 +32,7 @@ static const struct access_row rows[] = {
     {"config", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
      .options = "--dry-run --no-wait",
      .usage = "APP [set|seal|import ...]", .summary = "show or change variables and secrets"},
-    /* manifest/setting.c decides which settings a limited key may change. */
+    /* generate/setting.c decides which settings a limited key may change. */
     {"settings", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
      .options = "--no-wait",
      .usage = "APP [set|unset ...]", .summary = "show or change limits, packages and jobs"},

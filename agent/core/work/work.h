@@ -195,7 +195,7 @@ struct work {
     size_t pair_count;
     struct trials *trials;     /* private to trial/ */
     struct releases *releases; /* private to release/ */
-    struct builds *builds;     /* private to builds/builds.c */
+    struct builds *builds;     /* private to builds.c */
     struct placement placement;
     struct shutdown shutdown;
     struct successor *successors; /* unsaved.c */

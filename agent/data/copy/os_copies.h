@@ -9,7 +9,7 @@
  *   STATE/data/copies/NAME/FOLDER.short          exists while maxSize shortens the history
  *   STATE/data/staging/NAME/files                a complete staged directory
  *
- * For a workload on a disk, its data root stands in place of STATE (sys/hardware/os_data_root.h).
+ * For a workload on a disk, its data root stands in place of STATE (sys/os_data_root.h).
  *
  * A directory gets such a name only when it is complete and synced; until then it is called "part".
  * The target of each symbolic link in a copy starts with "/rsyncd-munged/", so that the next backup

@@ -1,5 +1,5 @@
 /* The steps on the file systems by which a workload gets another data root
- * (sys/hardware/os_data_root.h). They block.
+ * (sys/os_data_root.h). They block.
  *
  *   covey-data/WORKLOAD.RANDOM.part   a root that is being filled
  *   covey-data/WORKLOAD.RANDOM.old    one that has been left

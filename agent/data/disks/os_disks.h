@@ -2,7 +2,7 @@
  *
  *   STATE/data/disks/UUID   "NAME TYPE": this node has had that disk
  *
- * sys/hardware/os_data_root.h has the links to the data roots. */
+ * sys/os_data_root.h has the links to the data roots. */
 #ifndef COVEY_DISKS_OS_DISKS_H
 #define COVEY_DISKS_OS_DISKS_H
 

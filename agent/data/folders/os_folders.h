@@ -10,7 +10,7 @@
  *   data/claims                     the cluster's claims (claims.h)
  *
  * A workload on a disk has its folder, its identity and what was set aside in its data root
- * (sys/hardware/os_data_root.h).
+ * (sys/os_data_root.h).
  *
  * Instance names must have passed data_instance_parse. Only one thread may write at a time. */
 #ifndef COVEY_FOLDERS_OS_FOLDERS_H

@@ -1,4 +1,4 @@
-/* Decides where a node keeps one workload's data root (sys/hardware/os_data_root.h). Pure;
+/* Decides where a node keeps one workload's data root (sys/os_data_root.h). Pure;
  * docs/design/disks.md has the rules. */
 #ifndef COVEY_DATA_ROOTS_PLAN_H
 #define COVEY_DATA_ROOTS_PLAN_H

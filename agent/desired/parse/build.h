@@ -302,7 +302,7 @@ uint64_t workload_digest(const struct desired_workload *workload);
 /* Hash of all that a restart is needed for; never 0. */
 uint64_t workload_generation(const struct desired_workload *workload);
 
-/* policy/links.c: sets the links of all workloads, and checks their network policies. */
+/* links.c: sets the links of all workloads, and checks their network policies. */
 void links_finish(struct build *build);
 
 /* files.c: lists the apps and the folders that they build. */

@@ -111,7 +111,7 @@ bool data_has_disk_failure(const struct context *context, const char *node);
 /* For an instance that has become ready after a restore; with NULL, for all. */
 int data_check_restored(const struct context *context, const char *name, struct err *err);
 
-/* ---- admin/give_up.c ---- */
+/* ---- nodes/give_up.c ---- */
 
 /* As confirm_node_is_gone, for the process of @item, which outlives the agent of its node. */
 bool confirm_instance_is_gone(const struct context *context, const struct listing_item *item);

@@ -1,5 +1,5 @@
 /* agentctl shell: the login shell of the user covey. It leaves the cluster's repository to
- * git-shell, and adds the repositories of apps and the commands of shell/access.c. */
+ * git-shell, and adds the repositories of apps and the commands of login/access.c. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* What the commands of this folder share. */
+/* What the commands share that change an app by a commit. */
 #ifndef COVEY_AGENTCTL_APPS_APPS_H
 #define COVEY_AGENTCTL_APPS_APPS_H
 
