@@ -91,7 +91,9 @@ rules:
       \p expects Redis on localhost. If no variable changes that, the app can run its own, which is open to the other apps on its Pi:
         ssh covey@PI settings APP set packages=redis-server "processes.redis='redis-server --bind 127.0.0.1'"
   - all: [reads-database-url]
-    unless: [needs-short-scheme]
+    unless:
+      - needs-short-scheme
+      - {files: ["**/*.py"], except: not-the-app, pattern: 'sqlite3\.connect\('} # it works without
     note: '\p reads DATABASE_URL. If the app needs PostgreSQL and has none yet, run: ssh covey@PI add postgres --for APP'
   - all: [reads-database-url, needs-short-scheme]
     note: >-
