@@ -11,8 +11,7 @@ import json
 import re
 import subprocess
 import sys
-from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -41,9 +40,8 @@ FORMATS = {
     "network": "an IPv4 network such as 192.168.1.0/24, or one address",
     "time zone": "a time zone's name, such as Europe/Berlin",
 }
-SHARED_OPTION_COMMANDS = 3  # an option that so many commands describe alike is listed once
 COMMAND_LINE = re.compile(r"^  (?!help )(\S+)", re.M)
-OPTION_LINE = re.compile(r"^  (--\S+(?: [A-Z]+)?)  +(.+)\n(?!   )", re.M)
+OPTION_NAME = re.compile(r"^  (?:-\w, )?(--[a-z][a-z0-9-]*)", re.M)
 
 MANIFESTS = """\
 These are the kinds that Covey reads from `cluster.yaml` and from the YAML files in `apps/`.
@@ -57,6 +55,10 @@ CONFIG = """\
 key is optional. After a change, run `sudo systemctl restart agentd`. The comments in
 [the default file](../../provisioning/agent.yaml) explain the keys further, with examples.
 A type in italics is a string with one of [these formats](manifests.md#formats)."""
+
+COMMANDS = """\
+Each command explains its arguments and options, with examples: type `agentctl help COMMAND` on a
+Pi, or `ssh covey@pi1.local help COMMAND` on your PC. These options work with every command:"""
 
 CONTROL = """\
 `agentctl` uses this API: HTTP with JSON on the Unix socket `/run/covey/agent.sock`. Root and the
@@ -179,54 +181,24 @@ def agent_yaml(fields: list[Field]) -> list[str]:
     return [CONFIG, table(FIELD_COLUMNS, field_rows(fields, "", defaults, {}))]
 
 
-def shared_options(helps: dict[str, str]) -> dict[tuple[str, str], list[str]]:
-    """The names of the commands by each option and description that several of them have."""
-    commands_of = defaultdict(list)
-    for name, text in helps.items():
-        for option in OPTION_LINE.findall(text):
-            commands_of[option].append(name)
-    return {option: names for option, names in commands_of.items()
-            if len(names) >= SHARED_OPTION_COMMANDS}
-
-
-def command(text: str, shared: Container[tuple[str, ...]]) -> list[str]:
-    """A command's help as a heading, its prose, and one block of what is laid out in columns.
-    It leaves out the @shared options."""
-    usage, summary, *paragraphs = text.strip().split("\n\n")
-    prose = [part for part in paragraphs if not re.search("^ ", part, re.M)]
-    prose[:1] = ["\n".join([summary[0].upper() + summary[1:], *prose[:1]])]
-    columns = "\n".join(part for part in paragraphs if re.search("^ ", part, re.M))
-    columns = OPTION_LINE.sub(lambda line: "" if line.groups() in shared else line[0],
-                              columns + "\n")
-    # The heading already shows an example that has only verbs and names.
-    columns = re.sub(r"^  agentctl(?: [a-z][a-z0-9-]*)+\n", "", columns, flags=re.M)
-    columns = re.sub(r"^options:\n(?! )", "", columns, flags=re.M)
-    columns = columns.removeprefix("examples:\n").removesuffix("examples:\n")
-    return [f"### `{' '.join(usage.split()[1:])}`",
-            *("\n".join(map(escape, part.splitlines())) for part in prose),
-            *([block(columns)] if columns else [])]
+def command_row(text: str) -> list[str]:
+    """From a command's help: its usage, its summary, and the options that the usage leaves out."""
+    usage, summary, *_ = text.strip().split("\n\n")
+    usage = " ".join(usage.split()[2:])
+    options = [f"`{option}`" for option in OPTION_NAME.findall(text)
+               if not re.search(rf"{option}(?![\w-])", usage)]
+    return [f"`{usage}`", summary[0].upper() + summary[1:], ", ".join(options)]
 
 
 def commands(agentctl: Path) -> list[str]:
     groups, found, rest = run(agentctl, "help", "--all").partition("\noptions:\n")
-    helps = {name: run(agentctl, "help", name) for name in COMMAND_LINE.findall(groups)}
-    shared = shared_options(helps)
-    parts, index = [], []
-    for heading, body in re.findall(r"^(\S.*):\n((?:  .*\n)+)", groups, re.M):
-        parts.append(f"## {heading}")
-        links = []
-        for name in COMMAND_LINE.findall(body):
-            title, *text = command(helps[name], shared)
-            anchor = re.sub(r"[^\w -]", "", title.lower()).strip().replace(" ", "-")
-            links.append(f"[{name}](#{anchor})")
-            parts += [title, *text]
-        index.append(f"- {heading}: {', '.join(links)}")
-    if not any("[status]" in line for line in index):
+    if "status" not in COMMAND_LINE.findall(groups):
         sys.exit("the list of commands was not found in the output of agentctl help --all")
-    rows = ([f"`{option}`", words, ", ".join(names)] for (option, words), names in shared.items())
-    return ["`agentctl help COMMAND` prints the same texts, with more examples. These options work "
-            "with every command:", block(found + rest), "Several commands share these options:",
-            table(("Option", "Meaning", "Commands"), rows), "\n".join(index), *parts]
+    parts = [COMMANDS, block(found + rest)]
+    for heading, body in re.findall(r"^(\S.*):\n((?:  .*\n)+)", groups, re.M):
+        rows = (command_row(run(agentctl, "help", name)) for name in COMMAND_LINE.findall(body))
+        parts += [f"## {heading}", table(("Command", "What it does", "Further options"), rows)]
+    return parts
 
 
 def control_routes() -> Iterator[list[str]]:
