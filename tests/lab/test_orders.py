@@ -167,7 +167,7 @@ class Orders(flock.FlockTest):
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
 
     def change_password(self):
-        """As docs/design/pipeline.md says it. The restart also tries "listen: all"."""
+        """The restart also tries "listen: all"."""
         old = self.password()
         (self.flock.desired / "apps/rabbitmq/secret.yaml").unlink()
         self.flock.run_switch_on("rabbitmq")

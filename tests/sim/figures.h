@@ -1,6 +1,4 @@
-/* The figures of membership: each scenario measures one of them. Goals stand in
- * docs/design/membership.md.
- */
+/* The figures of membership: each scenario measures one of them. */
 #ifndef COVEY_TESTS_FIGURES_H
 #define COVEY_TESTS_FIGURES_H
 

@@ -9,7 +9,7 @@
 #define ADDRESSES 4
 
 /* The most that each step may send, in bytes for each ordered pair of nodes, from the size on at
- * which pushes are paced. They are a little above what docs/reference/figures.md reports. */
+ * which pushes are paced. They are a little above what the scenario prints. */
 #define PACED_NODES 17
 #define JOIN_BUDGET 6000
 #define PUSH_BUDGET 1050
