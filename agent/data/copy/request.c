@@ -73,9 +73,11 @@ const char *copy_source_instance(const char *source)
 
 bool copy_source_shared(const char *source)
 {
-    return copy_source_instance(source) != NULL || has_form(source, "data/aside", 2) ||
-           has_form(source, "data/k3s", 1) || has_form(source, "data/k3s", 2) ||
-           copy_source_is_copy(source) || copy_source_is_current(source);
+    bool is_folder = copy_source_instance(source) != NULL || has_form(source, "data/aside", 2);
+    bool is_of_k3s = has_form(source, "data/k3s", 1) || has_form(source, "data/k3s", 2);
+    bool is_copy = copy_source_is_copy(source) || copy_source_is_current(source);
+
+    return is_folder || is_of_k3s || is_copy;
 }
 
 int copy_check_sender(const struct copy_request *request, node_id sender,
@@ -119,23 +121,35 @@ bool copy_path_is_below(const char *path)
     }
 }
 
+static bool names_claim(const struct copy_request *r)
+{
+    node_id folder; /* a folder id is written as a node id is */
+
+    if (node_id_parse(r->folder, &folder) != ERR_NONE || node_id_none(folder))
+        return false;
+    return data_instance_valid(r->name) && !node_id_none(r->origin);
+}
+
+static bool has_valid_retention(const struct copy_request *r)
+{
+    bool is_history_valid = r->keep_daily <= COPY_KEEP_MAX && r->keep_weekly <= COPY_KEEP_MAX;
+
+    return r->keep >= 1 && r->keep <= COPY_KEEP_MAX && is_history_valid;
+}
+
 static int check_order(const struct copy_order *order, struct err *err)
 {
     const struct copy_request *r = &order->request;
-    node_id folder; /* a folder id is written as a node id is */
+    bool is_backup = r->kind == COPY_FILES || r->kind == COPY_DUMP;
 
     if (!copy_source_shared(r->source) && (r->source[0] != '/' || strchr(r->source, '\n') != NULL))
         return err_set(err, ERR_INVALID, "\"%.100s\" is not a folder that can be copied",
                        r->source);
     if (r->kind >= COPY_KINDS || !copy_name_valid(r->name) || !name_valid(order->from))
         return err_set(err, ERR_INVALID, "\"%.100s\" is not a valid name for a copy", r->name);
-    if (r->kind == COPY_CURRENT &&
-        (!data_instance_valid(r->name) || node_id_none(r->origin) ||
-         node_id_parse(r->folder, &folder) != ERR_NONE || node_id_none(folder)))
+    if (r->kind == COPY_CURRENT && !names_claim(r))
         return err_set(err, ERR_INVALID, "a current copy needs an instance, a folder and a node");
-    if ((r->kind == COPY_FILES || r->kind == COPY_DUMP) &&
-        (!copy_name_valid(r->folder) || r->keep < 1 || r->keep > COPY_KEEP_MAX ||
-         r->keep_daily > COPY_KEEP_MAX || r->keep_weekly > COPY_KEEP_MAX))
+    if (is_backup && (!copy_name_valid(r->folder) || !has_valid_retention(r)))
         return err_set(err, ERR_INVALID, "a copy needs a folder id, and 1 to %d copies to keep",
                        COPY_KEEP_MAX);
     if (r->only[0] != '\0' && (!copy_kind_is_staged(r->kind) || !copy_path_valid(r->only)))
@@ -220,6 +234,57 @@ int copy_read_error(const char *text, struct err *err)
     return err_set(err, (int)code, "%s", text);
 }
 
+/* ---- reading an order ---- */
+
+/* The five forms at the top of this file. They are bits, because most fields are in several. */
+enum line_form {
+    FORM_UNKNOWN = 0,
+    FORM_PLAIN = 1 << 0,
+    FORM_HISTORY = 1 << 1,
+    FORM_ONLY = 1 << 2,
+    FORM_PINNED = 1 << 3,
+    FORM_CURRENT = 1 << 4,
+    FORM_ANY = FORM_PLAIN | FORM_HISTORY | FORM_ONLY | FORM_PINNED | FORM_CURRENT,
+};
+
+enum line_syntax {
+    SYNTAX_WORD,   /* char[limit] */
+    SYNTAX_REST,   /* char[limit]: the rest of the line */
+    SYNTAX_UINT32, /* uint32_t, at most limit */
+    SYNTAX_UINT64, /* uint64_t */
+    SYNTAX_FLAG,   /* bool: 0 or 1 */
+    SYNTAX_ROLE,   /* bool: true for "send" */
+    SYNTAX_KIND,   /* enum copy_kind */
+    SYNTAX_NODE,   /* node_id */
+    SYNTAX_KEY,    /* uint8_t[COPY_KEY], in base64 */
+    SYNTAX_ONLY,   /* char[COPY_ONLY_MAX], in base64 */
+};
+
+struct line_field {
+    unsigned forms; /* that have this field */
+    enum line_syntax syntax;
+    void *value;
+    uint32_t limit;
+};
+
+static enum line_form read_form(const char **at)
+{
+    static const struct {
+        const char *prefix;
+        enum line_form form;
+    } forms[] = {
+        {LINE_PREFIX, FORM_PLAIN},    {HISTORY_PREFIX, FORM_HISTORY}, {ONLY_PREFIX, FORM_ONLY},
+        {PINNED_PREFIX, FORM_PINNED}, {CURRENT_PREFIX, FORM_CURRENT},
+    };
+
+    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++)
+        if (text_starts_with(*at, forms[i].prefix)) {
+            *at += strlen(forms[i].prefix);
+            return forms[i].form;
+        }
+    return FORM_UNKNOWN;
+}
+
 /* @only is all zero. */
 static bool read_only(const char **at, char only[COPY_ONLY_MAX])
 {
@@ -230,75 +295,130 @@ static bool read_only(const char **at, char only[COPY_ONLY_MAX])
            base64_decode(BASE64_URL, word, strlen(word), only, COPY_ONLY_MAX - 1, &size);
 }
 
-static bool read_pinned(const char **at, uint32_t pinned[2])
+static bool read_rest(const char **at, char *text, size_t size)
 {
-    for (size_t i = 0; i < 2; i++) {
-        uint64_t time;
+    size_t len = strlen(*at);
 
-        if (!copy_read_number(at, &time) || time > UINT32_MAX)
-            return false;
-        pinned[i] = (uint32_t)time;
-    }
+    if (len >= size)
+        return false;
+    memcpy(text, *at, len + 1);
+    *at += len;
     return true;
 }
 
-static bool read_claim(const char **at, struct copy_request *request)
+static bool read_uint32(const char **at, uint32_t *value, uint32_t max)
 {
-    char origin[NODE_ID_TEXT];
-    uint64_t epoch;
+    uint64_t number;
 
-    if (!copy_read_number(at, &epoch) || epoch > UINT32_MAX)
+    if (!copy_read_number(at, &number) || number > max)
         return false;
-    request->epoch = (uint32_t)epoch;
-    return copy_read_word(at, origin, sizeof origin) &&
-           node_id_parse(origin, &request->origin) == ERR_NONE;
+    *value = (uint32_t)number;
+    return true;
 }
 
+static bool read_flag(const char **at, bool *flag)
+{
+    uint32_t number;
+
+    if (!read_uint32(at, &number, 1))
+        return false;
+    *flag = number == 1;
+    return true;
+}
+
+static bool read_role(const char **at, bool *send)
+{
+    char word[sizeof "receive"];
+
+    if (!copy_read_word(at, word, sizeof word))
+        return false;
+    *send = strcmp(word, "send") == 0;
+    return *send || strcmp(word, "receive") == 0;
+}
+
+static bool read_node(const char **at, node_id *node)
+{
+    char word[NODE_ID_TEXT];
+
+    return copy_read_word(at, word, sizeof word) && node_id_parse(word, node) == ERR_NONE;
+}
+
+static bool read_key(const char **at, uint8_t key[COPY_KEY])
+{
+    char word[BASE64_TEXT(COPY_KEY)];
+    size_t size;
+
+    return copy_read_word(at, word, sizeof word) &&
+           base64_decode(BASE64_URL, word, strlen(word), key, COPY_KEY, &size) && size == COPY_KEY;
+}
+
+static bool read_field(const char **at, const struct line_field *field)
+{
+    switch (field->syntax) {
+    case SYNTAX_WORD:
+        return copy_read_word(at, field->value, field->limit);
+    case SYNTAX_REST:
+        return read_rest(at, field->value, field->limit);
+    case SYNTAX_UINT32:
+        return read_uint32(at, field->value, field->limit);
+    case SYNTAX_UINT64:
+        return copy_read_number(at, field->value);
+    case SYNTAX_FLAG:
+        return read_flag(at, field->value);
+    case SYNTAX_ROLE:
+        return read_role(at, field->value);
+    case SYNTAX_KIND:
+        return copy_read_kind(at, field->value);
+    case SYNTAX_NODE:
+        return read_node(at, field->value);
+    case SYNTAX_KEY:
+        return read_key(at, field->value);
+    case SYNTAX_ONLY:
+        return read_only(at, field->value);
+    }
+    return false;
+}
+
+static int refuse_malformed(struct err *err)
+{
+    return err_set(err, ERR_INVALID, "the request for a copy is malformed");
+}
+
+/* @order->request is all zero, which is the value of each field that the line's form lacks. */
 static int read_order(const char *line, struct copy_order *order, struct err *err)
 {
     struct copy_request *r = &order->request;
-    char role[sizeof "receive"], key[BASE64_TEXT(COPY_KEY)];
-    bool has_pinned = strncmp(line, PINNED_PREFIX, strlen(PINNED_PREFIX)) == 0;
-    bool has_history = has_pinned || strncmp(line, HISTORY_PREFIX, strlen(HISTORY_PREFIX)) == 0;
-    bool has_only = strncmp(line, ONLY_PREFIX, strlen(ONLY_PREFIX)) == 0;
-    bool has_claim = strncmp(line, CURRENT_PREFIX, strlen(CURRENT_PREFIX)) == 0;
-    uint64_t live, keep, daily = 0, weekly = 0;
-    size_t key_size;
+    const struct line_field fields[] = {
+        {FORM_ONLY, SYNTAX_ONLY, r->only, 0},
+        {FORM_CURRENT, SYNTAX_UINT32, &r->epoch, UINT32_MAX},
+        {FORM_CURRENT, SYNTAX_NODE, &r->origin, 0},
+        {FORM_PINNED, SYNTAX_UINT32, &r->pinned[0], UINT32_MAX},
+        {FORM_PINNED, SYNTAX_UINT32, &r->pinned[1], UINT32_MAX},
+        {FORM_PINNED | FORM_HISTORY, SYNTAX_UINT32, &r->keep_daily, COPY_KEEP_MAX},
+        {FORM_PINNED | FORM_HISTORY, SYNTAX_UINT32, &r->keep_weekly, COPY_KEEP_MAX},
+        {FORM_ANY, SYNTAX_ROLE, &order->send, 0},
+        {FORM_ANY, SYNTAX_KEY, order->key, 0},
+        {FORM_ANY, SYNTAX_WORD, order->from, sizeof order->from},
+        {FORM_ANY, SYNTAX_KIND, &r->kind, 0},
+        {FORM_ANY, SYNTAX_WORD, r->name, sizeof r->name},
+        {FORM_ANY, SYNTAX_WORD, r->folder, sizeof r->folder},
+        {FORM_ANY, SYNTAX_FLAG, &r->live, 0},
+        {FORM_ANY, SYNTAX_UINT32, &r->keep, UINT32_MAX},
+        {FORM_ANY, SYNTAX_UINT64, &r->max_bytes, 0},
+        {FORM_ANY, SYNTAX_UINT64, &r->max_rate, 0},
+        {FORM_ANY, SYNTAX_REST, r->source, sizeof r->source},
+    };
+    enum line_form form = read_form(&line);
 
-    if (!has_history && !has_only && !has_claim &&
-        strncmp(line, LINE_PREFIX, strlen(LINE_PREFIX)) != 0)
+    if (form == FORM_UNKNOWN)
         return err_set(err, ERR_INVALID, "the nodes run different versions: upgrade the older one");
-    line += strlen(LINE_PREFIX);
-    if ((has_only && !read_only(&line, r->only)) || (has_claim && !read_claim(&line, r)) ||
-        (has_pinned && !read_pinned(&line, r->pinned)) ||
-        (has_history && (!copy_read_number(&line, &daily) || !copy_read_number(&line, &weekly) ||
-                         daily > COPY_KEEP_MAX || weekly > COPY_KEEP_MAX)) ||
-        !copy_read_word(&line, role, sizeof role) || !copy_read_word(&line, key, sizeof key) ||
-        !copy_read_word(&line, order->from, sizeof order->from) ||
-        !copy_read_kind(&line, &r->kind) || !copy_read_word(&line, r->name, sizeof r->name) ||
-        !copy_read_word(&line, r->folder, sizeof r->folder) || !copy_read_number(&line, &live) ||
-        !copy_read_number(&line, &keep) || !copy_read_number(&line, &r->max_bytes) ||
-        !copy_read_number(&line, &r->max_rate) || strlen(line) >= sizeof r->source || live > 1 ||
-        has_claim != (r->kind == COPY_CURRENT) || keep > UINT32_MAX ||
-        (strcmp(role, "send") != 0 && strcmp(role, "receive") != 0) ||
-        !base64_decode(BASE64_URL, key, strlen(key), order->key, COPY_KEY, &key_size) ||
-        key_size != COPY_KEY)
-        return err_set(err, ERR_INVALID, "the request for a copy is malformed");
-    order->send = strcmp(role, "send") == 0;
-    r->live = live == 1;
-    r->keep = (uint32_t)keep;
-    r->keep_daily = (uint32_t)daily;
-    r->keep_weekly = (uint32_t)weekly;
-    snprintf(r->source, sizeof r->source, "%s", line);
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
+        if ((fields[i].forms & form) != 0 && !read_field(&line, &fields[i]))
+            return refuse_malformed(err);
+    /* Without its claim's epoch, a round could replace the copy of a later one. */
+    if ((form == FORM_CURRENT) != (r->kind == COPY_CURRENT))
+        return refuse_malformed(err);
     return check_order(order, err);
-}
-
-bool copy_is_first_pass(const struct copy_request *request)
-{
-    bool is_relocation = text_starts_with(request->name, DATA_NEXT_PREFIX);
-
-    return request->kind == COPY_STAGED && request->live &&
-           (is_relocation || data_instance_valid(request->name));
 }
 
 int copy_order_read(const char *line, struct copy_order *order, struct err *err)
@@ -307,13 +427,23 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
     if (strncmp(line, COPY_RELEASE_PREFIX, strlen(COPY_RELEASE_PREFIX)) == 0) {
         line += strlen(COPY_RELEASE_PREFIX);
         if (!copy_read_word(&line, order->release, sizeof order->release))
-            return err_set(err, ERR_INVALID, "the request for a copy is malformed");
+            return refuse_malformed(err);
     }
     order->takes_any_moment =
         strncmp(line, COPY_ANY_MOMENT_PREFIX, strlen(COPY_ANY_MOMENT_PREFIX)) == 0;
     if (order->takes_any_moment)
         line += strlen(COPY_ANY_MOMENT_PREFIX);
     return read_order(line, order, err);
+}
+
+/* ---- the passes of a move ---- */
+
+bool copy_is_first_pass(const struct copy_request *request)
+{
+    bool is_relocation = text_starts_with(request->name, DATA_NEXT_PREFIX);
+    bool is_for_folder = is_relocation || data_instance_valid(request->name);
+
+    return request->kind == COPY_STAGED && request->live && is_for_folder;
 }
 
 bool copy_is_last_round(const struct copy_request *request)
