@@ -219,15 +219,23 @@ static bool has_stopped_for_good(const struct context *context, const struct lis
     return stopped;
 }
 
-/* The files of a database that needs a dump or a stop are not consistent while it runs. */
+/* Whether an export reads the folder itself, and no copy of it. */
+static bool exports_folder(const struct call *call)
+{
+    const struct listing_item *item = call->item;
+    bool must_stop = item->backup == LISTING_BACKUP_DUMP || item->backup == LISTING_BACKUP_STOP;
+
+    if (call->argument != NULL || item->state != LISTING_IN_USE || k3s_is_data_name(call->name))
+        return false;
+    /* The files of a database that needs a dump or a stop are not consistent while it runs. */
+    return !must_stop || has_stopped_for_good(call->context, item);
+}
+
 static int run_export(const struct call *call, struct err *err)
 {
     const char *to = option_value(call->context, "--to");
-    bool must_stop =
-        call->item->backup == LISTING_BACKUP_DUMP || call->item->backup == LISTING_BACKUP_STOP;
     bool is_k3s = k3s_is_data_name(call->name);
-    bool live = call->argument == NULL && call->item->state == LISTING_IN_USE && !is_k3s &&
-                (!must_stop || has_stopped_for_good(call->context, call->item));
+    bool live = exports_folder(call);
     char path[DATA_PATH_MAX], command[SOURCE_COMMAND_TEXT], text[24];
     const struct listing_entry folder = data_own_folder(call->item, path), *source;
     const struct source_query query = {call->list,       call->item, call->argument,
