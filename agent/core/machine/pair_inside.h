@@ -12,7 +12,8 @@ struct pair_step {
     uint8_t flags; /* of this side's messages: enum msg_pair_flag */
 };
 
-/* Whether @time has come. If not, the machine is woken then. */
+/* Whether @time has come. If not, the machine is woken then. So a condition calls it last, when
+ * nothing else is missing. */
 bool pair_is_due(struct pair *m, const struct pair_step *s, mono_t time);
 /* Whether the peer has lately sent a message. */
 bool pair_is_present(struct pair *m, const struct pair_step *s);
