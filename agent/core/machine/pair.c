@@ -49,21 +49,27 @@ uint64_t pair_new_copy(const struct pair_step *s)
     return rng_next(s->rng) | 1U;
 }
 
+static bool is_same_identity(const struct pair_mark *a, const struct pair_mark *b)
+{
+    return a->role == b->role && a->copy == b->copy && a->term == b->term;
+}
+
 /* While the role or the copy changes, this side does not speak, since either mark may count. */
 static bool is_changing(const struct pair *m)
 {
-    return m->storing && (m->next.role != m->mark.role || m->next.copy != m->mark.copy ||
-                          m->next.term != m->mark.term);
+    return m->storing && !is_same_identity(&m->next, &m->mark);
 }
 
 void pair_store(struct pair *m, const struct pair_step *s, struct pair_mark mark, bool set_aside)
 {
+    /* R11 allows for two marks that may be on the disk, so only a retry finds one under way. */
+    assert(!m->storing || is_same_identity(&mark, &m->next));
     if (s->view->cannot_store && !m->storing) /* R10 */
         return;
     m->next = mark;
     m->storing = s->out->store = true;
     m->setting_aside = s->out->set_aside = set_aside;
-    if (is_changing(m)) {
+    if (is_changing(m)) { /* R2, R7: a right is that of one copy id, in one term */
         m->right_until = MONO_ZERO;
         m->has_won = false;
     }
@@ -133,10 +139,12 @@ bool pair_peer_is(const struct pair *m, enum pair_role role)
 static bool hears_newer_primary(struct pair *m, const struct pair_step *s)
 {
     const struct msg_pair *said = &m->peer.said;
+    bool has_no_term = m->mark.role < PAIR_ROLE_STANDBY;
+    /* Terms compare only within one origin: the owner's choice outranks any promotion. */
+    bool is_later = said->origin > m->mark.origin ||
+                    (said->origin == m->mark.origin && said->term > m->mark.term);
 
-    return pair_hears(m, s) && pair_role_is_primary(said->role) &&
-           (m->mark.role < PAIR_ROLE_STANDBY || said->origin > m->mark.origin ||
-            (said->origin == m->mark.origin && said->term > m->mark.term));
+    return pair_hears(m, s) && pair_role_is_primary(said->role) && (has_no_term || is_later);
 }
 
 bool pair_is_superseded(struct pair *m, const struct pair_step *s)
@@ -158,29 +166,44 @@ static mono_t read_echo(const struct pair *m, mono_t now, uint64_t echo)
     return (echo & ~STAMP_TIME_MASK) == m->life && !mono_before(now, sent) ? sent : MONO_ZERO;
 }
 
+/* R6: whether @msg is of a second primary, and was sent after this copy became sole. */
+static bool shows_split(const struct pair *m, const struct msg_pair *msg, mono_t echoed)
+{
+    bool is_rival = msg->role == PAIR_ROLE_SOLE ||
+                    (msg->role == PAIR_ROLE_PRIMARY && msg->term >= m->mark.term);
+
+    if (m->mark.role != PAIR_ROLE_SOLE || mono_before(echoed, m->marked_at))
+        return false;
+    return is_rival && msg->origin == m->mark.origin;
+}
+
+/* Stamps can be compared only within one life of the peer's agent. */
+static bool is_overtaken(const struct pair *m, const struct msg_pair *msg)
+{
+    bool is_same_life = (msg->stamp ^ m->peer.said.stamp) <= STAMP_TIME_MASK;
+
+    return is_same_life && msg->stamp < m->peer.said.stamp;
+}
+
 static void take_message(struct pair *m, const struct pair_step *s, node_id from,
                          const struct msg_pair *msg)
 {
     mono_t echoed = read_echo(m, s->now, msg->echo);
     bool from_partner = node_id_equal(from, m->mark.partner);
+    bool vouches_for_copy = (msg->flags & MSG_PAIR_VOUCHES) != 0 && msg->copy == m->mark.copy;
 
     pair_heard(m, s->now, from);
-    if (m->mark.role == PAIR_ROLE_SOLE && !mono_before(echoed, m->marked_at) &&
-        msg->origin == m->mark.origin &&
-        (msg->role == PAIR_ROLE_SOLE ||
-         (msg->role == PAIR_ROLE_PRIMARY && msg->term >= m->mark.term)))
+    if (shows_split(m, msg, echoed))
         m->split_until = mono_add(s->now, SPLIT_MS);
-    if (!node_id_equal(from, m->peer.node) ||
-        ((msg->stamp ^ m->peer.said.stamp) <= STAMP_TIME_MASK && msg->stamp < m->peer.said.stamp))
-        return; /* a later message has overtaken it */
+    if (!node_id_equal(from, m->peer.node) || is_overtaken(m, msg))
+        return;
     m->peer.said = *msg;
     m->peer.received = s->now;
     m->peer.echoed = echoed;
     if (!from_partner || mono_is_zero(echoed) || is_changing(m))
         return;
-    /* R2 */
-    if (m->mark.role == PAIR_ROLE_STANDBY && pair_peer_is(m, PAIR_ROLE_PRIMARY) &&
-        (msg->flags & MSG_PAIR_VOUCHES) != 0 && msg->copy == m->mark.copy)
+    /* R2. The right counts from the request, so no delay of the answer can lengthen it. */
+    if (m->mark.role == PAIR_ROLE_STANDBY && pair_peer_is(m, PAIR_ROLE_PRIMARY) && vouches_for_copy)
         m->right_until = mono_max(m->right_until, mono_add(echoed, PAIR_RIGHT_MS));
     if (m->mark.role == PAIR_ROLE_PRIMARY && pair_peer_is(m, PAIR_ROLE_STANDBY))
         m->answered_at = mono_max(m->answered_at, echoed);
@@ -201,8 +224,17 @@ static struct msg_pair describe_self(const struct pair *m, const struct pair_ste
 
 static void send_message(const struct pair_step *s, node_id to, struct msg_pair msg)
 {
+    assert(s->out->send_count < sizeof s->out->sends / sizeof s->out->sends[0]);
     s->out->sends[s->out->send_count].to = to;
     s->out->sends[s->out->send_count++].msg = msg;
+}
+
+static bool is_news(const struct msg_pair *msg, const struct msg_pair *told)
+{
+    bool is_other_copy =
+        msg->role != told->role || msg->term != told->term || msg->copy != told->copy;
+
+    return is_other_copy || msg->flags != told->flags || msg->document != told->document;
 }
 
 /* A standby asks at a steady pace, and a primary when it is not asked. A node without a copy only
@@ -217,8 +249,7 @@ static bool must_ask(struct pair *m, const struct pair_step *s, const struct msg
 
     if (m->mark.role == PAIR_ROLE_NONE)
         return false;
-    if (msg->role != m->told.role || msg->term != m->told.term || msg->flags != m->told.flags ||
-        msg->copy != m->told.copy || msg->document != m->told.document)
+    if (is_news(msg, &m->told))
         return true;
     if (!answered && mono_diff(s->now, m->peer.received) < PAIR_RIGHT_MS)
         due = mono_add(m->asked_at, ASK_AGAIN_MS);
@@ -234,21 +265,23 @@ static void speak(struct pair *m, const struct pair_step *s, const struct pair_e
 {
     struct msg_pair msg = describe_self(m, s);
     bool asked = event->type == PAIR_MESSAGE && (event->msg->flags & MSG_PAIR_ASKS) != 0;
+    bool lacks_echo = mono_before(m->peer.echoed, m->marked_at);
+    bool has_just_asked = mono_diff(s->now, m->asked_at) < ASK_AGAIN_MS;
     bool asks;
 
+    assert(!is_changing(m)); /* R11 */
     if (asked && !node_id_equal(event->from, m->peer.node)) {
         struct msg_pair other = msg;
 
-        other.flags = 0;
+        other.flags = 0; /* R2: only the partner may be vouched for */
         other.echo = event->msg->stamp;
         send_message(s, event->from, other);
         asked = false;
     }
     if (node_id_none(m->peer.node))
         return;
-    /* A peer that has not echoed a recent stamp is asked in return, unless it has just been. */
-    asks = must_ask(m, s, &msg) || (asked && mono_before(m->peer.echoed, m->marked_at) &&
-                                    mono_diff(s->now, m->asked_at) >= ASK_AGAIN_MS);
+    /* Its messages count only with an echo from after the mark, so it is asked in return. */
+    asks = must_ask(m, s, &msg) || (asked && lacks_echo && !has_just_asked);
     if (!asked && !asks)
         return;
     m->told = msg;
@@ -312,11 +345,14 @@ static void follow_peer(struct pair *m, const struct pair_step *s)
                              .term = said->term,
                              .origin = said->origin,
                              .role = PAIR_ROLE_STANDBY};
+    bool is_chosen = said->role == PAIR_ROLE_SOLE && (said->flags & MSG_PAIR_CHOSEN) != 0;
+    bool has_stored_claim =
+        is_claimed_elsewhere(m, view) && view->claim.stored && view->claim.epoch >= said->origin;
 
     if (m->mark.role >= PAIR_ROLE_STANDBY && said->origin == m->mark.origin) {
         mark.filled = m->mark.filled;
         mark.clean = m->planned && view->exited_ok && said->term == m->mark.term + 1;
-        if (m->mark.role != PAIR_ROLE_SOLE)
+        if (m->mark.role != PAIR_ROLE_SOLE) /* R6: it may have commits that no other copy has */
             pair_store(m, s, mark, false);
         return;
     }
@@ -324,8 +360,7 @@ static void follow_peer(struct pair *m, const struct pair_step *s)
      * not answer as the standby of a paired primary: its former card may have been promoted. The
      * claim is stored first, so that a crash cannot leave an empty folder with an own claim. */
     mark.folder = view->claim.folder;
-    if (said->role == PAIR_ROLE_SOLE && (said->flags & MSG_PAIR_CHOSEN) != 0 &&
-        is_claimed_elsewhere(m, view) && view->claim.stored && view->claim.epoch >= said->origin)
+    if (is_chosen && has_stored_claim)
         pair_store(m, s, mark, true);
 }
 

@@ -37,6 +37,12 @@ static enum pair_process classify_process(const struct process *process, uint64_
     return process_counts(process) ? PAIR_PROCESS_READY : PAIR_PROCESS_UNREADY;
 }
 
+/* Whether an address has changed under @process, or a required mount is gone. */
+static bool has_lost_ground(const struct work *work, const struct process *process)
+{
+    return process->stranded || prerequisites_are_lost(work, process->judge);
+}
+
 void pair_view_process(const struct work *work, const struct pair_copy *copy,
                        struct pair_view *view)
 {
@@ -48,11 +54,9 @@ void pair_view_process(const struct work *work, const struct pair_copy *copy,
         return;
     exit = &process->machine.last_exit;
     view->process = classify_process(process, copy->machine.mark.copy);
-    /* The hand-over of a single workload is still under way, a required mount is gone, or an
-     * address has changed. */
+    /* The second process is that of a single workload, whose hand-over is still under way. */
     if (instance->next != NULL ||
-        (view->process != PAIR_PROCESS_NONE &&
-         (process->stranded || prerequisites_are_lost(work, process->judge))))
+        (view->process != PAIR_PROCESS_NONE && has_lost_ground(work, process)))
         view->process = PAIR_PROCESS_FOREIGN;
     view->run = process->machine.starts;
     view->exited_ok = exit->kind == SUPERVISE_EXIT_CODE && exit->value == 0;
@@ -85,21 +89,27 @@ static void describe_wait(const struct work *work, const struct pair *m, struct 
         process_set_reason(process, REASON_WAITS, "waits for %.63s", partner);
 }
 
+/* A live process keeps its generation, because only the pair's machine may replace it (R1). */
+static uint64_t choose_generation(const struct process *process, bool alive, bool allowed)
+{
+    if (alive)
+        return process->machine.run_generation;
+    return allowed ? process->rendering.generation : process->instance->workload->generation;
+}
+
 void pair_drive_process(struct work *work, const struct pair_copy *copy, struct process *process,
                         bool allowed)
 {
     const struct pair *m = &copy->machine;
     const struct supervise *machine = &process->machine;
     bool alive = supervise_alive(machine);
-    bool may_start = allowed && !alive && m->wants.runs && m->wants.may_start;
+    bool wants_start = m->wants.runs && m->wants.may_start;
+    bool may_start = wants_start && allowed && !alive;
 
     if (machine->permitted && !may_start)
         process_step(work, process, &(struct supervise_event){.type = SUPERVISE_FORBID});
     if (m->wants.runs) {
-        instance_want(work, process,
-                      alive     ? machine->run_generation
-                      : allowed ? process->rendering.generation
-                                : process->instance->workload->generation);
+        instance_want(work, process, choose_generation(process, alive, allowed));
     } else if (machine->wanted || machine->state == SUPERVISE_RUNNING) {
         process->wished = 0;
         process_step(work, process, &(struct supervise_event){.type = SUPERVISE_WANT_STOP});

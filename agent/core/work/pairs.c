@@ -1,5 +1,6 @@
 #include "agent/core/work/pairs.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,10 +27,10 @@ struct pair_copy *pairs_find(const struct work *work, const struct desired_workl
 {
     struct pair_copy *copy = w != NULL && !w->cron ? find_by_name(work, w->name) : NULL;
 
-    return copy != NULL && (w->pair != NULL || copy->machine.mark.role != PAIR_ROLE_NONE ||
-                            copy->machine.storing)
-               ? copy
-               : NULL;
+    if (copy == NULL || w->pair != NULL)
+        return copy;
+    /* After spec.pair is removed, the machine decides until its mark is gone too. */
+    return copy->machine.mark.role != PAIR_ROLE_NONE || copy->machine.storing ? copy : NULL;
 }
 
 /* NULL: no memory. */
@@ -104,8 +105,9 @@ static bool has_other_address(const struct work *work, const struct pair_copy *c
 static bool may_be_standby(const struct work *work, const struct desired_workload *w,
                            const struct peer *peer)
 {
-    return peer != NULL && !peer->self && !peer->quarantined && !peer->facts.draining &&
-           work_may_run(work, w, peer->id);
+    if (peer == NULL || peer->self)
+        return false;
+    return !peer->quarantined && !peer->facts.draining && work_may_run(work, w, peer->id);
 }
 
 /* The first present node that may be the standby, and has the system of @claim unless that is NULL.
@@ -151,13 +153,13 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
     const struct data_claim *claim = data_find(work->data, copy->instance);
     struct data_folder folder = data_folder_of(work->data, copy->instance);
     uint64_t id = m->mark.folder;
+    bool is_wanted = w != NULL && !w->cron && w->replicas > 0;
 
     *view = (struct pair_view){.setting = PAIR_OFF,
                                .cannot_store = problem_is_disk_failure(work->flock->disk_problem),
                                .is_unwritten = !copy->is_written};
     pair_view_process(work, copy, view);
-    if (w == NULL || w->cron || w->replicas == 0 || work->core->left ||
-        data_is_held(work->data, copy->instance))
+    if (!is_wanted || work->core->left || data_is_held(work->data, copy->instance))
         return;
     view->setting = w->pair != NULL ? PAIR_ON : PAIR_SINGLE;
     if (claim != NULL && claim->state == DATA_KEPT && work->data->caught_up) {
@@ -165,6 +167,7 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
         view->claim.folder = claim->folder;
         view->claim.epoch = claim->epoch;
         view->claim.stored = work->data->stored == work->data->known;
+        /* An epoch above the term is the owner's choice, which may be another folder. */
         if (data_is_own(work->data, claim) && (id == 0 || claim->epoch > m->mark.term))
             id = claim->folder;
     }
@@ -177,7 +180,7 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
         view->candidate = choose_standby(work, w, claim, m);
     view->claims_from = leases_claims_from(work->addresses->leases);
     view->pause_ms = leases_longest_pause(work->addresses->leases, work->core->now, m->peer.node);
-    if (!has_other_address(work, copy))
+    if (!has_other_address(work, copy)) /* R9 */
         view->lease_epoch = pair_lease_held(work->addresses, w->name, &view->lease_end);
 }
 
@@ -192,10 +195,14 @@ static void run_hook(struct work *work, const struct pair_copy *copy, enum pair_
     if (hook == PAIR_HOOK_NONE)
         return;
     hooks = instance_find(work, copy->instance)->process->judge->pair;
+    assert(hooks != NULL); /* pair_view.has_hooks */
     effect->standby = copy->machine.hook.copy;
-    effect->hook = hook == PAIR_HOOK_ALONE  ? &hooks->alone
-                   : hook == PAIR_HOOK_PAIR ? &hooks->pair
-                                            : &hooks->keeps_up;
+    if (hook == PAIR_HOOK_ALONE)
+        effect->hook = &hooks->alone;
+    else if (hook == PAIR_HOOK_PAIR)
+        effect->hook = &hooks->pair;
+    else
+        effect->hook = &hooks->keeps_up;
 }
 
 /* R11: a mark is written only after the disk has passed a test. */
@@ -203,6 +210,7 @@ static void store_mark(struct work *work, const struct pair_copy *copy)
 {
     struct effect_pair_mark *effect = &outbox_add(work->outbox, EFFECT_PAIR_MARK)->pair_mark;
 
+    assert(copy->machine.storing);
     memcpy(effect->instance, copy->instance, sizeof effect->instance);
     effect->mark = copy->machine.next;
     effect->set_aside = copy->machine.setting_aside;
@@ -219,8 +227,11 @@ static void run_output(struct work *work, const struct pair_copy *copy, const st
         store_mark(work, copy);
     if (out->hook != PAIR_HOOK_NONE)
         run_hook(work, copy, out->hook);
-    if (out->claim != 0)
+    if (out->claim != 0) {
+        /* The claim follows a promotion only when its mark is on the disk. */
+        assert(m->mark.role == PAIR_ROLE_SOLE && !m->storing);
         data_claim_here(work->data, copy->instance, m->mark.folder, out->claim);
+    }
     for (size_t i = 0; i < out->send_count; i++) {
         struct effect_send send = {.to = out->sends[i].to,
                                    .stream = flock_streams(work->flock, out->sends[i].to),
@@ -320,7 +331,7 @@ static void step_copy(struct work *work, struct pair_copy *copy, const struct pa
     const struct pair before = *m;
     struct pair_view view;
     struct pair_out out;
-    bool wants_lease;
+    bool is_standby, wants_lease;
 
     build_view(work, copy, w, &view);
     pair_step(m, work->core->now, &view, event, work->core->rng, &out);
@@ -329,9 +340,9 @@ static void step_copy(struct work *work, struct pair_copy *copy, const struct pa
         work->place_dirty = true;
     if (memcmp(&m->wants, &before.wants, sizeof m->wants) != 0 || m->mark.copy != before.mark.copy)
         work->dirty = true;
-    /* A standby would answer on an address that nobody else wants, and could not take over. */
-    wants_lease = m->wants.lease && (m->mark.role != PAIR_ROLE_STANDBY || m->storing ||
-                                     !has_other_address(work, copy));
+    /* R9: a standby would answer on an address that nobody else wants, and could not take over. */
+    is_standby = m->mark.role == PAIR_ROLE_STANDBY && !m->storing;
+    wants_lease = m->wants.lease && !(is_standby && has_other_address(work, copy));
     if (w != NULL && !work->core->left)
         pair_lease_want(work->addresses, w->name, wants_lease ? m->mark.role : PAIR_ROLE_NONE);
     note_failed_start(work, copy);
@@ -398,6 +409,13 @@ static void load_mark(struct work *work, struct pair_copy *copy, struct pair_mar
     work->place_dirty = true;
 }
 
+static const char *name_hook(enum pair_hook hook)
+{
+    if (hook == PAIR_HOOK_ALONE)
+        return "alone";
+    return hook == PAIR_HOOK_PAIR ? "pair" : "keepsUp";
+}
+
 /* Keeps a hook's last line for the status, and reports the first failure. */
 static void note_hook(struct work *work, struct pair_copy *copy,
                       const struct node_event_pair *event)
@@ -412,11 +430,7 @@ static void note_hook(struct work *work, struct pair_copy *copy,
     if (hook == PAIR_HOOK_KEEPS_UP && (event->code == 0 || event->code == 1))
         snprintf(text, sizeof text, "%s", event->text);
     else if (event->code != 0)
-        shorten_format(text, sizeof text, "the hook %s failed: %s",
-                       hook == PAIR_HOOK_ALONE  ? "alone"
-                       : hook == PAIR_HOOK_PAIR ? "pair"
-                                                : "keepsUp",
-                       quote);
+        shorten_format(text, sizeof text, "the hook %s failed: %s", name_hook(hook), quote);
     if (event->code != 0 && hook != PAIR_HOOK_KEEPS_UP && strcmp(text, copy->detail) != 0)
         outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance, "%s: %s", copy->workload,
                          text);
@@ -432,6 +446,7 @@ static void promote_copy(struct work *work, const struct pair_copy *copy)
     uint32_t epoch = claim != NULL ? claim->epoch : 0;
     uint64_t folder = data_folder_of(work->data, copy->instance).id;
 
+    /* Only an epoch above the term counts as the owner's choice. A damaged mark has no term. */
     if (mark->role != PAIR_ROLE_DAMAGED && mark->term > epoch)
         epoch = mark->term;
     if (mark->filled && folder != 0)
