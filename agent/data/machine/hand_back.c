@@ -7,6 +7,19 @@
 
 #define RETRY_MS 600000 /* after a failure; each attempt copies the folder */
 
+static bool has_folder(const struct data_machine *machine, const struct data_claim *claim)
+{
+    return claim->state == DATA_KEPT && node_id_equal(claim->node, machine->id) &&
+           node_folder(machine->node, claim->instance).id == claim->folder;
+}
+
+/* Whether the workload of @instance is removed, and has saved all that it will. */
+static bool is_gone(const struct data_machine *machine, const char *instance)
+{
+    return data_owning_workload(machine->node, instance) == NULL &&
+           node_is_stopped(machine->node, instance);
+}
+
 /* The claim of the folder on this node that the instance of @waiting had before, or NULL. */
 static const struct data_claim *find_former(const struct data_machine *machine,
                                             const struct data_claim *waiting)
@@ -18,11 +31,8 @@ static const struct data_claim *find_former(const struct data_machine *machine,
         data_owning_workload(machine->node, waiting->instance) == NULL)
         return NULL;
     for (const struct data_claim *claim = claims; claim < claims + count; claim++)
-        if (claim->state == DATA_KEPT && claim->folder == waiting->folder &&
-            node_id_equal(claim->node, machine->id) &&
-            node_folder(machine->node, claim->instance).id == claim->folder &&
-            data_owning_workload(machine->node, claim->instance) == NULL &&
-            node_is_stopped(machine->node, claim->instance))
+        if (claim->folder == waiting->folder && has_folder(machine, claim) &&
+            is_gone(machine, claim->instance))
             return claim;
     return NULL;
 }

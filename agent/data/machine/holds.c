@@ -218,19 +218,28 @@ static void on_set_aside(void *context, int rc, const struct err *err)
     hold->state = HOLD_SWITCHED;
 }
 
+/* No instance may start on a folder whose claim has left, so it becomes the current copy, or else
+ * is set aside. True: on_set_aside follows. */
+static bool put_folder_away(struct data_hold *hold)
+{
+    struct data_machine *machine = hold->machine;
+    struct err ignored;
+
+    if (hold->copy_time > 0 &&
+        current_keep_folder(machine, hold->name, hold->copy_time, &ignored) == ERR_NONE)
+        return false; /* that has a hold of its own */
+    return machine->io->set_aside(machine->context, hold->name, on_set_aside, hold, &ignored) ==
+           ERR_NONE;
+}
+
 static void on_assigned(void *context, int rc, const struct err *err)
 {
     struct data_hold *hold = context;
-    struct err ignored;
 
     (void)err;
     if (rc != ERR_NONE)
         hold->state = HOLD_STOPPING;
-    else if (!hold->leaves ||
-             (hold->copy_time > 0 && current_keep_folder(hold->machine, hold->name, hold->copy_time,
-                                                         &ignored) == ERR_NONE) ||
-             hold->machine->io->set_aside(hold->machine->context, hold->name, on_set_aside, hold,
-                                          &ignored) != ERR_NONE)
+    else if (!hold->leaves || !put_folder_away(hold))
         hold->state = HOLD_SWITCHED;
 }
 
@@ -253,6 +262,8 @@ json_t *data_verb_switch(struct data_machine *machine, const json_t *request, st
     if (hold->state != HOLD_STOPPING)
         return json_pack("{s:b, s:I}", "done", hold->state == HOLD_SWITCHED, "asideTime",
                          (json_int_t)hold->aside_time);
+    /* Rule 9 of docs/design/data.md. The hold has lasted since the stop, so the other node has all
+     * that the instance has written, unless the folder itself was replaced. */
     if (data_epoch(machine->node, hold->name) != hold->epoch || hold->export == EXPORT_RUNNING ||
         !node_is_stopped(machine->node, hold->name)) {
         err_set(err, ERR_CONFLICT, "another operation has changed the folder meanwhile");

@@ -1,5 +1,7 @@
 #include "agent/data/machine/operation.h"
 
+#include <assert.h>
+
 #define PLAN_MAX 11
 
 /* Each plan ends with one of the final steps, which begin at OPERATION_RELEASE. */
@@ -52,6 +54,7 @@ static enum operation_step next_in_plan(const struct operation *operation)
 
 void operation_advance(struct operation *operation, bool succeeded)
 {
+    assert(operation->step < OPERATION_DONE);
     /* The outcome is settled by now, whether or not these steps succeed. */
     if (operation->step >= OPERATION_RELEASE) {
         operation->step++;
@@ -67,6 +70,9 @@ void operation_advance(struct operation *operation, bool succeeded)
         operation->step = operation->stopped ? OPERATION_RELEASE : OPERATION_CLEAN;
     operation->stopped = operation->stopped || operation->step == OPERATION_STOP;
     operation->installed = operation->installed || operation->step == OPERATION_INSTALL;
+    /* Every plan replaces the folder only under a stop, and then changes the claim. */
+    assert(!operation->installed || operation->stopped);
+    assert(operation->step != OPERATION_SWITCH || operation->installed);
 }
 
 bool operation_cancel(struct operation *operation)

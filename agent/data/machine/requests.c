@@ -122,11 +122,11 @@ static bool offers_dump(const struct data_job *job)
     const struct desired_workload *workload = data_owning_workload(job->machine->node, job->name);
     bool has_dumps = workload != NULL ? workload->backup.restore.command != NULL
                                       : text_ends_with(job->name, POINTS_SUFFIX);
+    bool offers_path = job->operation.step == OPERATION_OFFER && job->only[0] != '\0';
     char copies[sizeof "data/copies//" + sizeof job->name];
 
     snprintf(copies, sizeof copies, "data/copies/%s/", job->name);
-    return job->operation.step == OPERATION_OFFER && job->only[0] != '\0' &&
-           text_starts_with(job->source, copies) && has_dumps;
+    return offers_path && text_starts_with(job->source, copies) && has_dumps;
 }
 
 bool data_machine_find_dump(struct data_machine *machine, const char *id, const char **staged,
@@ -229,11 +229,13 @@ static int check_pair_move(const struct data_job *job, const char *workload, str
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     for (size_t i = 0; i < status->pair_count; i++) {
         const struct status_pair *pair = &status->pairs[i];
+        bool cannot_store, cannot_run;
 
-        if (strcmp(pair->name, workload) == 0 && strcmp(pair->primary, job->owner_name) == 0)
-            is_stranded = pair->state != PAIR_PAIRED &&
-                          (status_disk_problem(status, job->owner) == PROBLEM_DISK_READ_ONLY ||
-                           (has_lost_server && !pair->serves));
+        if (strcmp(pair->name, workload) != 0 || strcmp(pair->primary, job->owner_name) != 0)
+            continue;
+        cannot_store = status_disk_problem(status, job->owner) == PROBLEM_DISK_READ_ONLY;
+        cannot_run = has_lost_server && !pair->serves;
+        is_stranded = pair->state != PAIR_PAIRED && (cannot_store || cannot_run);
     }
     status_free(status);
     if (is_stranded)
@@ -271,6 +273,17 @@ static void note_current(struct data_job *job)
     status_free(status);
 }
 
+/* A folder that has come with its disk may fill most of that, so it is not copied. */
+static void note_in_place(struct data_job *job)
+{
+    const struct data_machine *machine = job->machine;
+    bool is_own_folder = node_id_equal(job->source_node, machine->id) &&
+                         text_equals(data_job_source(job), job->name);
+
+    job->is_in_place = job->operation.type == OPERATION_RESTORE && is_own_folder &&
+                       node_is_on_disk(machine->node, job->name);
+}
+
 /* Reads the request of an operation that gives the instance a folder on this node. */
 static int read_install(const json_t *request, struct data_job *job, struct err *err)
 {
@@ -278,12 +291,13 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
     const struct desired_workload *workload = data_owning_workload(machine->node, job->name);
     const struct data_claim *claim = data_kept_claim(machine->node, job->name);
     const json_t *epoch = json_object_get(request, "epoch");
+    bool lacks_claim;
     node_id folder;
 
-    /* A card that has just joined needs a few seconds to catch up, and agentctl retries. */
     job->epoch = data_epoch(machine->node, job->name);
-    if (workload == NULL ||
-        (epoch != NULL && (claim == NULL || json_integer_value(epoch) > job->epoch)))
+    lacks_claim = epoch != NULL && (claim == NULL || json_integer_value(epoch) > job->epoch);
+    /* A card that has just joined needs a few seconds to catch up, and agentctl retries. */
+    if (workload == NULL || lacks_claim)
         return err_set(err, ERR_UNREACHABLE, "%s does not know %s yet: see agentctl status",
                        machine->name, job->name);
     if (!node_may_run(machine->node, workload, machine->id) &&
@@ -329,10 +343,7 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
         return err->code;
     note_takeover(job);
     note_current(job);
-    /* A folder that has come with its disk may fill most of that, so it is not copied. */
-    job->is_in_place =
-        job->operation.type == OPERATION_RESTORE && node_id_equal(job->source_node, machine->id) &&
-        text_equals(data_job_source(job), job->name) && node_is_on_disk(machine->node, job->name);
+    note_in_place(job);
     return ERR_NONE;
 }
 

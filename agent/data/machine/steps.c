@@ -145,16 +145,22 @@ static int start_discard(struct data_job *job, const char *path, struct err *err
                                      job, err);
 }
 
+/* Whether this node's folder of @instance is open, or a workload may start on it. */
+static bool is_folder_in_use(const struct data_machine *machine, const char *instance)
+{
+    const struct data_claim *claim = data_kept_claim(machine->node, instance);
+    bool is_claimed_here = claim != NULL && node_id_equal(claim->node, machine->id);
+
+    return !node_is_stopped(machine->node, instance) ||
+           (is_claimed_here && data_owning_workload(machine->node, instance) != NULL);
+}
+
 static int start_delete(struct data_job *job, struct err *err)
 {
     const struct data_machine *machine = job->machine;
     const char *instance = data_job_source(job);
-    const struct data_claim *claim =
-        instance != NULL ? data_kept_claim(machine->node, instance) : NULL;
 
-    if (instance != NULL && (!node_is_stopped(machine->node, instance) ||
-                             (claim != NULL && node_id_equal(claim->node, machine->id) &&
-                              data_owning_workload(machine->node, instance) != NULL)))
+    if (instance != NULL && is_folder_in_use(machine, instance))
         return err_set(err, ERR_CONFLICT, "the folder of %s on %s is in use", instance,
                        machine->name);
     return start_discard(job, job->source, err);
@@ -170,6 +176,7 @@ static int start_install(struct data_job *job, struct err *err)
         return err_set(err, ERR_CONFLICT, "another operation has changed its folder meanwhile");
     if (job->takes_over && data_owning_workload(machine->node, data_job_source(job)) != NULL)
         return err_set(err, ERR_CONFLICT, "%s is in the repository again", data_job_source(job));
+    /* The rules of a failover must still hold now: the lease may have been lost meanwhile. */
     if (job->is_automatic && job->operation.type == OPERATION_RESTORE &&
         !node_failover_is_due(machine->node, job->name))
         return err_set(err, ERR_CONFLICT, "its own node may run it again");
@@ -217,12 +224,13 @@ static void on_copied(void *context, const struct copy_result *result)
     bool is_first_pass = job->operation.type == OPERATION_MOVE &&
                          job->operation.step == OPERATION_COPY && job->attempts == 0;
     bool goes_on = !job->operation.cancelled && !*job->machine->stopping;
+    bool may_recover = is_first_pass && goes_on;
 
     job->transfer = NULL;
-    if (job->uses_current && is_first_pass && goes_on && go_on_without_round(job, result->err.code))
+    if (may_recover && job->uses_current && go_on_without_round(job, result->err.code))
         return;
     /* A source of release 0.6 may lack the room for snapshots, which a move can do without. */
-    if (result->err.code == ERR_NOSPACE && is_first_pass && goes_on && !job->uses_current) {
+    if (may_recover && !job->uses_current && result->err.code == ERR_NOSPACE) {
         job->attempts++;
         data_job_run(job);
         return;
@@ -236,19 +244,28 @@ static struct copy_watcher watcher_of(struct data_job *job)
     return (struct copy_watcher){.progress = on_progress, .done = on_copied, .context = job};
 }
 
+/* Whether a program may be using the source. The first pass of a move need not be consistent, but
+ * files may vanish during it. */
+static bool is_source_live(const struct data_job *job)
+{
+    enum operation_type type = job->operation.type;
+
+    if (job->operation.step != OPERATION_COPY || job->attempts > 0 || data_job_source(job) == NULL)
+        return false;
+    return type == OPERATION_MOVE || type == OPERATION_EXPORT;
+}
+
 static int start_copy(struct data_job *job, struct err *err)
 {
     const struct data_machine *machine = job->machine;
     const struct desired_workload *workload = data_owning_workload(machine->node, job->name);
     const struct copy_watcher watcher = watcher_of(job);
-    /* The first pass of a move need not be consistent, but files may vanish during it. */
-    struct copy_request request = {
-        .kind = COPY_STAGED,
-        .live = job->operation.step == OPERATION_COPY && job->attempts == 0 &&
-                data_job_source(job) != NULL &&
-                (job->operation.type == OPERATION_MOVE || job->operation.type == OPERATION_EXPORT),
-        .max_rate = workload != NULL ? workload->backup.max_rate : 0};
+    struct copy_request request = {.kind = COPY_STAGED,
+                                   .live = is_source_live(job),
+                                   .max_rate = workload != NULL ? workload->backup.max_rate : 0};
 
+    /* The last pass looks for no instant, so it is whole only while the instance is held. */
+    assert(job->operation.step == OPERATION_COPY || job->held);
     if (job->uses_current) {
         request.kind = COPY_CURRENT;
         request.epoch = job->epoch;
@@ -387,6 +404,8 @@ static void on_answer(void *context, int code, uint8_t *data, size_t size, const
     json_t *answer = code == ERR_NONE ? json_loadb((char *)data, size, 0, NULL) : NULL;
     bool done = json_is_true(json_object_get(answer, "done"));
     enum operation_step step = job->operation.step;
+    /* Without a refusal, the owner may have changed the claim although its answer is missing. */
+    bool is_switch_open = step == OPERATION_SWITCH && code != ERR_NONE && code != ERR_CONFLICT;
     struct err err;
 
     if (step == OPERATION_SWITCH && !node_id_equal(job->owner, job->machine->id))
@@ -399,8 +418,7 @@ static void on_answer(void *context, int code, uint8_t *data, size_t size, const
     job->held = job->held || (step == OPERATION_STOP && code == ERR_NONE);
     if (step == OPERATION_STOP && !node_is_stopped(job->machine->node, job->name))
         done = false;
-    if (code != ERR_NONE && code != ERR_CONFLICT && step == OPERATION_SWITCH &&
-        ++job->attempts < SWITCH_FAILURES_MAX)
+    if (is_switch_open && ++job->attempts < SWITCH_FAILURES_MAX)
         return;
     if (code != ERR_NONE)
         data_job_finish_step(job, err_set(&err, code, "%s: %s", job->owner_name, reason), &err);
@@ -410,19 +428,23 @@ static void on_answer(void *context, int code, uint8_t *data, size_t size, const
 
 static void ask_for_step(struct data_job *job)
 {
+    static const char *const owner_verbs[OPERATION_DONE + 1] = {
+        [OPERATION_STOP] = "hold",
+        [OPERATION_DUMP] = "export",
+        [OPERATION_SWITCH] = "switch",
+        [OPERATION_RELEASE] = "release",
+    };
     enum operation_step step = job->operation.step;
 
+    assert(step == OPERATION_RETIRE || owner_verbs[step] != NULL);
+    /* Rule 9 of docs/design/data.md: the claim changes while the instance is held. */
+    assert(step != OPERATION_SWITCH || job->held);
     job->asking = true;
     job->renewed_ms = data_now(job->machine).ms;
     if (step == OPERATION_RETIRE)
         send_request(job, job->source_node, "retire", data_job_source(job), on_answer);
     else
-        send_request(job, job->owner,
-                     step == OPERATION_STOP     ? "hold"
-                     : step == OPERATION_DUMP   ? "export"
-                     : step == OPERATION_SWITCH ? "switch"
-                                                : "release",
-                     job->name, on_answer);
+        send_request(job, job->owner, owner_verbs[step], job->name, on_answer);
 }
 
 static void on_confirmed(void *context, int code, uint8_t *data, size_t size, const char *reason)
@@ -536,12 +558,14 @@ void data_job_tick(struct data_job *job)
 {
     enum operation_step step = job->operation.step;
     int64_t now = data_now(job->machine).ms;
-    bool is_repeated = step == OPERATION_UNPAIR || step == OPERATION_STOP ||
-                       step == OPERATION_DUMP || step == OPERATION_SWITCH ||
-                       step == OPERATION_SEND || step == OPERATION_TEST || step == OPERATION_AWAIT;
+    bool polls_owner = step == OPERATION_STOP || step == OPERATION_DUMP || step == OPERATION_SWITCH;
+    bool awaits_state = step == OPERATION_AWAIT || step == OPERATION_UNPAIR;
+    bool awaits_backups = step == OPERATION_SEND || step == OPERATION_TEST;
+    bool is_repeated = polls_owner || awaits_state || awaits_backups;
+    bool works_here =
+        step == OPERATION_COPY_AGAIN || step == OPERATION_LOAD_DUMP || step == OPERATION_INSTALL;
     /* The other steps under a hold renew it with their own requests. */
-    bool needs_renewal = job->held && (step == OPERATION_COPY_AGAIN ||
-                                       step == OPERATION_LOAD_DUMP || step == OPERATION_INSTALL);
+    bool needs_renewal = job->held && works_here;
 
     upgrade_keep_standby(job);
     if (is_repeated && !job->asking) {

@@ -93,7 +93,7 @@ bool undo_watch(struct data_job *job)
     bool has_previous = data_job_keeps_copy(job) || job->undo.aside_time > 0;
     mono_t now = data_now(machine);
     enum start_verdict verdict;
-    bool awaits_owner;
+    bool awaits_owner, can_undo, is_settled;
     uint32_t epoch;
 
     if (job->undo.state != UNDO_POSSIBLE || job->operation.step != OPERATION_DONE)
@@ -106,8 +106,10 @@ bool undo_watch(struct data_job *job)
     awaits_owner = job->is_automatic && !node_takes_work(machine->node, job->owner);
     if (awaits_owner && verdict == START_FAILED)
         job->undo.since_ms = now.ms;
-    if (job->operation.failed || !has_previous || epoch > final_epoch(job) ||
-        verdict == START_PASSED || now.ms - job->undo.since_ms >= WATCH_MS)
+    /* A later epoch is another operation's choice, which an undo must not overrule. */
+    can_undo = !job->operation.failed && has_previous && epoch <= final_epoch(job);
+    is_settled = verdict == START_PASSED || now.ms - job->undo.since_ms >= WATCH_MS;
+    if (!can_undo || is_settled)
         job->undo.state = UNDO_NEVER;
     else if (verdict == START_FAILED && epoch == final_epoch(job) && !awaits_owner)
         ask_previous_node(job, epoch);
