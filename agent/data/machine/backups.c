@@ -2,6 +2,7 @@
  * and stores each dump that a backup job has written here as a copy.
  * agent/desired/backup.h decides when one is due and where it goes, and the job queue when a
  * scheduled one starts. */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -166,8 +167,8 @@ static void on_done(void *context, const struct copy_result *result)
     const struct desired_backup *settings = find_settings(b);
     /* A node of release 0.6 takes no empty folder, and a job without backup.restore may dump
      * elsewhere. */
-    bool is_empty = result->err.code == ERR_TRUNCATED &&
-                    (settings == NULL || !b->is_dump || settings->restore.command == NULL);
+    bool needs_files = b->is_dump && settings != NULL && settings->restore.command != NULL;
+    bool is_empty = result->err.code == ERR_TRUNCATED && !needs_files;
     bool failed = result->err.code != ERR_NONE && !is_empty;
 
     if (b->is_dump && !node_id_equal(b->schedule.target, b->machine->id)) {
@@ -199,6 +200,8 @@ static void start_copy(struct backup_task *b)
     struct value_copy_before before = node_copy_before(b->machine->node, b->instance);
     struct copy_result failure = {0};
 
+    /* Such a copy looks for no instant. */
+    assert(!b->stops || node_is_stopped(b->machine->node, b->instance));
     b->state = BACKUP_COPYING;
     if (settings == NULL) {
         err_set(&failure.err, ERR_CONFLICT, "its folder or its spec.backup has changed");
@@ -224,6 +227,7 @@ static void start_copy(struct backup_task *b)
 /* The copy starts from the timer, when the instance has stopped if it must. */
 static void begin_attempt(struct backup_task *b, enum job_kind kind, node_id target, bool stops)
 {
+    assert(!node_id_none(target));
     job_queue_begin(b->machine->queue, &b->queued, kind, data_now(b->machine));
     b->state = BACKUP_STOPPING;
     backup_begin(&b->schedule, target, data_wall(b->machine));
@@ -270,12 +274,12 @@ static node_id choose_target(struct backup_task *b, const struct desired_backup 
 static void queue_if_due(struct backup_task *b, const struct desired_backup *settings)
 {
     bool is_due = !node_id_none(choose_target(b, settings, true));
+    bool awaits_record = b->schedule.copied != 0 && !b->schedule.is_published;
     mono_t now = data_now(b->machine);
 
     job_queue_set_due(b->machine->queue, &b->queued, JOB_COPY, is_due, now);
     /* The scheduler notices the loss of a copy only if it has seen that copy in a record. */
-    if (!is_due && b->schedule.copied != 0 && !b->schedule.is_published &&
-        mono_diff(now, b->schedule.retry_at) < RECORD_WAIT_MS)
+    if (!is_due && awaits_record && mono_diff(now, b->schedule.retry_at) < RECORD_WAIT_MS)
         data_wake(b->machine, STOP_POLL_MS);
 }
 
@@ -378,7 +382,7 @@ static void copy_for_update(struct data_machine *machine, const struct desired_w
                             const char *instance, int64_t older)
 {
     struct backup_task *b = backups_find(machine, instance);
-    bool is_repeated, has_failed_elsewhere;
+    bool is_repeated, has_failed_elsewhere, was_sent_away;
     node_id target;
 
     if (!node_id_equal(node_claim(machine->node, instance)->node, machine->id))
@@ -388,8 +392,9 @@ static void copy_for_update(struct data_machine *machine, const struct desired_w
     if (b == NULL || b->state != BACKUP_IDLE || find_settings(b) == NULL)
         return;
     is_repeated = b->answered == older;
-    has_failed_elsewhere = is_repeated && !b->lacks_instant && b->schedule.failures > 0 &&
-                           !node_id_equal(b->schedule.target, machine->id);
+    was_sent_away = is_repeated && !node_id_equal(b->schedule.target, machine->id);
+    /* For want of an instant the copy would fail on any node. */
+    has_failed_elsewhere = was_sent_away && b->schedule.failures > 0 && !b->lacks_instant;
     if (is_repeated && !has_failed_elsewhere &&
         !mono_reached(data_now(machine), mono_add(b->schedule.retry_at, RECORD_WAIT_MS)))
         return;

@@ -1,5 +1,6 @@
 /* Keeps the current copies of this node's folders current: it looks at each folder, and starts a
  * round if that differs from its copy. docs/design/current-copies.md has the rules. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,11 +40,20 @@ static size_t count_tasks(const struct data_machine *machine, enum current_work 
     return count;
 }
 
+static bool is_writing(const struct current_task *task)
+{
+    return task->work == CURRENT_COPYING || task->work == CURRENT_CHANGING || task->is_keeping;
+}
+
+static bool is_leaving(const struct current_task *task)
+{
+    return !mono_is_zero(task->move.due_since) && !task->watch.stays;
+}
+
 bool data_machine_is_copying(const struct data_machine *machine)
 {
     for (const struct current_task *task = machine->currents; task != NULL; task = task->next)
-        if (task->work == CURRENT_COPYING || task->work == CURRENT_CHANGING || task->is_keeping ||
-            (!mono_is_zero(task->move.due_since) && !task->watch.stays))
+        if (is_writing(task) || is_leaving(task))
             return true;
     return false;
 }
@@ -153,6 +163,9 @@ static void start_round(struct current_task *task, node_id holder)
         .max_rate = node_workload_of(machine->node, task->instance)->backup.max_rate};
     struct copy_result failure = {0};
 
+    assert(node_id_equal(claim->node, machine->id) && !node_id_equal(holder, machine->id));
+    /* With that mark this node starts without waiting, so no copy may become new enough. */
+    assert(!node_folder(machine->node, task->instance).is_sole);
     snprintf(request.source, sizeof request.source, "instances/%s", task->instance);
     memcpy(request.name, task->instance, sizeof task->instance);
     data_folder_format(claim->folder, request.folder);
@@ -167,9 +180,9 @@ static void start_round(struct current_task *task, node_id holder)
 static bool has_copy(const struct current_task *task, node_id holder, uint64_t fingerprint)
 {
     const struct value_current copy = node_current_on(task->machine->node, holder, task->instance);
+    bool is_of_claim = copy.epoch == task->epoch && !copy.is_used;
 
-    return fingerprint != 0 && copy.fingerprint == fingerprint && copy.epoch == task->epoch &&
-           !copy.is_used;
+    return is_of_claim && fingerprint != 0 && copy.fingerprint == fingerprint;
 }
 
 static void on_scanned(void *context, uint64_t fingerprint)
@@ -186,7 +199,7 @@ static void on_scanned(void *context, uint64_t fingerprint)
         return;
     data_wake(machine, 0); /* for the next folder */
     if (task->epoch != data_epoch(machine->node, task->instance))
-        return;
+        return; /* the look may have been at a folder that was replaced */
     is_copied = has_copy(task, node_choose_holder(machine->node, task->instance), fingerprint);
     task->scan_at = mono_add(task->began, interval_ms);
     task->watch.interval_s = (uint32_t)((interval_ms + DATA_CHECK_MS) / 1000);
@@ -346,7 +359,9 @@ void currents_check(struct data_machine *machine)
     for (struct current_task *task = machine->currents; task != NULL; task = task->next)
         advance(task);
     for (struct current_task **at = &machine->currents, *task; (task = *at) != NULL;) {
-        if (task->work != CURRENT_IDLE || task->is_keeping || task->watch.watched_since != 0 ||
+        bool awaits_callback = task->work != CURRENT_IDLE || task->is_keeping;
+
+        if (awaits_callback || task->watch.watched_since != 0 ||
             is_needed(machine, task->instance)) {
             at = &task->next;
             continue;

@@ -1,5 +1,6 @@
 /* Changes which node has an instance's folder and which its current copy: for a drain, and for a
  * failover. Both are ordinary operations (operation.h), which no user has started. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,8 +94,9 @@ static bool may_begin(const struct current_task *task)
     bool awaits_addresses = node_has_addresses(machine->node) &&
                             mono_diff(now, task->move.due_since) < ADDRESSES_WAIT_MS;
 
-    return mono_reached(now, task->move.retry_at) && !awaits_addresses &&
-           !node_is_folder_busy(machine->node, task->instance) && count_moves(machine) < MOVES_MAX;
+    if (!mono_reached(now, task->move.retry_at) || awaits_addresses)
+        return false;
+    return !node_is_folder_busy(machine->node, task->instance) && count_moves(machine) < MOVES_MAX;
 }
 
 bool current_leave(struct current_task *task)
@@ -202,15 +204,18 @@ static struct value_current find_successor(const struct current_task *task)
     const struct data_machine *machine = task->machine;
     const struct data_claim *claim = data_kept_claim(machine->node, task->instance);
     const struct data_folder folder = node_folder(machine->node, task->instance);
-    struct value_current copy = {0};
+    const struct value_current none = {0};
+    struct value_current copy;
+    bool is_of_folder;
 
-    if (claim != NULL && !node_id_equal(claim->node, machine->id) && folder.has_files &&
-        node_is_stopped(machine->node, task->instance) &&
-        !node_is_folder_busy(machine->node, task->instance))
-        copy = node_current_on(machine->node, claim->node, task->instance);
-    return copy.is_used && copy.folder == folder.id && node_id_equal(copy.origin, machine->id)
-               ? copy
-               : (struct value_current){0};
+    if (claim == NULL || node_id_equal(claim->node, machine->id) || !folder.has_files)
+        return none;
+    if (!node_is_stopped(machine->node, task->instance) ||
+        node_is_folder_busy(machine->node, task->instance))
+        return none; /* the folder may still change */
+    copy = node_current_on(machine->node, claim->node, task->instance);
+    is_of_folder = copy.folder == folder.id && node_id_equal(copy.origin, machine->id);
+    return copy.is_used && is_of_folder ? copy : none;
 }
 
 /* A folder with other writes stays where it is, so that the status reports it. */
@@ -227,6 +232,7 @@ static void on_compared(void *context, uint64_t fingerprint)
     successor = find_successor(task);
     if (successor.folder == 0)
         return;
+    assert(node_is_stopped(machine->node, task->instance)); /* it may be set aside */
     task->has_compared = true;
     if (fingerprint == 0 || fingerprint != successor.fingerprint)
         data_report(machine, EFFECT_WARNING, task->instance,

@@ -13,11 +13,11 @@ static struct backup_task *track_dump(struct data_machine *machine, const char *
 {
     size_t len = strlen(process), suffix = strlen(DUMP_SUFFIX);
     const struct desired_workload *job = node_workload_of(machine->node, process);
+    bool has_suffix = len > suffix && strcmp(process + len - suffix, DUMP_SUFFIX) == 0;
+    bool is_other_workload = job != NULL && job->apart_from == NULL;
     struct backup_task *b;
 
-    if (len <= suffix || len >= DATA_INSTANCE_MAX ||
-        strcmp(process + len - suffix, DUMP_SUFFIX) != 0 ||
-        (job != NULL && job->apart_from == NULL))
+    if (!has_suffix || len >= DATA_INSTANCE_MAX || is_other_workload)
         return NULL;
     b = backups_add(machine, process);
     if (b != NULL) {
@@ -110,10 +110,11 @@ void dumps_expire_request(struct backup_task *b, bool is_wanted)
     const struct data_machine *machine = b->machine;
     const struct desired_workload *job = node_workload_of(b->machine->node, b->source);
     struct copy_result result = {0};
+    bool is_under_way = b->state == BACKUP_DUMPING || b->schedule.running;
+    bool will_be_stored = is_wanted && b->state != BACKUP_IDLE;
     const char *node;
 
-    if (b->watcher.done == NULL || b->state == BACKUP_DUMPING || b->schedule.running ||
-        (is_wanted && b->state != BACKUP_IDLE))
+    if (b->watcher.done == NULL || is_under_way || will_be_stored)
         return;
     if (!is_wanted || data_wall(b->machine) - b->requested >= DUMP_START_S)
         err_set(&result.err, ERR_TIMEOUT, "no dump was stored. See agentctl cron");
@@ -135,6 +136,12 @@ static bool would_dump_count(const struct data_machine *machine, const char *ins
                older;
 }
 
+static bool may_dump_again(const struct backup_task *b, int64_t older)
+{
+    return b->state == BACKUP_IDLE && b->schedule.copied <= older &&
+           mono_reached(data_now(b->machine), b->schedule.retry_at);
+}
+
 void dumps_start_for_update(struct data_machine *machine, const struct desired_workload *w,
                             const char *instance, int64_t older)
 {
@@ -148,8 +155,7 @@ void dumps_start_for_update(struct data_machine *machine, const struct desired_w
     snprintf(source, sizeof source, "%.100s" DUMP_SUFFIX, w->name);
     snprintf(job, sizeof job, "%.100s-backup", w->name);
     b = backups_find(machine, source);
-    if (b != NULL && (b->state != BACKUP_IDLE || b->schedule.copied > older ||
-                      !mono_reached(data_now(machine), b->schedule.retry_at)))
+    if (b != NULL && !may_dump_again(b, older))
         return;
     if (node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
         strcmp(node, machine->name) == 0)
