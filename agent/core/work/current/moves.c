@@ -1,11 +1,12 @@
+#include <assert.h>
+
 #include "agent/core/data/disks.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/work/current/current.h"
 #include "agent/desired/versions.h"
 
-#define HOLDER_WAIT_MS                                                                             \
-    120000 /* for a holder that is away, before another one gets a whole copy                      \
-            */
+/* For a holder that is away, before another one gets a whole copy. */
+#define HOLDER_WAIT_MS 120000
 
 const struct desired_workload *current_workload(const struct work *work,
                                                 const struct data_claim *claim)
@@ -14,7 +15,10 @@ const struct desired_workload *current_workload(const struct work *work,
     const struct desired_workload *w = data_workload(work->data, claim->instance, &replica);
     bool is_kept = w != NULL && claim->state == DATA_KEPT && data_binds(work->data, claim, w);
 
-    return is_kept && w->backup.current && (replica < w->replicas || w->replicas == 0) ? w : NULL;
+    if (!is_kept || !w->backup.current)
+        return NULL;
+    /* A workload that is switched off keeps its copies. */
+    return replica < w->replicas || w->replicas == 0 ? w : NULL;
 }
 
 /* ---- the other node ---- */
@@ -22,9 +26,12 @@ const struct desired_workload *current_workload(const struct work *work,
 static bool can_store(const struct work *work, const struct peer *peer,
                       const struct data_claim *claim)
 {
-    return !node_id_equal(peer->id, claim->node) && peer->head.role != VALUE_ROLE_WITNESS &&
-           !peer->quarantined && versions_schema(peer->head.version) >= SCHEMA_0_6 &&
-           !problem_is_disk_failure(flock_disk_problem(work->flock, peer));
+    bool is_member = peer->head.role != VALUE_ROLE_WITNESS && !peer->quarantined;
+    bool knows_rounds = versions_schema(peer->head.version) >= SCHEMA_0_6;
+
+    if (node_id_equal(peer->id, claim->node) || !is_member || !knows_rounds)
+        return false;
+    return !problem_is_disk_failure(flock_disk_problem(work->flock, peer));
 }
 
 static bool may_run(const struct work *work, const struct peer *peer,
@@ -61,6 +68,7 @@ static const struct peer *choose(const struct work *work, const struct data_clai
     struct standing_as_holder best = {0};
     const struct peer *chosen = NULL;
 
+    assert(claim->state == DATA_KEPT && work->data->caught_up);
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
         const struct value_current copy = current_read_copy(work->data, peer->id, claim->instance);
@@ -69,9 +77,11 @@ static const struct peer *choose(const struct work *work, const struct data_clai
             !at_once && has_copy && mono_diff(work->core->now, peer->since) < HOLDER_WAIT_MS;
         struct standing_as_holder standing;
 
-        if (!can_store(work, peer, claim) || !disks_can_store(work->flock, peer->id, w) ||
-            (!flock_present(peer) && !is_awaited) ||
-            (at_once && !can_inherit(work, peer, claim, w)))
+        if (!can_store(work, peer, claim) || !disks_can_store(work->flock, peer->id, w))
+            continue;
+        if (!flock_present(peer) && !is_awaited)
+            continue;
+        if (at_once && !can_inherit(work, peer, claim, w))
             continue;
         standing = (struct standing_as_holder){.may_run = may_run(work, peer, claim, w),
                                                .copied = has_copy ? copy.time : 0,
@@ -81,6 +91,7 @@ static const struct peer *choose(const struct work *work, const struct data_clai
             best = standing;
         }
     }
+    /* While the best one is awaited, no other is chosen. */
     return chosen != NULL && flock_present(chosen) ? chosen : NULL;
 }
 
@@ -89,10 +100,13 @@ const struct peer *current_choose_holder(const struct work *work, const struct d
     const struct desired_workload *w = current_workload(work, claim);
     const struct peer *self = flock_self(work->flock);
 
+    if (w == NULL || !work->data->caught_up || !data_is_own(work->data, claim))
+        return NULL;
     /* What a failed disk returns may be damaged. Only a move checks it. */
-    if (w == NULL || !work->data->caught_up || !data_is_own(work->data, claim) ||
-        problem_is_disk_failure(work->flock->disk_problem) ||
-        data_flag_of(work->data, self, claim) != DATA_FLAG_NONE)
+    if (problem_is_disk_failure(work->flock->disk_problem))
+        return NULL;
+    /* If the folder is missing or was emptied, its copy may be all that is left. */
+    if (data_flag_of(work->data, self, claim) != DATA_FLAG_NONE)
         return NULL;
     /* The mark says that no other node can take over, so it must be gone before one can again. */
     if (data_folder_of(work->data, claim->instance).is_sole)
@@ -111,9 +125,12 @@ const struct peer *current_find_heir(const struct work *work, const struct data_
     if (owner == NULL || !owner->facts.draining || !flock_present(owner))
         return NULL;
     w = current_workload(work, claim);
-    if (w == NULL || w->replicas == 0 || !work->data->caught_up || work->data->holds_all ||
-        flock_disk_problem(work->flock, owner) == PROBLEM_DISK_HANGS)
+    if (w == NULL || w->replicas == 0)
         return NULL;
+    if (!work->data->caught_up || work->data->holds_all)
+        return NULL;
+    if (flock_disk_problem(work->flock, owner) == PROBLEM_DISK_HANGS)
+        return NULL; /* nothing can be read from it */
     flag = data_flag_of(work->data, owner, claim);
     return flag == DATA_FLAG_NONE || flag == DATA_FLAG_HELD ? choose(work, claim, w, true) : NULL;
 }
