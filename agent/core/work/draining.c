@@ -66,9 +66,12 @@ static bool writes_astray(const struct work *work, const struct process *process
         return true;
     effect_folder_name(process->judge, process->name, folder);
     claim = data_find(work->data, folder);
-    return prerequisites_are_lost(work, process->judge) ||
-           (claim != NULL && !data_is_own(work->data, claim) &&
-            (process->judge->data_from != NULL || data_binds(work->data, claim, process->judge)));
+    if (prerequisites_are_lost(work, process->judge))
+        return true;
+    if (claim == NULL || data_is_own(work->data, claim))
+        return false;
+    /* Rules 6 and 10 of docs/design/data.md. */
+    return process->judge->data_from != NULL || data_binds(work->data, claim, process->judge);
 }
 
 /* A pair has its own order of steps. */
@@ -97,9 +100,13 @@ static bool blocks_requests(const struct work *work, const struct process *proce
     const struct instance *instance = process->instance;
     uint32_t replica;
     const struct desired_workload *w = data_workload(work->data, instance->name, &replica);
+    bool is_only_replica, next_waits;
 
-    return process == instance->process && w != NULL && w->replicas == 1 && replica == 0 &&
-           (placement_is_here(instance->placement) || w->singleton || unsaved_applies(w));
+    if (process != instance->process || w == NULL)
+        return false;
+    is_only_replica = w->replicas == 1 && replica == 0;
+    next_waits = placement_is_here(instance->placement) || w->singleton || unsaved_applies(w);
+    return is_only_replica && next_waits;
 }
 
 /* A copy or a move of its folder does not wait for long requests, unless it is part of an update.

@@ -1,5 +1,6 @@
 /* Kept instances: makes the claims for this node's folders, and decides whether an instance may
  * start on its folder. The rules are numbered as in docs/design/data.md. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,10 +67,10 @@ bool kept_is_held(const struct work *work, const struct desired_workload *w, con
 static bool is_in_use(const struct work *work, const char *name)
 {
     const struct instance *instance = instance_find(work, name);
+    bool has_run = instance != NULL && instance->process->machine.starts > 0;
+    bool will_run_again = has_run && instance->lease == 0 && placement_is_here(instance->placement);
 
-    return kept_is_open(work, name) ||
-           (instance != NULL && instance->process->machine.starts > 0 && instance->lease == 0 &&
-            placement_is_here(instance->placement));
+    return kept_is_open(work, name) || will_run_again;
 }
 
 static void offer_folder(struct work *work, const struct data_folder *folder,
@@ -81,6 +82,10 @@ static void offer_folder(struct work *work, const struct data_folder *folder,
     struct data_claim claim = data_new_claim(data, folder->instance, w, folder->id, state);
     int64_t started = state == DATA_KEPT ? unsaved_since(work, folder->instance) : 0;
 
+    if (state == DATA_PROPOSED_EMPTY) /* rule 2 */
+        assert(folder->id != 0);
+    else if (state != DATA_PROPOSED_RUNNING) /* rule 4: these states win because of their files */
+        assert(folder->has_files);
     if (known != NULL && (known->state > state || (known->state == state && is_own)))
         return;
     if (claim.folder == 0)
@@ -93,25 +98,43 @@ static void offer_folder(struct work *work, const struct data_folder *folder,
 }
 
 /* Rule 3: a proposal becomes final when every member has stored it. */
+static bool is_agreed(const struct data *data, const struct data_claim *claim,
+                      const struct data_folder *folder, const struct desired_workload *w)
+{
+    bool is_proposal =
+        claim->state != DATA_KEPT && (claim->state != DATA_NOTED || data_is_managed(w));
+
+    if (!is_proposal || data_folder_check(folder, claim->folder) != DATA_FLAG_NONE)
+        return false;
+    return data->caught_up && data_find_lagging(data) == NULL;
+}
+
+/* Whether the noted @claim has nothing left to protect. */
+static bool is_note_void(const struct work *work, const struct data_claim *claim,
+                         const struct data_folder *folder, const struct desired_workload *w)
+{
+    bool is_empty = folder->id == claim->folder && !folder->has_files;
+
+    if (w->data == DESIRED_DATA_SCRATCH)
+        return true;
+    return w->data == DESIRED_DATA_UNSET && is_empty && !is_in_use(work, folder->instance);
+}
+
 static void maintain_own(struct work *work, const struct data_folder *folder,
                          const struct desired_workload *w)
 {
     struct data *data = work->data;
     const struct data_claim *claim = data_find(data, folder->instance);
+    bool is_used;
 
     if (claim == NULL || !data_is_own(data, claim))
         return;
-    if (folder->id == 0 &&
-        (folder->has_files || (folder->exists && claim->state == DATA_PROPOSED_RUNNING)))
+    is_used = folder->has_files || (folder->exists && claim->state == DATA_PROPOSED_RUNNING);
+    if (folder->id == 0 && is_used)
         data_identify(data, claim->instance, claim->folder);
-    else if (claim->state != DATA_KEPT && (claim->state != DATA_NOTED || data_is_managed(w)) &&
-             data->caught_up && data_folder_check(folder, claim->folder) == DATA_FLAG_NONE &&
-             data_find_lagging(data) == NULL)
+    else if (is_agreed(data, claim, folder, w))
         data_offer(data, data_new_claim(data, claim->instance, w, claim->folder, DATA_KEPT));
-    else if (claim->state == DATA_NOTED && w != NULL &&
-             (w->data == DESIRED_DATA_SCRATCH ||
-              (w->data == DESIRED_DATA_UNSET && folder->id == claim->folder && !folder->has_files &&
-               !is_in_use(work, folder->instance))))
+    else if (claim->state == DATA_NOTED && w != NULL && is_note_void(work, claim, folder, w))
         data_release(data, claim);
 }
 
@@ -134,25 +157,29 @@ static void adopt_folder(struct work *work, const char *name)
     bool bound = data_binds(data, claim, data_is_managed(w) ? w : NULL);
     /* The answer to another node's claim must leave before this node reports it as stored. */
     bool may_claim = (bound && !data_is_own(data, claim)) || data->caught_up;
+    bool is_final = claim != NULL && claim->state == DATA_KEPT;
+    bool is_desired = w != NULL && replica < w->replicas;
+    bool is_kept = bound || (is_desired && data_is_managed(w));
+    bool needs_claim = bound || (w != NULL && w->data == DESIRED_DATA_KEEP);
+    bool may_note = claim == NULL && is_desired && w->data == DESIRED_DATA_UNSET;
 
     if (data_is_held(data, name) || (w != NULL && w->cron))
         return;
-    if (!may_claim ||
-        (claim != NULL && claim->state == DATA_KEPT && unsaved_since(work, name) == 0)) {
+    /* Rule 12: only a process with unsaved data contests a kept claim. */
+    if (!may_claim || (is_final && unsaved_since(work, name) == 0)) {
         maintain_own(work, &folder, w);
         return;
     }
-    if (folder.has_files && (bound || (data_is_managed(w) && replica < w->replicas)))
+    if (folder.has_files && is_kept)
         offer_folder(work, &folder, w, is_in_use(work, name) ? DATA_KEPT : DATA_PROPOSED_FILES);
-    else if (folder.has_files && (w == NULL || replica >= w->replicas) &&
+    else if (folder.has_files && !is_desired &&
              unsaved_applies(find_running(work, name))) /* rule 11: it saves as it is removed */
         offer_folder(work, &folder, find_running(work, name), DATA_KEPT);
     else if (folder.has_files && one_offs_keep_folder(work, name)) /* rule 13 */
         offer_folder(work, &folder, w, DATA_KEPT);
-    else if ((bound || (w != NULL && w->data == DESIRED_DATA_KEEP)) && is_in_use(work, name))
+    else if (needs_claim && is_in_use(work, name))
         offer_folder(work, &folder, w, DATA_PROPOSED_RUNNING);
-    else if (folder.has_files && claim == NULL && w != NULL && w->data == DESIRED_DATA_UNSET &&
-             replica < w->replicas && claims_count_live(&data->claims) < CLAIMS_NOTED_MAX)
+    else if (folder.has_files && may_note && claims_count_live(&data->claims) < CLAIMS_NOTED_MAX)
         offer_folder(work, &folder, w, DATA_NOTED);
     maintain_own(work, &folder, w);
 }
@@ -201,11 +228,13 @@ static void allow_emptied(struct work *work, const struct data_folder *folder)
 {
     uint32_t replica;
     const struct desired_workload *w = data_workload(work->data, folder->instance, &replica);
-    bool is_server = w != NULL && (w->pair != NULL || w->backup.stop ||
-                                   (w->backup.schedule != NULL && !w->backup.folder));
+    bool has_dumps, is_server;
 
-    if (w != NULL && !is_server && data_folder_check(folder, folder->id) == DATA_FLAG_EMPTIED &&
-        kept_is_open(work, folder->instance))
+    if (w == NULL || data_folder_check(folder, folder->id) != DATA_FLAG_EMPTIED)
+        return;
+    has_dumps = w->backup.schedule != NULL && !w->backup.folder;
+    is_server = w->pair != NULL || w->backup.stop || has_dumps;
+    if (!is_server && kept_is_open(work, folder->instance))
         data_update_folder(work->data, data_find_folder(work->data, folder->instance),
                            FOLDER_ALLOW_EMPTY, 0);
 }
@@ -235,9 +264,10 @@ static bool may_be_renamed(const struct work *work, const struct data_claim *orp
     struct data_claim then =
         before != NULL ? data_new_claim(work->data, orphan->instance, before, 0, DATA_RENAMED)
                        : *orphan;
+    bool both_keep =
+        before != NULL && before->data == DESIRED_DATA_KEEP && w->data == DESIRED_DATA_KEEP;
 
-    return now.app == then.app || now.command == then.command ||
-           (before != NULL && before->data == DESIRED_DATA_KEEP && w->data == DESIRED_DATA_KEEP);
+    return now.app == then.app || now.command == then.command || both_keep;
 }
 
 /* Returns the claim of a removed workload that replica @replica of @w may continue, or NULL. One
@@ -252,12 +282,13 @@ static const struct data_claim *find_orphan(const struct work *work, const struc
     for (size_t i = 0; i < work->data->claims.count; i++) {
         const struct data_claim *claim = &work->data->claims.items[i];
         const struct desired_workload *before;
+        bool names_files = claim->state >= DATA_NOTED && claim->state != DATA_RENAMED;
         char name[NODE_NAME_MAX + 1];
         uint32_t number;
 
-        if (claim->state < DATA_NOTED || claim->state == DATA_RENAMED ||
-            !data_instance_parse(claim->instance, name, &number) || number != replica ||
-            desired_workload(work->core->desired, name) != NULL)
+        if (!names_files || !data_instance_parse(claim->instance, name, &number))
+            continue;
+        if (number != replica || desired_workload(work->core->desired, name) != NULL)
             continue;
         if (lineage_is_from(claim->folder, instance))
             return claim;
@@ -342,13 +373,14 @@ static bool is_rename_disputed(const struct work *work, const struct instance *i
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
+        bool has_reported = !peer->self && flock_present(peer) && peer->commit.commit[0] != '\0';
 
-        differs =
-            differs || (!peer->self && flock_present(peer) && peer->commit.commit[0] != '\0' &&
-                        strcmp(peer->commit.commit, work->commits->own.commit) != 0);
+        if (has_reported && strcmp(peer->commit.commit, work->commits->own.commit) != 0)
+            differs = true;
     }
-    return differs && claims_find(&work->data->claims, instance->name) != NULL &&
-           data_workload(work->data, instance->name, &replica) != NULL &&
+    if (!differs || claims_find(&work->data->claims, instance->name) == NULL)
+        return false;
+    return data_workload(work->data, instance->name, &replica) != NULL &&
            find_orphan(work, NULL, instance->workload, replica) != NULL;
 }
 
@@ -363,8 +395,9 @@ void kept_propose(struct work *work)
         struct data_folder folder;
 
         if (!placement_is_here(instance->placement) || w->data != DESIRED_DATA_KEEP ||
-            data_find(data, instance->name) != NULL ||
-            (w->singleton && !instance->process->machine.leased))
+            data_find(data, instance->name) != NULL)
+            continue;
+        if (w->singleton && !instance->process->machine.leased)
             continue;
         if (is_rename_disputed(work, instance)) {
             (void)instance_reached(work, instance, mono_add(work->core->now, RENAME_CHECK_MS));
@@ -403,6 +436,12 @@ const struct data_claim *kept_binding(const struct work *work, const struct desi
     return data_binds(work->data, claim, w) ? claim : NULL;
 }
 
+/* An empty folder must not get its first file under a claim that a power cut would lose. */
+static bool is_durable(const struct data *data, const struct data_claim *claim)
+{
+    return data_folder_of(data, claim->instance).has_files || data->stored == data->known;
+}
+
 /* Rule 1. */
 static bool may_start_on_own(const struct work *work, const struct instance *instance, char *reason,
                              size_t size)
@@ -411,9 +450,11 @@ static bool may_start_on_own(const struct work *work, const struct instance *ins
     const struct desired_workload *w = instance->workload;
     const struct data_claim *claim = data_find(data, instance->name);
     bool bound = claim != NULL && data_binds(data, claim, w);
+    /* Without the table, any instance may have a claim. */
+    bool may_be_kept = claim != NULL || data_is_managed(w) || !data->synced;
+    bool may_miss_claim = !bound && !data->synced && w->data == DESIRED_DATA_ONCE_WRITTEN;
 
-    if ((!data->caught_up && (claim != NULL || data_is_managed(w) || !data->synced)) ||
-        (!bound && !data->synced && w->data == DESIRED_DATA_ONCE_WRITTEN)) {
+    if ((may_be_kept && !data->caught_up) || may_miss_claim) { /* rule 8 */
         snprintf(reason, size, "waits for the other nodes to report where its data is");
         return false;
     }
@@ -436,7 +477,7 @@ static bool may_start_on_own(const struct work *work, const struct instance *ins
     if (data_describe_wait(data, claim, reason, size) ||
         unsaved_blocks_start(work, w, instance->name, reason, size))
         return false;
-    if (data_folder_of(data, instance->name).has_files || data->stored == data->known)
+    if (is_durable(data, claim))
         return data_is_own(data, claim);
     snprintf(reason, size, "waits for this node to store where its data is");
     return false;
@@ -452,11 +493,12 @@ static bool may_share(const struct work *work, const struct desired_workload *w,
 
     if (owner != NULL && placement_is_here(owner->placement) && unsaved_applies(owner->workload))
         return may_start_on_own(work, owner, reason, size);
-    if (claim != NULL && data->caught_up && data_describe_wait(data, claim, reason, size))
-        return false;
-    if (claim != NULL && data->caught_up && claim->state == DATA_KEPT && data_is_own(data, claim) &&
-        (data_folder_of(data, claim->instance).has_files || data->stored == data->known))
-        return true;
+    if (claim != NULL && data->caught_up) {
+        if (data_describe_wait(data, claim, reason, size))
+            return false;
+        if (claim->state == DATA_KEPT && data_is_own(data, claim) && is_durable(data, claim))
+            return true;
+    }
     snprintf(reason, size, "waits for the data folder of %s", w->data_from);
     return false;
 }
@@ -505,8 +547,9 @@ uint64_t kept_starting(struct work *work, const struct process *process)
     }
     if (data_binds(data, claim, instance->workload))
         return claim->state == DATA_KEPT ? claim->folder : 0;
-    if (claim == NULL || instance->workload->data != DESIRED_DATA_UNSET ||
-        (data_is_own(data, claim) && data_folder_check(&folder, claim->folder) == DATA_FLAG_NONE))
+    if (claim == NULL || instance->workload->data != DESIRED_DATA_UNSET)
+        return 0;
+    if (data_is_own(data, claim) && data_folder_check(&folder, claim->folder) == DATA_FLAG_NONE)
         return 0;
     if (folder.id == 0) /* so that the new files are not taken for the noted ones */
         data_identify(data, instance->name, data_random_id(data));
@@ -532,8 +575,8 @@ struct data_folder *kept_list_folders(const struct work *work, bool all, size_t 
         const struct data_folder *folder = &data->folders[i].seen;
         const struct instance *instance = instance_find(work, folder->instance);
         const struct desired_workload *w = instance != NULL ? instance->workload : NULL;
-        bool is_watched = w != NULL && w->data != DESIRED_DATA_SCRATCH && !folder->has_files &&
-                          instance->process->machine.starts > 0;
+        bool has_run = w != NULL && instance->process->machine.starts > 0;
+        bool is_watched = has_run && w->data != DESIRED_DATA_SCRATCH && !folder->has_files;
 
         *urgent = *urgent || (is_watched && data_is_managed(w));
         if (!is_watched && !(all && folder->exists))

@@ -13,8 +13,10 @@ static bool can_peer_take_over(const struct flock *flock)
 {
     for (size_t i = 0; i < flock->peer_count; i++) {
         const struct peer *peer = &flock->peers[i];
-        if (!peer->self && flock_present(peer) && !peer->quarantined && !peer->facts.draining &&
-            peer->head.role != VALUE_ROLE_WITNESS)
+        bool takes_work =
+            !peer->quarantined && !peer->facts.draining && peer->head.role != VALUE_ROLE_WITNESS;
+
+        if (!peer->self && flock_present(peer) && takes_work)
             return true;
     }
     return false;

@@ -106,6 +106,7 @@ void singletons_settle(struct work *work)
         for (size_t k = 0; k < work->instance_count; k++)
             alive = alive || (work->instances[k]->lease == views[i].lease &&
                               instance_is_alive(work->instances[k]));
+        /* Rule 7 of docs/design/leases.md: the fence of a singleton is the end of its processes. */
         if (!alive)
             lease_closed(work->addresses, &views[i]);
     }
@@ -159,9 +160,9 @@ void singletons_release(struct work *work, const struct instance *instance)
     for (size_t i = 0; i < work->instance_count; i++) {
         const struct instance *other = work->instances[i];
         bool is_to_run = placement_is_here(other->placement) && !other->process->dismissed;
+        bool shares_it = other != instance && other->lease == instance->lease;
 
-        if (other != instance && other->lease == instance->lease &&
-            (is_to_run || instance_is_alive(other)))
+        if (shares_it && (is_to_run || instance_is_alive(other)))
             return;
     }
     lease_unwant(work->addresses, instance->lease);
@@ -169,7 +170,9 @@ void singletons_release(struct work *work, const struct instance *instance)
 
 const char *singleton_find_risk(const struct work *work, const struct desired_workload *w)
 {
-    if (!w->singleton || w->cron || w->replicas == 0 || !work->core->desired->singleton_failover ||
+    bool needs_lease = w->singleton && !w->cron && w->replicas > 0;
+
+    if (!needs_lease || !work->core->desired->singleton_failover ||
         work->addresses->adopted.count != 2)
         return NULL;
     return tie_breaker_find_problem(work->addresses, singleton_lease(w->name));

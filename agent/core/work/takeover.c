@@ -63,9 +63,10 @@ bool takeover_can_run_here(const struct work *work, const struct desired_workloa
 bool takeover_is_prepared(const struct work *work, const struct instance *instance)
 {
     const struct desired_workload *w = instance->workload;
+    bool waits_here =
+        placement_is_here(instance->placement) && instance->published.state == VALUE_WAITING;
 
-    if (w == NULL || w->cron || !placement_is_here(instance->placement) ||
-        instance->published.state != VALUE_WAITING)
+    if (w == NULL || w->cron || !waits_here)
         return false;
     return (w->singleton || unsaved_blocks_start(work, w, instance->name, NULL, 0)) &&
            takeover_can_run_here(work, w);
@@ -102,8 +103,9 @@ bool takeover_keeps_here(const struct work *work, struct instance *instance,
 
     if (is_here && owner->settling && !unsaved_ran_throughout(work, w, instance->name, owner->id))
         return true;
-    if (!works_here || w->pair != NULL || work->placement.is_plan ||
-        takeover_can_run(work, instance, w, owner->id))
+    if (!works_here || w->pair != NULL || work->placement.is_plan)
+        return false;
+    if (takeover_can_run(work, instance, w, owner->id))
         return false;
     instance->awaited_owner = owner->id;
     return true;

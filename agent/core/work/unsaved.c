@@ -114,9 +114,11 @@ bool unsaved_blocks_start(const struct work *work, const struct desired_workload
     if (peer != NULL && size > 0)
         snprintf(reason, size, "waits for %.50s to stop on %.40s, where it may save data", awaited,
                  peer->head.name);
-    /* The lease of a singleton has ended its other process. */
-    if (peer != NULL || !unsaved_applies(w) || w->singleton || data_find(work->data, name) != NULL)
-        return peer != NULL;
+    if (peer != NULL)
+        return true;
+    /* Rule 12 is for unclaimed instances. The lease of a singleton has ended its other process. */
+    if (!unsaved_applies(w) || w->singleton || data_find(work->data, name) != NULL)
+        return false;
     peer = find_unreached_user(work, name);
     if (peer == NULL)
         peer = find_restarted_node(work, name);
@@ -171,10 +173,11 @@ int64_t unsaved_since(const struct work *work, const char *name)
         const struct process *process = work->instances[i]->process;
         bool is_user =
             process->shared_folder == folder || strcmp(process->instance->name, name) == 0;
+        /* Rule 12: a claim of the operator since its start is not contested. */
         bool is_overruled = claim != NULL && claim->epoch != process->data_epoch;
+        bool runs = supervise_alive(&process->machine) && process->machine.pid != 0;
 
-        if (is_user && !is_overruled && supervise_alive(&process->machine) &&
-            process->machine.pid != 0)
+        if (is_user && runs && !is_overruled)
             oldest = mono_min(oldest, process->machine.started_at);
     }
     if (mono_is_never(oldest))
