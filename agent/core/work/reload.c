@@ -16,10 +16,14 @@
 
 static bool is_same_probe(const struct desired_probe *a, const struct desired_probe *b)
 {
-    if (a->kind != b->kind || !text_equals(a->path, b->path) || !text_equals(a->port, b->port) ||
-        a->initial_delay_s != b->initial_delay_s || a->period_s != b->period_s ||
-        a->timeout_s != b->timeout_s || a->success_threshold != b->success_threshold ||
-        a->failure_threshold != b->failure_threshold)
+    bool has_same_target =
+        a->kind == b->kind && text_equals(a->path, b->path) && text_equals(a->port, b->port);
+    bool has_same_times = a->initial_delay_s == b->initial_delay_s && a->period_s == b->period_s &&
+                          a->timeout_s == b->timeout_s;
+    bool has_same_thresholds = a->success_threshold == b->success_threshold &&
+                               a->failure_threshold == b->failure_threshold;
+
+    if (!has_same_target || !has_same_times || !has_same_thresholds)
         return false;
     for (size_t i = 0; a->kind == DESIRED_PROBE_EXEC; i++) {
         if (!text_equals(a->command[i], b->command[i]))
@@ -35,9 +39,11 @@ bool reload_changes_probes(const struct process *process)
     const struct desired_workload *old = process->judge;
     const struct desired_workload *w = process->instance->workload;
 
-    return supervise_alive(&process->machine) && old != NULL && old != w && !w->cron &&
-           w->pair == NULL &&
-           !(is_same_probe(&old->startup, &w->startup) &&
+    if (!supervise_alive(&process->machine) || old == NULL || old == w)
+        return false;
+    if (w->cron || w->pair != NULL)
+        return false;
+    return !(is_same_probe(&old->startup, &w->startup) &&
              is_same_probe(&old->readiness, &w->readiness) &&
              is_same_probe(&old->liveness, &w->liveness) && is_same_probe(&old->write, &w->write));
 }
@@ -182,10 +188,12 @@ static void continue_proof(struct work *work, struct process *process)
     const struct supervise *m = &process->machine;
     struct proof *proof = &process->proof;
     enum health_probe probe = choose_probe(process);
-    int64_t wait_ms = m->failures > 0          ? WORK_PROVE_AGAIN_MS
-                      : probe == HEALTH_PROBES ? WORK_PROVE_UNPROBED_MS
-                                               : WORK_PROVE_MS;
+    int64_t wait_ms = WORK_PROVE_MS;
 
+    if (m->failures > 0)
+        wait_ms = WORK_PROVE_AGAIN_MS;
+    else if (probe == HEALTH_PROBES)
+        wait_ms = WORK_PROVE_UNPROBED_MS;
     if (m->state != SUPERVISE_READY) {
         proof->asked = false;
         proof->pending = m->state != SUPERVISE_COMPLETED && (m->leased || !m->policy.needs_lease);

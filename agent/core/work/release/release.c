@@ -170,8 +170,10 @@ static const struct instance *find_first(const struct work *work, const char *wo
 {
     const struct instance *first = instance_find_replica(work, workload, 0);
 
-    if (first == NULL || !placement_is_here(first->placement) || first->workload->cron ||
-        first->workload->pair != NULL || work->shutdown.phase != SHUTDOWN_NONE)
+    if (first == NULL || !placement_is_here(first->placement) ||
+        work->shutdown.phase != SHUTDOWN_NONE)
+        return NULL;
+    if (first->workload->cron || first->workload->pair != NULL)
         return NULL;
     return !first->workload->singleton || first->process->machine.leased ? first : NULL;
 }
@@ -180,6 +182,7 @@ static const struct instance *find_first(const struct work *work, const char *wo
  * generation in a record includes what the references led to, so it tells only without them. */
 static bool is_changing(const struct work *work, const struct desired_workload *w)
 {
+    bool generation_tells = !w->references && w->pair == NULL;
     struct value_instance value;
     char name[INSTANCE_MAX];
 
@@ -191,8 +194,9 @@ static bool is_changing(const struct work *work, const struct desired_workload *
             if (canary_delays(work->commits, peer, w) ||
                 !instance_read(work, peer->id, name, &value) || value.state != VALUE_READY)
                 continue;
-            if (outdated_read(work, peer, name) || !runs_the_same(work, peer, w) ||
-                (!w->references && w->pair == NULL && value.generation != w->generation))
+            if (outdated_read(work, peer, name) || !runs_the_same(work, peer, w))
+                return true;
+            if (generation_tells && value.generation != w->generation)
                 return true;
         }
     }
@@ -212,13 +216,15 @@ static bool is_provided(const struct work *work, const struct desired *desired,
                         char reason[VALUE_REASON_MAX])
 {
     const struct desired_workload *applied = first->workload;
+    const char *user = w->user != NULL ? w->user : "";
+    const char *applied_user = applied->user != NULL ? applied->user : "";
 
     if (w->backup.before_update && !applied->backup.before_update)
         return false; /* backups follow the applied commit */
     /* Another user would take the folder from the version that runs. */
-    if (kept_shared_folder(w) != kept_shared_folder(applied) ||
-        strcmp(w->user != NULL ? w->user : "", applied->user != NULL ? applied->user : "") != 0 ||
-        prerequisites_check_node(work, w, reason, VALUE_REASON_MAX) != PREREQUISITE_MET ||
+    if (kept_shared_folder(w) != kept_shared_folder(applied) || strcmp(user, applied_user) != 0)
+        return false;
+    if (prerequisites_check_node(work, w, reason, VALUE_REASON_MAX) != PREREQUISITE_MET ||
         !kept_may_start(work, first, reason, VALUE_REASON_MAX))
         return false;
     for (const char *const *object = w->depends_objects; *object != NULL; object++)
@@ -346,7 +352,7 @@ static void update_release(struct work *work, struct release *release)
     const struct desired_workload *next = find_with_step(built, release->own.workload);
     struct value_release *value = &release->own.value;
     struct survey peers = {0};
-    bool is_due;
+    bool is_due, is_offered;
 
     remember(work, release, w, VALUE_RELEASE_DONE_MAX / 2);
     remember(work, release, next, VALUE_RELEASE_DONE_MAX);
@@ -379,9 +385,10 @@ static void update_release(struct work *work, struct release *release)
                        release->running != 0 ? work->core->config.head.name
                                              : peers.runs->head.name);
     release->elsewhere = peers.runs != NULL;
-    release->stalled = is_due && value->role == VALUE_RELEASE_WATCHES && peers.runs == NULL &&
-                       peers.offers == NULL &&
-                       (peers.awaits_canary || work_pending(work, w->name) != NULL);
+    is_offered = value->role != VALUE_RELEASE_WATCHES || peers.runs != NULL || peers.offers != NULL;
+    release->stalled = false;
+    if (is_due && !is_offered)
+        release->stalled = peers.awaits_canary || work_pending(work, w->name) != NULL;
     publish(work, release);
 }
 

@@ -145,8 +145,10 @@ static bool needs_record(const struct work *work, const struct instance *instanc
 
 static bool has_passed(const struct work *work, const struct instance *instance)
 {
-    return process_counts(instance->process) && !instance->unprovided &&
-           !handover_is_unproven(work, instance) && recreate_find_old(work, instance) == NULL;
+    bool serves = process_counts(instance->process) && !instance->unprovided;
+
+    return serves && !handover_is_unproven(work, instance) &&
+           recreate_find_old(work, instance) == NULL;
 }
 
 void copy_before_update(struct work *work)

@@ -70,8 +70,9 @@ static bool must_end(const struct work *work, const struct instance *owner,
     bool is_left_alone =
         user->placement == PLACEMENT_UNMANAGED || (user->workload != NULL && user->workload->cron);
 
-    return instance_is_alive(user) && !is_left_alone &&
-           (owner->step.version != 0 || is_outdated(work, user));
+    if (!instance_is_alive(user) || is_left_alone)
+        return false;
+    return owner->step.version != 0 || is_outdated(work, user);
 }
 
 const struct instance *recreate_find_old(const struct work *work, const struct instance *owner)
@@ -164,8 +165,9 @@ bool recreate_delays_step(struct work *work, const struct desired *desired,
     const struct desired_workload *next =
         owner != NULL ? desired_workload(desired, owner->workload->name) : NULL;
 
-    if (next == NULL || next->order != DESIRED_ORDER_RECREATE ||
-        !data_folder_of(work->data, owner->name).has_files || needs_user(desired, w, next->name))
+    if (next == NULL || next->order != DESIRED_ORDER_RECREATE)
+        return false;
+    if (!data_folder_of(work->data, owner->name).has_files || needs_user(desired, w, next->name))
         return false;
     if (owner->step.version == 0) {
         concern_mark(work, owner->workload);

@@ -66,10 +66,9 @@ static uint64_t find_folder(const struct work *work, const struct instance *inst
     if (owner == NULL || !owner->backup.before_update)
         return 0;
     claim = data_find(work->data, name);
-    return claim != NULL && claim->state == DATA_KEPT &&
-                   (owner->backup.folder || data_folder_of(work->data, name).has_files)
-               ? claim->folder
-               : 0;
+    if (claim == NULL || claim->state != DATA_KEPT)
+        return 0;
+    return owner->backup.folder || data_folder_of(work->data, name).has_files ? claim->folder : 0;
 }
 
 /* A restart on request is no update, and a return to the previous version must not wait. Neither
@@ -78,10 +77,13 @@ static bool begins_update(const struct instance *instance)
 {
     const struct process *process = instance->process;
     uint64_t wanted = instance->workload->generation;
+    bool is_restart = process->document == wanted || process->document == ~wanted;
+    bool is_return = wanted == instance->copy.from;
+    bool has_copy = wanted == instance->copy.to && process->document == instance->copy.from;
 
-    return process_counts(process) && process->document != wanted && process->document != ~wanted &&
-           wanted != instance->copy.from &&
-           (wanted != instance->copy.to || process->document != instance->copy.from);
+    if (!process_counts(process))
+        return false;
+    return !is_restart && !is_return && !has_copy;
 }
 
 bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64_t generation)
