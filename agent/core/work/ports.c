@@ -41,9 +41,12 @@ static bool is_reserved(const struct work *work, const struct process *process, 
 {
     for (size_t i = 0; i < work->instance_count; i++) {
         const struct instance *other = work->instances[i];
-        if (other != process->instance &&
-            (process_has_port(other->process, port) || process_has_port(other->next, port) ||
-             (find_missing_port(other->process) == port && strcmp(other->name, process->name) < 0)))
+
+        if (other == process->instance)
+            continue;
+        if (process_has_port(other->process, port) || process_has_port(other->next, port))
+            return true;
+        if (find_missing_port(other->process) == port && strcmp(other->name, process->name) < 0)
             return true;
     }
     return false;

@@ -315,6 +315,12 @@ static void run_supervise_effect(struct work *work, struct process *process,
 static void report_step(struct work *work, struct process *process,
                         const struct supervise_event *event, const struct supervise_out *out)
 {
+    const struct desired_workload *w = process->instance->workload;
+    bool has_become_ready = out->from != out->to && out->to == SUPERVISE_READY;
+    bool is_unprobed_second =
+        process != process->instance->process && !process->machine.policy.probed;
+    bool is_job = w != NULL && w->cron;
+
     if (out->illegal)
         outbox_app_event(work->outbox, EFFECT_ERROR, process->instance->name,
                          "%s: the event %s came in the state %s; ignored", process->instance->name,
@@ -325,9 +331,7 @@ static void report_step(struct work *work, struct process *process,
             "%s exited %u times in a row soon after starting; next try in 5 minutes. See "
             "agentctl logs %s",
             process->instance->name, process->machine.failures, process->instance->name);
-    if (out->from != out->to && out->to == SUPERVISE_READY &&
-        (process == process->instance->process || process->machine.policy.probed) &&
-        !(process->instance->workload != NULL && process->instance->workload->cron))
+    if (has_become_ready && !is_unprobed_second && !is_job)
         outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s is ready",
                          process->instance->name);
 }
@@ -452,11 +456,11 @@ void work_probe(struct work *work, const struct node_event_probe *event)
 static bool is_throttled(const struct work *work, const struct process *process)
 {
     const struct supervise *m = &process->machine;
+    bool may_run = m->permitted && (m->leased || !m->policy.needs_lease);
 
     if (process->instance->workload == NULL || work->core->left)
         return false;
-    return m->state == SUPERVISE_WAITING && m->throttled && m->permitted &&
-           (m->leased || !m->policy.needs_lease);
+    return m->state == SUPERVISE_WAITING && m->throttled && may_run;
 }
 
 void process_tick(struct work *work, struct process *process)

@@ -76,13 +76,13 @@ void work_exited(struct work *work, const struct node_event_instance *event)
                                                : SUPERVISE_EXITED,
                                    .exit = event->exit,
                                    .starved = event->starved};
+    bool has_succeeded = event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0;
+    bool has_cause = event->reason != NULL && !event->quotes_error;
     bool expected;
 
     if (process == NULL)
         return;
-    expected = (event->reason == NULL || event->quotes_error) &&
-               (process->machine.state == SUPERVISE_STOPPING ||
-                (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0));
+    expected = !has_cause && (process->machine.state == SUPERVISE_STOPPING || has_succeeded);
     concern_mark(work, process->instance->workload);
     describe_exit(process, event);
     trial_exited(work, process, &event->exit);

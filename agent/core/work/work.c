@@ -212,6 +212,15 @@ static void resume_filler(struct work *work, const char *name)
     work->dirty = true;
 }
 
+/* A replica that has yet to prove a reload is renewing, but nothing replaces it. */
+static bool is_restartable(const struct instance *instance)
+{
+    bool stays = instance->placement == PLACEMENT_HERE ||
+                 (instance->placement == PLACEMENT_RENEWING && instance->next == NULL);
+
+    return stays && instance->workload != NULL && !instance->workload->cron;
+}
+
 void work_restart(struct work *work, const char *name)
 {
     resume_filler(work, name);
@@ -219,11 +228,9 @@ void work_restart(struct work *work, const char *name)
         struct instance *instance = work->instances[i];
         const struct supervise *machine = &instance->process->machine;
 
-        /* A replica that has yet to prove a reload is renewing, but nothing replaces it. */
-        if (!(instance->placement == PLACEMENT_HERE ||
-              (instance->placement == PLACEMENT_RENEWING && instance->next == NULL)) ||
-            instance->workload == NULL || instance->workload->cron ||
-            (strcmp(instance->name, name) != 0 && strcmp(instance->workload->name, name) != 0))
+        if (!is_restartable(instance))
+            continue;
+        if (strcmp(instance->name, name) != 0 && strcmp(instance->workload->name, name) != 0)
             continue;
         if (machine->state == SUPERVISE_STARTING || machine->state == SUPERVISE_STOPPING ||
             machine->state == SUPERVISE_WAITING || machine->state == SUPERVISE_STOPPED)

@@ -148,9 +148,10 @@ static enum fit examine(const struct work *work, const struct desired *before,
         const struct desired_workload *w = find_unfit(work, &p->pending[i]);
         bool is_new = w != NULL && desired_workload(before, w->name) == NULL;
 
+        if (w == NULL || (commits->unfit & revisions_workload_bit(w->name)) != 0)
+            continue;
         /* A new workload takes nothing away, so it may wait for a node that is about to join. */
-        if (w == NULL || (commits->unfit & revisions_workload_bit(w->name)) != 0 ||
-            (is_new && (fit == FIT_NOT_YET || fits_future_node(work, w))))
+        if (is_new && (fit == FIT_NOT_YET || fits_future_node(work, w)))
             continue;
         fit = is_new ? FIT_NOT_YET : FIT_NO;
         item->workload = find_at_fault(work, before, w);

@@ -73,10 +73,11 @@ static bool is_any_trial(const struct work *work)
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
+        bool is_trying =
+            peer->commit.health == VALUE_HEALTH_TRYING || peer->commit.health == VALUE_HEALTH_READY;
 
-        found = found || (!peer->self && flock_present(peer) &&
-                          (peer->commit.health == VALUE_HEALTH_TRYING ||
-                           peer->commit.health == VALUE_HEALTH_READY));
+        if (!peer->self && flock_present(peer) && is_trying)
+            found = true;
     }
     return found;
 }

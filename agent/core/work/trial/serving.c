@@ -27,6 +27,11 @@ static bool has_answer(const struct process *process)
            !mono_before(process->trial->asked_at, process->machine.started_at);
 }
 
+static bool is_running(const struct supervise *m)
+{
+    return m->state == SUPERVISE_READY || m->state == SUPERVISE_RUNNING;
+}
+
 static void ask_listeners(struct work *work, struct process *process)
 {
     const struct desired_workload *w = process->instance->workload;
@@ -37,8 +42,9 @@ static void ask_listeners(struct work *work, struct process *process)
                   mono_diff(now, m->started_at) >= SERVING_ASK_MS;
     bool is_new = m->state == SUPERVISE_READY && mono_before(process->trial->asked_at, m->since);
 
-    if ((m->state != SUPERVISE_READY && m->state != SUPERVISE_RUNNING) ||
-        process->judge_generation != w->generation || (!is_new && !is_due))
+    if (!is_running(m) || process->judge_generation != w->generation)
+        return;
+    if (!is_new && !is_due)
         return;
     if (!has_answer(process))
         process->loopback = 0; /* that was about an earlier run */
@@ -87,11 +93,9 @@ void serving_examine_listener(const struct work *work, const struct instance *in
 {
     const struct process *process = instance_newest(instance);
     const struct desired_workload *w = instance->workload;
-    enum supervise_state state = process->machine.state;
+    bool runs_version = is_running(&process->machine) && process->judge_generation == w->generation;
 
-    if (!must_be_reachable(w) || !has_answer(process) ||
-        process->judge_generation != w->generation ||
-        (state != SUPERVISE_READY && state != SUPERVISE_RUNNING))
+    if (!must_be_reachable(w) || !has_answer(process) || !runs_version)
         return;
     if (is_on_loopback(process)) {
         if (has_settled(work, process)) {
@@ -119,17 +123,31 @@ void serving_examine_listener(const struct work *work, const struct instance *in
 /* ---- crashes ---- */
 
 /* A signal that somebody has sent is drift. */
+static bool is_sent_by_somebody(const struct node_event_instance *event)
+{
+    switch (event->exit.value) {
+    case SIGHUP:
+    case SIGINT:
+    case SIGQUIT:
+    case SIGTERM:
+        return true;
+    case SIGKILL:
+        return !event->starved;
+    default:
+        return false;
+    }
+}
+
 static bool is_crash(const struct supervise *m, const struct node_event_instance *event)
 {
     const struct supervise_exit *exit = &event->exit;
 
     if (m->state == SUPERVISE_STOPPING)
         return m->unhealthy;
-    if (m->state != SUPERVISE_READY && m->state != SUPERVISE_RUNNING)
+    if (!is_running(m))
         return false;
     if (exit->kind == SUPERVISE_EXIT_SIGNAL)
-        return exit->value != SIGHUP && exit->value != SIGINT && exit->value != SIGQUIT &&
-               exit->value != SIGTERM && (exit->value != SIGKILL || event->starved);
+        return !is_sent_by_somebody(event);
     return exit->kind == SUPERVISE_EXIT_CODE && exit->value != 0;
 }
 
@@ -152,8 +170,9 @@ static bool keeps_crashing(const struct work *work, const struct instance *insta
 {
     const struct desired_workload *w = instance->workload;
 
-    return instance->trial->crashes.count >= SERVING_CRASHES && w != NULL && !w->cron &&
-           instance->trial->crashes.generation == w->generation &&
+    if (instance->trial->crashes.count < SERVING_CRASHES || w == NULL || w->cron)
+        return false;
+    return instance->trial->crashes.generation == w->generation &&
            mono_diff(work->core->now, instance->process->machine.started_at) < SERVING_RUN_MAX_MS;
 }
 

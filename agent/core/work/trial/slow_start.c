@@ -22,9 +22,11 @@ static bool is_slow(const struct work *work, const struct instance *instance)
     int64_t age_ms = mono_diff(work->core->now, m->started_at);
     bool is_first_start = w != NULL && m->state == SUPERVISE_RUNNING && m->failures == 0 &&
                           process->judge_generation == w->generation;
+    bool is_late = age_ms >= timeout_ms / 2 && age_ms < SLOW_START_TIMEOUTS * timeout_ms;
 
-    return is_first_start && mono_before(m->started_at, process->trial->computing_at) &&
-           age_ms >= timeout_ms / 2 && age_ms < SLOW_START_TIMEOUTS * timeout_ms &&
+    if (!is_first_start || !is_late)
+        return false;
+    return mono_before(m->started_at, process->trial->computing_at) &&
            commits_find_trial(work->commits, w) != NULL;
 }
 

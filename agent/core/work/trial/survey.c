@@ -58,8 +58,9 @@ static const struct group *find_ahead(const struct work *work, const struct desi
         const struct desired *plan = gates_plan(group);
         bool is_late = plan != NULL && group->state != CANDIDATE_AWAITING_CANARY;
 
-        if (is_late && w->pair == NULL && group_has(work->commits, group, w->app) &&
-            commits_differs(plan, w) && trial_runs_on_peer(work, w, group))
+        if (!is_late || w->pair != NULL || !group_has(work->commits, group, w->app))
+            continue;
+        if (commits_differs(plan, w) && trial_runs_on_peer(work, w, group))
             return group;
     }
     return NULL;

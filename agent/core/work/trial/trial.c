@@ -81,10 +81,11 @@ void trial_exited(const struct work *work, const struct process *process,
     const struct desired_workload *w = instance->workload;
     const struct supervise *m = &process->machine;
     const struct group *group = w != NULL ? commits_find_trial(work->commits, w) : NULL;
+    bool is_judged = group != NULL && w->fail_early && group->rollout.state == ROLLOUT_WAITING;
+    bool was_stopped =
+        exit->kind == SUPERVISE_EXIT_LEASE || (m->state == SUPERVISE_STOPPING && !m->unhealthy);
 
-    if (group == NULL || !w->fail_early || group->rollout.state != ROLLOUT_WAITING ||
-        process->judge_generation != w->generation || exit->kind == SUPERVISE_EXIT_LEASE ||
-        (m->state == SUPERVISE_STOPPING && !m->unhealthy))
+    if (!is_judged || process->judge_generation != w->generation || was_stopped)
         return;
     if (lacks_dependency(work, process)) {
         instance->trial->exits.count = 0;
@@ -114,8 +115,9 @@ static mono_t find_failure_time(const struct work *work, const struct instance *
     const struct process *process = instance_newest(instance);
     const struct exit_tally *exits = find_exits(work, instance);
 
-    if (exits == NULL || supervise_alive(&process->machine) || lacks_dependency(work, process) ||
-        (exits->count < TRIAL_EXITS && !has_failed_for_good(process)))
+    if (exits == NULL || supervise_alive(&process->machine) || lacks_dependency(work, process))
+        return (mono_t){0};
+    if (exits->count < TRIAL_EXITS && !has_failed_for_good(process))
         return (mono_t){0};
     return mono_add(exits->first, TRIAL_EXITS_MS);
 }
@@ -139,19 +141,24 @@ static bool is_ready(const struct work *work, const struct instance *instance)
     const struct supervise *m = &instance->process->machine;
     const struct pair_copy *copy = pairs_find(work, instance->workload);
     bool can_start = !instance->unprovided && !is_unrendered(work, instance);
+    bool is_up =
+        m->state == SUPERVISE_READY || (m->state == SUPERVISE_COMPLETED && !supervise_left(m));
 
-    if (copy != NULL)
-        return copy->machine.mark.role == PAIR_ROLE_STANDBY ||
-               copy->machine.mark.role == PAIR_ROLE_DAMAGED ||
-               (copy->machine.wants.serves && can_start &&
-                m->run_generation == instance->process->rendering.generation);
+    if (copy != NULL) {
+        uint8_t role = copy->machine.mark.role;
+
+        if (role == PAIR_ROLE_STANDBY || role == PAIR_ROLE_DAMAGED)
+            return true;
+        return copy->machine.wants.serves && can_start &&
+               m->run_generation == instance->process->rendering.generation;
+    }
     if (m->policy.needs_lease && !m->leased) /* another node runs it, or will */
         return true;
     if (instance->workload->fail_early && has_failed_for_good(instance->process))
         return false;
-    return m->run_generation == instance->process->wished && can_start &&
-           instance->placement == PLACEMENT_HERE &&
-           (m->state == SUPERVISE_READY || (m->state == SUPERVISE_COMPLETED && !supervise_left(m)));
+    if (!can_start || instance->placement != PLACEMENT_HERE)
+        return false;
+    return is_up && m->run_generation == instance->process->wished;
 }
 
 /* Without a probe, or after an exit, only time shows that a ready process keeps running. */
