@@ -4,6 +4,7 @@
  *   "node"            facts about the machine and its labels (struct value_node)
  *   "architecture"    Debian's name for it, as text
  *   "commit"          the commit that the node applies (struct value_commit)
+ *   "progress"        in its place, with the revisions of the apps: value_progress.h
  *   "failure"         why the latest commit that failed did so: value_failure.h
  *   "instance/NAME"   one workload instance that the node runs or wants to (struct value_instance)
  *   "vip/ADDRESS"     a virtual address that the node holds, or last held (struct value_vip)
