@@ -177,6 +177,14 @@ static void start_round(struct current_task *task, node_id holder)
         on_copied(task, &failure);
 }
 
+static bool has_folder(const struct data_machine *machine, const char *instance)
+{
+    const struct data_claim *claim = node_claim(machine->node, instance);
+
+    return node_wants_current(machine->node, instance) && node_id_equal(claim->node, machine->id) &&
+           node_folder(machine->node, instance).id == claim->folder;
+}
+
 static bool has_copy(const struct current_task *task, node_id holder, uint64_t fingerprint)
 {
     const struct value_current copy = node_current_on(task->machine->node, holder, task->instance);
@@ -208,6 +216,9 @@ static void on_scanned(void *context, uint64_t fingerprint)
         end_failures(task);
     holder = node_choose_holder(machine->node, task->instance);
     if (is_copied || node_id_none(holder))
+        return;
+    /* A rival claim of the same epoch may have won during the look. */
+    if (!has_folder(machine, task->instance))
         return;
     /* Until then, a further look could only show again that the folder differs from its copy. */
     if (!mono_reached(now, task->pace.next_at))
@@ -277,14 +288,6 @@ void currents_note_backup(struct data_machine *machine, const char *instance)
 }
 
 /* ---- all tasks ---- */
-
-static bool has_folder(const struct data_machine *machine, const char *instance)
-{
-    const struct data_claim *claim = node_claim(machine->node, instance);
-
-    return node_wants_current(machine->node, instance) && node_id_equal(claim->node, machine->id) &&
-           node_folder(machine->node, instance).id == claim->folder;
-}
 
 /* Begins to watch the folder anew, or with @is_own false ends that. The budget stays spent. */
 static void restart_watch(struct current_task *task, bool is_own)

@@ -75,6 +75,10 @@ static struct data_hold *add_hold(struct data_machine *machine, const json_t *re
 
     if (!is_instance(name, err) || data_check_root(machine, name, err) != ERR_NONE)
         return NULL;
+    if (listing_text(request, "id")[0] == '\0') { /* which marks a hold that has ended */
+        err_set(err, ERR_INVALID, "a hold needs the id of its operation");
+        return NULL;
+    }
     if (find_by_name(machine, name) != NULL ||
         json_integer_value(json_object_get(request, "epoch")) != epoch) {
         err_set(err, ERR_CONFLICT, "another operation is changing the folder. Retry in %d s",
