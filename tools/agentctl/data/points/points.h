@@ -65,7 +65,7 @@ json_t *points_describe(const struct timeline *timeline, const struct point *poi
 const char *points_describe_reason(const char *reason); /* what follows "made" */
 size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index);
 
-/* ---- keep.c ---- */
+/* ---- worker/points/keep.c ---- */
 
 /* The first folder of @item that was set aside after a job had noted @folder; or NULL. */
 const struct listing_entry *keep_find_aside(const struct listing_item *item, const json_t *folder);
