@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/config/config.h"
 #include "agent/daemon/agent.h"
 #include "agent/daemon/os_start_backoff.h"
+#include "agent/desired/config/config.h"
 #include "agent/sys/os_file.h"
 
 #define DEFAULT_CONFIG "/etc/covey/agent.yaml"

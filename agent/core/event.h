@@ -22,15 +22,15 @@
 #include "proto/base/mono.h"
 #include "proto/lease/lease.h"
 #include "proto/lease/voters.h"
-#include "proto/record/value_disks.h"
 #include "proto/record/proxied.h"
-#include "proto/record/value_system.h"
 #include "proto/record/value.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_copy_before.h"
+#include "proto/record/value_disks.h"
 #include "proto/record/value_finding.h"
 #include "proto/record/value_k3s.h"
 #include "proto/record/value_release.h"
+#include "proto/record/value_system.h"
 #include "proto/wire/msg.h"
 
 #define NODE_PEERS_MAX FLOCK_NODES_MAX

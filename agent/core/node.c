@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/data/disks.h"
-#include "agent/core/data/systems.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/data/current.h"
+#include "agent/core/data/disks.h"
+#include "agent/core/data/systems.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/points.h"

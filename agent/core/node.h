@@ -11,9 +11,9 @@
 
 #include "agent/core/effect.h"
 #include "agent/core/event.h"
-#include "agent/desired/backup.h"
 #include "agent/core/machine/replica.h"
 #include "agent/core/status.h"
+#include "agent/desired/backup.h"
 #include "proto/record/value_copy_before.h"
 
 struct node;

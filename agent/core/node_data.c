@@ -10,9 +10,9 @@
 #include "agent/core/node_parts.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/current/current.h"
+#include "agent/core/work/pairs.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/update/copy_before.h"
-#include "agent/core/work/pairs.h"
 #include "agent/core/work/update/update_copy.h"
 #include "agent/desired/versions.h"
 

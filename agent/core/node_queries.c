@@ -1,12 +1,12 @@
 /* The queries of node.h, except those about data folders and runs. */
 #include "agent/core/flock/obstacles.h"
-#include "agent/core/node_secrets.h"
-#include "agent/desired/kinds.h"
 #include "agent/core/node_parts.h"
+#include "agent/core/node_secrets.h"
 #include "agent/core/node_troubles.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/builds.h"
 #include "agent/core/work/trial/requests.h"
+#include "agent/desired/kinds.h"
 #include "proto/base/filler.h"
 
 bool node_needed(const struct node *node, mono_t now)

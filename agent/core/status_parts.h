@@ -2,9 +2,9 @@
 #ifndef COVEY_CORE_STATUS_PARTS_H
 #define COVEY_CORE_STATUS_PARTS_H
 
-#include "agent/desired/backup.h"
 #include "agent/core/status.h"
 #include "agent/core/work/work.h"
+#include "agent/desired/backup.h"
 
 /* node_status, of what @work and those below it know. */
 int status_make(const struct work *work, mono_t now, int64_t wall, struct status **status);

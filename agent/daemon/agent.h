@@ -33,16 +33,16 @@
 #ifndef COVEY_DAEMON_AGENT_H
 #define COVEY_DAEMON_AGENT_H
 
-#include "agent/network/certificates/uv_certifier.h"
 #include "agent/daemon/api/api.h"
 #include "agent/daemon/disk_watch.h"
 #include "agent/daemon/hardware_watch.h"
 #include "agent/daemon/server_watch.h"
 #include "agent/daemon/space/space_guard.h"
-#include "agent/data/uv_offsite_runner.h"
-#include "agent/data/roots/uv_relocator.h"
-#include "agent/network/proxy/uv_proxy.h"
 #include "agent/daemon/system/uv_updater.h"
+#include "agent/data/roots/uv_relocator.h"
+#include "agent/data/uv_offsite_runner.h"
+#include "agent/network/certificates/uv_certifier.h"
+#include "agent/network/proxy/uv_proxy.h"
 
 struct agent {
     struct self self;

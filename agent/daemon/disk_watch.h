@@ -3,9 +3,9 @@
 #ifndef COVEY_DAEMON_DISK_WATCH_H
 #define COVEY_DAEMON_DISK_WATCH_H
 
+#include "agent/cluster/persist/persist.h"
 #include "agent/core/flock/disk.h"
 #include "agent/supervisor/instance/uv_instances.h"
-#include "agent/cluster/persist/persist.h"
 
 struct disk_watch {
     struct self *self;

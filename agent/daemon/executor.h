@@ -2,23 +2,23 @@
 #ifndef COVEY_DAEMON_EXECUTOR_H
 #define COVEY_DAEMON_EXECUTOR_H
 
-#include "agent/deploy/builds/uv_builder.h"
+#include "agent/cluster/trust/trust.h"
+#include "agent/daemon/hooks.h"
+#include "agent/daemon/repository.h"
 #include "agent/data/copy/uv_copier.h"
+#include "agent/data/folders/uv_folders.h"
 #include "agent/data/machine/machine.h"
 #include "agent/data/points/uv_point_runner.h"
-#include "agent/network/proxy/uv_proxy.h"
-#include "agent/data/folders/uv_folders.h"
-#include "agent/daemon/hooks.h"
+#include "agent/deploy/builds/uv_builder.h"
+#include "agent/deploy/prerequisites/uv_provider.h"
 #include "agent/k3s/k3s.h"
 #include "agent/network/mdns/uv_names.h"
-#include "agent/supervisor/one_off/uv_one_offs.h"
 #include "agent/network/policy/uv_enforcer.h"
-#include "agent/deploy/prerequisites/uv_provider.h"
-#include "agent/supervisor/logs/ship/uv_ship.h"
-#include "agent/daemon/repository.h"
-#include "agent/cluster/trust/trust.h"
-#include "agent/supervisor/instance/uv_instances.h"
+#include "agent/network/proxy/uv_proxy.h"
 #include "agent/network/vip/uv_vip.h"
+#include "agent/supervisor/instance/uv_instances.h"
+#include "agent/supervisor/logs/ship/uv_ship.h"
+#include "agent/supervisor/one_off/uv_one_offs.h"
 
 struct executor {
     struct self *self;

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "agent/runtime/task.h"
-#include "agent/sys/os_host.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_host.h"
 
 #define SAMPLE_MS 60000
 #define FIRST_MS 3000             /* an early first sample, so that the page is not empty */

@@ -4,10 +4,10 @@
 #ifndef COVEY_DAEMON_HISTORY_H
 #define COVEY_DAEMON_HISTORY_H
 
-#include "agent/runtime/queue.h"
-#include "agent/daemon/repository.h"
-#include "agent/runtime/self.h"
 #include "agent/core/history.h"
+#include "agent/daemon/repository.h"
+#include "agent/runtime/queue.h"
+#include "agent/runtime/self.h"
 
 struct history_recorder {
     struct self *self;

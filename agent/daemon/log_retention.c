@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "agent/runtime/task.h"
-#include "agent/sys/os_clock.h"
 #include "agent/supervisor/logs/os_room.h"
+#include "agent/sys/os_clock.h"
 
 #define SCAN_MS 5000
 #define SETTLE_MS 600000

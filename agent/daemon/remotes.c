@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/commit/merger.h"
-#include "agent/supervisor/instance/instance_secret.h"
-#include "agent/runtime/task.h"
-#include "agent/sys/os_clock.h"
 #include "agent/cluster/trust/trust.h"
+#include "agent/core/commit/merger.h"
+#include "agent/runtime/task.h"
+#include "agent/supervisor/instance/instance_secret.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
 
 #define FIRST_POLL_MS 1000

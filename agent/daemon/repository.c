@@ -7,10 +7,10 @@
 #include <sys/types.h>
 #include <unistd.h>
 
+#include "agent/cluster/trust/trust.h"
 #include "agent/deploy/git/os_git_leftovers.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_file.h"
-#include "agent/cluster/trust/trust.h"
 
 #define CHECK_BRANCH_MS 30000
 #define TIDY_COMMITS 16 /* commits between runs of git_tidy */

@@ -3,9 +3,9 @@
 #ifndef COVEY_DAEMON_REPOSITORY_H
 #define COVEY_DAEMON_REPOSITORY_H
 
-#include "agent/daemon/remotes.h"
-#include "agent/cluster/persist/persist.h"
 #include "agent/cluster/link/wire.h"
+#include "agent/cluster/persist/persist.h"
+#include "agent/daemon/remotes.h"
 #include "agent/deploy/git/os_git.h"
 #include "agent/deploy/git/uv_sync.h"
 

@@ -4,10 +4,10 @@
 #ifndef COVEY_DAEMON_SERVER_WATCH_H
 #define COVEY_DAEMON_SERVER_WATCH_H
 
-#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
+#include "agent/supervisor/instance/uv_instances.h"
 
 struct server_watch {
     struct self *self;

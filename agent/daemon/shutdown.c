@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "agent/daemon/agent.h"
-#include "agent/sys/os_clock.h"
-#include "agent/network/vip/os_fence.h"
 #include "agent/daemon/os_notify.h"
+#include "agent/network/vip/os_fence.h"
+#include "agent/sys/os_clock.h"
 
 #define LEAVE_MS 400   /* how long the leave messages are repeated */
 #define NEEDED_MS 100  /* between checks whether this node's vote is still needed */

@@ -10,13 +10,13 @@
 
 #include "agent/core/node_troubles.h"
 #include "agent/daemon/agent.h"
+#include "agent/daemon/os_notify.h"
+#include "agent/daemon/os_start_backoff.h"
+#include "agent/network/vip/os_fence.h"
 #include "agent/sys/os_backup_age.h"
 #include "agent/sys/os_clock.h"
-#include "agent/daemon/os_start_backoff.h"
-#include "agent/sys/os_folder.h"
-#include "agent/network/vip/os_fence.h"
-#include "agent/daemon/os_notify.h"
 #include "agent/sys/os_disk_reserve.h"
+#include "agent/sys/os_folder.h"
 
 /* The period of on_periodic: network checks, retries and alerts. */
 #define PERIODIC_MS ALERTS_INTERVAL_MS

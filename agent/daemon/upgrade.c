@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/daemon/os_notify.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_clock.h"
-#include "agent/daemon/os_notify.h"
 #include "agent/sys/os_program.h"
 #include "proto/base/shorten.h"
 

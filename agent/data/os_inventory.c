@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/data/listing.h"
 #include "agent/data/folders/os_folders.h"
 #include "agent/data/folders/reports.h"
+#include "agent/data/listing.h"
 #include "agent/supervisor/query_limits/server_files.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/wire/points.h"

@@ -5,8 +5,8 @@
 #include "agent/data/os_inventory.h"
 #include "agent/data/uv_data_runner_current.h"
 #include "agent/runtime/task.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 
 _Static_assert(ALERTS_INTERVAL_MS == DATA_CHECK_MS, "the daemon checks both at one tick");
 

@@ -5,8 +5,8 @@
 #include <jansson.h>
 
 #include "agent/data/copy/uv_copier.h"
-#include "agent/data/machine/machine.h"
 #include "agent/data/folders/uv_folders.h"
+#include "agent/data/machine/machine.h"
 
 struct data_runner {
     struct self *self;

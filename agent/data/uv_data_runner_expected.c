@@ -4,9 +4,9 @@
 
 #include "agent/core/data/lineage.h"
 #include "agent/core/node_secrets.h"
+#include "agent/daemon/web/status_json.h"
 #include "agent/data/listing.h"
 #include "agent/data/uv_data_runner.h"
-#include "agent/daemon/web/status_json.h"
 
 /* Whether only the claim keeps its instance on its node, and the manifest does not. */
 static bool is_unpinned(const struct self *self, const struct status *status,

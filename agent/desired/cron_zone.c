@@ -1,8 +1,8 @@
 /* Time zones by the rules of POSIX TZ texts (POSIX.1-2017, 8.3), as the last line of every file of
  * the tz database holds one for all times to come. */
 
-#include "proto/base/calendar.h"
 #include "agent/desired/cron.h"
+#include "proto/base/calendar.h"
 
 #define HOUR_S 3600
 #define DAY_S 86400

@@ -2,9 +2,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "agent/desired/yaml/formats.h"
 #include "agent/desired/certificates.h"
 #include "agent/desired/kinds.h"
+#include "agent/desired/yaml/formats.h"
 #include "proto/base/text.h"
 
 /* Route */

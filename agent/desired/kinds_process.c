@@ -1,8 +1,8 @@
 /* How a process of a workload is kept: limits, privileges, hooks, its log. */
 #include <string.h>
 
-#include "agent/desired/yaml/formats.h"
 #include "agent/desired/kinds.h"
+#include "agent/desired/yaml/formats.h"
 
 #define PIDS_MAX 4194304
 #define OPEN_FILES_MAX 1048576

@@ -1,9 +1,9 @@
 #include <string.h>
 
 #include "agent/desired/image/fields.h"
+#include "agent/desired/kinds.h"
 #include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
-#include "agent/desired/kinds.h"
 
 #define STARTING_DEADLINE_NORMAL_S 3600
 #define WEEK_S (7 * 24 * 3600)

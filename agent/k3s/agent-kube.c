@@ -18,13 +18,13 @@
 #include <unistd.h>
 
 #include "agent/k3s/adopt/os_adopt.h"
-#include "agent/k3s/manifest/support/os_check.h"
-#include "agent/k3s/manifest/sops/redact.h"
-#include "agent/sys/os_terminal.h"
 #include "agent/k3s/client/os_lease.h"
 #include "agent/k3s/client/os_metrics.h"
+#include "agent/k3s/manifest/sops/redact.h"
+#include "agent/k3s/manifest/support/os_check.h"
 #include "agent/k3s/reconcile/os_report.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_terminal.h"
 #include "proto/base/backoff.h"
 #include "proto/base/build.h"
 

@@ -3,11 +3,11 @@
 #ifndef COVEY_K3S_UV_KUBE_RUNNER_H
 #define COVEY_K3S_UV_KUBE_RUNNER_H
 
+#include "agent/desired/rank.h"
+#include "agent/k3s/uv_kube_services.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
-#include "agent/k3s/uv_kube_services.h"
-#include "agent/desired/rank.h"
 #include "agent/runtime/uv_helper.h"
 
 #define KUBE_PODS_MAX 192 /* pods that agent-kube reports */

@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "agent/desired/config/config.h"
 #include "agent/core/node.h"
+#include "agent/desired/config/config.h"
 #include "agent/desired/versions.h"
 #include "agent/runtime/lag.h"
 #include "agent/runtime/uv_worker.h"

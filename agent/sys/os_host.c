@@ -13,8 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/sys/os_power.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_power.h"
 
 #define SECTOR 512
 #define LIFE_STEP 0.1 /* JEDEC: the estimate counts tenths */

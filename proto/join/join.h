@@ -30,10 +30,10 @@
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
+#include "proto/join/token.h"
 #include "proto/wire/keys.h"
 #include "proto/wire/msg.h"
 #include "proto/wire/reason.h"
-#include "proto/join/token.h"
 
 #define JOIN_NONCE 24
 #define JOIN_TEXT_MAX 240 /* bytes of a refusal, terminating zero included */

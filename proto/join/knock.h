@@ -38,9 +38,9 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
+#include "proto/join/token.h"
 #include "proto/wire/keys.h"
 #include "proto/wire/reason.h"
-#include "proto/join/token.h"
 
 #define KNOCK_NONCE 24
 #define KNOCK_SIZE 320

@@ -6,8 +6,8 @@
 #include "agent/network/certificates/helper/lego_log.h"
 #include "agent/network/certificates/job.h"
 #include "agent/network/certificates/leaf.h"
-#include "tests/lib/fake_certificate.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/fake_certificate.h"
 
 static void read_as_certificate(const uint8_t *data, size_t size)
 {

@@ -5,8 +5,8 @@
 #include "agent/desired/desired.h"
 #include "tests/fuzz/fuzz.h"
 #include "tools/agentctl/generate/settings_file.h"
-#include "tools/agentctl/repository/connections.h"
 #include "tools/agentctl/generate/yaml_add.h"
+#include "tools/agentctl/repository/connections.h"
 
 static const char manifest[] =
     "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: shop}\n"

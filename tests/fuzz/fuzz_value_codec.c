@@ -4,12 +4,11 @@
 
 #include "proto/base/earlier.h"
 #include "proto/record/value_app_release.h"
-#include "proto/record/value_disks.h"
-#include "proto/record/value_system.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_codec.h"
 #include "proto/record/value_copy_before.h"
 #include "proto/record/value_data.h"
+#include "proto/record/value_disks.h"
 #include "proto/record/value_failure.h"
 #include "proto/record/value_finding.h"
 #include "proto/record/value_installing.h"
@@ -17,6 +16,7 @@
 #include "proto/record/value_release.h"
 #include "proto/record/value_revision.h"
 #include "proto/record/value_standing.h"
+#include "proto/record/value_system.h"
 #include "proto/record/value_trial.h"
 #include "tests/fuzz/fuzz.h"
 

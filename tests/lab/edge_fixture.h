@@ -7,9 +7,9 @@
 #include <stdint.h>
 
 #include "agent/network/net/os_arp.h"
-#include "agent/sys/os_clock.h"
-#include "agent/network/vip/os_fence.h"
 #include "agent/network/net/os_netlink.h"
+#include "agent/network/vip/os_fence.h"
+#include "agent/sys/os_clock.h"
 #include "tests/lib/netlab.h"
 
 #define BOUND_MS 10000 /* what has not happened by then never will */

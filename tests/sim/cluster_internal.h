@@ -4,11 +4,11 @@
 #ifndef COVEY_TESTS_CLUSTER_INTERNAL_H
 #define COVEY_TESTS_CLUSTER_INTERNAL_H
 
-#include "agent/deploy/builds/plan.h"
 #include "agent/core/flock/disk.h"
 #include "agent/core/node.h"
 #include "agent/core/node_parts.h"
 #include "agent/data/machine/machine.h"
+#include "agent/deploy/builds/plan.h"
 #include "proto/wire/codec.h"
 #include "tests/sim/cluster.h"
 

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/backup.h"
 #include "agent/data/copy/retention.h"
+#include "agent/desired/backup.h"
 #include "proto/base/rng.h"
 
 #define STEP_S 30

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "tools/agentctl/data/restore/restore.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/nodes/backup_file.h"
 #include "tools/agentctl/repository/files/secret_file.h"
-#include "tools/agentctl/data/restore/restore.h"
 
 #define SSH_ARGS_MAX 32
 #define FOLDER_MAX 64

@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include "proto/base/rfc3339.h"
+#include "workloads/lib/clock.h"
 #include "workloads/lib/emit.h"
 #include "workloads/notification-service/sink.h"
 #include "workloads/orders/app.h"
-#include "workloads/lib/clock.h"
 
 #define TOPICS 3
 

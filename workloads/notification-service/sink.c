@@ -14,8 +14,8 @@
 #include "agent/sys/os_file.h"
 #include "workloads/lib/clock.h"
 #include "workloads/lib/emit.h"
-#include "workloads/lib/scan.h"
 #include "workloads/lib/out.h"
+#include "workloads/lib/scan.h"
 
 #define LINE_MAX_BYTES 4096
 

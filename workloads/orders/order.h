@@ -12,8 +12,8 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
-#include "workloads/lib/scan.h"
 #include "workloads/lib/out.h"
+#include "workloads/lib/scan.h"
 
 #define ORDER_VERSION 1
 #define ORDER_MESSAGE_MAX 65536 /* bytes of a message that is read */

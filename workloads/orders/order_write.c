@@ -1,5 +1,5 @@
-#include "workloads/lib/emit.h"
 #include "proto/base/rfc3339.h"
+#include "workloads/lib/emit.h"
 #include "workloads/orders/order.h"
 
 static void emit_when(struct out *o, const char *key, int64_t us)

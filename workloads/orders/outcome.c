@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/base/rfc3339.h"
 #include "proto/base/id.h"
+#include "proto/base/rfc3339.h"
 #include "proto/base/rng.h"
 
 #define DAY_US (INT64_C(86400) * 1000000)

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/runtime/task.h"
 #include "agent/cluster/link/wire.h"
-#include "agent/sys/os_clock.h"
+#include "agent/runtime/task.h"
 #include "agent/supervisor/logs/os_pages.h"
 #include "agent/supervisor/logs/os_pods.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
 #include "proto/wire/codec.h"
 

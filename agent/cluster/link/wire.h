@@ -4,13 +4,13 @@
 #ifndef COVEY_LINK_WIRE_H
 #define COVEY_LINK_WIRE_H
 
-#include "agent/runtime/journal.h"
-#include "agent/runtime/queue.h"
-#include "agent/runtime/self.h"
-#include "agent/deploy/git/os_git.h"
 #include "agent/cluster/link/backlog.h"
 #include "agent/cluster/link/os_udp.h"
 #include "agent/cluster/link/uv_link.h"
+#include "agent/deploy/git/os_git.h"
+#include "agent/runtime/journal.h"
+#include "agent/runtime/queue.h"
+#include "agent/runtime/self.h"
 #include "agent/runtime/uv_worker.h"
 #include "proto/keys/keyring.h"
 #include "proto/wire/channel.h"

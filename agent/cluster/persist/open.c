@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/cluster/persist/persist.h"
-#include "agent/sys/os_clock.h"
 #include "agent/cluster/persist/os_next_keys.h"
 #include "agent/cluster/persist/os_start.h"
+#include "agent/cluster/persist/persist.h"
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/rfc3339.h"
 

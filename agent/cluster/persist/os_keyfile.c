@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sys/os_file.h"
 #include "proto/base/id.h"
 #include "proto/wire/keys.h"
-#include "agent/sys/os_file.h"
 
 static int damaged(const struct keyfile_dir *d, const struct keyfile_kind *kind, struct err *err)
 {

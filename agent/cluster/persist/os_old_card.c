@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/persist/os_keystore.h"
 #include "agent/core/machine/claims.h"
 #include "agent/core/revision/revisions.h"
-#include "agent/cluster/persist/os_keystore.h"
 #include "agent/sys/os_file.h"
 #include "store/store.h"
 

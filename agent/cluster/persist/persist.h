@@ -4,13 +4,13 @@
 #ifndef COVEY_PERSIST_PERSIST_H
 #define COVEY_PERSIST_PERSIST_H
 
-#include "agent/runtime/journal.h"
 #include "agent/cluster/persist/facts.h"
-#include "agent/runtime/queue.h"
-#include "agent/runtime/self.h"
 #include "agent/cluster/persist/os_kept.h"
 #include "agent/cluster/persist/os_keystore.h"
 #include "agent/cluster/persist/os_saved.h"
+#include "agent/runtime/journal.h"
+#include "agent/runtime/queue.h"
+#include "agent/runtime/self.h"
 
 struct persist {
     struct self *self;

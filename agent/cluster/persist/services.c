@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "agent/cluster/persist/persist.h"
-#include "proto/base/text.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
+#include "proto/base/text.h"
 #include "proto/record/value_codec.h"
 
 #define ALL "*" /* the name of the line that lists the k3s nodes */

@@ -9,11 +9,11 @@
 #include <time.h>
 
 #include "agent/cluster/persist/good_revisions.h"
+#include "agent/cluster/persist/os_start.h"
 #include "agent/cluster/persist/persist.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_disk_reserve.h"
-#include "agent/cluster/persist/os_start.h"
 #include "proto/record/value_codec.h"
 
 struct write {

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "agent/cluster/trust/inside.h"
-#include "proto/record/value_codec.h"
 #include "proto/join/join.h"
 #include "proto/join/token.h"
+#include "proto/record/value_codec.h"
 
 /* ---- creating ---- */
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "agent/cluster/trust/inside.h"
-#include "proto/record/value_codec.h"
 #include "proto/keys/seal.h"
+#include "proto/record/value_codec.h"
 
 /* The stored cluster key may be left over from an unfinished init. This node is the coordinator
  * only if that key is the one that admitted it. */

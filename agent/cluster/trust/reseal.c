@@ -11,8 +11,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "agent/desired/kinds.h"
 #include "agent/cluster/trust/inside.h"
+#include "agent/desired/kinds.h"
 #include "agent/sys/os_file.h"
 #include "proto/keys/seal.h"
 

@@ -3,10 +3,10 @@
 #ifndef COVEY_TRUST_TRUST_H
 #define COVEY_TRUST_TRUST_H
 
-#include "agent/cluster/persist/persist.h"
 #include "agent/cluster/link/wire.h"
-#include "proto/keys/keyring.h"
+#include "agent/cluster/persist/persist.h"
 #include "proto/join/knock.h"
+#include "proto/keys/keyring.h"
 
 #define TRUST_PENDING_MAX 16
 #define TRUST_REVOKED_TEXT                                                                         \

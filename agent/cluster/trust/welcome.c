@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/trust/inside.h"
 #include "agent/desired/versions.h"
 #include "agent/runtime/task.h"
-#include "agent/cluster/trust/inside.h"
 #include "agent/sys/os_clock.h"
-#include "proto/record/value_codec.h"
 #include "proto/join/join.h"
 #include "proto/join/token.h"
+#include "proto/record/value_codec.h"
 
 #define WELCOMES_MAX 8 /* requests under way at a time; others are dropped and repeated */
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/failure.h"
 #include "agent/core/commit/exchange.h"
+#include "agent/core/commit/failure.h"
 #include "agent/desired/results.h"
 #include "proto/base/text.h"
 

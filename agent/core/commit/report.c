@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/commit/gates/gates.h"
 #include "agent/core/commit/exchange.h"
+#include "agent/core/commit/gates/gates.h"
 #include "proto/base/shorten.h"
 
 #define HOLDUP_KEY "holdup"

@@ -1,7 +1,7 @@
 /* The claims in memory and on the disk, and this node's folders. */
+#include "agent/core/data/data.h"
 #include "agent/core/data/replaced.h"
 #include "agent/core/data/systems.h"
-#include "agent/core/data/data.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "agent/core/flock/flock.h"
-#include "proto/record/value_finding.h"
 #include "proto/base/array.h"
 #include "proto/base/filler.h"
 #include "proto/base/text.h"
 #include "proto/record/fields.h"
+#include "proto/record/value_finding.h"
 
 /* ---- news ---- */
 

@@ -3,8 +3,8 @@
 #ifndef COVEY_CORE_WORK_JOBS_H
 #define COVEY_CORE_WORK_JOBS_H
 
-#include "agent/core/work/work.h"
 #include "agent/core/machine/tick.h"
+#include "agent/core/work/work.h"
 
 /* Of one CronWorkload. */
 struct job {

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "agent/core/flock/obstacles.h"
-#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/trial/writes.h"
+#include "agent/core/work/update/copy_before.h"
 #include "proto/base/shorten.h"
 
 #define PROBE "probe: " /* prefix of a reason that comes from a probe */

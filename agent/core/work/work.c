@@ -8,11 +8,11 @@
 #include "agent/core/flock/obstacles.h"
 #include "agent/core/work/current/current.h"
 #include "agent/core/work/fillers.h"
-#include "agent/core/work/update/copy_before.h"
-#include "agent/core/work/pairs.h"
 #include "agent/core/work/one_off.h"
+#include "agent/core/work/pairs.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/trial.h"
+#include "agent/core/work/update/copy_before.h"
 
 #define PAIR_ROUNDS_MAX 8
 

@@ -9,14 +9,14 @@
 #include "agent/core/flock/flock.h"
 #include "agent/core/machine/health.h"
 #include "agent/core/machine/place.h"
-#include "agent/core/machine/replica.h"
 #include "agent/core/machine/placement_state.h"
+#include "agent/core/machine/replica.h"
 #include "agent/core/machine/supervise.h"
 #include "agent/core/status.h"
-#include "agent/core/work/update/concern.h"
-#include "agent/core/work/update/update_copy.h"
 #include "agent/core/work/shutdown.h"
 #include "agent/core/work/singletons.h"
+#include "agent/core/work/update/concern.h"
+#include "agent/core/work/update/update_copy.h"
 #include "agent/desired/cron.h"
 
 #define WORK_HANDOVER_MS 60000      /* longest time that a replica runs on after it was moved */

@@ -8,13 +8,13 @@
 #include "agent/core/health/alerts.h"
 #include "agent/daemon/api/page/app_lists.h"
 #include "agent/daemon/api/page/page_keys.h"
-#include "agent/data/uv_data_runner.h"
-#include "agent/network/proxy/uv_proxy.h"
-#include "agent/deploy/git/branch/turns.h"
-#include "agent/k3s/k3s.h"
 #include "agent/daemon/history.h"
 #include "agent/daemon/log_retention.h"
 #include "agent/daemon/upgrade.h"
+#include "agent/data/uv_data_runner.h"
+#include "agent/deploy/git/branch/turns.h"
+#include "agent/k3s/k3s.h"
+#include "agent/network/proxy/uv_proxy.h"
 
 #define API_SYNCS_MAX 16 /* requests that can wait for one sync */
 #define API_VIEWS_MAX 8  /* of the status page */

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/deploy/builds/helper/os_results.h"
 #include "agent/daemon/api/inside.h"
+#include "agent/deploy/builds/helper/os_results.h"
 #include "proto/base/unicode.h"
 
 #define LOG_TAIL_BYTES (64 * 1024)

@@ -1,6 +1,6 @@
 /* Has the certificates that are due tried now. */
-#include "agent/network/certificates/uv_certifier.h"
 #include "agent/daemon/api/inside.h"
+#include "agent/network/certificates/uv_certifier.h"
 
 void api_post_renew(struct api *api, struct http_request *request)
 {

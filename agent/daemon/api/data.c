@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/status_json.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_tree.h"
 #include "agent/data/listing.h"
@@ -14,7 +15,6 @@
 #include "agent/k3s/k3s.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "agent/daemon/web/status_json.h"
 #include "proto/base/encoding.h"
 
 #define PART_BYTES                                                                                 \

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/flock_json.h"
 #include "agent/network/net/os_netlink.h"
 #include "agent/sys/os_clock.h"
-#include "agent/daemon/web/flock_json.h"
 
 /* ---- nodes ---- */
 

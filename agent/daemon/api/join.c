@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
-#include "agent/sys/os_clock.h"
 #include "agent/daemon/web/flock_json.h"
+#include "agent/sys/os_clock.h"
 #include "proto/join/token.h"
 
 #define TOKEN_TTL_MAX_S 2592000 /* 30 days */

@@ -7,13 +7,13 @@
 #include <unistd.h>
 
 #include "agent/daemon/api/inside.h"
-#include "agent/k3s/uv_k3s.h"
 #include "agent/k3s/install/plan.h"
 #include "agent/k3s/storage/os_storage.h"
-#include "agent/sys/os_file.h"
+#include "agent/k3s/uv_k3s.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
 
 #define FILE_BYTES_MAX 65536 /* of the join token and of the kubeconfig */
 

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/page.h"
 #include "agent/runtime/task.h"
 #include "agent/supervisor/logs/line_json.h"
 #include "agent/supervisor/logs/os_pages.h"
-#include "agent/daemon/web/page.h"
 
 #define WAIT_MS 5000                            /* for the next answer */
 #define ANSWER_MAX ((size_t)LOG_TAIL_BYTES * 2) /* bytes of one */

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "agent/core/machine/pair.h"
-#include "agent/sys/os_host.h"
 #include "agent/daemon/web/exposition.h"
 #include "agent/daemon/web/status_json.h"
+#include "agent/sys/os_host.h"
 
 enum { ALWAYS = -1, UNLESS_0 = -2 };
 

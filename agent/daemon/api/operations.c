@@ -8,8 +8,8 @@
 #include "agent/core/system/view.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/api/system_json.h"
-#include "agent/sys/os_clock.h"
 #include "agent/daemon/system/uv_updater.h"
+#include "agent/sys/os_clock.h"
 
 #define FOR_MAX_S ((json_int_t)366 * 86400)
 

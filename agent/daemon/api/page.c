@@ -6,9 +6,9 @@
 
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/api/page/page_link.h"
-#include "agent/sys/os_clock.h"
-#include "agent/daemon/web/uv_gzip.h"
 #include "agent/daemon/web/page.h"
+#include "agent/daemon/web/uv_gzip.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/quote.h"
 
 #define HTML "text/html; charset=utf-8"

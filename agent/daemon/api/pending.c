@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "agent/network/certificates/uv_certifier.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/data/roots/uv_relocator.h"
+#include "agent/network/certificates/uv_certifier.h"
 
 struct pending_list {
     json_t *items;

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
+#include "agent/daemon/web/status_json.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/sys/os_clock.h"
-#include "agent/daemon/web/status_json.h"
 
 #define REFUSALS_MAX 20 /* the newest of each node */
 

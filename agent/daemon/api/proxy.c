@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/network/certificates/wanted.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/api/policy_json.h"
 #include "agent/daemon/web/exposition.h"
+#include "agent/network/certificates/wanted.h"
 
 static const char *node_at(const struct status *status, const struct addr *address)
 {

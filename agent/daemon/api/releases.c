@@ -4,16 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/persist/good_revisions.h"
 #include "agent/daemon/api/deploy/deployments.h"
 #include "agent/daemon/api/deploy/release_json.h"
 #include "agent/daemon/api/deploy/release_results.h"
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/status_json.h"
 #include "agent/deploy/git/releases/os_git_releases.h"
 #include "agent/deploy/git/releases/os_git_undone.h"
-#include "agent/cluster/persist/good_revisions.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "agent/daemon/web/status_json.h"
 
 #define ROLLBACK_TEXT_MAX 1024
 

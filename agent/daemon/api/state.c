@@ -2,14 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/persist/good_revisions.h"
 #include "agent/daemon/api/deploy/deployments.h"
 #include "agent/daemon/api/deploy/release_json.h"
-#include "agent/daemon/api/inside.h"
 #include "agent/daemon/api/deploy/state_json.h"
+#include "agent/daemon/api/inside.h"
 #include "agent/runtime/task.h"
 #include "proto/base/encoding.h"
 #include "proto/base/unicode.h"
-#include "agent/cluster/persist/good_revisions.h"
 
 #define HISTORY_DEFAULT 20
 

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/status_json.h"
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/policy/recommended.h"
 #include "agent/sys/os_clock.h"
-#include "agent/daemon/web/status_json.h"
 
 #define TAG_TEXT 17
 #define TAG_LIFE_MS 2000 /* parts of the status change with time alone */

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/page_parts.h"
 #include "agent/k3s/k3s.h"
 #include "agent/sys/os_http.h"
-#include "agent/daemon/web/page_parts.h"
 
 #define PROBE_MS 1500       /* per probe; must fit into Prometheus' timeout for the list */
 #define NODE_EXPORTER 9100  /* its port */

@@ -9,12 +9,12 @@
 #include "agent/core/status_disk.h"
 #include "agent/daemon/api/deploy/remote_json.h"
 #include "agent/daemon/api/inside.h"
-#include "agent/desired/parse/sources.h"
 #include "agent/deploy/git/branch/os_git_accept.h"
 #include "agent/deploy/git/releases/os_git_steps.h"
+#include "agent/desired/parse/sources.h"
 #include "agent/sys/os_clock.h"
-#include "proto/keys/hmac.h"
 #include "agent/sys/os_file.h"
+#include "proto/keys/hmac.h"
 
 #define SIGNERS_PATH 4200
 #define COMMIT_BYTES_MAX 16384

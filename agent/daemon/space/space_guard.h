@@ -6,9 +6,9 @@
 #include "agent/daemon/space/space_peers.h"
 #include "agent/daemon/space/space_report.h"
 #include "agent/data/folders/os_space.h"
-#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
+#include "agent/supervisor/instance/uv_instances.h"
 
 struct space_guard {
     struct self *self;

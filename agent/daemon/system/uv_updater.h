@@ -4,10 +4,10 @@
 #define COVEY_SYSTEM_UV_UPDATER_H
 
 #include "agent/core/system/update.h"
+#include "agent/daemon/system/os_outdated.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
-#include "agent/daemon/system/os_outdated.h"
 
 struct updater_host {
     void (*update_drain)(void *context); /* self->is_updating has changed */

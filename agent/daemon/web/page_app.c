@@ -1,9 +1,9 @@
 /* The view of one app: its state, its scheduled jobs and its log, and the order of its parts. */
 #include <string.h>
 
-#include "agent/desired/policy/policy.h"
 #include "agent/daemon/web/page_parts.h"
 #include "agent/daemon/web/status_json.h"
+#include "agent/desired/policy/policy.h"
 
 #define RUNS_SHOWN 3
 

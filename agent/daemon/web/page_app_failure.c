@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/daemon/web/page_parts.h"
 #include "agent/data/listing.h"
 #include "agent/desired/policy/policy.h"
-#include "agent/daemon/web/page_parts.h"
 
 static const struct page_look fails_over = {"ok", "ok", "fails over"};
 static const struct page_look waits = {"warn", "warn", "waits"};

@@ -1,7 +1,7 @@
 /* The status page's view of data folders and their copies: what agentctl data prints. */
 #include "agent/core/machine/pair.h"
-#include "agent/data/listing.h"
 #include "agent/daemon/web/page_parts.h"
+#include "agent/data/listing.h"
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
 

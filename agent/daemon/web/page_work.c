@@ -1,7 +1,7 @@
 /* Workloads with their instances, documents that wait for k3s, events. */
-#include "agent/desired/results.h"
 #include "agent/daemon/web/page_parts.h"
 #include "agent/daemon/web/status_json.h"
+#include "agent/desired/results.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* The disks of cluster.yaml, and a workload's host folders, in the status. */
 #include <string.h>
 
-#include "agent/desired/hardware/storage.h"
 #include "agent/daemon/web/status_json.h"
+#include "agent/desired/hardware/storage.h"
 #include "proto/base/disk_paths.h"
 #include "proto/base/text.h"
 #include "proto/base/trouble_subjects.h"

@@ -16,9 +16,9 @@
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "proto/wire/points.h"
 #include "proto/base/encoding.h"
 #include "proto/base/shorten.h"
+#include "proto/wire/points.h"
 
 #define TIME_FORMAT "%Y%m%dT%H%M%SZ"
 #define TIME_PATTERN "[0-9]*T[0-9]*Z"

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "agent/data/copy/request.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_folder.h"
 
 #define CARD "-"

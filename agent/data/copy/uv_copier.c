@@ -9,8 +9,8 @@
 #include "agent/data/copy/uv_copier_inside.h"
 #include "agent/supervisor/instance/uv_instances.h"
 #include "agent/supervisor/process/os_freezer.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 
 #define ARGUMENTS 4        /* of agent-data, before the control groups */

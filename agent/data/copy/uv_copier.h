@@ -6,10 +6,10 @@
 #ifndef COVEY_DATA_COPY_UV_COPIER_H
 #define COVEY_DATA_COPY_UV_COPIER_H
 
+#include "agent/cluster/link/wire.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/result.h"
 #include "agent/runtime/jobs/uv_jobs.h"
-#include "agent/cluster/link/wire.h"
 
 #define COPY_JOBS_MAX 8 /* transfers that a node takes part in at a time */
 

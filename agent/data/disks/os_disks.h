@@ -7,8 +7,8 @@
 #define COVEY_DISKS_OS_DISKS_H
 
 #include "agent/data/disks/watch.h"
-#include "proto/base/err.h"
 #include "proto/base/disk_paths.h"
+#include "proto/base/err.h"
 
 #define ROOT_NAME_MAX (NODE_NAME_MAX + 18) /* bytes of "WORKLOAD.RANDOM", with its zero */
 

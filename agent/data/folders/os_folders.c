@@ -11,8 +11,8 @@
 
 #include "agent/data/folders/os_marks.h"
 #include "agent/supervisor/overlay/os_layer.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "agent/data/folders/os_unlinked.h"
+#include "agent/supervisor/query_limits/server_files.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "agent/supervisor/query_limits/server_files.h"
 
 #define BLOCK_BYTES 512 /* of st_blocks */
 

@@ -8,8 +8,8 @@
 #include "agent/data/copy/os_relocation.h"
 #include "agent/data/roots/plan.h"
 #include "agent/desired/hardware/storage.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 #include "proto/base/shorten.h"
 #include "proto/base/trouble_subjects.h"
 

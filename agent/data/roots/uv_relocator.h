@@ -3,8 +3,8 @@
 #ifndef COVEY_DATA_ROOTS_UV_RELOCATOR_H
 #define COVEY_DATA_ROOTS_UV_RELOCATOR_H
 
-#include "agent/data/uv_data_runner.h"
 #include "agent/data/disks/uv_disks.h"
+#include "agent/data/uv_data_runner.h"
 
 struct relocator {
     struct self *self;

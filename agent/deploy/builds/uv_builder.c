@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/deploy/builds/helper/os_results.h"
 #include "agent/core/node.h"
+#include "agent/deploy/builds/helper/os_results.h"
 #include "agent/supervisor/instance/instance_secret.h"
 #include "agent/supervisor/process/os_platform.h"
 #include "agent/sys/os_clock.h"

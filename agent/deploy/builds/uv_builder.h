@@ -2,8 +2,8 @@
 #ifndef COVEY_BUILDS_UV_BUILDER_H
 #define COVEY_BUILDS_UV_BUILDER_H
 
-#include "agent/deploy/builds/uv_registry.h"
 #include "agent/deploy/builds/plan.h"
+#include "agent/deploy/builds/uv_registry.h"
 #include "agent/deploy/git/os_git.h"
 #include "agent/runtime/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"

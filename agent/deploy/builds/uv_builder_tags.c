@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/deploy/builds/uv_registry.h"
 #include "agent/core/node.h"
+#include "agent/deploy/builds/uv_registry.h"
 #include "agent/desired/image/name.h"
 #include "agent/desired/kinds.h"
 #include "agent/sys/os_clock.h"

@@ -11,9 +11,9 @@
 #include "agent/desired/image/name.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
+#include "agent/runtime/uv_job.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/instance/instance_secret.h"
-#include "agent/runtime/uv_job.h"
 #include "agent/sys/os_file.h"
 
 #define TIMEOUT_MS 90000

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/deploy/git/os_git_run.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/policy/policy.h"
-#include "agent/deploy/git/os_git_run.h"
 #include "proto/base/text.h"
 
 #define TRAILERS_MAX (64 * 1024)

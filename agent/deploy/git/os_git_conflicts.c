@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/settings/settings.h"
 #include "agent/deploy/git/os_git_merge.h"
 #include "agent/deploy/git/os_git_run.h"
+#include "agent/desired/settings/settings.h"
 
 #define MERGES_MAX "64" /* the newest merges with conflicts that are read after a start */
 #define TRAILERS_MAX ((size_t)256 << 10)

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/deploy/git/os_git_run.h"
+#include "agent/deploy/git/three_way/os_git_file.h"
 #include "agent/desired/earlier_steps.h"
 #include "agent/desired/parse/sources.h"
 #include "agent/desired/protection.h"
 #include "agent/desired/settings/settings.h"
-#include "agent/deploy/git/os_git_run.h"
-#include "agent/deploy/git/three_way/os_git_file.h"
 
 #define DIFFERENCES_MAX ((size_t)256 << 10) /* bytes that list the differences of one folder */
 #define EMPTY_TREE "4b825dc642cb6eb9a060e54bf8d69288fbee4904" /* every repository knows it */

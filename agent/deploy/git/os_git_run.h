@@ -2,8 +2,8 @@
 #ifndef COVEY_GIT_OS_GIT_RUN_H
 #define COVEY_GIT_OS_GIT_RUN_H
 
-#include "agent/sys/os_child.h"
 #include "agent/deploy/git/os_git.h"
+#include "agent/sys/os_child.h"
 
 #define GIT_ARGS_MAX 30
 #define GIT_SMALL_OUTPUT 4096 /* bytes that a command which answers in a line may print */

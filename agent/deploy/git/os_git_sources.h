@@ -3,8 +3,8 @@
 #ifndef COVEY_GIT_OS_GIT_SOURCES_H
 #define COVEY_GIT_OS_GIT_SOURCES_H
 
-#include "agent/desired/parse/sources.h"
 #include "agent/deploy/git/os_git.h"
+#include "agent/desired/parse/sources.h"
 
 /* Fills the empty @sources. The caller frees it, also after an error. */
 int git_find_sources(const struct git_repo *repo, const char *commit, struct sources *sources,

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/yaml/formats.h"
 #include "agent/deploy/git/os_git_run.h"
 #include "agent/deploy/git/os_git_sources.h"
+#include "agent/desired/yaml/formats.h"
 #include "proto/base/array.h"
 
 #define LISTING_MAX ((size_t)DESIRED_FILES_MAX * (DESIRED_PATH_MAX + 64))

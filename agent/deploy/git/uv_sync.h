@@ -5,9 +5,9 @@
 #define COVEY_GIT_UV_SYNC_H
 
 #include "agent/core/effect.h"
+#include "agent/core/post.h"
 #include "agent/deploy/git/os_git.h"
 #include "agent/deploy/git/os_git_mixed.h"
-#include "agent/core/post.h"
 #include "agent/runtime/uv_worker.h"
 #include "proto/base/err.h"
 

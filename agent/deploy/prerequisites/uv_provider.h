@@ -3,8 +3,8 @@
 #ifndef COVEY_PREREQUISITES_UV_PROVIDER_H
 #define COVEY_PREREQUISITES_UV_PROVIDER_H
 
-#include "agent/runtime/jobs/uv_jobs.h"
 #include "agent/deploy/prerequisites/installs.h"
+#include "agent/runtime/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/archive.h"
 #include "agent/desired/exposure.h"
 #include "agent/desired/k3s_version.h"
-#include "agent/desired/archive.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/protection.h"
 #include "proto/base/id.h"

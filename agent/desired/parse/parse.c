@@ -9,12 +9,12 @@
 #include "agent/desired/cron.h"
 #include "agent/desired/parse/files.h"
 #include "agent/desired/parse/overlays.h"
+#include "agent/desired/rank.h"
 #include "agent/desired/settings/route_split.h"
 #include "agent/desired/settings/settings.h"
 #include "proto/base/id.h"
 #include "proto/base/text.h"
 #include "proto/base/unicode.h"
-#include "agent/desired/rank.h"
 
 static_assert(DESIRED_DEPTH_MAX == TREE_DEPTH_MAX, "one limit of nesting");
 

@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/image/fields.h"
 #include "agent/desired/earlier_steps.h"
+#include "agent/desired/image/fields.h"
 #include "agent/desired/parse/files.h"
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/array.h"
+#include "proto/base/id.h"
 #include "proto/base/text.h"
 #include "proto/record/value.h"
-#include "proto/base/id.h"
 
 static_assert(DESIRED_PORTS_MAX == VALUE_PORTS_MAX, "all ports of a workload fit its record");
 

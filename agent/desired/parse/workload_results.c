@@ -8,10 +8,10 @@
 
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/parse/build.h"
+#include "agent/desired/parse/sources.h"
 #include "agent/desired/placeholder.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/results.h"
-#include "agent/desired/parse/sources.h"
 #include "agent/desired/yaml/formats.h"
 
 #define BUILD_FROM "spec.buildFrom"

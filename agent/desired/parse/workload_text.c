@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
-#include "agent/desired/yaml/formats.h"
 #include "agent/desired/reference.h"
+#include "agent/desired/yaml/formats.h"
 
 /* What ${var:NAME} stands for; NULL and a report where there is no such variable. */
 static const char *variable(const struct object *object, const struct kind_workload *spec,

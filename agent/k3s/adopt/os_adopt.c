@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/k3s/adopt/managed_fields.h"
 #include "agent/k3s/adopt/os_adopt_inside.h"
 #include "agent/k3s/manifest/flux.h"
-#include "agent/k3s/adopt/managed_fields.h"
 #include "agent/sys/os_folder.h"
 
 #define WAIT_S 300   /* time for agentd or Flux to apply the commit */

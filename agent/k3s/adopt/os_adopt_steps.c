@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/k3s/adopt/managed_fields.h"
 #include "agent/k3s/adopt/os_adopt_inside.h"
 #include "agent/k3s/manifest/flux.h"
-#include "agent/k3s/adopt/managed_fields.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
 

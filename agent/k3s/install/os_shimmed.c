@@ -10,8 +10,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/supervisor/process/os_shim.h"
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/backoff.h"
 #include "proto/base/shorten.h"

@@ -3,8 +3,8 @@
 #ifndef COVEY_K3S_INSTALL_UV_K3S_JOIN_H
 #define COVEY_K3S_INSTALL_UV_K3S_JOIN_H
 
-#include "agent/k3s/install/plan.h"
 #include "agent/cluster/link/wire.h"
+#include "agent/k3s/install/plan.h"
 
 struct k3s_join {
     struct wire *wire;

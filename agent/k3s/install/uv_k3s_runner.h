@@ -4,10 +4,10 @@
 #ifndef COVEY_K3S_INSTALL_UV_K3S_RUNNER_H
 #define COVEY_K3S_INSTALL_UV_K3S_RUNNER_H
 
-#include "agent/k3s/install/uv_k3s_join.h"
-#include "agent/runtime/uv_helper.h"
 #include "agent/k3s/install/plan.h"
+#include "agent/k3s/install/uv_k3s_join.h"
 #include "agent/k3s/storage/uv_k3s_jobs.h"
+#include "agent/runtime/uv_helper.h"
 
 struct k3s_runner {
     struct self *self;

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "agent/desired/parse/sources.h"
-#include "agent/sys/os_child.h"
-#include "agent/k3s/manifest/os_digest.h"
 #include "agent/k3s/manifest/locate.h"
+#include "agent/k3s/manifest/os_digest.h"
+#include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 

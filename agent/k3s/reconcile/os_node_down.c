@@ -2,9 +2,9 @@
  * back. Watches the Nodes of the members that run k3s. */
 #include <stdio.h>
 
-#include "agent/k3s/reconcile/os_reconcile.h"
 #include "agent/k3s/client/os_agent.h"
 #include "agent/k3s/client/os_alive.h"
+#include "agent/k3s/reconcile/os_reconcile.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 

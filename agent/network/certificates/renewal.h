@@ -3,9 +3,9 @@
 #ifndef COVEY_CERTIFICATES_RENEWAL_H
 #define COVEY_CERTIFICATES_RENEWAL_H
 
+#include "agent/core/node_certificates.h"
 #include "agent/network/certificates/leaf.h"
 #include "agent/network/certificates/wanted.h"
-#include "agent/core/node_certificates.h"
 
 #define RENEWAL_CLOCK_FLOOR INT64_C(1767225600) /* 2026-01-01, before this code was written */
 #define RENEWAL_CLOCK_SLACK_H 2                 /* by which clocks may differ */

@@ -4,9 +4,9 @@
 #ifndef COVEY_CERTIFICATES_UV_CERTIFIER_H
 #define COVEY_CERTIFICATES_UV_CERTIFIER_H
 
+#include "agent/cluster/link/wire.h"
 #include "agent/network/certificates/renewal.h"
 #include "agent/runtime/jobs/uv_jobs.h"
-#include "agent/cluster/link/wire.h"
 
 #define CERTIFIER_SEEN_MAX 16
 

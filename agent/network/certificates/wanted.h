@@ -2,8 +2,8 @@
 #ifndef COVEY_CERTIFICATES_WANTED_H
 #define COVEY_CERTIFICATES_WANTED_H
 
-#include "agent/network/certificates/entries.h"
 #include "agent/desired/certificates.h"
+#include "agent/network/certificates/entries.h"
 
 #define WANTED_THUMBPRINT 43 /* characters of an ACME account's thumbprint */
 

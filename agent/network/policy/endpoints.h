@@ -2,8 +2,8 @@
 #ifndef COVEY_POLICY_ENDPOINTS_H
 #define COVEY_POLICY_ENDPOINTS_H
 
-#include "agent/network/proxy/plan/plan.h"
 #include "agent/network/policy/view.h"
+#include "agent/network/proxy/plan/plan.h"
 #include "proto/base/mono.h"
 
 #define POLICY_LINGER_MS 600000

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/network/proxy/plan/rules.h"
 #include "agent/network/net/os_sets.h"
+#include "agent/network/proxy/plan/rules.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_child.h"
 

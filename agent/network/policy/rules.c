@@ -5,9 +5,9 @@
 
 #include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
+#include "agent/network/policy/sets.h"
 #include "agent/network/proxy/plan/rules.h"
 #include "agent/supervisor/image/interface.h"
-#include "agent/network/policy/sets.h"
 #include "agent/sys/namespaces/id_block.h"
 
 #define TABLE "inet " POLICY_TABLE

@@ -3,10 +3,10 @@
 #ifndef COVEY_POLICY_UV_ENFORCER_H
 #define COVEY_POLICY_UV_ENFORCER_H
 
-#include "agent/network/proxy/uv_proxy.h"
-#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/network/policy/endpoints.h"
 #include "agent/network/policy/os_table.h"
+#include "agent/network/proxy/uv_proxy.h"
+#include "agent/supervisor/instance/uv_instances.h"
 
 /* It starts as {0}, with the first four members set. */
 struct enforcer {

@@ -7,13 +7,13 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "agent/network/proxy/plan/config.h"
 #include "agent/network/proxy/os_runtime.h"
 #include "agent/network/proxy/os_sockets.h"
+#include "agent/network/proxy/plan/config.h"
 #include "agent/network/proxy/plan/rules.h"
 #include "agent/network/proxy/plan/stats.h"
-#include "agent/sys/os_clock.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_clock.h"
 
 #define REPEAT_MS 50  /* repeat interval, to reach a HAProxy that has just started */
 #define RESERVE_MS 60 /* reserved before the deadline for nft and for closing sessions */

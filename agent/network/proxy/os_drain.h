@@ -4,8 +4,8 @@
 #define COVEY_PROXY_OS_DRAIN_H
 
 #include "agent/supervisor/process/os_shim.h"
-#include "proto/base/mono.h"
 #include "proto/base/id.h"
+#include "proto/base/mono.h"
 #include "proto/base/text.h"
 
 #define OS_DRAIN_CLOSE_MS 100 /* how long responses carry "Connection: close" */

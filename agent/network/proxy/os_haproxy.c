@@ -16,11 +16,11 @@
 #include "agent/network/proxy/os_replaced.h"
 #include "agent/network/proxy/os_runtime.h"
 #include "agent/network/proxy/os_stalled.h"
-#include "agent/supervisor/process/os_files.h"
-#include "agent/sys/os_file.h"
-#include "agent/sys/os_clock.h"
 #include "agent/network/proxy/plan/rules.h"
+#include "agent/supervisor/process/os_files.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
 
 #define PATH_MAX_BYTES 4096
 #define START_MS 20000           /* timeout for a new HAProxy to answer */

@@ -4,8 +4,8 @@
 
 #include <stdint.h>
 
-#include "proto/base/text.h"
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 
 #define OS_RUNTIME_SOCKET ".sock"
 

@@ -4,9 +4,9 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include "agent/network/net/os_mnl.h"
 #include "agent/network/proxy/os_sockets.h"
 #include "agent/network/proxy/plan/config.h"
-#include "agent/network/net/os_mnl.h"
 #include "agent/sys/os_clock.h"
 
 #define PROBE_IDLE_S 1 /* keepalive time while an endpoint is watched; the kernel's minimum */

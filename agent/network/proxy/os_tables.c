@@ -2,8 +2,8 @@
 
 #include <arpa/inet.h>
 
-#include "agent/network/proxy/plan/rules.h"
 #include "agent/network/net/os_sets.h"
+#include "agent/network/proxy/plan/rules.h"
 #include "agent/sys/os_child.h"
 
 #define NFT_MS 5000

@@ -3,8 +3,8 @@
 #ifndef COVEY_PROXY_UV_HAPROXY_H
 #define COVEY_PROXY_UV_HAPROXY_H
 
-#include "agent/network/proxy/os_haproxy.h"
 #include "agent/network/proxy/os_drain.h"
+#include "agent/network/proxy/os_haproxy.h"
 #include "proto/base/mono.h"
 
 #define UV_HAPROXY_STATS_MS 5000

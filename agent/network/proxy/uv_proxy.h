@@ -3,13 +3,13 @@
 #ifndef COVEY_PROXY_UV_PROXY_H
 #define COVEY_PROXY_UV_PROXY_H
 
+#include "agent/network/proxy/uv_changes.h"
+#include "agent/network/proxy/uv_haproxy.h"
 #include "agent/network/proxy/uv_locker.h"
 #include "agent/network/proxy/uv_proxy_secrets.h"
 #include "agent/runtime/pace.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
-#include "agent/network/proxy/uv_changes.h"
-#include "agent/network/proxy/uv_haproxy.h"
 
 struct proxy {
     struct self *self;

@@ -3,8 +3,8 @@
 #define COVEY_PROXY_UV_PROXY_SECRETS_H
 
 #include "agent/network/certificates/entries.h"
-#include "agent/runtime/self.h"
 #include "agent/network/proxy/plan/access.h"
+#include "agent/runtime/self.h"
 
 struct policies {
     struct proxy_policy *list; /* NULL until first loaded */

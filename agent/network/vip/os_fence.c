@@ -11,9 +11,9 @@
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 
-#include "agent/sys/os_clock.h"
-#include "agent/network/vip/os_fence_rules.h"
 #include "agent/network/net/os_mnl.h"
+#include "agent/network/vip/os_fence_rules.h"
+#include "agent/sys/os_clock.h"
 
 #define TABLE "covey"
 #define SET_VIPS "vips"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "agent/network/net/os_disconnect.h"
-#include "agent/sys/os_clock.h"
 #include "agent/network/vip/uv_vip_inside.h"
+#include "agent/sys/os_clock.h"
 
 #define LIFETIME_REFRESH_MS 500 /* at most so often, and so much may be missing at the end */
 #define FENCE_RETRY_MS 1000     /* nft runs at most so often */

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/network/net/os_disconnect.h"
-#include "agent/sys/os_clock.h"
 #include "agent/network/vip/uv_vip_inside.h"
+#include "agent/sys/os_clock.h"
 
 #define FRAMES_MAX 32             /* read in one go, */
 #define ROUNDS_MAX 8              /* and so many goes before others get their turn */

@@ -2,8 +2,8 @@
  * it keep that cache by the last writer (docs/design/leases.md, rules 15 and 18). */
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/network/vip/uv_vip_inside.h"
+#include "agent/sys/os_clock.h"
 
 #define UNICASTS_MAX 2    /* unanswered requests before the gateway is asked by broadcast */
 #define REPLIES_MAX 16    /* read in one go, */

@@ -8,14 +8,14 @@
 #include <uv.h>
 
 #include "agent/core/node.h"
-#include "agent/network/vip/announce.h"
-#include "agent/network/vip/gateway_test.h"
-#include "agent/network/vip/reach.h"
 #include "agent/network/net/os_arp.h"
 #include "agent/network/net/os_echo.h"
-#include "agent/network/vip/os_fence.h"
 #include "agent/network/net/os_netlink.h"
 #include "agent/network/net/os_watch.h"
+#include "agent/network/vip/announce.h"
+#include "agent/network/vip/gateway_test.h"
+#include "agent/network/vip/os_fence.h"
+#include "agent/network/vip/reach.h"
 #include "agent/network/vip/uv_vip.h"
 
 #define VIP_NEIGHBOURS_MAX 256 /* looked at for an announcement */

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/network/vip/uv_vip_inside.h"
+#include "agent/sys/os_clock.h"
 
 #define REACH_WINDOW_MS 250 /* below the shortest lease that solo ownership can live on */
 

@@ -3,8 +3,8 @@
  * setting it at once, is no change. */
 #include <string.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/network/vip/uv_vip_inside.h"
+#include "agent/sys/os_clock.h"
 
 #define ADDRESSES_MAX 512 /* of the interface, when all is looked up anew */
 

@@ -7,10 +7,10 @@
 #include "agent/core/effect.h"
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/image/container.h"
+#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/supervisor/process/os_cgroup.h"
 #include "agent/supervisor/process/os_files.h"
 #include "agent/supervisor/process/os_neighbours.h"
-#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/supervisor/shim/shim.h"
 
 #define INSTANCE_PATH_MAX 4096

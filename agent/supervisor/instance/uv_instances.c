@@ -9,8 +9,8 @@
 #include "agent/core/node.h"
 #include "agent/supervisor/instance/instance_env.h"
 #include "agent/supervisor/instance/instance_secret.h"
-#include "agent/supervisor/process/os_files.h"
 #include "agent/supervisor/instance/uv_probe.h"
+#include "agent/supervisor/process/os_files.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/filler.h"
 

@@ -4,10 +4,10 @@
 
 #include "agent/core/effect.h"
 #include "agent/core/machine/replica.h"
-#include "agent/supervisor/process/os_cgroup.h"
 #include "agent/core/post.h"
-#include "proto/wire/keys.h"
+#include "agent/supervisor/process/os_cgroup.h"
 #include "proto/base/err.h"
+#include "proto/wire/keys.h"
 
 struct uv_loop_s;
 struct uv_instances;

@@ -8,11 +8,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/supervisor/instance/uv_instances_quote.h"
+#include "agent/runtime/uv_job.h"
 #include "agent/supervisor/instance/instance_secret.h"
 #include "agent/supervisor/instance/uv_instances_inside.h"
+#include "agent/supervisor/instance/uv_instances_quote.h"
 #include "agent/supervisor/process/os_files.h"
-#include "agent/runtime/uv_job.h"
 
 #define OUTPUT_MAX 2048 /* bytes of the hook's output that are read */
 #define CONFIG_DIR "CONFIG_DIR="

@@ -12,10 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/runtime/uv_job.h"
 #include "agent/supervisor/instance/uv_instances_inside.h"
 #include "agent/supervisor/instance/uv_instances_quote.h"
 #include "agent/supervisor/process/os_enter.h"
-#include "agent/runtime/uv_job.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/earlier.h"
 

@@ -8,9 +8,9 @@
 #include "agent/supervisor/instance/instance_env.h"
 #include "agent/supervisor/instance/instance_spec.h"
 #include "agent/supervisor/instance/placeholders.h"
+#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/supervisor/process/os_enter.h"
 #include "agent/supervisor/process/os_shim.h"
-#include "agent/supervisor/instance/uv_instances.h"
 
 #define PATH_SIZE 4096
 

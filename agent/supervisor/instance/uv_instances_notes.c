@@ -8,12 +8,12 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/supervisor/instance/run_output.h"
+#include "agent/supervisor/instance/uv_instances_inside.h"
 #include "agent/supervisor/instance/uv_instances_quote.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "agent/supervisor/instance/run_output.h"
-#include "agent/supervisor/instance/uv_instances_inside.h"
 #include "proto/base/shorten.h"
 
 #define LOOK_MS 5000

@@ -6,8 +6,8 @@
 
 #include "agent/core/event.h"
 #include "agent/desired/results.h"
-#include "agent/supervisor/process/os_port.h"
 #include "agent/supervisor/instance/uv_instances_inside.h"
+#include "agent/supervisor/process/os_port.h"
 
 #define PORTS_USED_MAX 1024
 

@@ -7,10 +7,10 @@
 
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/instance/instance_env.h"
-#include "agent/supervisor/instance/uv_instances_quote.h"
 #include "agent/supervisor/instance/instance_secret.h"
-#include "agent/supervisor/process/os_files.h"
 #include "agent/supervisor/instance/uv_instances_inside.h"
+#include "agent/supervisor/instance/uv_instances_quote.h"
+#include "agent/supervisor/process/os_files.h"
 
 /* An image has its own files, and sees its ports under their own numbers. */
 static void set_image_placeholders(const struct run *run, const struct desired_workload *workload,

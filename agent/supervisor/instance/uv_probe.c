@@ -8,8 +8,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/supervisor/instance/probe_http.h"
 #include "agent/runtime/uv_job.h"
+#include "agent/supervisor/instance/probe_http.h"
 #include "agent/sys/os_socket.h"
 #include "proto/base/shorten.h"
 

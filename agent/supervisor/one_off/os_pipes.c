@@ -7,8 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "proto/wire/one_off.h"
 #include "proto/base/encoding.h"
+#include "proto/wire/one_off.h"
 
 struct chunk {
     char bytes[ONE_OFF_CHUNK];

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/wire/one_off.h"
+#include "agent/daemon/web/status_json.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
-#include "agent/daemon/web/status_json.h"
+#include "proto/wire/one_off.h"
 
 #define CHECK_MS 250 /* between checks whether a command must end */
 #define STOP_MS 5000 /* from SIGTERM to SIGKILL */

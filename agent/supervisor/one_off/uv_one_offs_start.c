@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/data/folders/os_folders.h"
 #include "agent/deploy/builds/helper/os_results.h"
 #include "agent/desired/results.h"
-#include "agent/data/folders/os_folders.h"
-#include "agent/supervisor/one_off/uv_one_offs_inside.h"
 #include "agent/runtime/task.h"
+#include "agent/supervisor/one_off/uv_one_offs_inside.h"
 #include "agent/supervisor/shim/shim.h"
 
 /* ---- a workload that is not applied ---- */

@@ -9,9 +9,9 @@
 #include "agent/supervisor/overlay/os_layer.h"
 #include "agent/supervisor/overlay/os_locks.h"
 #include "agent/supervisor/overlay/os_volumes.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/namespaces/os_user_namespace.h"
+#include "agent/sys/os_data_root.h"
 
 /* Each of these features would tie the layer to one build, or store less than whole files. */
 #define PLAIN_FILES "index=off,metacopy=off,redirect_dir=off,xino=off"

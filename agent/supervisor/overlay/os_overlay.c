@@ -11,8 +11,8 @@
 #include "agent/supervisor/overlay/os_locks.h"
 #include "agent/supervisor/overlay/os_mount.h"
 #include "agent/supervisor/overlay/os_reconcile.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 
 /* Repeats @attempt, each time with the turn, while it returns ERR_BUSY. The turn stays. */
 static int try_in_turns(int locks, int (*attempt)(void *, struct err *), void *context,

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/login/words.h"
 #include "tools/agentctl/login/older_verbs.h"
+#include "tools/agentctl/login/words.h"
 
 #include <cmocka.h>
 

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "tools/agentctl/generate/yaml_replace.h"
 #include "tools/agentctl/data/offsite/sheet.h"
+#include "tools/agentctl/generate/yaml_replace.h"
 
 static void a_sheet_is_read_as_it_was_written(void **state)
 {

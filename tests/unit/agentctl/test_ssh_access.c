@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/agentctl/login/words.h"
 #include "tools/agentctl/login/access.h"
+#include "tools/agentctl/login/words.h"
 
 #include <cmocka.h> /* last, because its macro fail has the name of a function of agentctl */
 

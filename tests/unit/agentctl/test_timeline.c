@@ -11,8 +11,8 @@
 #undef fail /* agentctl has a function of that name */
 
 #include "proto/base/rfc3339.h"
-#include "tools/agentctl/lib/options.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/options.h"
 
 #define LABEL                                                                                      \
     "{\"id\":\"p\",\"time\":210,\"reason\":\"push\",\"dumps\":{\"postgres\":205},"                 \

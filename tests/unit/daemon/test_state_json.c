@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "agent/daemon/api/deploy/state_json.h"
-#include "tools/agentctl/repository/files/os_tree.h"
 #include "agent/daemon/web/status_json.h"
 #include "tests/unit/golden.h"
+#include "tools/agentctl/repository/files/os_tree.h"
 
 #define COMMIT "1111111111111111111111111111111111111111"
 #define NOW INT64_C(1795366962) /* 2026-11-22T17:02:42Z */

@@ -1,8 +1,8 @@
 /* What is refused, and the exact words: people act on nothing else. */
 #include <stdio.h>
 
-#include "agent/desired/yaml/tree.h"
 #include "agent/desired/kinds.h"
+#include "agent/desired/yaml/tree.h"
 #include "tests/unit/desired_fixture.h"
 
 #define OPEN "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[["

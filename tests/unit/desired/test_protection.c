@@ -1,6 +1,6 @@
 /* Which changes of a Route open something, and what a rollback keeps. */
-#include "agent/desired/protection.h"
 #include "agent/desired/policy/policy.h"
+#include "agent/desired/protection.h"
 #include "tests/unit/desired_fixture.h"
 
 #define SERVER(name) WORKLOAD_HEAD(name) "  command: [x]\n  ports: [{name: http}]\n---\n"

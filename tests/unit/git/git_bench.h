@@ -16,8 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/sys/os_child.h"
 #include "agent/deploy/git/os_git.h"
+#include "agent/sys/os_child.h"
 
 #define PATH_ROOM 256
 #define HUGE_COMMIT "ffffffffffffffffffffffffffffffffffffffff"

@@ -1,8 +1,8 @@
 /* The flock's repository, with real git: pushes, hostile trees, hooks. */
 #include "tests/unit/git/git_bench.h"
 
-#include "agent/deploy/git/remote/os_git_remote.h"
 #include "agent/deploy/git/os_git_mixed.h"
+#include "agent/deploy/git/remote/os_git_remote.h"
 
 #include <utime.h>
 

@@ -8,11 +8,11 @@
 
 #include <cmocka.h>
 
+#include "agent/k3s/client/discovery.h"
 #include "agent/k3s/client/response.h"
 #include "agent/k3s/manifest/document.h"
-#include "agent/k3s/client/discovery.h"
-#include "agent/k3s/manifest/object.h"
 #include "agent/k3s/manifest/locate.h"
+#include "agent/k3s/manifest/object.h"
 #include "proto/base/text.h"
 
 static void expect_json(const char *yaml, const char *json)

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/cluster/persist/os_start.h"
+#include "agent/sys/os_clock.h"
 
 #define OTHER_BOOT "00000000-0000-4000-8000-000000000000"
 

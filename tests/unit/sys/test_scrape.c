@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "agent/sys/os_http.h"
 #include "agent/supervisor/process/os_port.h"
+#include "agent/sys/os_http.h"
 
 static void content_type_identifies_metrics(void **state)
 {

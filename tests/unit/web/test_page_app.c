@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
+#include "agent/daemon/web/page.h"
 #include "agent/data/listing.h"
 #include "agent/desired/policy/policy.h"
-#include "agent/daemon/web/page.h"
 
 /* The app shop runs on pi1, whose page this is, and uses the pair db. */
 static struct world {

@@ -12,10 +12,10 @@
 
 #include "proto/base/err.h"
 #include "workloads/lib/emit.h"
+#include "workloads/smartbiz-api/limits.h"
 #include "workloads/smartbiz-api/sheets/charset.h"
 #include "workloads/smartbiz-api/sheets/heading.h"
 #include "workloads/smartbiz-api/sheets/import_rows.h"
-#include "workloads/smartbiz-api/limits.h"
 
 /* ---- numbers ---- */
 

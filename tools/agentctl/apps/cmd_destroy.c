@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/catalog/link.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/data/offsite/end.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/generate/yaml_text.h"
-#include "tools/agentctl/data/offsite/end.h"
 
 #define INSTEAD "Delete the app's folder in a clone of the cluster's repository, and push that."
 

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "agent/desired/certificates.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/apps/route_edit.h"
 #include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define CLUSTER_FILE "cluster.yaml"
 

@@ -6,8 +6,8 @@
 
 #include "proto/wire/keys.h"
 #include "tools/agentctl/apps/catalog/addition.h"
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/apps/route_edit.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define USER_MAX 63
 #define PASSWORD_MAX 128 /* bytes; openssl passwd cuts one of more than 256 */

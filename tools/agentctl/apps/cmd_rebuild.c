@@ -6,9 +6,9 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/generate/recipes/manifest_build.h"
 #include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 #define INSTEAD                                                                                    \
     "Give spec.build.revision, or cacheRevision, a new value in a clone of the cluster's "         \

@@ -8,13 +8,13 @@
 #include "tools/agentctl/apps/change/os_rollback_note.h"
 #include "tools/agentctl/apps/change/releases.h"
 #include "tools/agentctl/apps/change/rollback_manifest.h"
-#include "tools/agentctl/repository/branch/branch.h"
-#include "tools/agentctl/repository/branch/os_precedence.h"
-#include "tools/agentctl/repository/progress/verdict.h"
+#include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/repository/branch/os_precedence.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define PATH_SIZE 256
 #define INSTEAD "Revert the app's change in a clone of the cluster's repository, and push that."

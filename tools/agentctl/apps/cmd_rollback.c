@@ -4,8 +4,8 @@
 
 #include "agent/desired/protection.h"
 #include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 /* Warns of what @to opens up. Errors: ERR_CONFLICT (it is not valid). */
 static int check_target(const struct context *context, const char *to, struct err *err)

@@ -6,9 +6,9 @@
 
 #include "agent/desired/desired.h"
 #include "agent/desired/versions.h"
-#include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/generate/recipes/manifest.h"
 
 #define ENV_MAX 32
 

@@ -5,14 +5,14 @@
 
 #include "agent/desired/policy/policy.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/apps/change/first_push.h"
 #include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/apps/push/os_import.h"
-#include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/apps/change/first_push.h"
 #include "tools/agentctl/apps/settings_storage.h"
 #include "tools/agentctl/generate/setting.h"
 #include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define INSTEAD                                                                                    \
     "Change the app's settings.yaml in a clone of the cluster's repository, and push that."

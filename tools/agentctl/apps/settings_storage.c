@@ -7,9 +7,9 @@
 #include "agent/desired/hardware/storage.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/trouble_subjects.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/data/disks/disk_view.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define POLL_MS 300
 #define STALE_CHECKS 10 /* in which the status may still have the failure of an earlier setting */

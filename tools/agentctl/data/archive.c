@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "agent/sys/os_child.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/encoding.h"

@@ -8,8 +8,8 @@
 #include "proto/base/encoding.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/data/points/undo.h"
+#include "tools/agentctl/lib/os_hangup.h"
 
 struct call {
     const struct context *context;

@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/base/advice.h"
 #include "agent/desired/backup.h"
 #include "agent/desired/desired.h"
+#include "proto/base/advice.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
 

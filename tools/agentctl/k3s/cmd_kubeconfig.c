@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/k3s/kube_file.h"
+#include "tools/agentctl/lib/agentctl.h"
 
 /* Finds the one-line value of @key in @text, the kubeconfig of k3s, and sets *@len; NULL: it is
  * absent. */

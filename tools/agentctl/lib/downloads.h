@@ -2,8 +2,8 @@
 #ifndef COVEY_AGENTCTL_LIB_DOWNLOADS_H
 #define COVEY_AGENTCTL_LIB_DOWNLOADS_H
 
-#include "agent/desired/desired.h"
 #include "agent/deploy/git/os_git.h"
+#include "agent/desired/desired.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* A file that the commit @before ("": none) lacked too is only a warning, so that a new member

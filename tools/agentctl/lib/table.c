@@ -7,10 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/sys/os_terminal.h"
 #include "proto/base/array.h"
 #include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
-#include "agent/sys/os_terminal.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/lib/agentctl.h"
 

@@ -12,12 +12,12 @@
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/apps/push/os_repository.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/lib/os_push_limit.h"
+#include "tools/agentctl/login/os_login.h"
 #include "tools/agentctl/login/words.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/files/os_push.h"
-#include "tools/agentctl/lib/os_push_limit.h"
-#include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/login/os_login.h"
 
 static bool is_repository(const char *name, const char *ending)
 {

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "agent/sys/os_folder.h"
-#include "tools/agentctl/login/ssh_keys.h"
-#include "tools/agentctl/login/access.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/login/access.h"
+#include "tools/agentctl/login/ssh_keys.h"
 #include "tools/agentctl/repository/files/secret_file.h"
 
 #define USER "covey"

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/sys/os_file.h"
 #include "agent/sys/os_backup_age.h"
+#include "agent/sys/os_file.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/nodes/backup_file.h"

@@ -4,11 +4,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/agentctl/nodes/new_key.h"
-#include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/nodes/new_key.h"
 
 #define TYPED_MAX 2048
 #define VOTERS_WAIT_MS 4000 /* a new node has heard of every live voter by then */

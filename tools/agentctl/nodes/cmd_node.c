@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/agentctl/nodes/new_key.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/os_hangup.h"
+#include "tools/agentctl/nodes/new_key.h"
 
 static void print_nodes(const struct context *context, const json_t *document)
 {

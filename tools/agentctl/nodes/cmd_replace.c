@@ -2,9 +2,9 @@
  * name. */
 #include <stdio.h>
 
-#include "tools/agentctl/nodes/new_key.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/os_hangup.h"
+#include "tools/agentctl/nodes/new_key.h"
 
 #define TOKEN_S 86400 /* one day: writing a card takes a while */
 

@@ -12,9 +12,9 @@
 #include "agent/sys/os_folder.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/nodes/backup_file.h"
 #include "tools/agentctl/repository/files/secret_file.h"
-#include "tools/agentctl/lib/os_hangup.h"
 
 #define PATH_SIZE 4096
 #define STATE_DIR "/var/lib/covey"

@@ -8,12 +8,12 @@
 #include "agent/desired/desired.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_terminal.h"
-#include "tools/agentctl/repository/files/os_tree.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/repository/files/diff_folders.h"
 #include "tools/agentctl/repository/files/diff_lines.h"
+#include "tools/agentctl/repository/files/os_tree.h"
 
 #define DIFF_TROUBLE 2 /* as flux and diff: 0 the same, 1 differs, more is an error */
 

@@ -6,20 +6,20 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/deploy/git/os_git.h"
 #include "agent/deploy/git/os_git_changes.h"
 #include "agent/deploy/git/os_git_leftovers.h"
 #include "agent/deploy/git/os_git_run.h"
-#include "agent/sys/os_file.h"
 #include "agent/desired/desired.h"
-#include "agent/deploy/git/os_git.h"
+#include "agent/sys/os_file.h"
+#include "tools/agentctl/lib/commit_files.h"
+#include "tools/agentctl/lib/downloads.h"
+#include "tools/agentctl/lib/os_windows_names.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/branch/os_publishable.h"
 #include "tools/agentctl/repository/files/kube_check.h"
 #include "tools/agentctl/repository/files/os_push.h"
 #include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/lib/commit_files.h"
-#include "tools/agentctl/lib/downloads.h"
-#include "tools/agentctl/lib/os_windows_names.h"
 
 #define PATH_SIZE 4096
 #define LINE_SIZE 1024

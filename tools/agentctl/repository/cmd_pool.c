@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "agent/desired/yaml/formats.h"
-#include "tools/agentctl/repository/files/pool_text.h"
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/repository/files/pool_text.h"
 
 static bool is_manifest(const char *path)
 {

@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
-#include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/apps/catalog/add_for.h"
-#include "tools/agentctl/repository/files/diff_lines.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/repository/files/diff_lines.h"
 #include "tools/agentctl/repository/protections.h"
 
 #define INSTEAD "Save what protect --patch prints, git apply it in your clone, and push that."

@@ -4,8 +4,8 @@
 
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/lib/wait.h"
-#include "tools/agentctl/repository/remote.h"
 #include "tools/agentctl/login/os_login.h"
+#include "tools/agentctl/repository/remote.h"
 
 #define TRANSFER_TIMEOUT_S 900
 #define SETTLE_MS 90000 /* for a connection to be applied, and for merges */

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/login/ssh_keys.h"
 #include "tools/agentctl/repository/files/secret_file.h"
-#include "tools/agentctl/lib/agentctl.h"
 
 #define SIGNERS_MAX 32768
 

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "agent/desired/desired.h"
-#include "tools/agentctl/repository/files/kube_check.h"
-#include "tools/agentctl/repository/files/os_tree.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/commit_files.h"
+#include "tools/agentctl/repository/files/kube_check.h"
+#include "tools/agentctl/repository/files/os_tree.h"
 
 #define K3S_TIMEOUT_MS 600000 /* each folder with a kustomization.yaml is rendered */
 

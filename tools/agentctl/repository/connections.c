@@ -8,8 +8,8 @@
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/reference.h"
 #include "agent/supervisor/process/os_port.h"
-#include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/generate/yaml_text.h"
+#include "tools/agentctl/lib/agentctl.h"
 
 #define TUNNEL_PORT 15000
 #define WORD_MAX 256 /* bytes of a host name */

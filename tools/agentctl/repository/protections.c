@@ -7,9 +7,9 @@
 #include "agent/desired/policy/recommended.h"
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/generate/yaml_add.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/repository/connections.h"
-#include "tools/agentctl/generate/yaml_add.h"
 
 #define CLUSTER_FILE "cluster.yaml"
 #define MIB (1024.0 * 1024.0)

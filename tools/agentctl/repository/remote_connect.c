@@ -6,8 +6,8 @@
 
 #include "agent/desired/settings/remote_name.h"
 #include "proto/base/text.h"
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/repository/remote.h"
 
 #define KEY_WAIT_MS 600000 /* for the owner to add the deploy key, unless --timeout is given */

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/agentctl/status/cron_run.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/status/cron_run.h"
 
 static enum table_color run_color(const char *state)
 {

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/status/describe_policy.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/status/describe_policy.h"
 
 #define EVENTS_SHOWN 10
 

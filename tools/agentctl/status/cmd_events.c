@@ -7,9 +7,9 @@
 
 #include "agent/sys/os_terminal.h"
 #include "proto/base/text.h"
-#include "tools/agentctl/status/app_status.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/status/app_status.h"
 
 #define FOLLOW_MS 1000 /* between two polls of the local agent */
 #define FOLLOW_REMOTE_EVERY                                                                        \

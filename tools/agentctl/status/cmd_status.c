@@ -7,14 +7,14 @@
 #include "proto/base/advice.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/repository/files/kube_check.h"
 #include "tools/agentctl/data/disks/disk_view.h"
-#include "tools/agentctl/status/app_status.h"
-#include "tools/agentctl/status/app_table.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/login/os_login.h"
+#include "tools/agentctl/repository/files/kube_check.h"
+#include "tools/agentctl/status/app_status.h"
+#include "tools/agentctl/status/app_table.h"
 
 static void print_nodes(const struct context *context, const json_t *nodes)
 {

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "agent/sys/os_clock.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define REMOTE_S 60 /* sync waits at least this long for the remotes */
 

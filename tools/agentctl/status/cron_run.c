@@ -6,8 +6,8 @@
 
 #include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define POLL_MS 200
 #define SILENCE_MS 60000 /* how long a node may be out of reach, as while its agent restarts */

@@ -7,12 +7,12 @@
 
 #include "agent/data/os_offsite.h"
 #include "proto/wire/keys.h"
-#include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/data/offsite/recovery/recovery.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/os_hangup.h"
-#include "tools/agentctl/data/offsite/recovery/recovery.h"
 #include "tools/agentctl/login/access.h"
 #include "tools/agentctl/login/os_login.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 /* This process is root, so it runs only what the user covey may type. */
 static int run_words(struct context context, const json_t *words)

@@ -4,9 +4,9 @@
 
 #include "proto/base/text.h"
 #include "tools/agentctl/apps/change/releases.h"
+#include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/data/points/points.h"
 
 #define RELEASES_SHOWN 8
 #define POINTS_SHOWN 3 /* for each reason */

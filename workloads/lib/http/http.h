@@ -22,10 +22,10 @@
 #include "proto/base/err.h"
 #include "proto/base/rng.h"
 #include "workloads/lib/http/body.h"
+#include "workloads/lib/http/route.h"
 #include "workloads/lib/log.h"
 #include "workloads/lib/metrics.h"
 #include "workloads/lib/out.h"
-#include "workloads/lib/http/route.h"
 
 #define HTTP_THREADS_MAX 16
 #define HTTP_HEADER_MAX 8192       /* bytes of request line and headers */

@@ -7,10 +7,10 @@
 
 #include "proto/base/err.h"
 #include "workloads/lib/http/body.h"
+#include "workloads/smartbiz-api/limits.h"
 #include "workloads/smartbiz-api/sheets/import_customers.h"
 #include "workloads/smartbiz-api/sheets/import_field.h"
 #include "workloads/smartbiz-api/sheets/import_file.h"
-#include "workloads/smartbiz-api/limits.h"
 
 #define ARRAY_MAX (32u << 20) /* bytes of one column's literal */
 

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/exchange.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/gates/inside.h"
-#include "agent/core/commit/exchange.h"
 #include "proto/base/shorten.h"
 
 bool unbuilt_is_waiting(const struct group *group)

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/release/release.h"
+#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/update/update_copy.h"
 #include "agent/desired/points.h"
 #include "agent/desired/results.h"

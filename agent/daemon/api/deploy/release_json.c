@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "agent/data/listing.h"
 #include "agent/daemon/web/status_json.h"
+#include "agent/data/listing.h"
 #include "proto/base/text.h"
 
 static json_t *cause_json(const struct release_cause *cause)

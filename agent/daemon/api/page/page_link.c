@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "agent/sys/os_clock.h"
 #include "agent/daemon/web/page.h"
+#include "agent/sys/os_clock.h"
 
 #define BASE_MAX 96 /* bytes of "http://HOST:PORT" */
 

@@ -27,12 +27,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/data/copy/instant/os_sqlite.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_current.h"
 #include "agent/data/copy/os_relocation.h"
 #include "agent/data/copy/transfer/os_restore.h"
 #include "agent/data/copy/transfer/os_rsync.h"
-#include "agent/data/copy/instant/os_sqlite.h"
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

@@ -6,8 +6,8 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
-#include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/instant/os_sqlite.h"
+#include "agent/data/copy/os_copies.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 

@@ -11,10 +11,10 @@
 #include <sys/types.h>
 
 #include "agent/deploy/builds/helper/cause.h"
-#include "proto/base/mask.h"
 #include "agent/deploy/builds/helper/os_log.h"
 #include "agent/supervisor/process/os_cgroup.h"
 #include "proto/base/err.h"
+#include "proto/base/mask.h"
 #include "proto/base/mono.h"
 
 #define JOB_TIMEOUT_DEFAULT_S 3600

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/results.h"
 #include "agent/deploy/git/os_git_merge.h"
 #include "agent/deploy/git/os_git_run.h"
+#include "agent/desired/results.h"
 #include "proto/base/text.h"
 #include "proto/base/unicode.h"
 

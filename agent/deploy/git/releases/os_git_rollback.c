@@ -2,13 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/deploy/git/os_git_merge.h"
+#include "agent/deploy/git/os_git_run.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_steps.h"
 #include "agent/desired/protection.h"
 #include "agent/desired/results.h"
 #include "agent/desired/settings/settings.h"
-#include "agent/deploy/git/releases/os_git_releases.h"
-#include "agent/deploy/git/os_git_merge.h"
-#include "agent/deploy/git/os_git_run.h"
-#include "agent/deploy/git/releases/os_git_steps.h"
 
 #define CHANGES_MAX (GIT_APP_FOLDERS_MAX + 1)
 #define NAME_TEXT (COMMIT_TEXT + DESIRED_PATH_MAX)

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/parse/sources.h"
-#include "agent/deploy/git/releases/os_git_releases.h"
 #include "agent/deploy/git/os_git_run.h"
+#include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/desired/parse/sources.h"
 
 #define WHAT "find the app's earlier release steps"
 #define OUTPUT_MAX ((size_t)1 << 20)

@@ -3,8 +3,8 @@
 #ifndef COVEY_GIT_RELEASES_OS_GIT_STEPS_H
 #define COVEY_GIT_RELEASES_OS_GIT_STEPS_H
 
-#include "agent/desired/earlier_steps.h"
 #include "agent/deploy/git/os_git.h"
+#include "agent/desired/earlier_steps.h"
 
 /* The pushed commit is an ancestor of this one, whose files it replaces. The cluster has no app's
  * history, and otherwise takes code to be as old as its first deployment. */

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "agent/core/revision/changes.h"
-#include "agent/desired/earlier_steps.h"
 #include "agent/deploy/git/os_git_run.h"
 #include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/desired/earlier_steps.h"
 
 #define WHAT "compare a release with its successor"
 #define COUNTS_MAX ((size_t)64 << 10) /* bytes that list the changed files */

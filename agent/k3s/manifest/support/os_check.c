@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/k3s/manifest/flux.h"
+#include "agent/k3s/manifest/os_render.h"
+#include "agent/k3s/manifest/plan.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "agent/k3s/manifest/flux.h"
-#include "agent/k3s/manifest/plan.h"
-#include "agent/k3s/manifest/os_render.h"
 
 #define TIMEOUT_MS 60000
 #define OUTPUT_MAX 4096

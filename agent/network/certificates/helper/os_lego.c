@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/desired.h"
 #include "agent/network/certificates/entries.h"
 #include "agent/network/certificates/helper/lego_log.h"
 #include "agent/network/certificates/job.h"
-#include "agent/desired/desired.h"
 #include "agent/supervisor/process/os_files.h"
 #include "agent/supervisor/process/os_users.h"
 #include "agent/sys/os_child.h"

@@ -6,10 +6,10 @@
 #ifndef COVEY_PROXY_PLAN_ACCESS_H
 #define COVEY_PROXY_PLAN_ACCESS_H
 
-#include "agent/network/certificates/leaf.h"
 #include "agent/desired/desired.h"
-#include "proto/base/text.h"
+#include "agent/network/certificates/leaf.h"
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 
 #define POLICY_RATE_TUNNEL 50  /* default requests per second of a client behind a tunnel */
 #define POLICY_RATE_SECONDS 10 /* the rate window; a page load is a burst of requests */

@@ -17,8 +17,8 @@
 #include <unistd.h>
 #include <zlib.h>
 
-#include "agent/supervisor/logs/ship/os_sender.h"
 #include "agent/supervisor/logs/ship/os_pods.h"
+#include "agent/supervisor/logs/ship/os_sender.h"
 #include "proto/base/backoff.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"

@@ -9,9 +9,9 @@
 #include "agent/deploy/git/os_git_changes.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/yaml/report.h"
-#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/catalog/deliver.h"
 #include "tools/agentctl/apps/catalog/link.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/repository/progress/verdict.h"
 
 #define LINKS_MAX 8 /* of one command */

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/deploy/git/os_git_changes.h"
-#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/catalog/addition.h"
+#include "tools/agentctl/apps/change/apps.h"
 
 static int check_takes_links(const struct addition *a, const struct app_link *link, struct err *err)
 {

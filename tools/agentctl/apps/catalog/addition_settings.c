@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/catalog/addition.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/generate/yaml_text.h"

@@ -6,12 +6,12 @@
 #include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
 #include "proto/wire/keys.h"
-#include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/apps/catalog/add_for.h"
 #include "tools/agentctl/apps/catalog/deliver.h"
-#include "tools/agentctl/repository/files/secret_file.h"
+#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/data/offsite/request.h"
+#include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define INSTEAD "Run agentctl add at the top of a clone of the cluster's repository, and push that."
 

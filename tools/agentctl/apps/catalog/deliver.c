@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/apps/push/summary.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/apps/push/summary.h"
+#include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/repository/files/diff_lines.h"
 #include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/lib/app_revisions.h"
 
 bool deliver_has_failed_change(const json_t *status, const char *app)
 {

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/points.h"
 #include "agent/deploy/git/os_git_changes.h"
+#include "agent/desired/points.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/generate/setting.h"

@@ -4,8 +4,8 @@
 
 #include "agent/deploy/git/os_git.h"
 #include "proto/base/encoding.h"
-#include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/catalog/addition.h"
+#include "tools/agentctl/apps/change/apps.h"
 
 static bool put_file(json_t *before, const struct desired_file *file)
 {

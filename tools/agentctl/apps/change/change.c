@@ -7,10 +7,10 @@
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/apps/change/regenerate.h"
-#include "tools/agentctl/repository/branch/os_precedence.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/commit_files.h"
+#include "tools/agentctl/repository/branch/os_precedence.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 struct attempt {
     json_t *head;       /* the files of the branch; NULL: it has no commit */

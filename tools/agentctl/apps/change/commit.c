@@ -9,12 +9,12 @@
 #include "agent/sys/os_file.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/apps/change/change.h"
-#include "tools/agentctl/lib/app_revisions.h"
-#include "tools/agentctl/lib/commit_files.h"
+#include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/generate/recipes/recipe.h"
 #include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/repository/progress/verdict.h"
 
 int apps_get_repository(const struct context *context, bool can_sign, const char *instead,

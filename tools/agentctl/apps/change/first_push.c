@@ -5,9 +5,9 @@
 
 #include "agent/desired/settings/settings.h"
 #include "agent/desired/yaml/report.h"
-#include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 /* A limited key learns nothing about the other apps. */
 static const char *find_similar(const struct desired *desired, const char *app)

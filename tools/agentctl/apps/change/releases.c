@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define PREFIX_MIN 4 /* as in Git */
 

@@ -7,8 +7,8 @@
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/apps/push/os_import.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/generate/setting.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 static bool is_generated(const char *text)
 {

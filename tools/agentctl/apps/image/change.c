@@ -14,10 +14,10 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/apps/change/regenerate.h"
-#include "tools/agentctl/generate/compose/way.h"
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/apps/image/image.h"
+#include "tools/agentctl/generate/compose/way.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define INSTEAD "Write spec.image in a clone of the cluster's repository, and push that."
 #define SOURCE_PATH "apps/%s/src/image"

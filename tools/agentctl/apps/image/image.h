@@ -2,8 +2,8 @@
 #ifndef COVEY_AGENTCTL_IMAGE_IMAGE_H
 #define COVEY_AGENTCTL_IMAGE_IMAGE_H
 
-#include "tools/agentctl/apps/push/registry.h"
 #include "tools/agentctl/apps/image/image_release.h"
+#include "tools/agentctl/apps/push/registry.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* ---- login.c ---- */

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/apps/image/image.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define PASSWORD_MAX 4096
 

@@ -6,8 +6,8 @@
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/regenerate.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/apps/image/image.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 struct renewal {
     const struct context *context;

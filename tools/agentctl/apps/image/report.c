@@ -2,11 +2,11 @@
 #include <stdio.h>
 
 #include "proto/base/encoding.h"
+#include "tools/agentctl/apps/image/image.h"
 #include "tools/agentctl/apps/push/conflicts.h"
 #include "tools/agentctl/apps/push/summary.h"
-#include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/apps/image/image.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 /* Prints and frees @lines. */
 static void say(struct text *lines)

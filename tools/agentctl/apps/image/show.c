@@ -5,8 +5,8 @@
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
 #include "proto/base/encoding.h"
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/apps/image/image.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define SHORT_DIGEST 12 /* digits, as Docker shows them */
 

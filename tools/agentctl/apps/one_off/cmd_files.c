@@ -9,10 +9,10 @@
 #include "agent/supervisor/image/interface.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/id.h"
-#include "tools/agentctl/lib/suggest.h"
-#include "tools/agentctl/lib/app_workloads.h"
-#include "tools/agentctl/apps/one_off/os_app_transfer.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
+#include "tools/agentctl/apps/one_off/os_app_transfer.h"
+#include "tools/agentctl/lib/app_workloads.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define OPERATION_SIZE 96
 

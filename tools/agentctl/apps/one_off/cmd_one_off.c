@@ -3,8 +3,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/agentctl/lib/app_workloads.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
+#include "tools/agentctl/lib/app_workloads.h"
 
 #define STATUS_NOT_FOUND 127 /* as in a shell */
 

@@ -12,9 +12,9 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "proto/wire/one_off.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
+#include "proto/wire/one_off.h"
 #include "tools/agentctl/lib/limited_key.h"
 
 #define PAUSE_MAX_MS 200 /* between exchanges that move nothing */

@@ -10,11 +10,11 @@
 #include "tools/agentctl/apps/change/config_import.h"
 #include "tools/agentctl/apps/push/pins.h"
 #include "tools/agentctl/generate/compose/compose.h"
-#include "tools/agentctl/repository/files/secret_text.h"
-#include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
 #include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/repository/files/secret_text.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 struct lookup { /* what compose_input's functions use */
     const struct container_push *push;

@@ -3,8 +3,8 @@
 #ifndef COVEY_AGENTCTL_APPS_OS_IMPORT_H
 #define COVEY_AGENTCTL_APPS_OS_IMPORT_H
 
-#include "agent/desired/parse/sources.h"
 #include "agent/deploy/git/os_git_run.h"
+#include "agent/desired/parse/sources.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 
 #define IMPORT_TRAILER SOURCES_TRAILER

@@ -3,10 +3,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/data/points/undo.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 struct call {
     const struct context *context;

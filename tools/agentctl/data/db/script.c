@@ -4,8 +4,8 @@
 #include "agent/desired/points.h"
 #include "proto/wire/one_off.h"
 #include "proto/wire/points.h"
-#include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
+#include "tools/agentctl/data/db/db.h"
 
 #define ARGUMENTS_MAX 32
 #define FIXED_WORDS 6

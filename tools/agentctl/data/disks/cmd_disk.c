@@ -8,10 +8,10 @@
 #include "proto/base/trouble_subjects.h"
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/cluster_edit.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/data/disks/disk_view.h"
 #include "tools/agentctl/data/disks/os_plugged.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define POLL_MS 300
 #define MOUNT_WAIT_S 600 /* a check of its file system comes first */

@@ -5,8 +5,8 @@
 
 #include "agent/data/listing.h"
 #include "proto/base/encoding.h"
-#include "proto/base/text.h"
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 
 #define LIST_MAX 1024
 

@@ -15,9 +15,9 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "tools/agentctl/nodes/backup_file.h"
 #include "tools/agentctl/data/offsite/offsite.h"
 #include "tools/agentctl/data/offsite/routine.h"
+#include "tools/agentctl/nodes/backup_file.h"
 
 #define IO_PRIORITY (3 << 13) /* ioprio_set(2): idle */
 #define SUMMARY_MAX 4096

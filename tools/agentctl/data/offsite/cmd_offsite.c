@@ -6,11 +6,11 @@
 
 #include "agent/data/os_offsite.h"
 #include "proto/base/unicode.h"
-#include "tools/agentctl/nodes/backup_file.h"
-#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/data/offsite/offsite.h"
 #include "tools/agentctl/data/offsite/request.h"
+#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/login/os_login.h"
+#include "tools/agentctl/nodes/backup_file.h"
 
 static void add_row(struct table *table, const json_t *snapshot)
 {

@@ -8,8 +8,8 @@
 
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define TIMEOUT_MS 1800000
 #define ANSWER_MAX 65536

@@ -8,14 +8,14 @@
 #include <unistd.h>
 
 #include "agent/k3s/k3s.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/rfc3339.h"
-#include "tools/agentctl/nodes/backup_file.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/nodes/backup_file.h"
 
 #define STAGED "%s/staged"
 #define STAGED_ON_DISK "data/upload" /* in a data root */

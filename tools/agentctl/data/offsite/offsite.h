@@ -14,8 +14,8 @@
 
 #include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
-#include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/data/offsite/history.h"
+#include "tools/agentctl/lib/agentctl.h"
 
 #define OFFSITE_TAG "covey"
 #define OFFSITE_ARCHIVE "node.archive"

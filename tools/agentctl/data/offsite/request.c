@@ -7,11 +7,11 @@
 
 #include "proto/base/encoding.h"
 #include "proto/base/id.h"
-#include "tools/agentctl/repository/branch/branch.h"
-#include "tools/agentctl/repository/files/secret_file.h"
+#include "tools/agentctl/data/offsite/sheet.h"
 #include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/lib/wait.h"
-#include "tools/agentctl/data/offsite/sheet.h"
+#include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define POLL_MS 200
 #define INPUT_HINT_MS 1000 /* without input, after which the command says what it waits for */

@@ -5,9 +5,9 @@
 
 #include "agent/data/os_offsite.h"
 #include "agent/k3s/k3s.h"
-#include "tools/agentctl/nodes/backup_file.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/nodes/backup_file.h"
 
 #define AGE_TEXT 24
 #define DEFAULT_STATE_DIR "/var/lib/covey"

@@ -17,10 +17,10 @@
 #include "agent/sys/os_folder.h"
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
-#include "tools/agentctl/nodes/backup_file.h"
-#include "tools/agentctl/login/ssh_keys.h"
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/login/ssh_keys.h"
+#include "tools/agentctl/nodes/backup_file.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define CREDENTIAL_MAX 65536 /* bytes of a password's or an SSH key's file */
 

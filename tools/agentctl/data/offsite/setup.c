@@ -8,12 +8,12 @@
 #include "proto/wire/keys.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
-#include "tools/agentctl/repository/branch/branch.h"
-#include "tools/agentctl/repository/files/secret_file.h"
-#include "tools/agentctl/generate/yaml_add.h"
-#include "tools/agentctl/generate/yaml_replace.h"
 #include "tools/agentctl/data/offsite/offsite.h"
 #include "tools/agentctl/data/offsite/sheet.h"
+#include "tools/agentctl/generate/yaml_add.h"
+#include "tools/agentctl/generate/yaml_replace.h"
+#include "tools/agentctl/repository/branch/branch.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 #define CLUSTER_FILE "cluster.yaml"
 /* Has the password of a new repository until a commit has it, for a command that is typed again. */

@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
-#include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 int offsite_load(const struct offsite *offsite, const char *file, json_t **value, struct err *err)
 {

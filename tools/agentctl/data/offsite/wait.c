@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
-#include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/data/offsite/messages.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define RETRIES_MAX 3
 #define POLL_MS 20

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "tools/agentctl/data/db/db.h"
-#include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/jobs/call.h"
 
 #define BUSY_MS 30000      /* the wait for another job, such as the point of a push */
 #define SILENCE_MS 30000   /* after which the job's node counts as lost */

@@ -4,8 +4,8 @@
 
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define TIME_WORDS_MAX 128
 

@@ -5,8 +5,8 @@
 
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/stored_points.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/stored_points.h"
 
 #define ROWS_MAX 5 /* for each reason, without --all */
 #define FIXED_COLUMNS 5

@@ -3,8 +3,8 @@
 #define COVEY_AGENTCTL_POINTS_POINTS_H
 
 #include "proto/wire/points.h"
-#include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/data/points/timeline.h"
+#include "tools/agentctl/lib/agentctl.h"
 
 #define POINTS_POLL_MS 100
 #define POINT_TIME_TEXT 48

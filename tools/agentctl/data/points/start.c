@@ -5,8 +5,8 @@
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define READY_S 120 /* the default of --timeout */
 

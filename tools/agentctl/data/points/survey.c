@@ -6,13 +6,13 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/desired/points.h"
 #include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/desired/points.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/db/db.h"
-#include "tools/agentctl/lib/stored_points.h"
 #include "tools/agentctl/data/offsite/index.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/stored_points.h"
 
 #define QUERY_MAX 128
 #define SPAN_TEXT 44

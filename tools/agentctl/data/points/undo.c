@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "proto/base/rfc3339.h"
-#include "tools/agentctl/lib/stored_points.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/stored_points.h"
 
 /* ---- which one is the last. Pure ---- */
 

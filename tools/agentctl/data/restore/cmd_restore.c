@@ -5,10 +5,10 @@
 #include "agent/desired/points.h"
 #include "agent/k3s/k3s.h"
 #include "agent/sys/os_file.h"
-#include "tools/agentctl/nodes/backup_file.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/points/undo.h"
 #include "tools/agentctl/data/restore/restore.h"
+#include "tools/agentctl/nodes/backup_file.h"
 
 struct call {
     const struct context *context;

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "proto/wire/keys.h"
-#include "tools/agentctl/repository/branch/os_sign.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/branch/os_sign.h"
 
 #define PAUSE_MIN_MS 50 /* between two requests for a turn */
 #define PAUSE_SPREAD_MS 500

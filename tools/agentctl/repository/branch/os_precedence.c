@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "agent/sys/os_folder.h"
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 #define POLL_MS 50
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/settings/remote_name.h"
 #include "agent/deploy/git/os_git_run.h"
 #include "agent/deploy/git/os_git_secrets.h"
+#include "agent/desired/settings/remote_name.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/repository/branch/branch.h"
 

@@ -9,11 +9,11 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "agent/sys/os_file.h"
 #include "agent/desired/kinds.h"
+#include "agent/sys/os_file.h"
 #include "proto/keys/seal.h"
-#include "tools/agentctl/repository/files/secret_text.h"
 #include "tools/agentctl/lib/commit_files.h"
+#include "tools/agentctl/repository/files/secret_text.h"
 
 #define KEYS_FILE_MAX 65536
 

@@ -6,8 +6,8 @@
 
 #include "agent/desired/desired.h"
 #include "agent/sys/os_clock.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define POLL_MS 500
 #define PATH_SIZE 320

@@ -5,10 +5,10 @@
 
 #include "proto/base/encoding.h"
 #include "proto/base/id.h"
-#include "tools/agentctl/repository/progress/builds.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/repository/progress/builds.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define FAILURE_LINES 30 /* of a log, in the output of git push */
 #define ID_PREFIX_MIN 4

@@ -8,14 +8,14 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/text.h"
-#include "tools/agentctl/repository/progress/build_output.h"
-#include "tools/agentctl/repository/progress/package_line.h"
-#include "tools/agentctl/repository/progress/passed.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/status_poll.h"
 #include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/progress/build_output.h"
+#include "tools/agentctl/repository/progress/package_line.h"
+#include "tools/agentctl/repository/progress/passed.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
 #define AWAY_MS 10000    /* the agent may be unreachable so long, as during its restart */

@@ -6,11 +6,11 @@
 
 #include "agent/desired/desired.h"
 #include "agent/desired/settings/settings.h"
-#include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
 #include "tools/agentctl/generate/recipes/recipe.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define SUGGESTED_TIMEOUT_MIN_S 600
 

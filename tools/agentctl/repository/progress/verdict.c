@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/repository/progress/builds.h"
-#include "tools/agentctl/repository/progress/remedies.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/repeats.h"
 #include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/progress/builds.h"
+#include "tools/agentctl/repository/progress/remedies.h"
 
 #define LOG_LINES 15      /* of the version that failed */
 #define LOG_COMPARED 300  /* lines among which repeated ones are looked for */

@@ -6,12 +6,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "proto/base/rfc3339.h"
-#include "agent/sys/os_file.h"
 #include "agent/desired/desired.h"
 #include "agent/supervisor/process/os_environment.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
 #include "agent/sys/os_terminal.h"
+#include "proto/base/rfc3339.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/status/doctor/redact.h"
 

@@ -11,9 +11,9 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/choose.h"
-#include "tools/agentctl/status/doctor/os_doctor.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/login/os_login.h"
+#include "tools/agentctl/status/doctor/os_doctor.h"
 
 #define FOLDER_MAX 512
 #define STATE_DIR "/var/lib/covey"

@@ -15,9 +15,9 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_power.h"
 #include "proto/base/shorten.h"
 #include "tools/agentctl/status/doctor/os_doctor_inside.h"
-#include "agent/sys/os_power.h"
 
 #define FILE_MAX 4096
 #define PATH_LEN 512

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/sys/os_child.h"
-#include "tools/agentctl/status/doctor/os_doctor_inside.h"
 #include "agent/network/net/os_netlink.h"
 #include "agent/network/net/os_wifi.h"
+#include "agent/sys/os_child.h"
+#include "tools/agentctl/status/doctor/os_doctor_inside.h"
 
 #define NFT_TIMEOUT_MS 5000
 #define ADDRESSES_MAX 256

@@ -8,8 +8,8 @@
 
 #include "agent/k3s/install/os_node_name.h"
 #include "agent/sys/os_file.h"
-#include "tools/agentctl/worker/k3s/job.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/worker/k3s/job.h"
 
 #define TAINT "covey.dev/backup"
 #define DELETE_MS 900000 /* Prometheus asks for ten minutes to shut down */

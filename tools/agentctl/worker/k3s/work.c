@@ -8,8 +8,8 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/data/source.h"
-#include "tools/agentctl/worker/k3s/job.h"
 #include "tools/agentctl/lib/jobs/work.h"
+#include "tools/agentctl/worker/k3s/job.h"
 
 static bool has_other_holder(const struct job *job)
 {

@@ -6,8 +6,8 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/supervisor/overlay/spec.h"
-#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/worker/points/job.h"

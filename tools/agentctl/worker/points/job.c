@@ -13,9 +13,9 @@
 #include "agent/data/copy/os_tree.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/work.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 #define DUMP_PATH "%s/%s.dump"
 #define LINE_MAX_BYTES 1024

@@ -8,11 +8,11 @@
 #include "agent/desired/points.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
+#include "tools/agentctl/apps/one_off/one_off.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/stored_points.h"
 #include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/worker/points/job.h"
-#include "tools/agentctl/apps/one_off/one_off.h"
 
 #define NUMBER_TEXT 24
 #define CLAIM_MS 30000 /* for the agent to notice an app's first file */

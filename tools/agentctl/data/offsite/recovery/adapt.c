@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/persist/os_old_card.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/offsite.h"
-#include "agent/cluster/persist/os_old_card.h"
-#include "tools/agentctl/repository/files/pool_text.h"
-#include "tools/agentctl/repository/files/secret_file.h"
-#include "tools/agentctl/generate/yaml_replace.h"
 #include "tools/agentctl/data/offsite/recovery/recovery.h"
 #include "tools/agentctl/data/offsite/sheet.h"
+#include "tools/agentctl/generate/yaml_replace.h"
+#include "tools/agentctl/repository/files/pool_text.h"
+#include "tools/agentctl/repository/files/secret_file.h"
 
 struct adaptation {
     const struct recovery *recovery;

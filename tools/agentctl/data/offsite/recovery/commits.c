@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "agent/sys/os_clock.h"
+#include "tools/agentctl/data/offsite/recovery/recovery.h"
+#include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/lib/wait.h"
-#include "tools/agentctl/data/offsite/recovery/recovery.h"
 
 #define TRAILER "Recovered-From: "
 

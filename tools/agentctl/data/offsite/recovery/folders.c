@@ -4,9 +4,9 @@
 #include "agent/data/os_offsite.h"
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/offsite/recovery/recovery.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/wait.h"
-#include "tools/agentctl/data/offsite/recovery/recovery.h"
 
 #define CLAIM_MS 60000     /* for all members to store a claim */
 #define START_MS 600000    /* for an app that has its data, and that another Pi checks */

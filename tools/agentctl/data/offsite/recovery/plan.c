@@ -5,9 +5,9 @@
 #include "agent/cluster/persist/os_old_card.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "tools/agentctl/data/offsite/recovery/recovery.h"
 #include "tools/agentctl/nodes/backup_file.h"
 #include "tools/agentctl/repository/files/secret_text.h"
-#include "tools/agentctl/data/offsite/recovery/recovery.h"
 
 struct planning {
     struct recovery *recovery;

@@ -6,8 +6,8 @@
 
 #include "agent/data/os_offsite.h"
 #include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/data/offsite/sheet.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 #define AGE_TEXT 24
 
