@@ -205,13 +205,27 @@ check_files() {
     echo "no findings in ${#c[@]} C, ${#shell[@]} shell, ${#python[@]} Python files"
 }
 
+# follow_moves COMMIT: today's paths of that commit's files. A file that has changed much over time is
+# no longer found by one comparison with that commit, so this follows each move.
+follow_moves() {
+    {
+        git -c core.quotePath=false ls-tree -r --name-only "$1" | sed 's/^/old\t/'
+        git -c core.quotePath=false log --reverse --find-renames -l0 --diff-filter=R --name-status \
+            --format= "$1..HEAD"
+    } | awk -F '\t' '
+        $1 == "old" { old[$2]; next }
+        $2 in old { delete old[$2]; old[$3] }
+        END { for (file in old) print file }'
+}
+
 # check_tree RELEASE, in the root of a checkout.
 check_tree() {
     local commit files status=0
     commit=$(since "$1")
     [[ -n $commit ]] || return 0
-    diff_tree --diff-filter=A --name-only -z "$commit" >"$scratch/new"
-    mapfile -d '' files <"$scratch/new"
+    diff_tree --diff-filter=A --name-only -z "$commit" >"$scratch/added"
+    follow_moves "$commit" >"$scratch/old"
+    mapfile -d '' files < <(grep --null-data -vxFf "$scratch/old" "$scratch/added")
     check_changes "$commit" || status=1
     check_files "${files[@]}"
     return "$status"
@@ -301,6 +315,11 @@ self_test() {
     done
     says 0 "0 C, 0 shell, 0 Python"
     commit "moved and edited"
+    says 0 "0 C, 0 shell, 0 Python"
+    seq -f 'import module%g' 20 >tools/a.py
+    commit "rewritten"
+    mv tools/a.py tools/b.py
+    commit "and moved again"
     says 0 "0 C, 0 shell, 0 Python"
     printf '%s\n' '#include "tools/a.h"' 'int y;' >tools/y.c # not to blame for an old header
     printf '%s\n' '#!/bin/bash' 'echo one' >"tools/two words.sh"
