@@ -41,7 +41,8 @@ ALLOWED = {
         "unable to open config file",
     },
     # Fixed values and formats, which are no sentences.
-    "agent/deploy/builds/": {"error: "},  # how agent-image marks its message; its exit status is the code
+    # How agent-image marks its message; its exit status is the code.
+    "agent/deploy/builds/": {"error: "},
     "agent/core/history.c": {"covey history 1 "},
     "agent/daemon/upgrade.c": {"of unknown version"},
     "agent/desired/parse/metallb.c": {"kind: "},

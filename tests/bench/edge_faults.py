@@ -89,7 +89,8 @@ def dns(report: Report) -> None:
                    (flock.pi1.address, BY_HAND_PORT))
         rounds = [[queries_per_second(flock, *to) for to in targets] for _ in range(DNS_ROUNDS)]
         proxy, direct, by_hand = (median(list(rates)) for rates in zip(*rounds, strict=True))
-        report.add("DNS to the other Pi, beside asking it directly", proxy, "queries/s", peer=direct)
+        report.add("DNS to the other Pi, beside asking it directly", proxy, "queries/s",
+                   peer=direct)
         report.add("  beside NAT by hand on the same Pi", proxy, "queries/s", peer=by_hand)
         cut_off(flock, "pi1")
         cut = time.monotonic()

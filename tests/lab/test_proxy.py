@@ -1,5 +1,5 @@
-"""The reverse proxy of three real agents: every address answers on every declared port and for every
-host name, wherever the program runs, and goes on to while things change."""
+"""The reverse proxy of three real agents: every address answers on every declared port and for
+every host name, wherever the program runs, and goes on to while things change."""
 
 import contextlib
 import hashlib

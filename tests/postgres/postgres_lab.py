@@ -318,7 +318,7 @@ class Client(threading.Thread):
 
 
 class Shop:
-    """Three clients: one through the reverse proxy, and one on each Pi at that Pi's own smartbiz-api,
+    """Three clients: one through the proxy, and one on each Pi at that Pi's own smartbiz-api,
     which would find a primary that wrongly went on there."""
 
     def __init__(self, cluster: Cluster, pause: float = 0.1) -> None:
