@@ -3,12 +3,13 @@ off-site backup of both. The cases build on each other."""
 
 import json
 import os
-import shutil
+import signal
+import subprocess
 from unittest import mock
 
 import debian_images as images
 import flock
-from disk_lab import DiskTest
+from disk_lab import Disk, DiskTest
 from flock import eventually
 from link_lab import PLAIN, LinkTest
 
@@ -79,9 +80,8 @@ class UsbFolders(DiskTest):
         self.assertIn("player uses", self.say("disk", "remove", "ntfs", succeeds=False))
 
     def test_3b_an_app_waits_for_a_share(self) -> None:
-        share = f"/mnt/{self.flock.prefix}"
+        share = "/media/nas"
         mount = f"mount -t tmpfs tmpfs {share}; mkdir {share}/tv; echo news >{share}/tv/1"
-        self.addClassCleanup(shutil.rmtree, share)
         self.pi1.sh(f"mkdir -p {share}/tv; {mount}")
         self.assertIn("now runs only on pi1", self.give("player", f"{share}/tv"))
         self.assertEqual(self.inside("player", f"cat {share}/tv/1"), "news")
@@ -89,6 +89,25 @@ class UsbFolders(DiskTest):
         self.await_text("nothing is mounted for", "status", "player")
         self.pi1.sh(mount)
         self.assertEqual(self.inside("player", f"cat {share}/tv/1"), "news")
+
+    def test_3c_a_share_that_does_not_answer_is_named(self) -> None:
+        """A FUSE file system whose program is stopped hangs as a NAS does that is switched off."""
+        disk = Disk(self.flock, "far", "ntfs")
+        self.pi1.sh("mkdir /media/slow")
+        server = subprocess.Popen(
+            list(map(str, self.pi1.inside("ntfs-3g", "-o", "no_detach", disk.file, "/media/slow"))),
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addClassCleanup(server.wait)
+        self.addClassCleanup(server.kill)
+        eventually(lambda: self.pi1.sh("findmnt /media/slow", check=False), "it is not mounted")
+        self.give("player", "/media/slow")
+        self.await_all_good()
+        server.send_signal(signal.SIGSTOP)
+        try:
+            self.await_text("the folder /media/slow does not answer", "status")
+        finally:
+            server.send_signal(signal.SIGCONT)
+        self.await_all_good()
 
     def test_4_a_compose_file_mounts_only_what_the_owner_has_given(self) -> None:
         compose = COMPOSE.format(image=self.registry.push("nginx:1", images.nginx()))

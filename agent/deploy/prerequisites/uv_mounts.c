@@ -56,6 +56,21 @@ static void find_needed_mount(const char *folder, struct mount *mount)
     snprintf(mount->path, sizeof mount->path, "%s", mount->takes_parent ? folder : "/");
 }
 
+/* Some systems keep their mount points on a tmpfs, which is no share. */
+static bool holds_only_mount_points(const struct mntent *entry)
+{
+    bool is_top = strcmp(entry->mnt_dir, "/mnt") == 0 || strcmp(entry->mnt_dir, "/media") == 0;
+
+    return is_top && strcmp(entry->mnt_type, "tmpfs") == 0;
+}
+
+static bool provides(const struct mntent *entry, const struct mount *mount)
+{
+    if (mount->takes_parent)
+        return is_on_mount(mount->path, entry->mnt_dir) && !holds_only_mount_points(entry);
+    return strcmp(entry->mnt_dir, mount->path) == 0;
+}
+
 static void read_table(struct uv_mounts *mounts)
 {
     char line[MOUNT_LINE_MAX];
@@ -67,9 +82,7 @@ static void read_table(struct uv_mounts *mounts)
         return;
     while (getmntent_r(mounts->table, &entry, line, sizeof line) != NULL)
         for (size_t i = 0; i < mounts->count; i++)
-            if (strcmp(entry.mnt_dir, mounts->items[i].path) == 0 ||
-                (mounts->items[i].takes_parent &&
-                 is_on_mount(mounts->items[i].path, entry.mnt_dir)))
+            if (provides(&entry, &mounts->items[i]))
                 mounts->items[i].mounted = true;
 }
 

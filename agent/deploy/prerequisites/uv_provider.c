@@ -48,6 +48,10 @@ void provider_set(struct provider *provider, const struct effect_prerequisites *
     if (uv_devices_watch(provider->self->loop, needed, post, &provider->devices, &err) != ERR_NONE)
         journal_report(provider->journal, EFFECT_ERROR, "node",
                        "devices cannot be checked until the next commit: %s", err.text);
+    if (shares_watch(&provider->shares, provider->self->loop, provider->queue, needed, &err) !=
+        ERR_NONE)
+        journal_report(provider->journal, EFFECT_ERROR, "node",
+                       "folders cannot be checked until the next commit: %s", err.text);
     provider->installs.queue = &provider->jobs->queue;
     provider->jobs->owners[JOB_CHECK] = provider->jobs->owners[JOB_INSTALL] =
         (struct job_owner){on_start, on_report, provider};
@@ -64,5 +68,6 @@ void provider_close(struct provider *provider)
     provider->mounts = NULL;
     uv_devices_close(provider->devices);
     provider->devices = NULL;
+    shares_close(&provider->shares);
     installs_free(&provider->installs);
 }

@@ -49,7 +49,8 @@ static int check_exists(const char *path, const char *node, struct err *err)
     if (is_found ? S_ISDIR(info.st_mode) : errno == EACCES)
         return ERR_NONE;
     return err_set(err, ERR_NOTFOUND,
-                   "%s has no folder %s. Create it, or run this command on the Pi that has it",
+                   "%s has no folder %s. If it is on a share, mount that. Otherwise create it, or "
+                   "run this command on the Pi that has it",
                    node, path);
 }
 
