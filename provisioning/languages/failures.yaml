@@ -9,10 +9,10 @@ detect:
 failures:
   - - files: [process.log]
       pattern: '([Pp]ermission denied|EACCES)[^/]*(/dev/[A-Za-z0-9_/.:-]*[A-Za-z0-9])'
-      note: 'It may not open a device, and supplementalGroups alone would not keep it on its Pi. On the Pi that has the device, run: ssh covey@PI settings APP set devices=\2'
+      note: 'It may not open a device. On the Pi that has the device, run: ssh covey@PI settings APP set devices=\2'
     - files: [process.log]
       pattern: '(/dev/[A-Za-z0-9_/.:-]*[A-Za-z0-9])[^/]*[Pp]ermission denied'
-      note: 'It may not open a device, and supplementalGroups alone would not keep it on its Pi. On the Pi that has the device, run: ssh covey@PI settings APP set devices=\1'
+      note: 'It may not open a device. On the Pi that has the device, run: ssh covey@PI settings APP set devices=\1'
     - files: [process.log]
       pattern: 'can not open gpiochip|No access to /dev/mem'
       note: 'It may not use the pins. On the Pi that has them, allow that: ssh covey@PI settings APP set devices=/dev/gpiochip0,/dev/gpiomem'
@@ -69,6 +69,7 @@ failures:
       note: |
         The module \1 is missing. If the app's list of packages lacks it, add the package that has it:
           ssh covey@PI settings APP set "source.build='pip install PACKAGE'"
+        If Debian or Raspberry Pi OS has it, as they have gpiozero: ssh covey@PI settings APP set packages=python3-NAME
         If it is a file of settings that you are to write: ssh covey@PI files APP put PATH < FILE (in PowerShell, inside cmd /c "...")
     - files: [build.log, process.log]
       pattern: 'ERR_REQUIRE_ESM|ERR_UNKNOWN_BUILTIN_MODULE|code EBADENGINE|engine "node" is incompatible|ERR_PNPM_UNSUPPORTED_ENGINE|node: bad option|(File|crypto) is not defined'

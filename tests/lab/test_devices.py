@@ -107,7 +107,7 @@ class Devices(ImageTest):
     def test_2_it_waits_for_its_device_and_gets_the_new_one(self) -> None:
         self.stick.pull_out()
         self.await_reason("meter", f"the device {self.stick.link} is missing")
-        self.assertNotEqual(self.pi1.status()["health"], "ok")
+        eventually(lambda: "is missing" in self.pi1.headline(), self.pi1.headline)
         eventually(lambda: "is missing" in self.shell("status", "meter", check=False).stdout,
                    self.pi1.headline)
         self.stick.plug_in("audio")
@@ -161,11 +161,29 @@ class Devices(ImageTest):
 
     def test_5_a_group_alone_gets_a_warning_and_debian_s_modules_are_found(self) -> None:
         files = {"app.py": "import yaml\n" + str(server("1")["serve"]), "requirements.txt": ""}
-        self.assertIn("No module named 'yaml'", self.push("camera", files, succeeds=False))
+        self.assertIn("packages=python3-NAME", self.push("camera", files, succeeds=False))
         said = self.shell("settings", "camera", "set", "packages=python3-yaml",
                           "securityContext.supplementalGroups=video").stderr
         self.assertIn("camera has the group video but no nodeSelector", said)
         self.expect("camera", "/x", "1 None")
+
+    def test_5b_data_of_a_failed_first_push_is_in_the_way_only_until_its_owner_says(self) -> None:
+        opens = f'open("rows", "w").write("x")\nopen("{self.stick.link}")\n'
+        self.push("probe", {"app.py": opens + str(server("1")["serve"])}, succeeds=False)
+        holder = eventually(lambda: next((folder["node"] for folder in self.pi1.status()["data"]
+                                          if folder["instance"] == "probe.0"), None),
+                            self.pi1.headline)
+        other = "pi1" if holder == "pi2" else "pi2"
+        self.assertIn('run "data remove probe.0 --yes" and repeat',
+                      self.grant("probe", self.stick.link, other, succeeds=False))
+        saved = self.flock.folder / "probe.tar.gz"
+        self.flock.must(self.pi1, "data", "export", "probe.0", "--to", str(saved))
+        self.assertIn("rows", flock.run("tar", "-tf", saved).stdout)
+        self.shell("data", "remove", "probe.0", "--yes")
+        self.flock.settle()
+        self.grant("probe", self.stick.link, other)
+        self.expect("probe", "/x", "1 None")
+        self.shell("destroy", "probe", "--yes")
 
     def test_6_a_device_moves_away_from_a_dead_pi(self) -> None:
         dead = self.home("late")

@@ -57,15 +57,31 @@ static void describe_cause(const struct status *status, const struct status_app 
     advice_add_command(&out->next, "agentctl logs -p %s", cause->name);
 }
 
+/* Why an instance of @app does not start, such as a missing device; or NULL. */
+static const char *find_wait_reason(const struct status *status, const struct status_app *app)
+{
+    for (size_t i = app->first; i < app->first + app->count; i++)
+        if (status->instances[i].node_alive && status->instances[i].value.state == VALUE_WAITING)
+            return status->instances[i].value.reason;
+    return NULL;
+}
+
+static const char *find_unready_reason(const struct status *status, const struct status_app *app)
+{
+    const char *reason = app->pending != NULL ? app->pending : cause_crash_reason(status, app);
+
+    if (reason == NULL)
+        reason = find_wait_reason(status, app);
+    return reason != NULL ? reason : "";
+}
+
 static bool describe_unready(const struct status *status, const struct status_app *a,
                              struct finding *out)
 {
     const struct status_app *cause = cause_find(status, a);
-    const char *reason =
-        cause->pending != NULL ? cause->pending : cause_crash_reason(status, cause);
-    const char *colon = reason != NULL && reason[0] != '\0' ? ": " : "";
+    const char *reason = find_unready_reason(status, cause);
+    const char *colon = reason[0] != '\0' ? ": " : "";
 
-    reason = reason != NULL ? reason : "";
     if (a->ready == 0 && !has_object_drifted(a))
         out->health = STATUS_FAILED;
     if (a->object != NULL)

@@ -85,6 +85,23 @@ static void find_data(const json_t *status, struct device_home *home)
     home->is_holder_off = holder == NULL || member_is(holder, "state", "dead");
 }
 
+/* After a failed first push, the branch has the workload, but no node has. Its data would keep the
+ * next push on the wrong Pi. */
+static int check_movable(const json_t *status, const struct device_home *home, struct err *err)
+{
+    const char *name = home->workload;
+    bool is_deployed = member_find(json_object_get(status, "apps"), "name", name) != NULL;
+
+    if (!home->has_data_elsewhere || is_deployed)
+        return ERR_NONE;
+    return err_set(err, ERR_CONFLICT,
+                   "an earlier push of %s has left data on another Pi, which cannot move to %s "
+                   "while the app is not deployed. If you do not need that data, run \"data remove "
+                   "%s.0 --yes\" and repeat this command. To save it first, run on a Pi: sudo "
+                   "agentctl data export %s.0 --to FILE",
+                   name, home->node, name, name);
+}
+
 /* Its owner has chosen its Pis in another way than by one name. */
 static bool is_placed_by_labels(const struct desired_workload *w)
 {
@@ -106,6 +123,8 @@ int devices_choose_home(const json_t *status, const struct desired *desired, con
                                     : w->name);
     snprintf(home->node, sizeof home->node, "%s", node);
     find_data(status, home);
+    if (check_movable(status, home, err) != ERR_NONE)
+        return ERR_CONFLICT;
     home->is_kept_off = w != NULL && !desired_selects(w, node, NULL);
     if (home->is_kept_off && home->setting == NULL)
         return err_set(err, ERR_CONFLICT,
