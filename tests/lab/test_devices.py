@@ -180,7 +180,9 @@ class Devices(ImageTest):
         self.flock.must(self.pi1, "data", "export", "probe.0", "--to", str(saved))
         self.assertIn("rows", flock.run("tar", "-tf", saved).stdout)
         self.shell("data", "remove", "probe.0", "--yes")
-        self.flock.settle()
+        eventually(lambda: not any(folder["instance"] == "probe.0" and folder["kept"]
+                                   for pi in self.flock.pis for folder in pi.status()["data"]),
+                   self.pi1.headline)
         self.grant("probe", self.stick.link, other)
         self.expect("probe", "/x", "1 None")
         self.shell("destroy", "probe", "--yes")
