@@ -14,5 +14,6 @@
 /* These are about a disk of cluster.yaml, whose name follows. */
 #define TROUBLE_DISK "disks/"
 #define TROUBLE_DISK_SPACE "disk-space/"
+#define TROUBLE_UNUSED_DATA "unused-data/"
 
 #endif

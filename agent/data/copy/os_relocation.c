@@ -299,6 +299,31 @@ static int complete_target(const struct relocation_paths *p, struct err *err)
     return rc;
 }
 
+static bool share_disk(const char *one, const char *other)
+{
+    struct stat a, b;
+
+    return os_stat(one, &a) == 0 && os_stat(other, &b) == 0 && a.st_dev == b.st_dev;
+}
+
+/* The backups of the root that is left stay listed, if a rename can bring them along. What remains
+ * is reported as unused, so a failure loses nothing. */
+static void bring_backups(const struct relocation_paths *p)
+{
+    char pattern[PATH_MAX], to[PATH_MAX];
+    glob_t found;
+
+    if (p->is_from_card || p->is_to_card || !share_disk(p->from, p->target))
+        return;
+    snprintf(pattern, sizeof pattern, "data/{copies/%s.[0-9]*/*/*Z,aside/%s.[0-9]*/*}", p->workload,
+             p->workload);
+    (void)os_folder_glob(p->from, pattern, GLOB_BRACE, &found, NULL);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        if (find_counterpart(p, found.gl_pathv[i], to, NULL) == ERR_NONE && access(to, F_OK) != 0)
+            (void)move_entry(found.gl_pathv[i], to, NULL);
+    globfree(&found);
+}
+
 static int change_link(const struct relocation_paths *p, struct err *err)
 {
     if (!p->is_to_card)
@@ -317,6 +342,8 @@ int os_relocation_switch(const char *state_dir, const char *run_dir, const char 
 
     if (rc == ERR_NONE && p.mode != RELOCATION_ONLY_LINKS)
         rc = complete_target(&p, err);
+    else if (rc == ERR_NONE)
+        bring_backups(&p);
     if (rc == ERR_NONE && !p.is_from_card && readlink(p.link, left, sizeof left - 1) < 0)
         rc = err_errno(err, ERR_IO, errno, "read %s", p.link);
     if (rc == ERR_NONE)

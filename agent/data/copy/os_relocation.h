@@ -17,7 +17,7 @@
 enum relocation_mode {
     RELOCATION_COPIES,     /* everything, to a new root or to the card */
     RELOCATION_ADOPTS,     /* the root exists, and gets the card's backups */
-    RELOCATION_ONLY_LINKS, /* both roots stay as they are */
+    RELOCATION_ONLY_LINKS, /* both roots stay; on one disk, the backups go to the new one */
 };
 
 /* Without a @uuid, the target is the card. */

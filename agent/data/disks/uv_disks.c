@@ -105,6 +105,36 @@ static void report_troubles(const struct added_disk *disk)
         queue_problem(disk->all->queue, subject, &lack);
 }
 
+static bool is_linked(const struct added_disk *disk, const struct found_root *root)
+{
+    for (size_t i = 0; i < disk->all->link_count; i++)
+        if (strcmp(disk->all->links[i].root, root->name) == 0)
+            return true;
+    return false;
+}
+
+/* A disk that was given up and has come back may have writes that its app lacks. */
+static void report_unused_root(const struct added_disk *disk)
+{
+    const struct found_root *unused = NULL;
+    struct problem problem = {0};
+    char subject[RECORD_KEY_MAX];
+
+    for (size_t i = 0; i < disk->findings.root_count; i++) {
+        const struct found_root *root = &disk->findings.roots[i];
+
+        if (!is_linked(disk, root) && (unused == NULL || root->has_folder))
+            unused = root;
+    }
+    if (unused != NULL)
+        problem_describe(&problem,
+                         DISKS_FOLDER "/%s/" DISK_DATA_FOLDER "/%s has %s that no app uses",
+                         disk->known.name, unused->name, unused->has_folder ? "data" : "copies");
+    snprintf(subject, sizeof subject, TROUBLE_UNUSED_DATA "%s", disk->known.name);
+    if (unused != NULL || node_has_trouble(disk->all->self->node, subject))
+        queue_problem(disk->all->queue, subject, &problem);
+}
+
 static void forget_roots(struct added_disk *disk)
 {
     free(disk->findings.roots);
@@ -267,6 +297,7 @@ static void look_at(struct added_disk *disk)
     else if (action != WATCH_NOTHING)
         start_helper(disk, action);
     report_troubles(disk);
+    report_unused_root(disk);
 }
 
 static struct added_disk *add_disk(struct disks *disks, const struct known_disk *known)

@@ -136,6 +136,7 @@ static const struct example examples[] = {
     {"DiskNearlyFull", STATUS_OK, .trouble = {"space", "pi2", .value.what = "nearly full"}},
     {"AddedDiskFails", STATUS_DEGRADED, .trouble = {"disks/usb", "pi2", .value.what = "unplugged"}},
     {"AddedDiskNearlyFull", STATUS_OK, .trouble = {"disk-space/usb", "pi2", .value.what = "full"}},
+    {"DiskHasUnusedData", STATUS_OK, .trouble = {"unused-data/usb", "pi2", .value.what = "data"}},
     {"DataNotMoved", STATUS_OK, .trouble = {"relocation/web", "pi2", .value.what = "no room"}},
     {"TieBreakerSilent", STATUS_OK, .trouble = {"tie-breaker", "pi2", .value.what = "no router"}},
     {"RouterNotTieBreaker", STATUS_OK, .trouble = {"router", "pi2", .value.what = "is new"}},
