@@ -32,8 +32,14 @@ class Ledger(LinkTest):
         return self.logged("fulfillment-service", "shipment created")
 
     def await_flow(self, pi: flock.Pi) -> None:
+        def describe() -> str:
+            return "\n".join([pi.headline(), *(
+                self.shell("logs", name, "-n", "5", pi=pi.name, check=False).stdout
+                for name in ("order-generator", "payment-service", "fulfillment-service",
+                             "rabbitmq"))])
+
         before = len(self.shipped())
-        eventually(lambda: len(self.shipped()) >= before + 5, pi.headline, START_S)
+        eventually(lambda: len(self.shipped()) >= before + 5, describe, START_S)
 
     def broker(self, pi: flock.Pi) -> dict:
         return next(item for item in pi.items("data") if item["name"] == "rabbitmq.0")
