@@ -269,7 +269,7 @@ static json_t *note_in_use(const struct listing_item *item, bool is_complete)
     if (listing_newest_copy(item, item->node) != NULL || item->kind == LISTING_CRON_WORKLOAD)
         return json_string("");
     if (listing_newest_copy(item, NULL) != NULL)
-        return json_sprintf("its copies are only on %s, the same SD card as the data", item->node);
+        return json_sprintf("its copies are only on %s, the same Pi as the data", item->node);
     if (item->kind == LISTING_WORKLOAD && item->backup == LISTING_BACKUP_NONE)
         return json_string(item->offsite ? "it has no copy on a Pi: see docs/reference/data.md"
                                          : "it has no copy: agentctl protect adds a backup");

@@ -55,7 +55,7 @@ class Commands(data_lab.DataTest):
         self.assertEqual(self.file().read_text(), "second")
         self.assertEqual([(o["kind"], o["node"]) for o in self.item("notes")["others"]],
                          [("aside", "pi2")])
-        self.assertIn("only on pi1, the same SD card as the data", self.item("notes")["note"])
+        self.assertIn("only on pi1, the same Pi as the data", self.item("notes")["note"])
         eventually(lambda: "data export notes.0 --to " in self.pi1.headline(), self.pi1.headline)
 
     def test_3_restore_and_undo(self):

@@ -77,6 +77,8 @@ class UsbFolders(DiskTest):
             self.pi1.sh(f"mkdir '{films}'; echo {kind} >'{films}/film'")
             self.give("player", f"{films}:rw")
             self.assertEqual(self.inside("player", f"cd '{films}'; cp film copy; cat copy"), kind)
+        self.assertEqual(self.inside("player", f"cd '{films}'; touch -t 200001010000 film && "
+                                               "chmod 644 film; echo $?"), "0")
         self.assertIn("player uses", self.say("disk", "remove", "ntfs", succeeds=False))
 
     def test_3b_an_app_waits_for_a_share(self) -> None:

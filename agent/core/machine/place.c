@@ -73,7 +73,9 @@ void place_why(const struct desired_workload *workload, const struct place_node 
         return;
     }
     if (eligible == 0 && diskless > 0) {
-        snprintf(text, size, "no Pi on which it may run has the disk for it: see agentctl disk");
+        snprintf(text, size,
+                 "no Pi on which it may run has the disk for it: see agentctl disk, and any "
+                 "nodeSelector");
         return;
     }
     if (eligible == 0) {

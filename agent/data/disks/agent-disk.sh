@@ -56,8 +56,8 @@ mount_disk() {
             modinfo exfat >/dev/null 2>&1 || type=exfat-fuse
         ;;
     ntfs)
-        options+=,umask=000
-        command -v mount.ntfs >/dev/null || type=ntfs3
+        # ntfs-3g lets everybody write by default. With a umask, only root could set a file's time.
+        command -v mount.ntfs >/dev/null || type=ntfs3 options+=,umask=000
         ;;
     '' | swap | crypto_LUKS | *_member) fail "it has no file system that Covey can open" ;;
     esac

@@ -43,7 +43,8 @@ int host_folders_check(const struct shim_sandbox *sandbox, struct err *err)
                            path);
         else if (errno == ENOENT)
             return err_set(err, ERR_NOTFOUND,
-                           "there is no folder %s: mount its share, or correct the setting folders",
+                           "there is no folder %s: bring it back and restart the app, or correct "
+                           "the setting folders",
                            path);
         else
             return err_errno(err, ERR_NOTFOUND, errno, "open the folder %s", path);

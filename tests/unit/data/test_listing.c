@@ -269,13 +269,12 @@ static void test_json_keeps_its_order_and_unknown_members(void **state)
         "{'name':'db.0','kind':'Workload','workload':'db','data':'keep','backup':'files','node':'"
         "pi2',"
         "'folder':'F','copies':[" COPY(
-            "F", "1",
-            ",'later':[1],'node':'pi2'") "],'others':[],"
-                                         "'claim':{'nodeId':'2'},'nodes':['pi1','pi2'],'"
-                                         "off':false,'bytes':7,'state':'in use',"
-                                         "'lastBackup':'" AT(
-                                             "1") "','note':'its copies are only "
-                                                  "on pi2, the same SD card as the data'}");
+            "F", "1", ",'later':[1],'node':'pi2'") "],'others':[],"
+                                                   "'claim':{'nodeId':'2'},'nodes':['pi1','pi2'],'"
+                                                   "off':false,'bytes':7,'state':'in use',"
+                                                   "'lastBackup':'" AT(
+                                                       "1") "','note':'its copies are only "
+                                                            "on pi2, the same Pi as the data'}");
     char *want = json_dumps(expected, 0), *have = json_dumps(item->json, 0);
 
     assert_string_equal(have, want);
