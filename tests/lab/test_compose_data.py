@@ -95,6 +95,17 @@ class Ledger(ImageTest):
             self.shell("restore", "ledger", re.search(r"\d+T\d+Z", listed)[0])
             self.assertGreaterEqual(self.assert_one_instant(), before)
 
+    def test_2b_one_file_comes_back_by_its_path_in_the_container(self) -> None:
+        self.sh("ledger", "echo kept >/files/note; echo kept >/etc/note")
+        self.shell("data", "backup", "ledger")
+        point = re.search(r"\d+T\d+Z", self.shell("restore", "ledger", "--list").stdout)[0]
+        self.sh("ledger", "rm /files/note /etc/note")
+        for path in ("/files/note", "/etc/note"):
+            self.shell("restore", "ledger", point, "--file", path)
+            self.assertEqual(self.sh("ledger", f"cat {path}"), "kept")
+        self.assertIn("write volumes/VOLUME/PATH", self.shell(
+            "restore", "ledger", point, "--file", "/data/other", check=False).stderr)
+
     def test_3_a_move_loses_nothing(self) -> None:
         other = self.flock.other(self.home("ledger"))
         self.await_copied_writes(other)  # a move does not wait long for the first, whole copy
