@@ -72,7 +72,8 @@ static void print_open(const struct context *context, const json_t *items)
     table_print(table);
     if (!context->quiet)
         printf("\nCovey asks for no password here; a program may have a login of its own.\n"
-               "To protect one, use spec.auth of a Route, or spec.listen: cluster.\n");
+               "To protect a pushed app or an image, use the command: password APP set USER\n"
+               "In a manifest of your own, use spec.auth of a Route, or spec.listen: cluster.\n");
 }
 
 static int show_open(const struct context *context)
