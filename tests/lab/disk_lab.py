@@ -66,9 +66,16 @@ class Disk:
         udev = self.pi.folder / "udev"
         return [udev / "by-uuid" / self.uuid, udev / "by-label" / self.label.replace(" ", r"\x20")]
 
-    def plug_in(self, pi: Pi) -> "Disk":
+    def attach(self) -> str:
+        return run("losetup", "--find", "--show", self.file).stdout.strip()
+
+    def plug_in(self, pi: Pi, unlike: str = "") -> "Disk":
+        """It gets another device than @unlike."""
         self.pi = pi
-        self.device = run("losetup", "--find", "--show", self.file).stdout.strip()
+        self.device = self.attach()
+        if self.device == unlike:
+            self.device = self.attach()
+            run("losetup", "--detach", unlike)
         for link in self.links():
             link.symlink_to(self.device)
         return self

@@ -103,9 +103,8 @@ class UsbDisks(DiskTest):
         self.big.pull_out()
         self.assert_waits("the disk big is unplugged")
         self.assertEqual(self.on_card(self.far, "SQLite format"), [])
-        Disk(self.flock, "spare").plug_in(self.far)  # it takes the device, if that is free
-        self.big.plug_in(self.far)
-        self.assertNotEqual(self.big.device, old_device)
+        Disk(self.flock, "spare").plug_in(self.far)  # it may take the old device
+        self.big.plug_in(self.far, unlike=old_device)
         self.assert_whole()
         self.await_all_good()
 
