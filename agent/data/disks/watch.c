@@ -34,7 +34,8 @@ enum watch_action watch_look(struct disk_watcher *watcher, const struct watch_vi
 {
     bool has_own_mount = view->is_mounted && view->device != 0 && view->mounted == view->device;
     bool has_progress = view->finished != watcher->finished;
-    bool is_awaited = view->has_requests || watcher->is_probing;
+    /* If the probe waits while the device is idle, the file system hangs. It may still read. */
+    bool is_stalled = view->has_requests ? !has_progress : watcher->is_probing;
 
     if (view->device != watcher->device) {
         watcher->retry_looks = 0;
@@ -45,7 +46,7 @@ enum watch_action watch_look(struct disk_watcher *watcher, const struct watch_vi
     watcher->finished = view->finished;
     if (!view->is_declared || !has_own_mount || watcher->helper == WATCH_UNMOUNT)
         return look_without_mount(watcher, view);
-    watcher->stalled_looks = is_awaited && !has_progress ? watcher->stalled_looks + 1 : 0;
+    watcher->stalled_looks = is_stalled ? watcher->stalled_looks + 1 : 0;
     if (watcher->stalled_looks >= WATCH_HANG_LOOKS)
         watcher->state = VALUE_DISK_HANGS;
     else if (watcher->state == VALUE_DISK_MISSING)

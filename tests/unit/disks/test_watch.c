@@ -40,7 +40,7 @@ static void a_disk_with_another_device_name_loses_its_old_mount_first(void **sta
     assert_int_equal(watch_look(&watcher, &view), WATCH_MOUNT);
 }
 
-static void only_requests_without_progress_are_a_hang(void **state)
+static void a_busy_disk_hangs_only_without_progress(void **state)
 {
     struct disk_watcher watcher = make_sound();
     struct watch_view busy = mounted;
@@ -61,6 +61,25 @@ static void only_requests_without_progress_are_a_hang(void **state)
     assert_int_equal(watch_look(&watcher, &busy), WATCH_PROBE);
     assert_true(watch_end_probe(&watcher, false));
     assert_int_equal(watcher.state, VALUE_DISK_READ_ONLY);
+}
+
+static void occasional_reads_do_not_hide_a_probe_that_hangs(void **state)
+{
+    struct disk_watcher watcher = make_sound();
+    struct watch_view view = mounted;
+
+    (void)state;
+    assert_int_equal(watch_look(&watcher, &view), WATCH_PROBE);
+    for (int i = 0; i < WATCH_HANG_LOOKS; i++) {
+        assert_int_equal(watcher.state, VALUE_DISK_SOUND);
+        view.finished++;
+        (void)watch_look(&watcher, &view);
+    }
+    assert_int_equal(watcher.state, VALUE_DISK_HANGS);
+    assert_false(watch_end_probe(&watcher, true));
+    assert_int_equal(watch_look(&watcher, &view), WATCH_PROBE);
+    assert_true(watch_end_probe(&watcher, true));
+    assert_int_equal(watcher.state, VALUE_DISK_SOUND);
 }
 
 static void a_failed_mount_is_tried_again_later_or_after_a_new_plug(void **state)
@@ -84,7 +103,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_disk_with_another_device_name_loses_its_old_mount_first),
-        cmocka_unit_test(only_requests_without_progress_are_a_hang),
+        cmocka_unit_test(a_busy_disk_hangs_only_without_progress),
+        cmocka_unit_test(occasional_reads_do_not_hide_a_probe_that_hangs),
         cmocka_unit_test(a_failed_mount_is_tried_again_later_or_after_a_new_plug),
     };
 
