@@ -3,6 +3,7 @@
 import json
 import re
 import time
+from pathlib import Path
 
 import flock
 from flock import eventually
@@ -24,6 +25,10 @@ class Moments(PointsTest):
     def running(self, app: str) -> str:
         releases = json.loads(self.shell("releases", app, "-o", "json").stdout)["items"]
         return next(release["commit"] for release in releases if release["running"])
+
+    def list_infos(self, app: str) -> list[Path]:
+        return [info for pi in self.flock.pis
+                for info in pi.state.glob(f"data/copies/{app}.0/*/2*/info")]
 
     def test_1_parts_from_different_moments_are_named(self) -> None:
         self.shell("add", "redis", "--for", "shop", "--node", "pi1")
@@ -59,17 +64,18 @@ class Moments(PointsTest):
         self.push("diary", {**migrates, "migrate": 'echo one >"$HOME/schema"\n'})
         self.shell("data", "backup", "diary")
         releases = {"one": self.running("diary")}
+        for info in self.list_infos("diary"):  # the first copy is made before the push has passed
+            self.assertEqual(info.read_text().split()[7:], [releases["one"]])
         self.push("diary", {"migrate": 'echo two >"$HOME/schema"\n'})
         self.shell("data", "backup", "diary")
         releases["two"] = self.running("diary")
 
         listed = {point["id"]: point["release"] for point in self.listed("diary")}
         recorded = set()
-        for pi in self.flock.pis:
-            for info in pi.state.glob("data/copies/diary.0/*/2*/info"):
-                release = releases[(info.parent / "files/schema").read_text().strip()]
-                self.assertEqual(listed.get(info.parent.name, release), release)
-                recorded.update(info.read_text().split()[7:])
+        for info in self.list_infos("diary"):
+            release = releases[(info.parent / "files/schema").read_text().strip()]
+            self.assertEqual(listed.get(info.parent.name, release), release)
+            recorded.update(info.read_text().split()[7:])
         self.assertEqual(recorded, set(releases.values()))
 
 

@@ -69,13 +69,18 @@ const char *copy_before_find_release(const struct work *work, const char *name)
     uint32_t replica;
     const struct desired_workload *w = data_workload(work->data, name, &replica);
     const struct app *app = w != NULL ? revisions_find(&work->commits->revisions, w->app) : NULL;
+    bool is_updating;
 
-    if (app == NULL || last == 0)
+    if (app == NULL)
         return "";
+    is_updating = app->value.good[0] != '\0' && strcmp(app_choose(app), app->value.good) != 0;
+    /* The first copy may be made before any release has passed on the folder. */
+    if (last == 0)
+        return is_updating ? "" : app_choose(app);
     if (last == find_version(work->core->desired, name))
         return app_choose(app);
     /* A new release is applied, but waits for this very copy. */
-    return value.tried == 0 && strcmp(app_choose(app), app->value.good) != 0 ? app->value.good : "";
+    return value.tried == 0 && is_updating ? app->value.good : "";
 }
 
 /* Without a known good version, a start may as well be the rollback after a failed one. */
