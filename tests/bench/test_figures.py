@@ -71,8 +71,7 @@ Text.
                 figures.put(page(""), {COMMAND: result(), "tests/bench/vip": other})
 
     def test_every_table_of_the_run_is_measured_and_no_text_amends_it(self) -> None:
-        run = figures.PAGE.read_text().partition("\n## Separate measurements\n")[0]
-        text = figures.RUN.sub("", figures.TABLE.sub("", run))
+        text = figures.RUN.sub("", figures.TABLE.sub("", figures.PAGE.read_text()))
         self.assertNotIn("\n|", text)
         self.assertNotRegex(text, r"\b[0-9a-f]{7,10}\b")
 
