@@ -113,7 +113,7 @@ static bool is_linked(const struct added_disk *disk, const struct found_root *ro
     return false;
 }
 
-/* A disk that was given up and has come back may have writes that its app lacks. */
+/* A disk that was removed and is added again may have writes that its app lacks. */
 static void report_unused_root(const struct added_disk *disk)
 {
     const struct found_root *unused = NULL;
