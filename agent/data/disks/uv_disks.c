@@ -82,6 +82,16 @@ static void describe_failure(const struct added_disk *disk, struct problem *prob
     advice_add_command(&problem->next, "agentctl disk remove %s", name);
 }
 
+/* An empty @problem ends the trouble. */
+static void report(const struct added_disk *disk, const char *prefix, const struct problem *problem)
+{
+    char subject[RECORD_KEY_MAX];
+
+    snprintf(subject, sizeof subject, "%s%s", prefix, disk->known.name);
+    if (problem->what[0] != '\0' || node_has_trouble(disk->all->self->node, subject))
+        queue_problem(disk->all->queue, subject, problem);
+}
+
 static void report_troubles(const struct added_disk *disk)
 {
     const struct value_disk *value = &disk->value;
@@ -91,18 +101,13 @@ static void report_troubles(const struct added_disk *disk)
     bool is_full = value->state == VALUE_DISK_SOUND && has_links(disk) &&
                    value->free_mib < value->size_mib / FULL_PART;
     struct problem failure = {0}, lack = {0};
-    char subject[RECORD_KEY_MAX];
 
     if (disk->is_declared && is_failing && !has_moved)
         describe_failure(disk, &failure);
     if (disk->is_declared && is_full)
         problem_describe(&lack, "the disk %s is nearly full", value->name);
-    snprintf(subject, sizeof subject, TROUBLE_DISK "%s", value->name);
-    if (failure.what[0] != '\0' || node_has_trouble(disk->all->self->node, subject))
-        queue_problem(disk->all->queue, subject, &failure);
-    snprintf(subject, sizeof subject, TROUBLE_DISK_SPACE "%s", value->name);
-    if (lack.what[0] != '\0' || node_has_trouble(disk->all->self->node, subject))
-        queue_problem(disk->all->queue, subject, &lack);
+    report(disk, TROUBLE_DISK, &failure);
+    report(disk, TROUBLE_DISK_SPACE, &lack);
 }
 
 static bool is_linked(const struct added_disk *disk, const struct found_root *root)
@@ -118,7 +123,6 @@ static void report_unused_root(const struct added_disk *disk)
 {
     const struct found_root *unused = NULL;
     struct problem problem = {0};
-    char subject[RECORD_KEY_MAX];
 
     for (size_t i = 0; i < disk->findings.root_count; i++) {
         const struct found_root *root = &disk->findings.roots[i];
@@ -130,9 +134,7 @@ static void report_unused_root(const struct added_disk *disk)
         problem_describe(&problem,
                          DISKS_FOLDER "/%s/" DISK_DATA_FOLDER "/%s has %s that no app uses",
                          disk->known.name, unused->name, unused->has_folder ? "data" : "copies");
-    snprintf(subject, sizeof subject, TROUBLE_UNUSED_DATA "%s", disk->known.name);
-    if (unused != NULL || node_has_trouble(disk->all->self->node, subject))
-        queue_problem(disk->all->queue, subject, &problem);
+    report(disk, TROUBLE_UNUSED_DATA, &problem);
 }
 
 static void forget_roots(struct added_disk *disk)
