@@ -15,7 +15,8 @@
 #define NOT_PRIVILEGED "an image has no privileges on the Pi, and sees only its own files"
 
 static const char *const tools[] = {"skopeo", "umoci", "crun", NULL};
-static const char *const build_tools[] = {"buildah", "crun", NULL};
+/* The buildah of Debian 13 builds nothing without netavark, but Debian only recommends that. */
+static const char *const build_tools[] = {"buildah", "netavark", "crun", NULL};
 
 /* Where both the program and a newer image have changed a file, the image's version wins here. */
 static const char *const code[] = {"/bin",  "/sbin", "/lib*",  "/usr",  "/etc",  "/opt",

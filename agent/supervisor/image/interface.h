@@ -14,7 +14,8 @@
 #define IMAGE_CONFIG_DIR "/run/config"             /* where an image has its spec.files */
 #define IMAGE_SOCKET_MARK 0x00200000               /* of each of its sockets, for the firewall */
 
-#define IMAGE_CONTEXT "context" /* the sources, in the working directory of a build */
+#define IMAGE_CONTEXT "context"           /* the sources, in the working directory of a build */
+#define IMAGE_BUILD_ACCOUNT "covey-build" /* in a build's /etc/passwd; its home is the cache */
 
 /* What a pull leaves in its working directory, and a build in its $HOME. */
 #define IMAGE_ROOTFS "rootfs"

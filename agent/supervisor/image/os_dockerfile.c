@@ -1,6 +1,7 @@
 #include "agent/supervisor/image/os_dockerfile.h"
 
 #include <errno.h>
+#include <pwd.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +22,6 @@
 
 /* These are in the sandbox's own /tmp. */
 #define SIMPLE_FILE "/tmp/Dockerfile"
-#define ID_FILE "/tmp/image-id"
 #define RUN_ROOT "/tmp/buildah"
 #define SHORT_NAMES "/tmp/registries.conf"
 
@@ -36,6 +36,11 @@ struct command {
     const char *words[WORDS_MAX + 1];
     size_t count;
     char store[PATH_MAX], ignore_file[PATH_MAX];
+};
+
+struct made_images {          /* as buildah's output names them */
+    struct text steps;        /* the lines with their shortened ids */
+    char last[STORE_ID_TEXT]; /* the whole id of the result */
 };
 
 static void add_word(struct command *command, const char *word)
@@ -81,9 +86,25 @@ static int write_simple_file(const char *dockerfile, struct err *err)
     return rc;
 }
 
-/* buildah is told that it has its user namespace already, and is not the Pi's root. As with Docker,
- * a name without a registry is on Docker Hub. What a RUN keeps with --mount=type=cache is below
- * TMPDIR. */
+/* buildah is told that it has its user namespace already, and which user it is outside of that. The
+ * process for a RUN gets no HOME, and on Debian 13 needs to write in that user's home. */
+static int name_outer_user(struct err *err)
+{
+    const struct passwd *account = getpwnam(IMAGE_BUILD_ACCOUNT);
+    char id[sizeof "4294967295"];
+
+    if (account == NULL)
+        return err_set(err, ERR_IO, "the build's /etc/passwd lacks " IMAGE_BUILD_ACCOUNT);
+    snprintf(id, sizeof id, "%u", account->pw_uid);
+    if (setenv("_CONTAINERS_USERNS_CONFIGURED", "done", 1) != 0 ||
+        setenv("_CONTAINERS_ROOTLESS_UID", id, 1) != 0)
+        return err_errno(err, ERR_IO, errno, "prepare to run buildah");
+    return ERR_NONE;
+}
+
+/* As with Docker, a name without a registry is on Docker Hub. What a RUN keeps with
+ * --mount=type=cache is below TMPDIR. After pivot_root, the buildah of Debian 13 would try to make
+ * the sandbox's read-only root writable, and fail. */
 static int prepare_buildah(const char *home, struct err *err)
 {
     static const char short_names[] = "unqualified-search-registries = [\"docker.io\"]\n";
@@ -95,11 +116,12 @@ static int prepare_buildah(const char *home, struct err *err)
     if (rc == ERR_NONE)
         rc = os_file_replace(AT_FDCWD, SHORT_NAMES, short_names, strlen(short_names), 0644,
                              OS_VOLATILE, err);
+    if (rc == ERR_NONE)
+        rc = name_outer_user(err);
     if (rc == ERR_NONE &&
         (mkdir(RUN_ROOT, 0700) != 0 || unshare(CLONE_NEWNS) != 0 ||
-         setenv("_CONTAINERS_USERNS_CONFIGURED", "done", 1) != 0 ||
-         setenv("_CONTAINERS_ROOTLESS_UID", "1", 1) != 0 || setenv("TMPDIR", temporary, 1) != 0 ||
-         setenv("XDG_RUNTIME_DIR", RUN_ROOT, 1) != 0 ||
+         setenv("TMPDIR", temporary, 1) != 0 || setenv("XDG_RUNTIME_DIR", RUN_ROOT, 1) != 0 ||
+         setenv("BUILDAH_NOPIVOT", "1", 1) != 0 ||
          setenv("CONTAINERS_REGISTRIES_CONF", SHORT_NAMES, 1) != 0))
         rc = err_errno(err, ERR_IO, errno, "prepare to run buildah");
     return rc;
@@ -138,9 +160,9 @@ static void add_arguments(struct command *command, json_t *names)
 static void make_build_command(struct command *command, const char *dockerfile, const char *target,
                                json_t *names)
 {
-    /* Docker's format keeps HEALTHCHECK and SHELL. */
+    /* Docker's format keeps HEALTHCHECK and SHELL. With --iidfile, buildah would name no step. */
     static const char *const options[] = {"--isolation=chroot", "--layers", "--format=docker",
-                                          ("--iidfile=" ID_FILE), ("--file=" SIMPLE_FILE)};
+                                          ("--file=" SIMPLE_FILE)};
 
     begin_command(command, "build");
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
@@ -159,8 +181,15 @@ static void make_build_command(struct command *command, const char *dockerfile, 
     add_word(command, IMAGE_CONTEXT);
 }
 
-/* Passes buildah's output on, and appends the lines that name the image of a step to @steps. */
-static void follow_output(FILE *output, struct text *steps)
+static bool is_id_line(const char *line)
+{
+    size_t digits = strspn(line, "0123456789abcdef");
+
+    return digits == STORE_ID_TEXT - 1 && line[digits] == '\n';
+}
+
+/* Passes buildah's output on. A step's id follows its output, which may end within a line. */
+static void follow_output(FILE *output, struct made_images *made)
 {
     char *line = NULL;
     size_t size = 0;
@@ -170,8 +199,10 @@ static void follow_output(FILE *output, struct text *steps)
 
         if (dump != NULL)
             memcpy(dump, "\n", sizeof "\n");
-        if (text_starts_with(line, STEP_PREFIX))
-            text_put(steps, "%s", line);
+        if (strstr(line, STEP_PREFIX) != NULL)
+            text_put(&made->steps, "%s", strstr(line, STEP_PREFIX));
+        if (is_id_line(line))
+            memcpy(made->last, line, sizeof made->last - 1);
         if (!text_starts_with(line, STEP_PREFIX) || strstr(line, "Using cache") != NULL)
             fputs(line, stdout);
         fflush(stdout);
@@ -179,7 +210,7 @@ static void follow_output(FILE *output, struct text *steps)
     free(line);
 }
 
-static int run_build(const struct command *command, struct text *steps, int *status,
+static int run_build(const struct command *command, struct made_images *made, int *status,
                      struct err *err)
 {
     int ends[2], ended = 0;
@@ -198,7 +229,7 @@ static int run_build(const struct command *command, struct text *steps, int *sta
     output = fdopen(ends[0], "r");
     if (output == NULL)
         return err_errno(err, ERR_IO, errno, "read from buildah");
-    follow_output(output, steps);
+    follow_output(output, made);
     fclose(output);
     if (waitpid(buildah, &ended, 0) != buildah)
         return err_errno(err, ERR_IO, errno, "wait for buildah");
@@ -208,17 +239,16 @@ static int run_build(const struct command *command, struct text *steps, int *sta
 
 /* ---- after the build ---- */
 
-static int export_image(const char *store, struct err *err)
+static int export_image(const char *store, const char *id, struct err *err)
 {
-    char id[STORE_ID_TEXT + sizeof "sha256:"];
     json_t *config = NULL;
     int rc;
 
-    if (os_file_read_into(AT_FDCWD, ID_FILE, 0, id, sizeof id) <= 0 || strchr(id, ':') == NULL)
+    if (id[0] == '\0')
         return err_set(err, ERR_IO, "buildah has not named its image");
     rc = os_folder_remove(IMAGE_ROOTFS, err);
     if (rc == ERR_NONE)
-        rc = store_export(store, strchr(id, ':') + 1, IMAGE_ROOTFS, &config, err);
+        rc = store_export(store, id, IMAGE_ROOTFS, &config, err);
     if (rc == ERR_NONE)
         rc = pull_finish(config, err);
     json_decref(config);
@@ -247,7 +277,7 @@ int dockerfile_build(const char *dockerfile, const char *target, int *status, st
 {
     const char *variable = getenv("HOME"), *home = variable != NULL ? variable : "";
     struct command command = {0};
-    struct text steps = {0};
+    struct made_images made = {0};
     json_t *names = json_array();
     int rc = os_path_format(command.store, err, "%s/store", home);
 
@@ -257,15 +287,15 @@ int dockerfile_build(const char *dockerfile, const char *target, int *status, st
         rc = prepare_buildah(home, err);
     if (rc == ERR_NONE) {
         make_build_command(&command, dockerfile, target, names);
-        rc = run_build(&command, &steps, status, err);
+        rc = run_build(&command, &made, status, err);
     }
     if (rc == ERR_NONE && *status == 0) {
-        rc = chdir(home) == 0 ? export_image(command.store, err)
+        rc = chdir(home) == 0 ? export_image(command.store, made.last, err)
                               : err_errno(err, ERR_IO, errno, "open the build's cache");
-        if (rc == ERR_NONE && steps.size > 0 && !steps.failed)
-            remove_unused_steps(&command, steps.data);
+        if (rc == ERR_NONE && made.steps.size > 0 && !made.steps.failed)
+            remove_unused_steps(&command, made.steps.data);
     }
-    text_free(&steps);
+    text_free(&made.steps);
     json_decref(names);
     return rc;
 }

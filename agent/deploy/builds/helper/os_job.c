@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "agent/deploy/builds/helper/os_results.h"
+#include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/process/os_neighbours.h"
 #include "agent/supervisor/shim/processes.h"
 #include "agent/sys/os_child.h"
@@ -206,9 +207,9 @@ static void set_sandbox(const struct job *job, const struct job_command *command
     unsigned long id = job->uid;
     size_t count = 0;
 
-    snprintf(launch->passwd, sizeof launch->passwd, "covey-build:*:%lu:%lu::%s:/bin/sh\n", id, id,
-             job->cache);
-    snprintf(launch->group, sizeof launch->group, "covey-build:*:%lu:\n", id);
+    snprintf(launch->passwd, sizeof launch->passwd, IMAGE_BUILD_ACCOUNT ":*:%lu:%lu::%s:/bin/sh\n",
+             id, id, job->cache);
+    snprintf(launch->group, sizeof launch->group, IMAGE_BUILD_ACCOUNT ":*:%lu:\n", id);
     *sandbox = (struct shim_sandbox){.private_tmp = true,
                                      .read_only = true,
                                      .bound = !job_makes_image(job->order),
