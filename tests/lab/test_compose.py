@@ -63,9 +63,10 @@ FROM base
 COPY --link --from=maker /made /www
 RUN rm -r /www/gone /bin/vi && mkdir -p /conf/own && echo image > /conf/own/word
 COPY . /src
-RUN cp -r /src/www/. /www && chmod +x /www/cgi-bin/*
+RUN --mount=type=bind,source=www,target=/pages cp -r /pages/. /www && chmod +x /www/cgi-bin/*
 CMD ["httpd", "-f", "-p", "80", "-h", "/www"]
 """
+UNUSED_STEPS_MAX = 16  # of os_dockerfile.c
 ASK = """#!/bin/sh
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
 printf 'get token\\r\\nquit\\r\\n' | nc db 6379 | tr -d '\\r' | sed -n 2p
@@ -228,11 +229,16 @@ class Compose(ImageTest):
     def test_9_a_dockerfile_alone_and_the_rule_for_the_way(self) -> None:
         self.add_base("solo", ".")
         self.config("solo", "set", "MAKER=bea")
-        said = self.push("solo", {**SOURCE, "Dockerfile": DOCKERFILE + "STOPSIGNAL SIGKILL\n"})
+        many_steps = "STOPSIGNAL SIGKILL\n" * (UNUSED_STEPS_MAX + 1)
+        said = self.push("solo", {**SOURCE, "Dockerfile": DOCKERFILE + many_steps})
         self.assertIn("solo runs by Dockerfile", said)
         self.assertEqual(self.get("solo", "/assets/logo"), "by bea\n")
         self.assertEqual(self.sh("solo", "echo $MAKER $PORT"), "bea 80")
+        # This build removes the many steps that it has replaced, and must keep its own.
+        self.push("solo", {"Dockerfile": DOCKERFILE.replace("by $", "from $") + many_steps})
         step = self.get("solo", "/step")
+        self.push("solo", {"www/index.html": "two"})
+        self.assertEqual((self.get("solo"), self.get("solo", "/step")), ("two", step))
         self.shell("rebuild", "solo", "--no-cache")
         self.assertNotEqual(self.get("solo", "/step"), step)
         self.assertIn("built from a Dockerfile", self.image("show", "solo", succeeds=False))

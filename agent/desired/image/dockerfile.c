@@ -9,6 +9,7 @@
 
 #define BLANKS DOCKERFILE_BLANKS
 #define DELIMITER_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+#define MOUNT_OPTION "--mount="
 #define DEFAULT_SHELL "[\"/bin/sh\", \"-c\""
 
 /* ---- reading ---- */
@@ -184,6 +185,65 @@ const char *dockerfile_skip_options(const char *arguments)
 
 /* ---- simplifying ---- */
 
+struct bind_mount { /* an option of RUN, such as --mount=type=bind,source=a,target=b */
+    struct line from, source, target;
+};
+
+/* Sets *@value if @field is KEY=VALUE with one of @keys. */
+static void read_field(struct line field, const char *const *keys, struct line *value)
+{
+    for (; *keys != NULL; keys++) {
+        size_t length = strlen(*keys);
+
+        if (field.length > length && field.text[length] == '=' &&
+            strncasecmp(field.text, *keys, length) == 0)
+            *value = (struct line){field.text + length + 1, field.length - length - 1};
+    }
+}
+
+static bool read_bind_mount(const char *option, struct bind_mount *mount)
+{
+    static const char *const types[] = {"type", NULL}, *const stages[] = {"from", NULL};
+    static const char *const sources[] = {"source", "src", NULL};
+    static const char *const targets[] = {"target", "dst", "destination", NULL};
+    const char *end = skip_word(option);
+    struct line type = {"bind", strlen("bind")};
+
+    *mount = (struct bind_mount){.source = {".", 1}};
+    if (!text_starts_with(option, MOUNT_OPTION))
+        return false;
+    for (const char *at = option + strlen(MOUNT_OPTION); at < end;) {
+        const char *comma = memchr(at, ',', (size_t)(end - at));
+        struct line field = {at, (size_t)((comma != NULL ? comma : end) - at)};
+
+        read_field(field, types, &type);
+        read_field(field, stages, &mount->from);
+        read_field(field, sources, &mount->source);
+        read_field(field, targets, &mount->target);
+        at += field.length + (comma != NULL);
+    }
+    return type.length == strlen("bind") && text_starts_with(type.text, "bind") &&
+           mount->target.length > 0;
+}
+
+/* Debian 12's buildah would reuse a step although its mounted files have changed. That of Debian 13
+ * would repeat the step at each push, because the files have new times. Both judge a COPY by its
+ * content. */
+static void put_copies_for_mounts(const char *arguments, struct text *out)
+{
+    struct bind_mount mount;
+
+    for (const char *at = arguments; text_starts_with(at, "--"); at = next_word(at)) {
+        if (!read_bind_mount(at, &mount))
+            continue;
+        text_put(out, "COPY");
+        if (mount.from.length > 0)
+            text_put(out, " --from=%.*s", (int)mount.from.length, mount.from.text);
+        text_put(out, " %.*s %.*s\n", (int)mount.source.length, mount.source.text,
+                 (int)mount.target.length, mount.target.text);
+    }
+}
+
 /* A Pi builds for itself, and --link only concerns BuildKit's cache. */
 static bool is_needless(const char *option)
 {
@@ -192,8 +252,10 @@ static bool is_needless(const char *option)
 
 static void put_options(const char *arguments, struct text *out)
 {
+    struct bind_mount mount;
+
     for (const char *at = arguments; text_starts_with(at, "--"); at = next_word(at))
-        if (!is_needless(at))
+        if (!is_needless(at) && !read_bind_mount(at, &mount))
             text_put(out, " %.*s", (int)(skip_word(at) - at), at);
 }
 
@@ -262,6 +324,8 @@ static void put_instruction(const struct dockerfile *file, const char *shell, st
     bool is_run = strcmp(file->keyword, "RUN") == 0;
     struct text script = {0};
 
+    if (is_run)
+        put_copies_for_mounts(file->arguments.data, out);
     if (file->documents.size > 0 && is_run)
         write_run_script(file, rest, &script);
     if (file->documents.size == 0 || (!is_run && !write_copy_script(file, rest, &script))) {

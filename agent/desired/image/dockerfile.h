@@ -31,7 +31,8 @@ bool dockerfile_close(struct dockerfile *file);
 const char *dockerfile_skip_options(const char *arguments);
 
 /* Appends a Dockerfile to @out that does the same as @text, without those parts of BuildKit's
- * syntax that the buildah of Debian 12 lacks. */
+ * syntax that the buildah of Debian 12 lacks. The files of a RUN's bind mount are copied instead,
+ * and so stay in their stage. */
 void dockerfile_simplify(const char *text, struct text *out);
 
 #endif

@@ -27,6 +27,11 @@ static void test_a_dockerfile_loses_only_what_buildah_lacks(void **state)
         {"SHELL [\"bash\", \"-c\"]\nRUN a <<'X' >b\nc\nX\nFROM d\nRUN <<X\ne\nX",
          "SHELL [\"bash\", \"-c\"]\nRUN [\"bash\", \"-c\", \"a <<'X' >b\\nc\\nX\\n\"]\nFROM d\n"
          "RUN " SH "\"e\\n\"]\n"},
+        {"RUN --mount=type=bind,source=a,target=b --mount=type=cache,target=/c \\\n"
+         " --mount=from=d,dst=/e,ro f --mount=target=g",
+         "COPY a b\nCOPY --from=d . /e\nRUN --mount=type=cache,target=/c f --mount=target=g\n"},
+        {"RUN --mount=target=. --mount=type=bind,src=a --mount=type=binder,target=b <<X\nc\nX",
+         "COPY . .\nRUN --mount=type=bind,src=a --mount=type=binder,target=b " SH "\"c\\n\"]\n"},
         {"RUN echo 'a <<X' $((1<<2))\nUSER b", "RUN echo 'a <<X' $((1<<2))\nUSER b\n"},
     };
 
