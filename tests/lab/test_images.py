@@ -181,6 +181,15 @@ class Images(ImageTest):
         self.assertEqual(self.sh("notes", "stat -c %u /data/given"), "1000")
         self.assertEqual(self.shell("files", "notes", "get", "/data/given").stdout, "text")
 
+        self.shell("files", "notes", "put", "/data/given", "--force", input="other")
+        for path in "/data", "~/", "~/files-replaced/..", "~/files-replaced/a/../..":
+            refused = self.shell("files", "notes", "remove", path, check=False)
+            self.assertIn("removes only", refused.stderr)
+        self.shell("files", "notes", "remove", "~/files-replaced")
+        again = self.shell("files", "notes", "remove", "~/files-replaced", check=False)
+        self.assertIn("no folder", again.stderr)
+        self.assertEqual(self.sh("notes", "cat /data/given"), "other")
+
     def test_7_a_policy_keeps_each_of_its_users_from_the_home_network(self) -> None:
         ask = f"gosu git wget -qO- {HOST}:{OPEN}/v2/ 2>&1; true"
         self.assertEqual(self.sh("notes", ask), "{}")

@@ -18,7 +18,7 @@
 
 static bool is_verb(const char *word)
 {
-    return strcmp(word, "get") == 0 || strcmp(word, "put") == 0;
+    return strcmp(word, "get") == 0 || strcmp(word, "put") == 0 || strcmp(word, "remove") == 0;
 }
 
 static int run_transfer(const struct context *context, const char *app, const char *verb,
@@ -55,20 +55,26 @@ static int run_transfer(const struct context *context, const char *app, const ch
         printf("%s has %s now.\nIf it reads that only at its start: %s restart %s (or start, if it "
                "does not run)\n",
                app, path, suggest_program(), app);
+    if (status == 0 && strcmp(verb, "remove") == 0 && !context->quiet)
+        printf("%s no longer has %s.\n", app, path);
     return status;
 }
 
 static int cmd_files(const struct context *context, int argc, char **argv)
 {
-    bool is_put;
+    bool is_put, is_removal;
 
     if (argc != 3 || !name_valid(argv[0]) || !is_verb(argv[1]) || argv[2][0] == '\0')
         return usage("files", "needs an app, and then get PATH or put PATH. To list files, run ls "
                               "in the app");
     is_put = strcmp(argv[1], "put") == 0;
+    is_removal = strcmp(argv[1], "remove") == 0;
     if (!is_put && option_given(context, "--force"))
         return usage("files", "takes --force only with put");
-    if (isatty(is_put ? STDIN_FILENO : STDOUT_FILENO))
+    if (is_removal && !app_transfer_is_kept_folder(argv[2]))
+        return usage("files", "removes only \"~/" APP_REPLACED_FOLDER "\" or one of its folders. "
+                              "For other files, run rm in the app");
+    if (!is_removal && isatty(is_put ? STDIN_FILENO : STDOUT_FILENO))
         return usage("files", "%s",
                      is_put ? "put reads standard input: add < FILE, in PowerShell inside cmd /c"
                             : "get writes to standard output: add > FILE");
@@ -142,7 +148,9 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
         rc = enter_image(transfer.home, path, &err);
     transfer.path = path;
     transfer.stream = is_put ? STDIN_FILENO : STDOUT_FILENO;
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && strcmp(argv[0], "remove") == 0)
+        rc = app_transfer_remove(&transfer, &err);
+    else if (rc == ERR_NONE)
         rc = is_put ? app_transfer_put(&transfer, &err) : app_transfer_get(&transfer, &err);
     if (rc != ERR_NONE && is_put && !is_in_home)
         advise_if_read_only();
@@ -159,11 +167,12 @@ static const struct command_option files_options[] = {
 
 const struct command files_command = {
     .name = "files",
-    .arguments = "APP get PATH | APP put PATH [--force]",
+    .arguments = "APP get PATH | APP put PATH [--force] | APP remove PATH",
     .summary = "copy a file or a folder out of an app, or into it",
     .help = "get writes to standard output, and put reads standard input. PATH begins in the\n"
             "app's folder, or with ~/ in its $HOME. A folder travels as a tar archive; for\n"
-            "put, end its PATH with a slash. For an image, PATH begins at its root.\n\n"
+            "put, end its PATH with a slash. For an image, PATH begins at its root.\n"
+            "remove deletes only what put --force has kept, in ~/files-replaced.\n\n"
             "The app may keep running. A SQLite database is read as of one moment, and is\n"
             "replaced in one transaction. The command \"file\" reads from a backup instead.\n\n"
             "PowerShell alters binary data, so there write: cmd /c \"ssh ... > FILE\"\n",
@@ -177,7 +186,7 @@ const struct command files_command = {
 
 const struct command files_work_command = {
     .name = "files-work",
-    .arguments = "get PATH | put PATH [force]",
+    .arguments = "get PATH | put PATH [force] | remove PATH",
     .summary = "copy files in an app's sandbox",
     .help = "For internal use: the command files runs it as a one-off command.\n",
     .place = PLACE_HERE,

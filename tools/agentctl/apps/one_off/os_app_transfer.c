@@ -15,9 +15,8 @@
 #include "tools/agentctl/apps/one_off/os_database.h"
 
 #define STAGE_PREFIX ".covey-files-"
-#define REPLACED_FOLDER "files-replaced" /* in $HOME */
-#define TAR "/bin/tar"                   /* the app's PATH may lead to another */
-#define TAR_CHANGED 1 /* its exit status if a file has changed while it was read */
+#define TAR "/bin/tar" /* the app's PATH may lead to another */
+#define TAR_CHANGED 1  /* its exit status if a file has changed while it was read */
 #define UNPACK_TIMEOUT_MS 86400000
 #define CHUNK 65536
 
@@ -322,14 +321,15 @@ static int write_file(const char *path, const char *staged, mode_t mode, struct 
 
 static int open_kept_folder(struct job *job, struct err *err)
 {
-    int rc = os_path_format(job->kept, err, "%s/" REPLACED_FOLDER "/XXXXXX", job->transfer->home);
+    int rc =
+        os_path_format(job->kept, err, "%s/" APP_REPLACED_FOLDER "/XXXXXX", job->transfer->home);
 
     if (rc == ERR_NONE)
         rc = os_folder_make_parents(job->kept, 0700, true, err);
     if (rc == ERR_NONE && mkdtemp(job->kept) == NULL)
         rc = err_errno(err, ERR_IO, errno, "make %s", job->kept);
     if (rc == ERR_NONE)
-        fprintf(stderr, "What this replaces is kept in ~%s/ until you delete it.\n",
+        fprintf(stderr, "What this replaces is kept in ~%s/ until \"files remove\" deletes it.\n",
                 job->kept + strlen(job->transfer->home));
     return rc;
 }
@@ -464,6 +464,31 @@ int app_transfer_put(const struct app_transfer *transfer, struct err *err)
         rc = is_folder ? put_folder(&job, upload, err) : put_file(&job, upload, err);
     close_stage(&job);
     return rc;
+}
+
+/* ---- remove ---- */
+
+bool app_transfer_is_kept_folder(const char *path)
+{
+    static const char all[] = "~/" APP_REPLACED_FOLDER;
+    const char *rest;
+
+    if (!text_starts_with(path, all))
+        return false;
+    rest = path + strlen(all);
+    if (*rest == '/')
+        rest += 1 + strcspn(rest + 1, "./"); /* a name of mkdtemp has no dot */
+    return strcmp(rest, "") == 0 || strcmp(rest, "/") == 0;
+}
+
+int app_transfer_remove(const struct app_transfer *transfer, struct err *err)
+{
+    struct stat info;
+
+    if (os_lstat(transfer->path, &info) != 0 && errno == ENOENT)
+        return err_set(err, ERR_NOTFOUND, "the app has no folder ~%.200s",
+                       transfer->path + strlen(transfer->home));
+    return os_folder_remove(transfer->path, err);
 }
 
 /* ---- images ---- */

@@ -8,6 +8,8 @@
 
 #include "proto/base/err.h"
 
+#define APP_REPLACED_FOLDER "files-replaced" /* in $HOME, with a folder for each put --force */
+
 struct app_transfer {
     const char *path; /* of the file or folder */
     const char *home; /* a folder on the card, for scratch files; /tmp is in memory */
@@ -27,5 +29,12 @@ int app_transfer_get(const struct app_transfer *transfer, struct err *err);
  * archive to the folder. All are checked before the first is written, and each is written
  * atomically. Errors: ERR_EXISTS, ERR_INVALID, and as above. */
 int app_transfer_put(const struct app_transfer *transfer, struct err *err);
+
+/* Whether @path, as the user has typed it, is APP_REPLACED_FOLDER or one of its folders. */
+bool app_transfer_is_kept_folder(const char *path);
+
+/* Removes the folder .path, which is in .home. A command of an image cannot, because it does not
+ * see .home. Errors: ERR_NOTFOUND, ERR_IO. */
+int app_transfer_remove(const struct app_transfer *transfer, struct err *err);
 
 #endif
