@@ -86,8 +86,8 @@ static int write_simple_file(const char *dockerfile, struct err *err)
     return rc;
 }
 
-/* buildah is told that it has its user namespace already, and which user it is outside of that. The
- * process for a RUN gets no HOME, and on Debian 13 needs to write in that user's home. */
+/* These variables make buildah use the present user namespace, and name its user outside of that.
+ * The process for a RUN gets no HOME, and on Debian 13 needs to write in that user's home. */
 static int name_outer_user(struct err *err)
 {
     const struct passwd *account = getpwnam(IMAGE_BUILD_ACCOUNT);
@@ -196,14 +196,16 @@ static void follow_output(FILE *output, struct made_images *made)
 
     while (getline(&line, &size, output) > 0) {
         char *dump = strstr(line, STEP_DUMP);
+        const char *step;
 
         if (dump != NULL)
             memcpy(dump, "\n", sizeof "\n");
-        if (strstr(line, STEP_PREFIX) != NULL)
-            text_put(&made->steps, "%s", strstr(line, STEP_PREFIX));
+        step = strstr(line, STEP_PREFIX);
+        if (step != NULL)
+            text_put(&made->steps, "%s", step);
         if (is_id_line(line))
             memcpy(made->last, line, sizeof made->last - 1);
-        if (!text_starts_with(line, STEP_PREFIX) || strstr(line, "Using cache") != NULL)
+        if (step != line || strstr(line, "Using cache") != NULL)
             fputs(line, stdout);
         fflush(stdout);
     }

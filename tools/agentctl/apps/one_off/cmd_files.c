@@ -72,7 +72,7 @@ static int cmd_files(const struct context *context, int argc, char **argv)
     if (!is_put && option_given(context, "--force"))
         return usage("files", "takes --force only with put");
     if (is_removal && !app_transfer_is_kept_folder(argv[2]))
-        return usage("files", "removes only \"~/" APP_REPLACED_FOLDER "\" or one of its folders. "
+        return usage("files", "removes only \"~/" FILES_REPLACED "\" or one of its folders. "
                               "For other files, run rm in the app");
     if (!is_removal && isatty(is_put ? STDIN_FILENO : STDOUT_FILENO))
         return usage("files", "%s",

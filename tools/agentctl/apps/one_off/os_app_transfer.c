@@ -321,8 +321,7 @@ static int write_file(const char *path, const char *staged, mode_t mode, struct 
 
 static int open_kept_folder(struct job *job, struct err *err)
 {
-    int rc =
-        os_path_format(job->kept, err, "%s/" APP_REPLACED_FOLDER "/XXXXXX", job->transfer->home);
+    int rc = os_path_format(job->kept, err, "%s/" FILES_REPLACED "/XXXXXX", job->transfer->home);
 
     if (rc == ERR_NONE)
         rc = os_folder_make_parents(job->kept, 0700, true, err);
@@ -470,7 +469,7 @@ int app_transfer_put(const struct app_transfer *transfer, struct err *err)
 
 bool app_transfer_is_kept_folder(const char *path)
 {
-    static const char all[] = "~/" APP_REPLACED_FOLDER;
+    static const char all[] = "~/" FILES_REPLACED;
     const char *rest;
 
     if (!text_starts_with(path, all))

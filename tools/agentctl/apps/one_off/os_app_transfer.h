@@ -8,7 +8,7 @@
 
 #include "proto/base/err.h"
 
-#define APP_REPLACED_FOLDER "files-replaced" /* in $HOME, with a folder for each put --force */
+#define FILES_REPLACED "files-replaced" /* in $HOME, with a folder for each put --force */
 
 struct app_transfer {
     const char *path; /* of the file or folder */
@@ -30,7 +30,7 @@ int app_transfer_get(const struct app_transfer *transfer, struct err *err);
  * atomically. Errors: ERR_EXISTS, ERR_INVALID, and as above. */
 int app_transfer_put(const struct app_transfer *transfer, struct err *err);
 
-/* Whether @path, as the user has typed it, is APP_REPLACED_FOLDER or one of its folders. */
+/* Whether @path, as the user has typed it, is FILES_REPLACED or one of its folders. */
 bool app_transfer_is_kept_folder(const char *path);
 
 /* Removes the folder .path, which is in .home. A command of an image cannot, because it does not
