@@ -83,15 +83,31 @@ static void compare_passwords(struct compose *c, const struct service *s,
     }
 }
 
-void compare_with_previous(struct compose *c)
+static const struct tree_document *read_previous(struct compose *c)
 {
     const char *previous = c->input->previous;
-    const struct tree_document *document = NULL;
 
-    if (previous == NULL ||
-        tree_parse(&c->arena, "", previous, strlen(previous), &document, NULL) != ERR_NONE)
-        return;
-    for (; document != NULL; document = document->next) {
+    if (c->deployed == NULL && previous != NULL &&
+        tree_parse(&c->arena, "", previous, strlen(previous), &c->deployed, NULL) != ERR_NONE)
+        c->deployed = NULL;
+    return c->deployed;
+}
+
+const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s)
+{
+    for (const struct tree_document *d = read_previous(c); d != NULL; d = d->next) {
+        const struct tree_node *spec = tree_get(d->root, "spec");
+
+        if (strcmp(tree_text(tree_get(spec, "container"), "name"), s->name) == 0)
+            return spec;
+    }
+    return NULL;
+}
+
+void compare_with_previous(struct compose *c)
+{
+    for (const struct tree_document *document = read_previous(c); document != NULL;
+         document = document->next) {
         const struct tree_node *spec = tree_get(document->root, "spec");
         const struct tree_node *container = tree_get(spec, "container");
         const struct service *s = compose_find_service(c, tree_text(container, "name"));

@@ -39,6 +39,7 @@ struct compose_output {
     struct text manifest;
     struct text notes;    /* lines for the person who pushes; after ERR_INVALID, the reasons */
     struct text warnings; /* lines for whoever makes the change, also by a command */
+    struct text openings; /* a line for each way in which .previous is more open than the file */
     struct text unused;   /* the names of the config's variables that reach no service */
     /* What the app takes from the pushed .env, by name: the values that a manifest must have in
      * clear, and the others. */

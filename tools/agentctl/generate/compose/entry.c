@@ -49,6 +49,7 @@ void compose_output_free(struct compose_output *output)
     text_free(&output->manifest);
     text_free(&output->notes);
     text_free(&output->warnings);
+    text_free(&output->openings);
     text_free(&output->unused);
     json_decref(output->clear);
     json_decref(output->private);
@@ -251,6 +252,15 @@ void compose_note(struct compose *c, const struct entry *entry, const char *form
 
     va_start(args, format);
     put_line(c, entry, &c->output->notes, format, args);
+    va_end(args);
+}
+
+void compose_note_opening(struct compose *c, const struct entry *entry, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    put_line(c, entry, &c->output->openings, format, args);
     va_end(args);
 }
 

@@ -57,6 +57,7 @@ struct compose {
 
     const char *file, *folder; /* the first Compose file, and where it is */
     struct entry *top;
+    const struct tree_document *deployed; /* input->previous, once it has been parsed */
     json_t *pushed;          /* the variables of the pushed .env; or NULL */
     json_t *used, *unset;    /* sets of variables */
     json_t *needed_in_clear; /* those that a manifest must have in clear, but cannot */
@@ -108,6 +109,9 @@ const char *entry_clear_text(struct compose *c, const struct entry *entry);
 void compose_refuse(struct compose *c, const struct entry *entry, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void compose_note(struct compose *c, const struct entry *entry, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* For the status: the app as it is deployed lacks the protection that @entry asks for. */
+void compose_note_opening(struct compose *c, const struct entry *entry, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void compose_warn(struct compose *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void compose_offer_skip(struct compose *c); /* c->current needs what no container gets */
@@ -187,6 +191,9 @@ void order_read(struct compose *c);    /* sets .is_needed and .runs_once of the 
 void order_write(struct compose *c);   /* after the workloads have their names */
 
 /* ---- across the services ---- */
+
+/* The spec of the Workload that runs @s now, or NULL. */
+const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s);
 
 void ports_choose_web(struct compose *c);
 bool ports_serve_pages(struct compose *c); /* a service other than a developer's tool does */
