@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(covey VERSION 0.7.0 LANGUAGES C)
+project(covey VERSION 0.8.0 LANGUAGES C)
 
 option(COVEY_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(COVEY_WERROR "Treat compiler warnings as errors" OFF)

@@ -22,8 +22,9 @@ enum {
     SCHEMA_0_4 = 4,   /* release 27ad2f3c */
     SCHEMA_0_5 = 5,   /* release 0377163a */
     SCHEMA_0_6 = 6,   /* release d4d9c1c1 */
-    SCHEMA_0_7 = 7,
-    SCHEMA_CURRENT = SCHEMA_0_7,
+    SCHEMA_0_7 = 7,   /* release 36ec00ab */
+    SCHEMA_0_8 = 8,
+    SCHEMA_CURRENT = SCHEMA_0_8,
     SCHEMA_OLDEST_MEMBER = SCHEMA_0_6, /* that this release works beside */
 };
 

@@ -9,7 +9,7 @@ from flock import OLD_DEFAULTS, eventually, run, workload
 
 FIRST = {"cluster.yaml": OLD_DEFAULTS, "apps/db/db.yaml": workload("db", ["sleep", "1d"])}
 SECOND = {"apps/db/db.yaml": workload("db", ["sleep", "2d"])}
-STEP = "pi2 runs Covey 0.5, which cannot work beside Covey 0.7. Install Covey 0.6 there first"
+STEP = "pi2 runs Covey 0.5, which cannot work beside Covey 0.8. Install Covey 0.6 there first"
 
 
 class MixedPi(flock.Pi):
@@ -58,7 +58,7 @@ class Versions(flock.FlockTest):
         self.assertIn(STEP, result.stderr)
         self.refused(STEP, self.pi1, "upgrade")
         self.refused(STEP, self.pi1, "upgrade", "--check")
-        self.refused(STEP, self.pi1, "upgrade", "--all", self.make_package("0.7.0"))
+        self.refused(STEP, self.pi1, "upgrade", "--all", self.make_package("0.8.0"))
         token = self.flock.must(self.pi1, "token", "create").stdout
         self.refused(STEP, self.flock.newcomer, "join", "-", input=token)
 

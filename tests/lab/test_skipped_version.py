@@ -4,7 +4,7 @@ import upgrade_lab
 from app_lab import server
 from flock import eventually, run
 
-STEP = "runs Covey 0.5, which cannot work beside Covey 0.7. Install Covey 0.6 there first"
+STEP = "runs Covey 0.5, which cannot work beside Covey 0.8. Install Covey 0.6 there first"
 APP = {"Procfile": "web: echo $$ >> ~/starts; STARTS=$(wc -l < ~/starts) python3 serve\n"}
 
 

@@ -10,7 +10,7 @@ import flock
 from app_lab import AppTest
 from flock import ROOT, eventually
 
-RELEASES = {"0.4": "27ad2f3c", "0.5": "0377163a", "0.6": "d4d9c1c1"}
+RELEASES = {"0.4": "27ad2f3c", "0.5": "0377163a", "0.6": "d4d9c1c1", "0.7": "36ec00ab"}
 
 
 def build(release):

@@ -8,7 +8,7 @@
 set -euo pipefail
 export LC_ALL=C
 
-commit=${1:-d4d9c1c1}
+commit=${1:-36ec00ab}
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 # shellcheck source=/dev/null
 system=$(. /etc/os-release && echo "$ID${VERSION_ID:-}-$(cc -dumpmachine)")

@@ -87,7 +87,7 @@ static bool is_chosen(const struct addition *a, const struct tree_node *entry, c
     }
     if (text_starts_with(when, CATALOG_RELEASE)) {
         unsigned schema = versions_schema(when + strlen(CATALOG_RELEASE));
-        bool is_known = schema < SCHEMA_CURRENT || !a->has_older_pi;
+        bool is_known = !a->has_older_pi || cluster_knows(a->context, schema);
 
         return is_known || (added != NULL && catalog_has_variant(added, when));
     }

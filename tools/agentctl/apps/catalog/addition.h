@@ -14,7 +14,7 @@ struct addition {
     json_t *before;          /* as the answer to GET /v1/files */
     struct desired *desired; /* of those files */
     json_t *pis;             /* its keys are the nodes that run workloads */
-    bool has_older_pi;       /* one of them runs the previous release, or has not said which */
+    bool has_older_pi;       /* one of them runs an earlier release, or has not said which */
     json_t *named;           /* its keys are the entries to which the options apply */
     const char *configured;  /* the entry that gets .variables and --seal */
     json_t *variables;       /* values by name */
