@@ -475,20 +475,25 @@ rules:
       for file in $(grep -ls '^application *=' \d/*/[aw]sgi.py \d/*/*/[aw]sgi.py); do cat >>"$file" <<'END'
 
       def _serve_static_files(application):  # added by Covey
-          import pathlib
+          import os, pathlib, re
           from django.conf import settings
-          from django.contrib.staticfiles import handlers
+          from django.contrib.staticfiles import finders, handlers
           from django.http import Http404
           from django.views import static
           if not (settings.STATIC_URL or "").strip("/") or "django.contrib.staticfiles" not in settings.INSTALLED_APPS:
               return application
+          def is_private(path):
+              return re.search("/[.](?![.]/|well-known/)", path) or (
+                  re.search("(?i)@PRIVATE@", path) and not re.search("(?i)@EXCEPTIONS@", path))
           class Handler(handlers.ASGIStaticFilesHandler if __file__.endswith("asgi.py") else handlers.StaticFilesHandler):
               def serve(self, request):
-                  try:
-                      return super().serve(request)
-                  except Http404:
-                      root = settings.STATIC_ROOT or pathlib.Path(__file__).resolve().parents[1] / "static"
-                      return static.serve(request, self.file_path(request.path), root)
+                  root = settings.STATIC_ROOT or pathlib.Path(__file__).resolve().parents[1] / "static"
+                  path = os.path.normpath("/" + self.file_path(request.path)).lstrip("/")
+                  found = finders.find(path) or os.path.join(root, path)
+                  top = os.path.realpath(found[:len(found) - len(path)])
+                  if is_private("/" + path) or is_private("/" + os.path.relpath(os.path.realpath(found), top)):
+                      raise Http404
+                  return static.serve(request, os.path.basename(found), os.path.dirname(found))
           return Handler(application)
       application = _serve_static_files(application)
       END

@@ -41,17 +41,17 @@ web:
       write "web: heroku-php-apache2 FOLDER"
   - files: [Procfile]
     pattern: '^web: *(vendor/bin/)?heroku-php-apache2( +-[A-Za-z] +[^ ]+)* +-C +([A-Za-z0-9_./-]+)( +-[A-Za-z] +[^ ]+)* *([A-Za-z0-9_./-]*) *$'
-    value: ROOT=$PWD/\5 /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/apache.conf -c "Include $PWD/\3"
+    value: ROOT=$PWD/\5 bash $CONFIG_DIR/apache.sh -f $CONFIG_DIR/apache.conf -c "Include $PWD/\3"
     spec: apache
   - files: [Procfile]
     pattern: '^(php:|web: *(vendor/bin/)?heroku-php-(apache2|nginx))( +-[A-Za-z] +[^ ]+)* *([A-Za-z0-9_./-]*) *$'
-    value: ROOT=$PWD/\5 /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/apache.conf
+    value: ROOT=$PWD/\5 bash $CONFIG_DIR/apache.sh -f $CONFIG_DIR/apache.conf
     spec: apache
   - files: [public/index.php, web/index.php, index.php, public_html/index.php, www/index.php, htdocs/index.php]
     then: folder
   - {files: [public/index.html, index.html, www/index.html], all: [scripts], then: folder}
 folder:
-  value: ROOT=$PWD/\d /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/apache.conf
+  value: ROOT=$PWD/\d bash $CONFIG_DIR/apache.sh -f $CONFIG_DIR/apache.conf
   spec: apache
   note: 'Apache serves the folder "\d". For another, run: ssh covey@PI settings APP set processes.php=FOLDER'
 
@@ -142,12 +142,13 @@ apache: |
         <FilesMatch "(?i)\.(php[0-9]?|phtml)$">
           SetHandler application/x-httpd-php
         </FilesMatch>
-        # Databases, settings and source are never sent. A route of the app may have such a name.
-        <FilesMatch "(?i)(\.(db3?|sqlite3?)(-[a-z]+)?|\.(sql|log|ini|env|conf|ya?ml|toml|lock|pem|key|bak|inc|phps|phar|php[.~].*|twig|py|rb|go|pl|sh|rs|cs|java|cgi)|^(composer\.json|auth\.json|Procfile|Dockerfile))$">
+        Include ${self:configDir}/private.conf
+        # Nor are settings, logs and source sent. A route of the app may have such a name.
+        <FilesMatch "(?i)(\.(log|ini|conf|ya?ml|toml|lock|pem|key|inc|phps|phar|php[.~].*|twig|py|rb|go|pl|sh|rs|cs|java|cgi)|^(composer\.json|auth\.json|Procfile))(\.(gz|br|zst|bz2|xz|[0-9]+))*$">
           <If "-f %{REQUEST_FILENAME}">
-            Require all denied
+            Include ${self:configDir}/deny.conf
           </If>
         </FilesMatch>
         <LocationMatch "/\.(?!well-known/)">
-          Require all denied
+          Include ${self:configDir}/deny.conf
         </LocationMatch>

@@ -10,7 +10,7 @@ web:
   - {when: front-end, files: [index.html, public/index.html], unless: [not-a-site], build: ln -s \d .site, then: front-end}
   - all: [declared-site]
     build: ln -s \1 .site
-    note: every file in the folder "\1" is public, unless its name begins with a dot
+    note: every file in the folder "\1" is public, except dotfiles, databases, backups and the files for containers
     then: site
   - all: [not-a-site]
     refuse: >-
@@ -18,7 +18,7 @@ web:
       to run a program, or "static: FOLDER" to publish all files of a folder ("." is the top)
   - files: [public/index.html, dist/index.html, index.html, docs/index.html, www/index.html, site/index.html]
     build: ln -s \d .site
-    note: it is served as a static site, so every file in the folder "\d" is public, unless its name begins with a dot
+    note: it is served as a static site, so every file in the folder "\d" is public, except dotfiles, databases, backups and the files for containers
     then: site
 not-a-site:
   - files: [Dockerfile, Containerfile, "*compose.y*ml", requirements.txt, pyproject.toml, Pipfile, Gemfile, deno.json, _config.yml]

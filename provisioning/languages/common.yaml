@@ -284,7 +284,7 @@ proxy-configuration: |
           export BACKEND=http://$host:$port FRONT_STRIPS=$FRONT_STRIPS
           # A front end without a site has put its files where the program serves them.
           [ -e "$FRONT_SITE" ] || export FRONT_SITE=/nonexistent
-          /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/proxy.conf
+          ROOT=$FRONT_SITE bash $CONFIG_DIR/apache.sh -f $CONFIG_DIR/proxy.conf
           kill $$
         }
         if [ "$PORT_BACKEND" ]; then
@@ -322,6 +322,7 @@ proxy-configuration: |
         <Proxy ${BACKEND}>
           ProxySet upgrade=websocket flushpackets=on disablereuse=on retry=0
         </Proxy>
+        Include ${self:configDir}/private.conf
         <Directory ${FRONT_SITE}>
           Header set Cache-Control no-cache
           <Files .page>
@@ -352,7 +353,7 @@ proxy-configuration: |
 
 # Serves the folder that the build has linked to as .site.
 site:
-  value: ROOT=$PWD/.site /usr/sbin/apache2 -DFOREGROUND -f $CONFIG_DIR/apache.conf
+  value: ROOT=$PWD/.site bash $CONFIG_DIR/apache.sh -f $CONFIG_DIR/apache.conf
   packages: apache2-bin, media-types
   build: |
     set -- .site/*.html
@@ -385,6 +386,7 @@ site-configuration: |
         AddType application/json .map
         AddCharset utf-8 .css .js .mjs .txt .md
         DocumentRoot ${ROOT}
+        Include ${self:configDir}/private.conf
         # Browsers ask again, so a push shows at once.
         Header set Cache-Control no-cache
         <IfFile ${ROOT}/404.html>
@@ -410,3 +412,45 @@ site-configuration: |
         RewriteCond ${ROOT}/404.html !-f
         RewriteRule .* ${ROOT}/index.html [L]
         RewriteRule .* - [R=404]
+
+# Each "spec" gets these further files. They keep Apache from sending private files.
+apache-files: |
+  - path: deny.conf
+    content: |
+      Require all denied
+      # "Satisfy Any" in an .htaccess would lift that.
+      <IfModule access_compat_module>
+        Satisfy All
+      </IfModule>
+  - path: private.conf
+    content: |
+      # Databases, backups and the files for containers. A route of the app may have such a name.
+      <If "%{REQUEST_FILENAME} =~ m!@PRIVATE@!i && %{REQUEST_FILENAME} !~ m!@EXCEPTIONS@!i && -f %{REQUEST_FILENAME}">
+        Include ${self:configDir}/deny.conf
+      </If>
+  - path: apache.sh
+    content: |
+      # Apache sees only the name of a symbolic link. So this closes the links to private files by their names.
+      shopt -s nocasematch
+      private='@PRIVATE@' exceptions='@EXCEPTIONS@' hidden='/[.][^./]'
+      root=$(realpath -m "$ROOT") app=$(realpath "${self:buildDir}") rules=()
+      declare -A seen
+      close_links() {
+        local link target path name test
+        [ -d "$1" ] && [ -z "${seen[$1]}" ] || return 0
+        seen[$1]=1
+        while IFS= read -rd '' link; do
+          target=$(realpath -m "$link")
+          path=/$(realpath -m --relative-to "$root" "$target" | sed -E 's,(^|/)[.](well-known|pnpm)(/|$),/,g')
+          if [[ $path =~ $hidden || (! -d $target && $path =~ $private && ! $path =~ $exceptions) ]]; then
+            name=$(printf %s "${link##*/}" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')
+            test="%{REQUEST_FILENAME} =~ m!/$name\$! && -L %{REQUEST_FILENAME}"
+            [ -f "$target" ] || test="%{REQUEST_URI} =~ m!/$name(/|\$)!"
+            rules+=(-c "<If \"$test\">" -c "Include $CONFIG_DIR/deny.conf" -c '</If>')
+          elif [[ $target/ == "$app"/* ]]; then
+            close_links "$target"
+          fi
+        done < <(find "$1" -mindepth 1 -name '.*' ! -name .well-known -prune -o -type l -print0 -o -name node_modules -prune)
+      }
+      close_links "$root"
+      exec /usr/sbin/apache2 -DFOREGROUND "$@" "${rules[@]}"

@@ -12,6 +12,8 @@ from app_lab import AppTest
 from flock import eventually
 
 SCRIPT = '<?php $password = "hidden"; echo "sent ", $_SERVER["HTTPS"];'
+PRIVATE = ("shop.db", "shop.db-wal", "A.SQLITE3.gz", "sub/dump.sql.br", "index.html~", "a.js.bak",
+           "compose.yaml", "docker-compose.prod.yml", "Dockerfile", "web.containerfile", ".env")
 PRINTER = '#include <stdio.h>\n#include <unistd.h>\nint main(void) { puts("from C"); pause(); }\n'
 
 # It has a fixed port on localhost, and moves a temporary file to its own folder.
@@ -29,6 +31,20 @@ class Languages(AppTest):
     def describe(self, app: str, path: str, field: str = "%{http_code}") -> str:
         return self.get(app, path, "-o", "/dev/null", "-w", field)
 
+    def link_private_files(self, app: str, folder: str = ".") -> dict[str, str | None]:
+        """Returns the files that those links lead to, and others of PRIVATE."""
+        top = self.commit(app, {f"{folder}/sub/open.txt": "open"}) / folder
+        for name, target in (("it's.txt", "../shop.db"), ("here", "."), ("keys", "../.keys"),
+                             ("same.txt", "open.txt")):
+            (top / "sub" / name).symlink_to(target)
+        return {f"{folder}/{name}": "hidden" for name in (*PRIVATE, ".keys/a.txt")}
+
+    def check_private_files(self, app: str) -> None:
+        for path in (*PRIVATE, "shop%2edb", "%44ockerfile", "sub/../shop.db", "shop.db/", "shop",
+                     "sub/it's.txt", "sub/here/here/it's.txt", "sub/keys/a.txt", "sub/keys/"):
+            self.assertNotIn("hidden", self.get(app, f"/{path}", "--path-as-is"), path)
+        self.assertEqual(self.get(app, "/sub/here/same.txt"), "open")
+
     def test_a_static_site(self) -> None:
         types = {"a.mjs": "text/javascript", "a.wasm": "application/wasm", "a.svg": "image/svg+xml",
                  "a.webmanifest": "application/manifest+json", "a.woff2": "font/woff2"}
@@ -44,11 +60,14 @@ class Languages(AppTest):
         for name, expected in types.items():
             self.assertIn(expected, self.describe("site", f"/{name}", "%{content_type}"))
 
-        said = self.push("site", {"404.html": "lost", "Procfile": "static: .", "a.php": SCRIPT})
+        said = self.push("site", {"404.html": "lost", "Procfile": "static: .", "a.php": SCRIPT,
+                                  "dockerfile.js": "open", **self.link_private_files("site")})
         self.assertNotIn("Windows", said)
         for path in ("/jobs/1", "/gone.js", "/a.php", "/a.php/b", "/Procfile", "/.site/about.html"):
             eventually(lambda path=path: self.get("site", path, "-w", "%{http_code}") == "lost404",
                        f"{path} does not get the site's own page")
+        self.check_private_files("site")
+        self.assertEqual(self.get("site", "/dockerfile.js"), "open")
 
     def test_a_push_above_the_limit(self) -> None:
         folder = self.commit("film", {"index.html": "film"})
@@ -83,13 +102,15 @@ class Languages(AppTest):
 
     @unittest.skipUnless(shutil.which("npm"), "provisioning/packages.sh recipes")
     def test_a_back_end_and_a_front_end_are_one_app(self) -> None:
-        build = "mkdir dist && printf page >dist/index.html && cp main.js dist"
+        build = "mkdir dist && printf page >dist/index.html && cp -RP main.js public/. dist"
         self.push("pair", {
+            **self.link_private_files("pair", "frontend/public"),
             "backend/package.json": json.dumps({"scripts": {"start": "node api.js"}}),
             "backend/api.js": API.replace("VERSION", "one"),
             "frontend/package.json": json.dumps({"scripts": {"build": build}}),
             "frontend/main.js": 'fetch("http://localhost:5000/api/a")'})
         self.expect("pair", "/", "page")
+        self.check_private_files("pair")
         self.assertEqual(self.get("pair", "/main.js"), 'fetch("/api/a")')
         self.assertEqual(
             self.get("pair", "/jobs/1", "-H", "Accept: text/html", "-w", "%{http_code}"), "page200")
@@ -117,14 +138,18 @@ class Languages(AppTest):
     def test_php_runs_and_its_data_stays_closed(self) -> None:
         closed = ("data/users.txt", "notes.db", "notes.sqlite-wal", "settings.inc", "a.php.bak")
         self.push("club", {
+            "Procfile": "php: .",
             "index.html": "top", "contact.php": SCRIPT, "form.phtml": SCRIPT,
             "data/.htaccess": "<IfModule mod_alias.c>\nRedirectMatch 403 .*\n</IfModule>\n",
-            ".htaccess": "RewriteEngine On\nRewriteRule ^export.sql$ contact.php\n",
-            **dict.fromkeys(closed, "hidden")})
+            ".htaccess": "RewriteEngine On\nRewriteRule ^export.sql$ contact.php\n"
+                         "Options +Indexes +MultiViews\nAllow from all\nSatisfy Any\n",
+            **dict.fromkeys(closed, "hidden"), **self.link_private_files("club")})
         for path in ("/contact.php", "/form.phtml", "/export.sql"):
             self.expect("club", path, "sent on")
         for path in closed:
             self.assertEqual(self.describe("club", f"/{path}"), "403", path)
+        self.check_private_files("club")
+        self.assertRegex(self.get("club", "/sub/"), r"(?s)^(?!.*(dump|it's|keys)).*open.txt")
         self.push("club", {"Procfile": "web: heroku-php-apache2 -C rules.conf",
                            "rules.conf": "DirectoryIndex disabled\nDirectoryIndex contact.php\n"})
         self.expect("club", "/", "sent on")

@@ -53,7 +53,7 @@ static const struct sample samples[] = {
     {{"package.json", "{\"dev\": \"vite\"}"}, .has = "Node.js: found, but no command"},
     {{"package.json", "{}", "index.html", ""}, .has = "data: scratch\n  replicas: 2"},
     {{"composer.json", "", "Procfile", "web: heroku-php-apache2 web/"}, .has = "$PWD/web/ "},
-    {{"Procfile", "web: vendor/bin/heroku-php-apache2"}, .has = "/usr/sbin/apache2"},
+    {{"Procfile", "web: vendor/bin/heroku-php-apache2"}, .has = "$CONFIG_DIR/apache.sh"},
     {{"public/index.php", ""}, .has = "$PWD/public ", .lacks = "composer install"},
     {{"CMakeLists.txt", ""}, .has = "cmake --build"},
     {{"Makefile", "a: a.c\n"}, .has = "ln -s \"$1\" .web"},

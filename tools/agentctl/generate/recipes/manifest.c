@@ -5,6 +5,7 @@
 #include "agent/desired/settings/remote_name.h"
 #include "agent/desired/settings/settings.h"
 #include "proto/base/id.h"
+#include "tools/agentctl/generate/recipes/private_files.h"
 #include "tools/agentctl/generate/yaml_text.h"
 
 /* The manifests of Covey 0.6 and later are recognized by these. */
@@ -45,7 +46,9 @@ static void put_lines(struct text *out, int indent, const char *lines)
 {
     for (size_t length; lines != NULL && *lines != '\0'; lines += length + (lines[length] != 0)) {
         length = strcspn(lines, "\n");
-        text_put(out, "%*s%.*s\n", indent, "", (int)length, lines);
+        text_put(out, "%*s", indent, "");
+        private_files_fill_in(out, lines, length);
+        text_put(out, "\n");
     }
 }
 
@@ -192,6 +195,7 @@ static void put_first(struct text *out, const char *app, const struct recipe_pla
         text_put(out, "    inheritEnv: [%s]\n", plan->scratch ? "\"*\"" : plan->inherited.data);
     put_script(out, app, plan);
     put_lines(out, 2, plan->spec);
+    put_lines(out, 4, plan->shared_files);
     if (plan->toolchain != NULL || plan->front_toolchain != NULL)
         text_put(out, "  downloads:\n");
     put_lines(out, 4, plan->toolchain);

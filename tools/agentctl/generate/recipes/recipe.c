@@ -147,8 +147,10 @@ static int apply_rule(struct app *app, const struct tree_node *rule, const struc
     add_installation(&plan->script, rule_text(rule, "install"), match);
     add_lines(&plan->script, rule_text(rule, "build"), match);
     add_lines(&plan->notes, rule_text(rule, "note"), match);
-    if (spec != NULL)
+    if (spec != NULL) {
         plan->spec = spec->text;
+        plan->shared_files = rule_text(app->common, "apache-files");
+    }
     if (rule_text(rule, "proxy") != NULL)
         plan->has_proxy = true;
     if (rule_text(rule, "scratch") != NULL)

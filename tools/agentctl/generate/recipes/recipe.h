@@ -40,8 +40,9 @@ struct recipe_plan {
     enum recipe_edition edition;
     bool has_0_5;
     const char *language;
-    const char *toolchain; /* entries for spec.downloads; NULL: Debian's is used */
-    const char *spec;      /* more lines for the spec of the web process, or NULL */
+    const char *toolchain;    /* entries for spec.downloads; NULL: Debian's is used */
+    const char *spec;         /* more lines for the spec of the web process, or NULL */
+    const char *shared_files; /* more entries for the files in those lines, or NULL */
     const struct tree_node *path, *caches, *wrapper; /* lists of the recipe, or NULL */
     bool scratch;
     bool is_unclear; /* after an error: no recipe can tell what to run */
