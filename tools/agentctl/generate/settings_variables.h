@@ -1,0 +1,20 @@
+/* Finds all variables of an app's settings: those for the app, a workload, a job or a build. Pure.
+ */
+#ifndef COVEY_AGENTCTL_GENERATE_SETTINGS_VARIABLES_H
+#define COVEY_AGENTCTL_GENERATE_SETTINGS_VARIABLES_H
+
+#include "agent/desired/settings/settings.h"
+
+/* @keys lead to the variable's list, as settings_file_set takes them. An error ends the search. */
+typedef int settings_variable_visitor(void *context, const char *const *keys, const char *name,
+                                      const char *value);
+
+/* @settings is a Settings document, or NULL. Returns the first error of @visit. */
+int settings_variables_visit(const struct tree_node *settings, settings_variable_visitor *visit,
+                             void *context);
+
+/* The value of @name in the list at @keys, or "". */
+const char *settings_variables_find(const struct tree_node *settings, const char *const *keys,
+                                    const char *name);
+
+#endif
