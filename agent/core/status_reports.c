@@ -45,6 +45,22 @@ static void add_trouble(const struct flock *flock, struct status *status, const 
     status->trouble_count++;
 }
 
+/* Each node reports the same openings, so the status has each of them once. */
+static void add_openings(const struct flock *flock, struct status *status, const struct peer *peer)
+{
+    struct records_walk walk = records_walk(flock->records, peer->id, VALUE_OPENING_KEY);
+
+    while (records_next(&walk)) {
+        const char *subject = walk.record.key + strlen(VALUE_OPENING_KEY);
+        bool is_listed = false;
+
+        for (size_t i = 0; i < status->trouble_count; i++)
+            is_listed = is_listed || strcmp(status->troubles[i].subject, subject) == 0;
+        if (!is_listed)
+            add_trouble(flock, status, peer, &walk.record);
+    }
+}
+
 /* A failed disk often ends its agent, and is still the reason why that node is absent. */
 static void add_last_disk_failure(const struct flock *flock, struct status *status,
                                   const struct peer *peer)
@@ -95,7 +111,8 @@ int status_fill_reports(const struct work *work, struct status *status)
 {
     const struct records *records = work->flock->records;
     size_t trouble_count = records_count(records, NODE_NONE, VALUE_TROUBLE_KEY) +
-                           records_count(records, NODE_NONE, VALUE_NOTICE_KEY);
+                           records_count(records, NODE_NONE, VALUE_NOTICE_KEY) +
+                           records_count(records, NODE_NONE, VALUE_OPENING_KEY);
 
     status->drifts =
         calloc(records_count(records, NODE_NONE, DRIFT_KEY) + 1, sizeof *status->drifts);
@@ -118,6 +135,7 @@ int status_fill_reports(const struct work *work, struct status *status)
             add_trouble(work->flock, status, peer, &troubles.record);
         while (records_next(&notices))
             add_trouble(work->flock, status, peer, &notices.record);
+        add_openings(work->flock, status, peer);
         if (add_installs(work, peer, status) != ERR_NONE)
             return ERR_NOMEM;
     }

@@ -95,6 +95,7 @@ static void on_changed(void *context)
     certifier_sync(&agent->certifier);
     enforcer_sync(&agent->executor.enforcer);
     proxy_sync(&agent->proxy);
+    opening_watch_check(&agent->openings);
     k3s_poll(agent->k3s);
     wire_arm(&agent->wire);
 }

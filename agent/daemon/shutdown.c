@@ -90,6 +90,7 @@ void agent_close(struct agent *agent)
     wire_close(&agent->wire);
     uv_jobs_close(&agent->jobs);
     job_table_close(&agent->job_table);
+    opening_watch_close(&agent->openings);
     executor_close(&agent->executor, !agent->released);
     folders_close(&agent->folders);
     relocator_close(&agent->relocator);

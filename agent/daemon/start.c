@@ -107,6 +107,7 @@ static void on_periodic(uv_timer_t *timer)
         data_machine_check(&agent->data.machine);
         remotes_check(&agent->repository.remotes);
     }
+    opening_watch_check(&agent->openings);
     job_table_expire(&agent->job_table);
     offsite_runner_check(&agent->offsite);
     point_runner_wake(&agent->executor.points);
@@ -386,6 +387,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                          .host = {update_drain, restart_proxy, restart_agent, find_agent_state, a}};
     a->api.updater = &a->updater;
     a->api.app_lists = (struct app_lists){.table = &a->job_table};
+    a->openings = (struct opening_watch){self, queue, .table = &a->job_table};
+    a->api.openings = &a->openings;
     a->api.k3s = a->k3s;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
     a->relocator = (struct relocator){self, journal, &a->disks, .data = &a->data};

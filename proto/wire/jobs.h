@@ -13,6 +13,7 @@
 #define JOBS_OFFSITE_BACKUP "offsite-backup"
 #define JOBS_K3S "k3s"
 #define JOBS_PAGE "page"
+#define JOBS_OPENINGS "openings"
 
 /* Files in memory. The order is no argument, because it may have credentials. */
 #define JOBS_ORDER_FD 3    /* a JSON object */

@@ -395,6 +395,12 @@ static const struct condition conditions[] = {
     {"AppPushedTwice", "app",
      {"Run {} to see both versions. Push the right one.", {"agentctl releases {name}"}},
      CONDITION_TROUBLE, check_app_held, .trouble = "conflict/", .delay_s = 60, .is_note = true},
+    {"AppHasOpening", "app", {"Push the app, or run {}.", {"agentctl protect {name}"}},
+     CONDITION_TROUBLE, check_opening, .trouble = TROUBLE_OPEN, .delay_s = 1800, .is_note = true},
+    {"SecretNotSealed", "app",
+     {"Choose a new value, and run {}.", {"agentctl config {name} set NAME=VALUE"}},
+     CONDITION_TROUBLE, check_opening, .trouble = TROUBLE_PLAIN_SECRET, .delay_s = 1800,
+     .is_note = true},
     /* This row matches every subject, so it must be the last of its scope. */
     {"PiHasTrouble", "node", {"Run {} on {node}.", {"sudo agentctl doctor"}},
      CONDITION_TROUBLE, check_other_trouble, .trouble = "", .delay_s = 300},

@@ -1,5 +1,6 @@
 /* The checks of workloads, and of objects in k3s. */
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/core/health/cause.h"
 #include "agent/core/health/conditions_inside.h"
@@ -147,6 +148,15 @@ bool check_route(const struct status *status, size_t i, struct finding *out)
            describe_finding(out, a->blocked_route,
                             "The Route %s refuses its requests: it needs %s, which has no replica",
                             a->blocked_route, a->route_lacks);
+}
+
+/* It is about an app, whichever node has reported it. */
+bool check_opening(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_trouble *t = &status->troubles[i];
+
+    out->health = STATUS_OK;
+    return describe_problem(out, strchr(t->subject, '/') + 1, "", t->value.what, &t->details);
 }
 
 bool check_suspended_replicas(const struct status *status, size_t i, struct finding *out)

@@ -58,6 +58,7 @@ struct api {
     struct k3s *k3s;
     struct data_machine *data;
     const struct relocator *relocator;
+    const struct opening_watch *openings;
     struct offsite_runner *offsite;
     struct certifier *certifier;
     const struct job_queue *jobs;

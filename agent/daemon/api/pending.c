@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/opening_watch.h"
 #include "agent/data/roots/uv_relocator.h"
 #include "agent/network/certificates/uv_certifier.h"
 
@@ -48,8 +49,9 @@ static void add_features(const struct api *api, struct pending_list *list)
                           data_machine_is_copying(api->data) || relocator_is_busy(api->relocator) ||
                           one_offs_have_operation(&api->executor->one_offs) ||
                           point_runner_is_busy(&api->executor->points);
+    bool is_syncing = api->repository->sync != NULL && !uv_sync_idle(api->repository->sync);
     bool is_pending[PENDING_UNKNOWN] = {
-        [PENDING_COMMIT] = api->repository->sync != NULL && !uv_sync_idle(api->repository->sync),
+        [PENDING_COMMIT] = is_syncing || opening_watch_is_busy(api->openings),
         [PENDING_PROXY] = proxy_is_changing(api->proxy) || api->executor->enforcer.is_outdated,
         [PENDING_CERTIFICATE] = api->certifier->is_waiting,
         [PENDING_DATA] = has_operations || folders_await_scan(api->executor->folders),

@@ -29,6 +29,7 @@ static const struct {
     [AGENT_JOB_OFFSITE_BACKUP] = {JOBS_OFFSITE_BACKUP, 1, 0, false},
     [AGENT_JOB_K3S] = {JOBS_K3S, 1, 1440 * MINUTE_MS, false},
     [AGENT_JOB_PAGE] = {JOBS_PAGE, 1, 0, false},
+    [AGENT_JOB_OPENINGS] = {JOBS_OPENINGS, 1, 0, true},
 };
 
 /* ---- finding and reading ---- */

@@ -18,6 +18,7 @@ enum agent_job_kind {
     AGENT_JOB_OFFSITE_BACKUP,
     AGENT_JOB_K3S,
     AGENT_JOB_PAGE,
+    AGENT_JOB_OPENINGS,
     AGENT_JOB_KINDS
 };
 

@@ -17,12 +17,26 @@ struct scene {
     bool has_old_pi;
 };
 
+/* An app with the command "open" has an opening. */
+static int close_openings(const struct context *context, const json_t *before, const char *app,
+                          struct closing *closing, struct err *err)
+{
+    (void)context;
+    (void)err;
+    if (strstr(member_string(json_object_get(before, "files"), WIKI_FILE), "[open]") == NULL)
+        return ERR_NONE;
+    text_put(&closing->lines, "its page is open\n");
+    text_put(&closing->notice, "log in to %s\n", app);
+    return json_object_set_new(closing->files, WIKI_FILE, json_string(WIKI));
+}
+
 /* Returns the "files" and "items" of the plan, after which a second one must change nothing. */
 static json_t *plan_for(struct scene scene)
 {
     json_t *answers = json_loads(scene.answers != NULL ? scene.answers : "{}", 0, NULL), *result;
     const char *const names[] = {scene.only, NULL};
-    struct protections plan = {.status = answers, .usage = answers, .names = names};
+    struct protections plan = {
+        .status = answers, .usage = answers, .names = names, .close = close_openings};
     char folder[DESIRED_PATH_MAX], marker[DESIRED_PATH_MAX];
     struct err err;
 
@@ -35,7 +49,8 @@ static json_t *plan_for(struct scene scene)
         versions_add_member(&plan.members, "pi2", "0.4.0", SCHEMA_0_4);
     if (protections_plan(&plan, &err) != ERR_NONE)
         fail_msg("%s", err.text);
-    result = json_pack("{s:O, s:O}", "files", plan.files, "items", plan.items);
+    result = json_pack("{s:O, s:O, s:s*}", "files", plan.files, "items", plan.items, "notice",
+                       plan.notice.data);
     json_object_update(json_object_get(plan.before, "files"), plan.files);
     protections_free(&plan);
     assert_int_equal(protections_plan(&plan, &err), ERR_NONE);
@@ -88,6 +103,23 @@ static void the_settings_are_those_of_bootstrap(void **state)
     expect_left_out((struct scene){.cluster = example}, NULL);
     expect_file((struct scene){.wiki = WIKI}, "cluster.yaml", "compareRequests: true");
     arena_free(&arena);
+}
+
+static void an_opening_is_closed_in_a_settled_app(void **state)
+{
+    struct scene scene = {.wiki = WORKLOAD_HEAD("wiki") "  command: [open]\n", .only = "wiki"};
+    json_t *result = plan_for(scene);
+
+    (void)state;
+    assert_string_equal(member_string(json_object_get(result, "files"), WIKI_FILE), WIKI);
+    assert_string_equal(member_string(result, "notice"), "log in to wiki\n");
+    json_decref(result);
+    scene.answers =
+        "{\"revisions\": [{\"app\": \"wiki\", \"candidate\": {\"state\": \"failed\"}}]}";
+    result = plan_for(scene);
+    assert_int_equal(json_object_size(json_object_get(result, "files")), 0);
+    assert_null(json_object_get(result, "notice"));
+    json_decref(result);
 }
 
 static void only_text_is_inserted(void **state)
@@ -203,6 +235,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_settings_are_those_of_bootstrap),
+        cmocka_unit_test(an_opening_is_closed_in_a_settled_app),
         cmocka_unit_test(only_text_is_inserted),
         cmocka_unit_test(choices_stay),
         cmocka_unit_test(a_backup_never_edits_a_generated_manifest),

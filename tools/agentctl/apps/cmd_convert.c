@@ -19,13 +19,8 @@ int apps_plan_conversion(const struct context *context, const json_t *before, co
 
     if (rc == ERR_NONE)
         rc = apps_plan_push(context, head, head, &import, &changes, err);
-    for (size_t i = 0; rc == ERR_NONE && changes.is_converted && i < changes.count; i++) {
-        const struct git_change *change = &changes.list[i];
-
-        if (change->content != NULL &&
-            json_object_set_new(files, change->path, json_string(change->content)) != 0)
-            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    }
+    if (rc == ERR_NONE && changes.is_converted)
+        rc = import_changes_add_texts(&changes, files, err);
     import_changes_free(&changes);
     return rc;
 }

@@ -7,9 +7,11 @@
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/apps/catalog/add_for.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/files/diff_lines.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 #include "tools/agentctl/repository/protections.h"
 
 #define INSTEAD "Save what protect --patch prints, git apply it in your clone, and push that."
@@ -112,10 +114,16 @@ static int show_plan(const struct context *context, const struct protections *pl
 static int offer_commit(const struct context *context, const struct protections *plan)
 {
     bool may_ask = !context->json && !context->quiet && !option_given(context, "--dry-run");
+    struct file_change change = {.before = plan->before,
+                                 .files = plan->files,
+                                 .subject = "Add the protections of a new cluster",
+                                 .app = ""};
     json_t *repository = NULL;
     struct err err;
-    int rc;
+    int rc, status;
 
+    if (option_given(context, "--patch")) /* the owner makes the commit */
+        print_prefixed(VERDICT_PREFIX, plan->notice.data);
     if (json_object_size(plan->files) == 0 || option_given(context, "--patch"))
         return 0;
     if (!option_given(context, "--yes") && !(may_ask && confirm("Commit this?"))) {
@@ -127,14 +135,18 @@ static int offer_commit(const struct context *context, const struct protections 
     json_decref(repository);
     if (rc != ERR_NONE)
         return fail(&err);
-    return apps_commit_files(context, plan->before, plan->files,
-                             "Add the protections of a new cluster", "");
+    status = change_deploy(context, &change);
+    if (change.is_committed)
+        print_prefixed(VERDICT_PREFIX, plan->notice.data);
+    return status;
 }
 
 static int cmd_protect(const struct context *context, int argc, char **argv)
 {
-    struct protections plan = {
-        .names = (const char *const *)argv, .convert = apps_plan_conversion, .context = context};
+    struct protections plan = {.names = (const char *const *)argv,
+                               .convert = apps_plan_conversion,
+                               .close = openings_close,
+                               .context = context};
     bool only_shows = option_given(context, "--dry-run") || option_given(context, "--patch");
     json_t *status = NULL, *used = NULL, *network = NULL;
     struct err err;
@@ -183,7 +195,8 @@ const struct command protect_command = {
     .arguments = "[APP|SETTING...] [--yes]",
     .summary = "add the protections that an older cluster lacks",
     .help = "Lists what a new cluster has and this one lacks: the defaults in cluster.yaml,\n"
-            "backups of kept data, and today's manifests for apps that Covey 0.4 deployed.\n"
+            "backups of kept data, and today's manifests for apps that have an opening or\n"
+            "that Covey 0.4 deployed.\n"
             "It shows the difference, and makes one commit if you agree. Your comments and\n"
             "the values that you have set stay. What would break a workload is left out,\n"
             "with the reason. Name apps or settings to add only those.\n",

@@ -6,6 +6,7 @@
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/policy/recommended.h"
 #include "agent/desired/settings/settings.h"
+#include "proto/base/unicode.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/generate/yaml_add.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -145,14 +146,15 @@ static bool begin_attempt(const struct protections *plan, const char *app, struc
 }
 
 /* Lists the protection, and keeps its change if that passes the checks of a push and does no harm.
- * It releases @change. */
-static void end_attempt(struct protections *plan, struct attempt *attempt, const char *name,
+ * It releases @change. False: it is left out. */
+static bool end_attempt(struct protections *plan, struct attempt *attempt, const char *name,
                         json_t *change, const char *effect)
 {
     struct err *err = &attempt->err;
     struct desired *next = NULL;
     struct text obstacle = {0};
     int rc = err->code;
+    bool is_kept;
 
     if (rc == ERR_NONE)
         rc = apps_check_files(plan->before, attempt->files, false, &next, err);
@@ -168,7 +170,8 @@ static void end_attempt(struct protections *plan, struct attempt *attempt, const
                           json_pack("{s:s, s:o, s:s, s:s?}", "name", name, "change", change,
                                     "effect", effect, "obstacle",
                                     obstacle.failed ? err_text(ERR_NOMEM) : obstacle.data));
-    if (obstacle.size == 0 && !obstacle.failed) {
+    is_kept = obstacle.size == 0 && !obstacle.failed;
+    if (is_kept) {
         desired_free(plan->desired);
         json_decref(plan->files);
         plan->desired = desired_share(next);
@@ -177,6 +180,7 @@ static void end_attempt(struct protections *plan, struct attempt *attempt, const
     desired_free(next);
     json_decref(attempt->files);
     text_free(&obstacle);
+    return is_kept;
 }
 
 static const char *read_file(const struct protections *plan, const char *path)
@@ -219,6 +223,28 @@ static void plan_conversion(struct protections *plan, const char *app)
     end_attempt(plan, &attempt, app, json_sprintf("%s: convert its manifest of Covey 0.4", app),
                 "its data gets backups and is never shared by two versions, and your edits move to "
                 "settings.yaml. The app restarts, and may be built again");
+}
+
+static void plan_closing(struct protections *plan, const char *app)
+{
+    struct closing closing = {.files = json_object()};
+    struct attempt attempt;
+    struct err why;
+    int rc = plan->close(plan->context, plan->before, app, &closing, &why);
+
+    if (rc != ERR_NONE || closing.lines.size > 0) {
+        if (begin_attempt(plan, app, &attempt) && rc != ERR_NONE)
+            attempt.err = why;
+        if (attempt.err.code == ERR_NONE && json_object_update(attempt.files, closing.files) != 0)
+            err_set(&attempt.err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        text_put(&closing.lines, "The app restarts, and may be built again");
+        if (end_attempt(plan, &attempt, app, json_sprintf("%s: close its openings", app),
+                        closing.lines.failed ? "" : utf8_repair(closing.lines.data)))
+            text_append(&plan->notice, closing.notice.data, closing.notice.size);
+    }
+    json_decref(closing.files);
+    text_free(&closing.lines);
+    text_free(&closing.notice);
 }
 
 static void plan_setting(struct protections *plan, const struct recommended_setting *setting)
@@ -323,7 +349,7 @@ static int check_names(const struct protections *plan, struct err *err)
     return ERR_NONE;
 }
 
-/* Each attempt that is kept replaces plan->desired, so this and the next hold on to theirs. */
+/* Each attempt that is kept replaces plan->desired, so this and those below hold on to theirs. */
 static void plan_conversions(struct protections *plan)
 {
     struct desired *desired = desired_share(plan->desired);
@@ -334,6 +360,28 @@ static void plan_conversions(struct protections *plan)
 
         if (w->links->is_of_0_4 && !is_listed && is_wanted(plan, w->app))
             plan_conversion(plan, w->app);
+    }
+    desired_free(desired);
+}
+
+static bool is_first_of_app(const struct desired *desired, const struct desired_workload *w)
+{
+    const struct desired_workload *first = desired->workloads;
+
+    while (strcmp(first->app, w->app) != 0)
+        first++;
+    return first == w;
+}
+
+static void plan_closings(struct protections *plan)
+{
+    struct desired *desired = desired_share(plan->desired);
+
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (is_first_of_app(desired, w) && is_wanted(plan, w->app))
+            plan_closing(plan, w->app);
     }
     desired_free(desired);
 }
@@ -387,6 +435,7 @@ int protections_plan(struct protections *plan, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     plan_conversions(plan);
+    plan_closings(plan);
     for (size_t i = 0; (setting = recommended_at(i)) != NULL; i++)
         if (recommended_is_missing(plan->desired, setting) && is_wanted(plan, setting->key))
             plan_setting(plan, setting);
@@ -399,4 +448,5 @@ void protections_free(struct protections *plan)
     desired_free(plan->desired);
     json_decref(plan->files);
     json_decref(plan->items);
+    text_free(&plan->notice);
 }

@@ -1,9 +1,11 @@
 /* Plans the commit of agentctl protect: what a new cluster has, and this one lacks. A protection
- * that would break something is listed with the reason, and left out. Pure, but for .convert. */
+ * that would break something is listed with the reason, and left out. Pure, but for .convert and
+ * .close. */
 #ifndef COVEY_AGENTCTL_UPGRADE_PROTECTIONS_H
 #define COVEY_AGENTCTL_UPGRADE_PROTECTIONS_H
 
 #include "agent/desired/versions.h"
+#include "tools/agentctl/apps/change/openings.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 struct protections {
@@ -14,15 +16,19 @@ struct protections {
     /* As apps_plan_conversion, which reads the app's source. */
     int (*convert)(const struct context *context, const json_t *before, const char *app,
                    json_t *files, struct err *err);
+    /* As openings_close, which does so too. */
+    int (*close)(const struct context *context, const json_t *before, const char *app,
+                 struct closing *closing, struct err *err);
     const struct context *context;
 
     json_t *files;           /* the changes: contents by path */
     struct desired *desired; /* with them */
     /* Each has "name", "change", "effect" and "obstacle", which is null if it is in .files. */
     json_t *items;
+    struct text notice; /* lines that are printed once .files are committed */
 };
 
-/* Fills the last three members. Free them with protections_free, also after an error. Errors:
+/* Fills the last four members. Free them with protections_free, also after an error. Errors:
  * ERR_NOTFOUND (one of .names), ERR_NOMEM, and those of desired_parse. */
 int protections_plan(struct protections *plan, struct err *err);
 void protections_free(struct protections *plan);

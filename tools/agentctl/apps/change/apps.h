@@ -34,6 +34,11 @@ int apps_check_files(json_t *before, json_t *files, bool warns, struct desired *
 struct recipe_platform;
 json_t *apps_read_platform(const struct context *context, struct recipe_platform *platform);
 
+/* Sets *@repository as apps_get_repository does, for a command that reads its "path". Errors:
+ * ERR_DENIED, and those of client_request. */
+int apps_find_readable_repository(const struct context *context, json_t **repository,
+                                  struct err *err);
+
 /* Plans a push of the files that the app of @import has in @commit, on top of @head. Errors:
  * ERR_DENIED (this user cannot read the repository), and those of import_plan. */
 struct import;

@@ -61,21 +61,29 @@ json_t *apps_read_platform(const struct context *context, struct recipe_platform
     return architectures;
 }
 
+int apps_find_readable_repository(const struct context *context, json_t **repository,
+                                  struct err *err)
+{
+    int rc = client_request(context, "GET", "/v1/repository", NULL, repository, NULL, err);
+
+    if (rc == ERR_NONE && access(member_string(*repository, "path"), R_OK | X_OK) != 0)
+        rc = err_set(err, ERR_DENIED,
+                     "cannot read the cluster's repository. Run this on a Pi with sudo, or with "
+                     "ssh covey@pi1.local in place of agentctl");
+    return rc;
+}
+
 int apps_plan_push(const struct context *context, const char *head, const char *commit,
                    struct import *import, struct import_changes *changes, struct err *err)
 {
     json_t *architectures = apps_read_platform(context, &import->platform), *repository = NULL;
-    int rc = client_request(context, "GET", "/v1/repository", NULL, &repository, NULL, err);
+    int rc = apps_find_readable_repository(context, &repository, err);
     const struct git_repo repo = {.path = member_string(repository, "path")};
     char source[COMMIT_TEXT + IMPORT_PATH_SIZE];
     const struct git_call find = {.args = {"rev-parse", "--verify", source}};
 
     import->context = context;
     snprintf(source, sizeof source, "%.40s:apps/%s/src", commit, import->name);
-    if (rc == ERR_NONE && access(repo.path, R_OK | X_OK) != 0)
-        rc = err_set(err, ERR_DENIED,
-                     "cannot read the cluster's repository. Run this on a Pi with sudo, or with "
-                     "ssh covey@pi1.local in place of agentctl");
     if (rc == ERR_NONE && import_read_id(&repo, &find, "find its files", import->tree, err) != 0)
         rc = err_wrap(err, "this is only for a pushed app, and %s seems to be none", import->name);
     if (rc == ERR_NONE)

@@ -31,27 +31,6 @@ static bool is_push(const struct import *import)
 
 /* ---- what the generator asks for ---- */
 
-static int list_files(const struct git_repo *repo, const char *tree, json_t *listing,
-                      struct err *err)
-{
-    const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--full-tree", tree},
-                                  .output_max = IMPORT_LISTING_MAX};
-    struct child_result result;
-    int rc = import_run_git(repo, &call, "list the app's files", &result, err);
-
-    for (size_t at = 0; rc == ERR_NONE && at < result.output_size;) {
-        const char *record = result.output + at; /* "MODE blob ID\tPATH" */
-        size_t length = strcspn(record, "\t");
-
-        if (json_object_set_new_nocheck(listing, record + length + 1,
-                                        json_stringn(record, length)) != 0)
-            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-        at += strlen(record) + 1;
-    }
-    child_result_free(&result);
-    return rc;
-}
-
 static json_t *decode(const json_t *bytes)
 {
     size_t size = json_string_length(bytes);
@@ -116,7 +95,7 @@ static const char *refuse_port(void *context, struct image_port port)
     for (size_t i = 0; desired != NULL && i < desired->vip_count; i++)
         if (desired_vip_port(&desired->vips[i], port.published, port.udp) != NULL)
             return "a virtual IP has that number";
-    if (getenv(LIMITED_KEY_VARIABLE) != NULL || !is_push(push->import))
+    if (getenv(LIMITED_KEY_VARIABLE) != NULL || !is_push(push->import) || push->import->is_stored)
         return "only a push by the cluster's owner opens a port";
     return NULL;
 }
@@ -273,7 +252,8 @@ static int plan_compose(const struct container_push *push, struct compose_input 
 {
     int rc;
 
-    input->reads_env_file = is_push(push->import) && push->import->context != NULL;
+    input->reads_env_file =
+        is_push(push->import) && !push->import->is_stored && push->import->context != NULL;
     rc = compose_plan(input, output, err);
     if (rc != ERR_NONE || output->env_file[0] == '\0')
         return rc;
@@ -329,6 +309,7 @@ static int plan_container(struct container_push *push, struct compose_input *inp
                  ? plan_compose(push, input, &output, env_file, changes, err)
                  : compose_plan_dockerfile(input, &output, err);
     print_notes(import, &output, rc);
+    text_append(&changes->openings, output.openings.data, output.openings.size);
     if (rc == ERR_NONE) {
         pins_write(&lookup->pins, &changes->pins);
         changes->has_new_pins =
@@ -338,7 +319,8 @@ static int plan_container(struct container_push *push, struct compose_input *inp
     }
     if (rc == ERR_NONE && (changes->pins.failed || push->generated.failed))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (rc == ERR_NONE && is_push(import) && (changes->pins.size > 0 || env_file[0] != '\0'))
+    if (rc == ERR_NONE && is_push(import) && !import->is_stored &&
+        (changes->pins.size > 0 || env_file[0] != '\0'))
         rc = change_tree(push, env_file, changes, err);
     compose_output_free(&output);
     pins_close(&lookup->pins);
@@ -363,7 +345,7 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .read = read_text,
         .describe = describe,
         .refuse_port = refuse_port};
-    int rc = list_files(push->repo, changes->tree, input.listing, err);
+    int rc = import_list_files(push->repo, changes->tree, input.listing, err);
 
     if (rc == ERR_NONE)
         choose_way(push, &input);

@@ -104,6 +104,36 @@ int import_read_texts(const struct git_repo *repo, const char *tree, const char 
     return rc;
 }
 
+int import_list_files(const struct git_repo *repo, const char *tree, json_t *listing,
+                      struct err *err)
+{
+    const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--full-tree", tree},
+                                  .output_max = IMPORT_LISTING_MAX};
+    struct child_result result;
+    int rc = import_run_git(repo, &call, "list the app's files", &result, err);
+
+    for (size_t at = 0; rc == ERR_NONE && at < result.output_size;) {
+        const char *record = result.output + at; /* "MODE blob ID\tPATH" */
+        size_t length = strcspn(record, "\t");
+
+        if (json_object_set_new_nocheck(listing, record + length + 1,
+                                        json_stringn(record, length)) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        at += strlen(record) + 1;
+    }
+    child_result_free(&result);
+    return rc;
+}
+
+int import_changes_add_texts(const struct import_changes *changes, json_t *files, struct err *err)
+{
+    for (const struct git_change *at = changes->list; at < changes->list + changes->count; at++)
+        if (at->content != NULL &&
+            json_object_set_new(files, at->path, json_string(at->content)) != 0)
+            return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return ERR_NONE;
+}
+
 void import_changes_free(struct import_changes *changes)
 {
     text_free(&changes->manifest);
@@ -111,5 +141,7 @@ void import_changes_free(struct import_changes *changes)
     text_free(&changes->steps);
     text_free(&changes->pins);
     text_free(&changes->secret);
+    text_free(&changes->openings);
+    text_free(&changes->notice);
     json_decref(changes->clear_variables);
 }

@@ -27,6 +27,8 @@ struct import {
     bool converts;        /* an edited manifest becomes a generated one and settings */
     bool is_rollback;     /* only the manifest is wanted, and only if it is Covey's */
     bool renews_images;   /* it takes what the tags of a Compose file stand for now */
+    bool is_stored;       /* protect repeats the push of the cluster's files, which opens no port */
+    bool asks_no_registry; /* an image without a pin is an error */
 };
 
 struct import_changes {
@@ -49,7 +51,13 @@ struct import_changes {
     char secret_path[DESIRED_PATH_MAX];
     struct text secret;      /* with the values of a pushed .env */
     json_t *clear_variables; /* the set of those that its manifest has in clear */
+    struct text openings;    /* as in struct compose_output; also after an error */
+    struct text notice;      /* lines that are printed once, when the commit has been made */
 };
+
+/* Adds the files that @changes writes beside the app's source to @files, contents by path. Errors:
+ * ERR_NOMEM. */
+int import_changes_add_texts(const struct import_changes *changes, json_t *files, struct err *err);
 
 void import_changes_free(struct import_changes *changes);
 
@@ -61,6 +69,10 @@ int import_run_git(const struct git_repo *repo, const struct git_call *call, con
 /* The same for a call that prints an object's id. */
 int import_read_id(const struct git_repo *repo, const struct git_call *call, const char *what,
                    char id[COMMIT_TEXT], struct err *err);
+
+/* Sets "MODE blob ID" in @listing for the path of each file of @tree. */
+int import_list_files(const struct git_repo *repo, const char *tree, json_t *listing,
+                      struct err *err);
 
 /* Lists the submodules of @tree in @result, as "160000 commit ID\tPATH\0" each. */
 int import_list_submodules(const struct git_repo *repo, const char *tree,

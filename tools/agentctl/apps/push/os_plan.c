@@ -544,7 +544,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
                         .changes = changes,
                         .platform = import->platform};
     struct sources sources = {0};
-    bool brings_code = !import->is_rollback && import->settings == NULL;
+    bool brings_code = !import->is_rollback && import->settings == NULL && !import->is_stored;
     int rc;
 
     *changes = (struct import_changes){.count = 1};

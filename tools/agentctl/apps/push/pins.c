@@ -33,7 +33,7 @@ static int ask_registry(const struct pins *pins, const struct image_name *name, 
     json_t *description = NULL, *config;
     int rc;
 
-    if (pins->import->context == NULL)
+    if (pins->import->context == NULL || pins->import->asks_no_registry)
         return err_set(err, ERR_DENIED, "only a Pi can look up an image: push the app to one");
     snprintf(advice, sizeof advice,
              "To run the app only on a Pi that fits, run: settings %s set "

@@ -7,7 +7,7 @@
 
 /* The kinds of job_work.c. Each carries out @order, and returns the exit status. */
 typedef int job_work(const struct context *context, const char *id, json_t *order);
-job_work points_work, offsite_work, offsite_backup_work, k3s_work, page_work;
+job_work points_work, offsite_work, offsite_backup_work, k3s_work, page_work, openings_work;
 
 /* The command for a @name by which agentd 0.6 starts a job, or NULL. */
 const struct command *job_work_find_retired(const char *name);
