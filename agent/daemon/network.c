@@ -31,13 +31,17 @@ static void find_address(struct self *self, struct addr *address)
     struct os_netlink *netlink;
     struct os_address list[ADDRESSES_MAX];
     struct os_link link;
+    struct ipv4 router;
     size_t count = 0;
 
     memset(address, 0, sizeof *address);
     self->broadcast = (struct addr){0};
     if (os_netlink_open(&netlink, NULL) == ERR_NONE) {
-        if (os_link_get(netlink, config->interface, &link, NULL) == ERR_NONE)
+        if (os_link_get(netlink, config->interface, &link, NULL) == ERR_NONE) {
             (void)os_address_list(netlink, link.index, list, ADDRESSES_MAX, &count, NULL);
+            if (os_gateway_get(netlink, link.index, &router, NULL) == ERR_NONE)
+                self->router = ipv4_to_addr(router);
+        }
         os_netlink_close(netlink);
     }
     for (size_t i = 0; i < count && address->family == 0; i++)
@@ -57,9 +61,15 @@ static void find_address(struct self *self, struct addr *address)
 void network_check_address(struct agent *agent)
 {
     struct node_event event = {.type = NODE_ADDRESS};
+    const struct addr router = agent->self.router, broadcast = agent->self.broadcast;
     char text[ADDR_TEXT];
 
     find_address(&agent->self, &event.address);
+    if (!addr_equal(&router, &agent->self.router) ||
+        !addr_equal(&broadcast, &agent->self.broadcast)) {
+        proxy_refresh(&agent->proxy);
+        enforcer_refresh(&agent->executor.enforcer);
+    }
     if (event.address.family == 0 || addr_equal(&event.address, &agent->self.address))
         return;
     agent->self.address = event.address;

@@ -1,13 +1,12 @@
 #include "agent/desired/exposure.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/policy/policy.h"
+#include "agent/desired/mentions.h"
 #include "agent/desired/reference.h"
+#include "agent/desired/tunnels.h"
 
-#define PROXY_PORT ":15000" /* where local programs reach the reverse proxy */
 #define PAGE_PORT ":8800"   /* the default port of the status page */
 #define PRIVATE_PREFIX 8    /* no private network is larger than 10.0.0.0/8 */
 
@@ -33,46 +32,6 @@ bool exposure_vip_serves(const struct desired_vip *vip, const struct desired_rou
 
 /* ---- what a workload's document names ---- */
 
-static bool is_name_byte(char c)
-{
-    return isalnum((unsigned char)c) || c == '-' || c == '.';
-}
-
-/* Whether @text has @word, and not only as a part of a longer name or number. */
-static bool has_word(const char *text, const char *word)
-{
-    size_t len = strlen(word);
-
-    for (const char *at = strcasestr(text, word); at != NULL; at = strcasestr(at + 1, word))
-        if ((at == text || !isalnum((unsigned char)word[0]) || !is_name_byte(at[-1])) &&
-            (!is_name_byte(word[len - 1]) || !is_name_byte(at[len])))
-            return true;
-    return false;
-}
-
-/* The arguments, the values of the environment and the files of @w by index; NULL after the last.
- */
-static const char *text_at(const struct desired_workload *w, size_t index)
-{
-    for (size_t i = 0; w->command[i] != NULL; i++)
-        if (index-- == 0)
-            return w->command[i];
-    if (index < w->env.count)
-        return w->env.pairs[index].value;
-    index -= w->env.count;
-    return index < w->file_count ? w->files[index].text : NULL;
-}
-
-static bool mentions(const struct desired_workload *w, const char *word)
-{
-    const char *text;
-
-    for (size_t i = 0; (text = text_at(w, i)) != NULL; i++)
-        if (has_word(text, word))
-            return true;
-    return false;
-}
-
 static bool refers_to(const struct desired_workload *w, const struct desired_workload *service,
                       const struct desired_port *port)
 {
@@ -81,21 +40,6 @@ static bool refers_to(const struct desired_workload *w, const struct desired_wor
     snprintf(plain, sizeof plain, "${service:%s}", service->name);
     snprintf(named, sizeof named, "${service:%s/%s}", service->name, port->name);
     return w->references && (mentions(w, named) || mentions(w, plain));
-}
-
-bool exposure_is_tunnel(const struct desired_workload *w)
-{
-    static const char *const programs[] = {"cloudflared", "ngrok", "frpc", "zrok", "rathole"};
-
-    if (policy_egress(w)->tunnel)
-        return true;
-    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++)
-        for (size_t k = 0; w->command[k] != NULL; k++)
-            if (has_word(w->command[k], programs[i]))
-                return true;
-    return (w->startup.path != NULL && strcmp(w->startup.path, DESIRED_TUNNEL_PATH) == 0) ||
-           mentions(w, "cloudflared tunnel") || mentions(w, "tailscale funnel") ||
-           mentions(w, "127.0.0.1" PROXY_PORT) || mentions(w, "localhost" PROXY_PORT);
 }
 
 /* ---- the list ---- */
@@ -146,22 +90,16 @@ static void report_host(const struct walk *walk, const struct desired_route *rou
         report_path(walk, route, host, route->exempt[i]);
 }
 
-/* Returns whether the tunnel names a host, with a password or without. */
-static bool visit_routes(const struct walk *walk)
+/* @tunnels is NULL for the LAN. */
+static void visit_routes(const struct walk *walk, const struct tunnels *tunnels)
 {
-    bool named = false;
-
     for (size_t i = 0; i < walk->desired->route_count; i++) {
         const struct desired_route *route = &walk->desired->routes[i];
-        for (const char *const *host = route->hosts; *host != NULL; host++) {
-            if (walk->tunnel != NULL && !walk->possible &&
-                !mentions(walk->tunnel, *host + strspn(*host, "*")))
-                continue;
-            named = true;
-            report_host(walk, route, *host);
-        }
+
+        for (const char *const *host = route->hosts; *host != NULL; host++)
+            if (tunnels == NULL || tunnels_lead_to(tunnels, *host))
+                report_host(walk, route, *host);
     }
-    return named;
 }
 
 static bool has_open_ports(const struct desired *desired, const struct desired_workload *w)
@@ -239,13 +177,15 @@ static void visit_tunnel(struct walk *walk)
     struct exposure page = {.at = "*" PAGE_PORT, .workload = "agentd"};
     bool names_page = mentions(walk->tunnel, PAGE_PORT);
     bool names_port = visit_ports(walk) || names_page;
+    bool uses_proxy = !names_port || mentions(walk->tunnel, TUNNEL_PROXY_PORT);
+    struct tunnels tunnels = tunnels_list(walk->desired, walk->tunnel);
 
     if (names_page)
         report(walk, &page);
-    if (visit_routes(walk) || (names_port && !mentions(walk->tunnel, PROXY_PORT)))
-        return;
-    walk->possible = true;
-    visit_routes(walk);
+    walk->possible = tunnels.lead_to_public;
+    if (!walk->possible || uses_proxy)
+        visit_routes(walk, &tunnels);
+    text_free(&tunnels.hosts);
 }
 
 void exposure_visit(const struct desired *desired, exposure_visitor *visit, void *context)
@@ -255,11 +195,11 @@ void exposure_visit(const struct desired *desired, exposure_visitor *visit, void
     for (size_t i = 0; i < desired->workload_count; i++) {
         struct walk walk = lan;
         walk.tunnel = &desired->workloads[i];
-        if (is_running(walk.tunnel) && exposure_is_tunnel(walk.tunnel))
+        if (is_running(walk.tunnel) && tunnel_is_known(walk.tunnel))
             visit_tunnel(&walk);
     }
     if (desired->vip_count > 0)
-        visit_routes(&lan);
+        visit_routes(&lan, NULL);
     visit_ports(&lan);
     for (size_t i = 0; desired->vip_count > 0 && i < desired->workload_count; i++)
         visit_published_ports(&lan, &desired->workloads[i]);
@@ -280,7 +220,7 @@ static void add_tunnel_risk(void *context, const struct exposure *e)
              "%s:%d\tthe tunnel %s %s %s (%s) to the internet without a password: ", tunnel->file,
              tunnel->line, tunnel->name, e->possible ? "may open" : "opens", e->at, e->workload);
     if (e->route == NULL)
-        text_put(context, "point it at a Route with spec.auth, through 127.0.0.1" PROXY_PORT "\n");
+        text_put(context, "point it at a Route with spec.auth, through 127.0.0.1" TUNNEL_PROXY_PORT "\n");
     else if (desired_route_has_auth(e->route))
         text_put(context,
                  "it is in spec.auth.exemptPaths of the Route %s, so the program must check it\n",
@@ -306,7 +246,7 @@ static void add_back_end_risks(const struct desired *desired, const struct desir
     struct reference reference;
     const char *text;
 
-    for (size_t i = 0; (text = text_at(front, i)) != NULL; i++)
+    for (size_t i = 0; (text = mentions_text_at(front, i)) != NULL; i++)
         for (size_t at = 0; reference_next(text, at, &reference, NULL) == 1; at = reference.end)
             if (reference.kind == REFERENCE_SERVICE)
                 add_back_end_risk(desired, front, desired_workload(desired, reference.name), risks);

@@ -1,9 +1,7 @@
 /* What a commit makes reachable without a password, from the LAN and through tunnels. Pure.
  *
  * Only the passwords of Routes count: the documents do not show whether a program has a login of
- * its own. A tunnel is a workload that runs a known tunnel program, probes /quicktunnel or names
- * the reverse proxy's local port. Its targets are the Route hosts, services and ports that its
- * command, environment and files name. One that names none may reach every Route. */
+ * its own. Besides the hosts of tunnels.h, a tunnel reaches the services and ports that it names. */
 #ifndef COVEY_DESIRED_EXPOSURE_H
 #define COVEY_DESIRED_EXPOSURE_H
 
@@ -20,8 +18,6 @@ struct exposure {
     const struct desired_workload *tunnel; /* NULL: it is reached from the LAN */
     bool possible;                         /* the tunnel names no target, so it may lead here */
 };
-
-bool exposure_is_tunnel(const struct desired_workload *w);
 
 /* Whether a browser reaches @route at @vip, which it does not if port 80 leads elsewhere. A @route
  * of NULL stands for the Ingresses. */

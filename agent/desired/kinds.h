@@ -60,7 +60,7 @@ struct kind_cluster {
     struct desired_map variables, disks;
     const char *logs_to;
     const struct desired_offsite *offsite;
-    const char *const *proxies;
+    const char *const *proxies, *const *private_networks;
     const struct desired_certificates *certificates;
     const struct kind_system_updates *system_updates;
 };

@@ -16,6 +16,13 @@ struct status *self_status(const struct self *self)
     return status;
 }
 
+struct home self_home(const struct self *self)
+{
+    const struct desired *desired = self->node != NULL ? node_desired(self->node) : NULL;
+
+    return home_make(desired, &self->address, self->prefix, &self->router);
+}
+
 void self_outdated(const struct self *self, struct outdated_members *members)
 {
     struct status *status = self_status(self);

@@ -7,6 +7,7 @@
 
 #include "agent/core/node.h"
 #include "agent/desired/config/config.h"
+#include "agent/desired/policy/home.h"
 #include "agent/desired/versions.h"
 #include "agent/runtime/lag.h"
 #include "agent/runtime/uv_worker.h"
@@ -28,6 +29,7 @@ struct self {
     bool open;             /* listens on the network: it is in a cluster, or is joining one */
     struct addr broadcast; /* of its subnet, with port 0; family 0: unknown */
     unsigned prefix;       /* prefix length of that subnet */
+    struct addr router;    /* the last default gateway of its interface; family 0: none yet */
     bool revoked;          /* the cluster has revoked this node */
     bool replaced;         /* a member says so, under a cluster key that this node lacks */
     bool is_updating;      /* it is drained for its turn in a system update */
@@ -45,6 +47,8 @@ struct worker *self_choose_worker(struct self *self, const char *instance, enum 
 
 /* Returns the current status (status_free), or NULL without memory or without a node. */
 struct status *self_status(const struct self *self);
+
+struct home self_home(const struct self *self);
 
 /* Lists the members that do not know every field of this version. Witnesses read no commits and do
  * not count. */

@@ -17,3 +17,20 @@ socklen_t os_sockaddr_set(union os_sockaddr *out, const struct addr *address, ui
         memcpy(&out->in4.sin_addr, address->ip, 4);
     return sizeof out->in4;
 }
+
+struct addr os_sockaddr_get(const struct sockaddr *from)
+{
+    struct addr address = {0};
+    union os_sockaddr copy;
+
+    if (from != NULL && from->sa_family == AF_INET) {
+        memcpy(&copy, from, sizeof copy.in4);
+        address = (struct addr){.family = 4, .port = ntohs(copy.in4.sin_port)};
+        memcpy(address.ip, &copy.in4.sin_addr, 4);
+    } else if (from != NULL && from->sa_family == AF_INET6) {
+        memcpy(&copy, from, sizeof copy.in6);
+        address = (struct addr){.family = 6, .port = ntohs(copy.in6.sin6_port)};
+        memcpy(address.ip, &copy.in6.sin6_addr, 16);
+    }
+    return address;
+}

@@ -15,4 +15,7 @@ union os_sockaddr {
 /* Writes the IP address of @address with @port, and returns the length. No address is 0.0.0.0. */
 socklen_t os_sockaddr_set(union os_sockaddr *out, const struct addr *address, uint16_t port);
 
+/* The reverse. @from may be NULL. The family is 0 unless it is an IP address. */
+struct addr os_sockaddr_get(const struct sockaddr *from);
+
 #endif

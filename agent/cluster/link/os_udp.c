@@ -14,20 +14,6 @@
 
 #define LISTEN_BACKLOG 64
 
-static void from_sockaddr(const union os_sockaddr *s, struct addr *a)
-{
-    memset(a, 0, sizeof *a);
-    if (s->any.sa_family == AF_INET6) {
-        a->family = 6;
-        a->port = ntohs(s->in6.sin6_port);
-        memcpy(a->ip, &s->in6.sin6_addr, 16);
-    } else if (s->any.sa_family == AF_INET) {
-        a->family = 4;
-        a->port = ntohs(s->in4.sin_port);
-        memcpy(a->ip, &s->in4.sin_addr, 4);
-    }
-}
-
 static int open_bound(const struct addr *listen, int type, int *fd, struct err *err)
 {
     union os_sockaddr address;
@@ -122,7 +108,7 @@ bool os_udp_receive(int fd, struct os_udp_datagram *datagram)
     while (n < 0 && errno == EINTR);
     if (n < 0)
         return false;
-    from_sockaddr(&sender, &datagram->from);
+    datagram->from = os_sockaddr_get(&sender.any);
     datagram->len = (size_t)n;
     return true;
 }

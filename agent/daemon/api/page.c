@@ -9,6 +9,7 @@
 #include "agent/daemon/web/page.h"
 #include "agent/daemon/web/uv_gzip.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_socket.h"
 #include "proto/base/quote.h"
 
 #define HTML "text/html; charset=utf-8"
@@ -470,6 +471,23 @@ static void get_asset(struct http_request *request, const struct page_asset *ass
  * GET /metrics/k3s: The metrics of k3s. Query: of (apiserver, kubelet or cadvisor), node.
  * POST /v1/webhook: Fetches the Git remotes now. Requires GitHub's X-Hub-Signature-256 header.
  */
+/* A tunnel or a proxy names its client last in X-Forwarded-For. */
+static bool is_from_home(const struct api *api, const struct http_request *request)
+{
+    const struct home home = self_home(api->self);
+    const char *forwarded = http_header(request, "X-Forwarded-For");
+    struct addr client = os_sockaddr_get(http_peer(request));
+
+    if (!home_has_client(&home, &client))
+        return false;
+    if (forwarded == NULL)
+        return true;
+    if (strrchr(forwarded, ',') != NULL)
+        forwarded = strrchr(forwarded, ',') + 1;
+    return addr_parse(forwarded + strspn(forwarded, " "), 0, &client, NULL) == ERR_NONE &&
+           home_has_client(&home, &client);
+}
+
 void api_page(void *context, struct http_request *request)
 {
     struct api *api = context;
@@ -478,6 +496,10 @@ void api_page(void *context, struct http_request *request)
     queue_yield(api->queue);
     if (strcmp(request->path, "/v1/webhook") == 0 && strcmp(request->method, "POST") == 0)
         api_post_webhook(api, request);
+    else if (!is_from_home(api, request))
+        uv_http_text(request, 403,
+                     "this page answers only the home network, and not the router's own address: "
+                     "see privateNetworks in Covey's manual\n");
     else if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0)
         uv_http_text(request, 405, "the page is read-only: use agentctl to change something\n");
     else if (strcmp(request->path, "/ca.crt") == 0)

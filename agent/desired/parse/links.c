@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/exposure.h"
+#include "agent/desired/tunnels.h"
 #include "agent/desired/parse/files.h"
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/reference.h"
@@ -151,7 +151,7 @@ static void link_workload(struct search *search, const struct desired_workload *
             add_link(search, &desired->workloads[i]);
     if (is_prometheus || text_list_has(egress->to, POLICY_EVERY_APP))
         search->links->to_all = true;
-    if (egress->tunnel || (!is_pushed && exposure_is_tunnel(w)))
+    if (egress->tunnel || (!is_pushed && tunnel_is_known(w)))
         search->links->is_tunnel = true;
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/reference.h"
 #include "agent/network/proxy/plan/config.h"
 #include "proto/base/array.h"
 
@@ -170,8 +171,9 @@ void policy_list_declared(struct policy_lister *lister, const struct proxy_plan 
 
     for (size_t i = 0; i < desired->workload_count; i++)
         add_workload(lister, &desired->workloads[i]);
-    for (uint16_t port = PROXY_PORT_NAMES; port <= PROXY_PORT_DETECT; port++)
-        add_endpoint(lister, (struct policy_endpoint){POLICY_HERE, POLICY_PROXY, .port = port});
+    for (uint16_t port = PROXY_PORT_NAMES; port <= PROXY_PORT_TUNNEL_TLS; port++)
+        if (port != STABLE_ADDRESS_PORT)
+            add_endpoint(lister, (struct policy_endpoint){POLICY_HERE, POLICY_PROXY, .port = port});
     add_route_ports(lister, plan);
     /* A program that listens on all addresses also answers on the virtual ones of its node. */
     for (size_t i = 0; i < plan->vip_count; i++)

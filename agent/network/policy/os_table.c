@@ -11,27 +11,13 @@
 #include "agent/network/proxy/plan/rules.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_socket.h"
 
 #define NFT_MS 5000
 #define SCRIPT_SET "script" /* holds the script's hash, so that a restart needs no nft */
 #define IPV6_LINK_PREFIX 64 /* DHCPv6 gives an address of such a network the prefix 128 */
 
 /* ---- the node's addresses ---- */
-
-/* @from may be NULL. The family is 0 unless it is an IP address. */
-static struct addr read_address(const struct sockaddr *from)
-{
-    struct addr address = {0};
-
-    if (from != NULL && from->sa_family == AF_INET) {
-        address.family = 4;
-        memcpy(address.ip, (const char *)from + offsetof(struct sockaddr_in, sin_addr), 4);
-    } else if (from != NULL && from->sa_family == AF_INET6) {
-        address.family = 6;
-        memcpy(address.ip, (const char *)from + offsetof(struct sockaddr_in6, sin6_addr), 16);
-    }
-    return address;
-}
 
 /* The rules name the other networks anyway, and need not change when k3s or a VPN adds one. */
 static bool is_public(const struct addr *address)
@@ -47,8 +33,8 @@ static bool is_public(const struct addr *address)
 
 static void add_network(struct policy_table *table, const struct ifaddrs *interface)
 {
-    struct addr first = read_address(interface->ifa_addr);
-    struct addr mask = read_address(interface->ifa_netmask);
+    struct addr first = os_sockaddr_get(interface->ifa_addr);
+    struct addr mask = os_sockaddr_get(interface->ifa_netmask);
     struct text *list = &table->networks[first.family == 6];
     char ip[ADDR_TEXT], entry[ADDR_TEXT + 16];
     int prefix = 0;
@@ -274,7 +260,7 @@ static void take_refusal(void *context, const struct os_sets_element *element)
     memcpy(refusal.to.ip, element->key + sizeof refusal.uid, ip_size);
     refusal.is_local = refusal.to.family == 4 && refusal.to.ip[0] == IN_LOOPBACKNET;
     for (const struct ifaddrs *one = counting->interfaces; one != NULL; one = one->ifa_next) {
-        struct addr own = read_address(one->ifa_addr);
+        struct addr own = os_sockaddr_get(one->ifa_addr);
 
         refusal.is_local = refusal.is_local || addr_equal(&own, &refusal.to);
     }

@@ -80,7 +80,7 @@ static void put_for_user(const struct policy_view *view, struct text *script, co
 static void put_declarations(struct text *script)
 {
     static const char *const chains[] = {"judge",  "ports",   "here",   "elsewhere", "group",
-                                         "nearby", "unknown", "beyond", "home",      "refuse"};
+                                         "nearby", "unknown", "beyond", "home",      "refuse", "to_home"};
 
     text_put(script, "add table " TABLE "\n");
     for (size_t i = 0; i < POLICY_SETS; i++) {
@@ -97,6 +97,7 @@ static void put_declarations(struct text *script)
     }
     /* After connection tracking, and before all address translation. */
     text_put(script, "add chain " TABLE " out { type filter hook output priority -140; }\n");
+    text_put(script, "add chain " TABLE " in { type filter hook input priority 0; }\n");
     for (size_t i = 0; i < sizeof chains / sizeof chains[0]; i++)
         text_put(script, "add chain " TABLE " %s\n", chains[i]);
     text_put(script, "flush table " TABLE "\n");
@@ -126,11 +127,31 @@ static void put_refusals(struct text *script)
     text_put(script, RULE "refuse drop\n"); /* the sender gets EPERM */
 }
 
+/* A router may forward all ports, and IPv6 needs no forwarding. A client at home that has a public
+ * IPv6 address is refused too, and then takes IPv4. */
+static void put_home_ports(const struct home *home, struct text *script)
+{
+    char router[ADDR_TEXT];
+
+    text_put(script, RULE "in tcp flags & (syn|ack) == syn " PORT " @%s jump to_home\n",
+             policy_set_types[POLICY_SET_FOR_HOME].name);
+    text_put(script, RULE "to_home iifname lo return\n");
+    text_put(script, RULE "to_home meta mark and " PROXY_MARK " != 0 return\n");
+    text_put(script, RULE "to_home ip saddr @machines return\n");
+    addr_format_ip(&home->router, router);
+    if (home->router.family != 0)
+        text_put(script, RULE "to_home ip saddr %s goto refuse\n", router);
+    text_put(script, RULE "to_home ip saddr { ");
+    home_put_networks(home->networks, home->count, ", ", script);
+    text_put(script, " } return\n");
+    text_put(script, RULE "to_home ip6 saddr { " PRIVATE_6 " } return\n");
+    text_put(script, RULE "to_home goto refuse\n");
+}
+
 /* An image may open any port on any address, so the rules find its sockets by their mark. Visitors
  * come through the reverse proxy of this node or another, or with the mark of a published port. */
 static void put_image_ports(struct text *script)
 {
-    text_put(script, "add chain " TABLE " in { type filter hook input priority 0; }\n");
     text_put(script, "add chain " TABLE " to_image\n");
     text_put(script, RULE "in tcp flags & (syn|ack) == syn goto to_image\n");
     text_put(script, RULE "in meta l4proto udp ct state new fib daddr type local goto to_image\n");
@@ -277,6 +298,7 @@ void policy_rules(const struct policy_view *view, struct text *script)
     put_entry(view, &features, script);
     put_ports(view, &features, script);
     put_limits(view, script);
+    put_home_ports(&view->home, script);
     if (view->has_images)
         put_image_ports(script);
 }

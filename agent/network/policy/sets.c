@@ -24,6 +24,7 @@ const struct policy_set_type policy_set_types[POLICY_SETS] = {
     [POLICY_SET_TO_ALL] = {"to_all", true, false, false},
     [POLICY_SET_NO_HOME] = {"no_home", true, false, false},
     [POLICY_SET_NO_INTERNET] = {"no_internet", true, false, false},
+    [POLICY_SET_FOR_HOME] = {"for_home", false, false, true},
 };
 
 /* ---- the list ---- */
@@ -184,6 +185,22 @@ static bool is_granted(const struct policy_view *view, const struct policy_calle
     return target != NULL && policy_grants(caller->workload, target);
 }
 
+/* Nobody has meant such a port for the internet: it is behind a name, or Covey has chosen it. */
+static bool is_for_home(const struct policy_view *view, const struct policy_endpoint *endpoint)
+{
+    const struct desired_workload *w = endpoint->workload;
+    bool is_assigned = endpoint->port >= view->first_port && endpoint->port <= view->last_port;
+
+    if (endpoint->scope != POLICY_HERE || endpoint->udp || endpoint->claim == POLICY_PROXY)
+        return false;
+    if (w == NULL)
+        return is_assigned;
+    for (size_t i = 0; i < w->port_count; i++)
+        if (w->ports[i].port == endpoint->port)
+            return w->is_routed && w->listen != DESIRED_LISTEN_ALL;
+    return true;
+}
+
 /* Any of the @count @rivals may be the one that listens, so a caller needs the consent of all. */
 static void add_destination(const struct policy_view *view, const struct policy_endpoint *rivals,
                             size_t count, struct policy_elements *elements)
@@ -196,6 +213,8 @@ static void add_destination(const struct policy_view *view, const struct policy_
         add_to(elements, POLICY_SET_PUBLIC, element);
         return;
     }
+    if (is_for_home(view, rivals))
+        add_to(elements, POLICY_SET_FOR_HOME, element);
     while (first_closed < count && is_open(view, &rivals[first_closed]))
         first_closed++;
     if (first_closed == count) {

@@ -16,6 +16,7 @@ enum policy_set {
     POLICY_SET_TO_ALL,
     POLICY_SET_NO_HOME,
     POLICY_SET_NO_INTERNET,
+    POLICY_SET_FOR_HOME,
     POLICY_SETS,
 };
 

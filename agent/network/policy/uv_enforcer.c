@@ -149,6 +149,12 @@ void enforcer_sync(struct enforcer *enforcer)
         schedule_update(enforcer);
 }
 
+void enforcer_refresh(struct enforcer *enforcer)
+{
+    if (enforcer->is_open && !enforcer->self->stopping)
+        schedule_update(enforcer);
+}
+
 /* ---- starts ----
  *
  * A node that cannot enforce the rules says so and runs its workloads, except those that ask for a

@@ -29,6 +29,7 @@ struct enforcer {
 };
 
 void enforcer_sync(struct enforcer *enforcer); /* call after each step of the node */
+void enforcer_refresh(struct enforcer *enforcer); /* call when self_home has changed */
 
 /* Brings the rules up to date for a process of @workload, once it has its user and its ports.
  * @desired has that workload, and may be NULL. After an error the process must not start. */

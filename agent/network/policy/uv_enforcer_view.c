@@ -119,6 +119,7 @@ int enforcer_make_view(struct enforcer *enforcer, const struct policy_caller *st
     int rc;
 
     *view = (struct policy_view){.desired = running != NULL ? running : &nothing,
+                                 .home = self_home(enforcer->self),
                                  .first_uid = OS_USERS_FIRST,
                                  .last_uid = OS_USERS_FIRST + OS_USERS_COUNT - 1,
                                  .first_port = OS_PORT_FIRST,

@@ -2,6 +2,7 @@
 #ifndef COVEY_POLICY_VIEW_H
 #define COVEY_POLICY_VIEW_H
 
+#include "agent/desired/policy/home.h"
 #include "agent/desired/policy/policy.h"
 
 /* A user of this node that runs @workload, or its build. Several callers may share a user. */
@@ -46,6 +47,7 @@ struct policy_view {
     size_t endpoint_count;
     uint32_t *machines; /* the addresses of the members, and the virtual ones */
     size_t machine_count;
+    struct home home;
     const char *networks[2];      /* this node's public ones of IPv4 and IPv6, each after a ", " */
     uint32_t first_uid, last_uid; /* the range of the workloads' own users */
     uint16_t first_port, last_port; /* the range of the ports that are assigned at a start */

@@ -102,7 +102,7 @@ static int validate_certificates(const char *folder, const struct proxy_certific
     int rc;
 
     for (size_t i = 0; i < count; i++)
-        proxy_certificate_put_line(&first[i], &list);
+        proxy_certificate_put_line(&first[i], PROXY_FOR_HOME, &list);
     rc = list.failed ? err_set(err, ERR_NOMEM, "write %s", folder)
                      : write_file(folder, proxy_file_name(PROXY_FILE_TLS), list.data, err);
     text_free(&list);
@@ -112,7 +112,7 @@ static int validate_certificates(const char *folder, const struct proxy_certific
 /* Lists in @good the certificates that HAProxy accepts. The batches double while they pass, and a
  * batch that fails is halved, so few runs of HAProxy find a bad certificate among many. */
 static int sort_certificates(const char *folder, const char *former,
-                             const struct proxy_config *config, struct text *good, struct err *err)
+                             const struct proxy_config *config, struct text good[PROXY_AUDIENCES], struct err *err)
 {
     size_t batch = config->certificate_count;
 
@@ -133,7 +133,8 @@ static int sort_certificates(const char *folder, const char *former,
         if (rc != ERR_NONE)
             return rc;
         for (size_t i = 0; accepted && i < count; i++)
-            proxy_certificate_put_line(&first[i], good);
+            for (enum proxy_audience audience = 0; audience < PROXY_AUDIENCES; audience++)
+                proxy_certificate_put_line(&first[i], audience, &good[audience]);
         done += count;
     }
     return ERR_NONE;
@@ -143,16 +144,20 @@ static int sort_certificates(const char *folder, const char *former,
 static int try_certificates(const char *folder, const char *former,
                             const struct proxy_config *config, struct err *err)
 {
-    struct text good = {0};
+    struct text good[PROXY_AUDIENCES] = {{0}};
     int rc = write_file(folder, TRIAL_FILE, trial, err);
 
-    text_put(&good, "%s", "");
     if (rc == ERR_NONE)
-        rc = sort_certificates(folder, former, config, &good, err);
-    if (rc == ERR_NONE)
-        rc = good.failed ? err_set(err, ERR_NOMEM, "write %s", folder)
-                         : write_file(folder, proxy_file_name(PROXY_FILE_TLS), good.data, err);
-    text_free(&good);
+        rc = sort_certificates(folder, former, config, good, err);
+    for (int i = 0; i < PROXY_AUDIENCES; i++) {
+        const char *name = proxy_file_name((enum proxy_file)(PROXY_FILE_TLS + i));
+
+        text_put(&good[i], "%s", "");
+        if (rc == ERR_NONE)
+            rc = good[i].failed ? err_set(err, ERR_NOMEM, "write %s", folder)
+                                : write_file(folder, name, good[i].data, err);
+        text_free(&good[i]);
+    }
     return rc == ERR_NONE ? validate_config(folder, CONFIG_FILE, err) : rc;
 }
 

@@ -258,7 +258,9 @@ static int add_policies(struct proxy *proxy, struct proxy_plan *plan)
     plan->policy_count = proxy->policies.count;
     plan->proxies = node_desired(node)->proxies;
     plan->proxy_count = node_desired(node)->proxy_count;
-    return ERR_NONE;
+    plan->home = self_home(proxy->self);
+    plan->tunnels = tunnels_list(node_desired(node), NULL);
+    return plan->tunnels.hosts.failed ? ERR_NOMEM : ERR_NONE;
 }
 
 /* A restarted agent leaves an adopted HAProxy alone until its plan is complete or the grace period
@@ -447,6 +449,12 @@ void proxy_sync(struct proxy *proxy)
     if (!uv_is_active((uv_handle_t *)&proxy->timer))
         uv_timer_start(&proxy->timer, on_timer,
                        pace_find_delay(&proxy->pace, os_clock_now(), COALESCE_MS), 0);
+}
+
+void proxy_refresh(struct proxy *proxy)
+{
+    if (proxy->open && !proxy->self->stopping)
+        uv_timer_start(&proxy->timer, on_timer, 0, 0);
 }
 
 void proxy_restart(struct proxy *proxy)

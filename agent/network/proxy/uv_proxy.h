@@ -59,6 +59,7 @@ struct proxy {
 };
 
 void proxy_sync(struct proxy *proxy); /* call after each step of the node */
+void proxy_refresh(struct proxy *proxy); /* call when self_home has changed */
 /* Replaces HAProxy by a new process, as a changed configuration does. */
 void proxy_restart(struct proxy *proxy);
 

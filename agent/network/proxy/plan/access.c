@@ -146,39 +146,29 @@ void proxy_policies_put_userlists(const struct proxy_policy *policies, size_t co
                      policies[i].users.data != NULL ? policies[i].users.data : "");
 }
 
-static void put_networks(const struct desired_allowed *networks, size_t count, struct text *out)
-{
-    char ip[ADDR_TEXT];
-
-    for (size_t i = 0; i < count; i++) {
-        addr_format_ip(&networks[i].address, ip);
-        text_put(out, " %s/%u", ip, (unsigned)networks[i].prefix);
-    }
-}
-
 void proxy_policies_put_proxies(const struct proxy_plan *plan, struct text *out)
 {
-    text_put(out, "    acl proxy %s", plan->proxy_count > 0 ? "src" : "always_false");
-    put_networks(plan->proxies, plan->proxy_count, out);
+    text_put(out, "    acl proxy %s ", plan->proxy_count > 0 ? "src" : "always_false");
+    home_put_networks(plan->proxies, plan->proxy_count, " ", out);
     text_put(out, "\n");
 }
 
-/* Both the sender and the client named in X-Forwarded-For must be in an allowed network. A
- * tunnel that names no client may carry anybody, so 127.0.0.1 is not allowed unless it is listed.
- */
+/* Both the sender and the client named in X-Forwarded-For must be in an allowed network. A tunnel
+ * that names no client may carry anybody, and so may the router: each must be listed itself. */
 static void put_allow(const struct desired_route *route, struct text *out)
 {
-    for (int via = 0; via <= 1; via++) {
-        text_put(out, "    acl %s.%s %s", via ? "via" : "near", route->name,
-                 via ? "req.hdr_ip(X-Forwarded-For,-1) -m ip 127.0.0.0/8"
-                     : "var(txn.client) -m ip");
-        put_networks(route->allow, route->allow_count, out);
-        text_put(out,
-                 "\n    http-request return status 403 content-type text/plain string \"%s does "
-                 "not allow access from your network.\\n\" if { var(txn.route) -m str %s } %s.%s\n",
-                 route->hosts[0], route->name,
-                 via ? "{ req.hdr(X-Forwarded-For) -m found } !via" : "!near", route->name);
-    }
+    const char *name = route->name;
+
+    text_put(out, "    acl near.%s var(txn.client) -m ip ", name);
+    home_put_networks(route->allow, route->allow_count, " ", out);
+    text_put(out, "\n    acl via.%s req.hdr_ip(X-Forwarded-For,-1) -m ip 127.0.0.0/8 ", name);
+    home_put_networks(route->allow, route->allow_count, " ", out);
+    text_put(out,
+             "\n    acl for.%s var(txn.route) -m str %s\n"
+             "    http-request return status 403 content-type text/plain lf-string "
+             "\"%%[var(txn.host)] does not allow access from your network.\\n\" if for.%s !near.%s "
+             "|| for.%s { req.hdr(X-Forwarded-For) -m found } !via.%s || for.%s router !opens.%s\n",
+             name, name, name, name, name, name, name, name);
 }
 
 /* Defines the ACL @acl.ROUTE: whether the sample @fetch is one of the Route's hosts. */
@@ -220,9 +210,9 @@ static void put_route(const struct proxy_policy *policy, struct text *out)
     if (policy->blocked)
         text_put(out,
                  "    http-request return status 503 content-type text/plain string \"The secrets "
-                 "of the Route %s cannot be decrypted on this Pi. See agentctl status.\\n\" if { "
+                 "of this Route cannot be decrypted on this Pi. See agentctl status.\\n\" if { "
                  "var(txn.route) -m str %s }\n",
-                 name, name);
+                 name);
     if (desired_route_restricts(route))
         put_forwarded_host(route, out);
     if (route->allow_count > 0)
@@ -317,6 +307,11 @@ static void put_stray_passwords(const struct proxy_policy *policy, struct text *
     text_put(out, "\n");
 }
 
+void proxy_policies_put_client(struct text *out)
+{
+    text_put(out, client, POLICY_RATE_TUNNEL * POLICY_RATE_SECONDS);
+}
+
 void proxy_policies_put_rules(const struct proxy_plan *plan, struct text *out)
 {
     const struct proxy_policy *policies = plan->policies;
@@ -326,7 +321,6 @@ void proxy_policies_put_rules(const struct proxy_plan *plan, struct text *out)
     for (size_t i = 0; i < count; i++)
         if (policies[i].thumbprint[0] != '\0')
             put_challenge(&policies[i], out);
-    text_put(out, client, POLICY_RATE_TUNNEL * POLICY_RATE_SECONDS);
     for (size_t i = 0; i < count; i++)
         put_route(&policies[i], out);
     proxy_scheme_put_redirects(plan, out);
@@ -337,12 +331,14 @@ void proxy_policies_put_rules(const struct proxy_plan *plan, struct text *out)
     if (!any_users(policies, count))
         return;
     text_put(out, password, POLICY_RATE_SECONDS, POLICY_RATE_SECONDS, POLICY_TRIES_MAX);
+    /* The realm tells the paths of a host apart. A Route's name would tell strangers the app's. */
     for (size_t i = 0; i < count; i++)
         if (policies[i].route->users != NULL)
             text_put(out,
-                     "    http-request auth realm %s if asks { var(txn.route) -m str %s } !known "
-                     "!{ http_auth(%s) }\n",
-                     policies[i].route->name, policies[i].route->name, userlist_name(policies, i));
+                     "    http-request auth realm area-%" PRIx32 " if asks { var(txn.route) -m str "
+                     "%s } !known !{ http_auth(%s) }\n",
+                     (uint32_t)hash64_string(policies[i].route->path), policies[i].route->name,
+                     userlist_name(policies, i));
     text_put(out, "%s", accepted);
     for (size_t i = 0; i < count; i++)
         if (policies[i].route->users != NULL)

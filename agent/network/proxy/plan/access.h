@@ -63,9 +63,11 @@ void proxy_policies_put_userlists(const struct proxy_policy *policies, size_t co
 void proxy_policies_put_proxies(const struct proxy_plan *plan, struct text *out);
 /* Whether HAProxy has a certificate to serve. */
 bool proxy_policies_have_certificate(const struct proxy_plan *plan);
-/* Appends the access rules of the host name frontend, which has defined the ACLs "local" and
- * "proxy" and put the Route's name in txn.route. They put the client's address in txn.client, and
- * its scheme in X-Forwarded-Proto. */
+/* Appends the rules that put the client's address in txn.client. The host name frontend has defined
+ * the ACLs "local" and "proxy". */
+void proxy_policies_put_client(struct text *out);
+/* Appends the access rules of that frontend, after those of hosts.h and strangers.h. They put the
+ * client's scheme in X-Forwarded-Proto. */
 void proxy_policies_put_rules(const struct proxy_plan *plan, struct text *out);
 /* Appends the access rules of a frontend for ports. */
 void proxy_policies_put_port_rules(struct text *out);

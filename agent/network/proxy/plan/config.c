@@ -39,10 +39,10 @@ static const char head[] =
     "    srvtcpka-cnt 3\n"
     "    default-server pool-purge-delay 250ms\n"
     "    http-error status 502 content-type \"text/plain; charset=utf-8\" lf-string "
-    "\"%[be_name,field(1,.)] has given no valid answer.\\n"
+    "\"" PROXY_APP_NAME " has given no valid answer.\\n"
     "It may have carried out the request, so check that before you repeat it.\\n\"\n"
     "    http-error status 503 content-type \"text/plain; charset=utf-8\" hdr Retry-After 2 "
-    "hdr Refresh 5 lf-string \"%[be_name,field(1,.)] %[be_name,map(" PROXY_STATE_FILE ")].\\n"
+    "hdr Refresh 5 lf-string \"" PROXY_APP_NAME " %[be_name,map(" PROXY_STATE_FILE ")].\\n"
     "The app is down. Try again in a moment; a browser reloads this page automatically.\\n\"\n";
 
 /* Shared by the HTTP frontends. Facts about a connection are computed once, not per request. With
@@ -108,12 +108,6 @@ static const char to_name[] =
 static const char by_port[] = "    use_backend %%[var(sess.gate)]\n"
                               "    default_backend %s\n";
 
-/* The clients of a tunnel or a proxy do not get the list of Routes. */
-static const char unknown[] = "    http-request return status 404 content-type text/plain string "
-                              "\"Not found.\\n\" if { src 127.0.0.0/8 } || proxy\n"
-                              "    http-request return status 404 content-type \"text/plain; "
-                              "charset=utf-8\" lf-file unknown.txt\n";
-
 static const char by_address[] =
     "    tcp-request session set-var-fmt(sess.at) \"%[dst]:%[dst_port]\"\n"
     "    use_backend %[var(sess.at),map(gates.map)]\n";
@@ -158,7 +152,7 @@ static const char held_limit[] =
 /* It precedes down_page. */
 static const char stopped_page[] =
     "    http-request deny deny_status 503 content-type \"text/plain; charset=utf-8\" "
-    "hdr Refresh 30 hdr Cache-Control no-store lf-string \"%[be_name,field(1,.)] is stopped.\\n"
+    "hdr Refresh 30 hdr Cache-Control no-store lf-string \"" PROXY_APP_NAME " is stopped.\\n"
     "Its owner has switched it off, and can start it again.\\n\" "
     "if { be_name,nbsrv eq 0 } { be_name,map(" PROXY_STATE_FILE ") -m beg " PROXY_STOPPED " }\n";
 
@@ -167,9 +161,9 @@ static const char down_page[] =
     "    http-request deny deny_status 503 content-type \"text/html; charset=utf-8\" "
     "hdr Retry-After 2 hdr Refresh 5 hdr Cache-Control no-store lf-string \"<!doctype html>"
     "<html lang=en><meta name=viewport content='width=device-width'>"
-    "<meta name=color-scheme content='light dark'><title>%[be_name,field(1,.)] is down</title>"
+    "<meta name=color-scheme content='light dark'><title>" PROXY_APP_NAME " is down</title>"
     "<body style='font-family:sans-serif;max-width:32em;margin:15vh auto;padding:0 1em'>"
-    "<h1>%[be_name,field(1,.)] is down</h1>"
+    "<h1>" PROXY_APP_NAME " is down</h1>"
     "<p>The app is not running at the moment. This page reloads by itself until it is back.</p>"
     "<p>If it is your app, the status of your cluster says why.</p>\\n\" "
     "if { be_name,nbsrv eq 0 } { req.hdr(accept) -m beg text/html }\n";
@@ -186,7 +180,11 @@ const char *proxy_file_name(enum proxy_file file)
                                                    [PROXY_FILE_NAMES] = PROXY_NAMES_FILE,
                                                    [PROXY_FILE_STRICT] = PROXY_STRICT_FILE,
                                                    [PROXY_FILE_KNOWN] = POLICY_KNOWN_FILE,
-                                                   [PROXY_FILE_TLS] = "tls.lst",
+                                                   [PROXY_FILE_PUBLIC] = PROXY_PUBLIC_FILE,
+[PROXY_FILE_TUNNEL] = PROXY_TUNNEL_FILE,
+[PROXY_FILE_TLS] = "tls.lst",
+[PROXY_FILE_INTERNET_TLS] = "internet.lst",
+[PROXY_FILE_TUNNEL_TLS] = "tunnel.lst",
                                                    [PROXY_FILE_STATE] = PROXY_STATE_FILE,
                                                    [PROXY_FILE_LEAVING] = PROXY_LEAVING_FILE,
                                                    [PROXY_FILE_ACCESS] = "access.txt",
@@ -303,14 +301,19 @@ static void put_frontend(struct text *out, const struct proxy_plan *plan, const 
 /* This frontend always exists, because the previous nftables rules may still use it. */
 static void put_names_frontend(struct text *out, const struct proxy_plan *plan)
 {
+    static const int tls_ports[PROXY_AUDIENCES] = {[PROXY_FOR_HOME] = PROXY_PORT_TLS,
+                                                   [PROXY_FOR_INTERNET] = PROXY_PORT_INTERNET_TLS,
+                                                   [PROXY_FOR_TUNNELS] = PROXY_PORT_TUNNEL_TLS};
+
     put_frontend(out, plan, "names", PROXY_PORT_NAMES);
-    if (proxy_policies_have_certificate(plan))
-        text_put(out,
-                 "    bind 127.0.0.1:%d transparent ssl crt-list tls.lst alpn h2,http/1.1 "
-                 "strict-sni\n",
-                 PROXY_PORT_TLS);
+    for (int i = 0; proxy_policies_have_certificate(plan) && i < PROXY_AUDIENCES; i++)
+        text_put(out, "    bind 127.0.0.1:%d transparent ssl crt-list %s alpn h2,http/1.1 strict-sni\n",
+                 tls_ports[i], proxy_file_name((enum proxy_file)(PROXY_FILE_TLS + i)));
     text_put(out, "%s%s%s", http, only_websockets, drop_upgrade);
     proxy_hosts_put_rules(plan, out);
+    proxy_policies_put_client(out);
+    proxy_strangers_put_rules(plan, out);
+    proxy_hosts_put_path_rules(out);
     proxy_policies_put_rules(plan, out);
     text_put(out, forwarded, "txn", " { req.hdr(X-Forwarded-For) -m found }");
     proxy_policies_put_user_header(plan, out);
@@ -323,6 +326,7 @@ static void put_port_frontend(struct text *out, const struct proxy_plan *plan, b
 {
     put_frontend(out, plan, detects ? "detect" : "http",
                  detects ? PROXY_PORT_DETECT : PROXY_PORT_HTTP);
+    proxy_strangers_put_port_rule(plan, out);
     text_put(out, "%s%s    http-request del-header X-Forwarded-Proto unless proxy\n", http,
              detects ? detect : "");
     proxy_policies_put_port_rules(out);
@@ -373,8 +377,7 @@ static void put_frontends(struct text *out, const struct proxy_plan *plan)
         put_stable_frontend(out, plan);
     put_frontend(out, plan, "tcp", PROXY_PORT_TCP);
     text_put(out, "    mode tcp\n%sbackend unknown from base\n", by_address);
-    proxy_policies_put_proxies(plan, out);
-    text_put(out, "%s", unknown);
+    proxy_strangers_put_unknown(plan, out);
 }
 
 static void put_config(struct text *out, const struct proxy_plan *plan,
@@ -414,32 +417,38 @@ static void put_listeners(struct text *out, const struct proxy_plan *plan)
     }
 }
 
-void proxy_certificate_put_line(const struct proxy_certificate *certificate, struct text *out)
+void proxy_certificate_put_line(const struct proxy_certificate *certificate,
+                                enum proxy_audience audience, struct text *out)
 {
-    text_put(out, "%s%s\n", certificate->name,
-             certificate->filter.data != NULL ? certificate->filter.data : "");
+    if (certificate->filters[audience].size > 0)
+        text_put(out, "%s%s\n", certificate->name, certificate->filters[audience].data);
 }
 
-static bool copy_certificate(const struct proxy_policy *policy, unsigned number,
-                             struct proxy_config *config)
+static bool copy_certificate(const struct proxy_plan *plan, const struct proxy_policy *policy,
+                             unsigned number, struct proxy_config *config)
 {
     struct proxy_certificate *copy = &config->certificates[config->certificate_count];
     const struct proxy_served *served = &policy->served[number];
+    bool failed = false;
 
     copy->text = strdup(served->pem);
     if (copy->text == NULL)
         return false;
     config->certificate_count++;
     config->structure = hash64_mix(config->structure, hash64_string(served->pem));
-    config->structure = hash64_mix(config->structure, hash64_string(served->names.data));
     snprintf(copy->name, sizeof copy->name, "%s%s%.0u.pem", policy->route->name,
              number > 0 ? "." : "", number);
     copy->issued = served->issued;
-    text_put(&copy->filter, "%s", served->names.data);
     for (const char *const *host = policy->route->hosts; *host != NULL; host++)
         text_put(&copy->hosts, "%s ", *host);
-    proxy_certificate_put_line(copy, &config->files[PROXY_FILE_TLS]);
-    return !copy->hosts.failed && !copy->filter.failed && !config->files[PROXY_FILE_TLS].failed;
+    for (enum proxy_audience audience = 0; audience < PROXY_AUDIENCES; audience++) {
+        struct text *list = &config->files[PROXY_FILE_TLS + audience];
+
+        proxy_strangers_put_names(plan, served->names.data, audience, &copy->filters[audience]);
+        proxy_certificate_put_line(copy, audience, list);
+        failed |= copy->filters[audience].failed || list->failed;
+    }
+    return !failed && !copy->hosts.failed;
 }
 
 static bool copy_certificates(const struct proxy_plan *plan, struct proxy_config *config)
@@ -451,7 +460,7 @@ static bool copy_certificates(const struct proxy_plan *plan, struct proxy_config
     config->certificates = calloc(count + 1, sizeof *config->certificates);
     for (size_t i = 0; config->certificates != NULL && i < plan->policy_count; i++)
         for (unsigned k = 0; k < plan->policies[i].served_count; k++)
-            if (!copy_certificate(&plan->policies[i], k, config))
+            if (!copy_certificate(plan, &plan->policies[i], k, config))
                 return false;
     return config->certificates != NULL;
 }
@@ -483,15 +492,18 @@ int proxy_config_make(const struct proxy_plan *plan, const struct proxy_slots *s
     put_states(&config->files[PROXY_FILE_STATE], slots);
     proxy_hosts_put_unknown(plan, &config->files[PROXY_FILE_UNKNOWN]);
     proxy_policies_put_summary(plan, &config->files[PROXY_FILE_ACCESS]);
+    proxy_strangers_put_public(plan, &config->files[PROXY_FILE_PUBLIC]);
+    text_append(&config->files[PROXY_FILE_TUNNEL], plan->tunnels.hosts.data,
+                plan->tunnels.hosts.size);
     failed = shape.failed;
     for (int i = 0; i < PROXY_FILES; i++)
         failed = failed || config->files[i].failed;
     if (!failed) {
         config->structure = hash64_string(shape.data);
-        for (int i = PROXY_FILE_LISTENERS; i <= PROXY_FILE_TLS; i++)
-            config->structure = hash64_mix(config->structure, hash64_string(config->files[i].data));
         failed = !copy_certificates(plan, config);
     }
+    for (int i = PROXY_FILE_LISTENERS; !failed && i <= PROXY_FILE_TUNNEL_TLS; i++)
+        config->structure = hash64_mix(config->structure, hash64_string(config->files[i].data));
     text_free(&shape);
     if (failed)
         proxy_config_free(config);
@@ -506,7 +518,8 @@ void proxy_config_free(struct proxy_config *config)
         explicit_bzero(config->certificates[i].text, strlen(config->certificates[i].text));
         free(config->certificates[i].text);
         text_free(&config->certificates[i].hosts);
-        text_free(&config->certificates[i].filter);
+        for (int audience = 0; audience < PROXY_AUDIENCES; audience++)
+            text_free(&config->certificates[i].filters[audience]);
     }
     free(config->certificates);
     *config = (struct proxy_config){.structure = 0};

@@ -5,14 +5,17 @@
 
 #include "agent/network/proxy/plan/plan.h"
 #include "agent/network/proxy/plan/slots.h"
+#include "agent/network/proxy/plan/strangers.h"
 #include "proto/base/text.h"
 
 /* HAProxy's ports on 127.0.0.1. The nftables rules of rules.h redirect packets to them. */
 #define PROXY_PORT_NAMES 15000 /* local programs, such as a tunnel, may connect directly */
 #define PROXY_PORT_TCP 15001
 #define PROXY_PORT_HTTP 15002
-#define PROXY_PORT_TLS 15003
+#define PROXY_PORT_TLS 15003 /* the rules send those who connect directly to the port of tunnels */
 #define PROXY_PORT_DETECT 15004
+#define PROXY_PORT_INTERNET_TLS 15006 /* 15005 is STABLE_ADDRESS_PORT */
+#define PROXY_PORT_TUNNEL_TLS 15007
 
 #define PROXY_KEEPALIVE_S 5 /* idle time before a connection to a replica is probed */
 
@@ -37,7 +40,11 @@ enum proxy_file {
     PROXY_FILE_STRICT,     /* PROXY_STRICT_FILE */
     PROXY_FILE_SIGN_IN,    /* PROXY_SIGN_IN_FILE */
     PROXY_FILE_UNANSWERED, /* PROXY_UNANSWERED_FILE */
-    PROXY_FILE_TLS,        /* lists the certificate files */
+    PROXY_FILE_PUBLIC,     /* PROXY_PUBLIC_FILE */
+    PROXY_FILE_TUNNEL,     /* PROXY_TUNNEL_FILE */
+    PROXY_FILE_TLS,        /* lists the certificate files; one for each enum proxy_audience */
+    PROXY_FILE_INTERNET_TLS,
+    PROXY_FILE_TUNNEL_TLS,
     PROXY_FILE_STATE,      /* PROXY_STATE_FILE */
     PROXY_FILE_LEAVING,    /* PROXY_LEAVING_FILE, written empty */
     PROXY_FILE_KNOWN,      /* POLICY_KNOWN_FILE, written empty */
@@ -51,7 +58,7 @@ struct proxy_certificate {         /* written to its own file */
     char name[NODE_NAME_MAX + 16]; /* "shop.pem", then "shop.1.pem": named after the Route */
     char *text;                    /* wiped when freed */
     struct text hosts;             /* the Route's host names, each followed by a space */
-    struct text filter;            /* the names that it is served for, each after a space */
+    struct text filters[PROXY_AUDIENCES]; /* the names that it is served for, each after a space */
     bool issued;                   /* by the cluster, which watches its expiry itself */
 };
 
@@ -64,8 +71,9 @@ struct proxy_config {
 
 const char *proxy_file_name(enum proxy_file file);
 
-/* Appends its line of PROXY_FILE_TLS. */
-void proxy_certificate_put_line(const struct proxy_certificate *certificate, struct text *out);
+/* Appends its line of that audience's list of certificates, if it has one. */
+void proxy_certificate_put_line(const struct proxy_certificate *certificate,
+                                enum proxy_audience audience, struct text *out);
 
 /* @slots must have been made from @plan. Errors: ERR_NOMEM. */
 int proxy_config_make(const struct proxy_plan *plan, const struct proxy_slots *slots,

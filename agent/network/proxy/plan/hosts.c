@@ -242,7 +242,6 @@ static const char look_up_wildcard[] =
 /* A path is ambiguous if programs disagree about its segments, or if a lenient program would take
  * it for the path of a longer Route. Some frameworks let the last two headers replace the path. */
 static const char check_path[] =
-    "    http-request set-var(txn.route) var(txn.to),field(2,|)\n"
     "    http-request set-var(txn.site) var(txn.to),field(5,|)\n"
     "    acl exempt var(txn.to),field(3,|) -m str 1\n"
     "    acl strict var(txn.site) -m len gt 0\n"
@@ -267,7 +266,13 @@ void proxy_hosts_put_rules(const struct proxy_plan *plan, struct text *out)
 
     for (size_t i = 0; i < plan->name_count; i++)
         wildcards = wildcards || plan->names[i].host[0] == '*';
-    text_put(out, "%s%s%s%s", read_host, look_up, wildcards ? look_up_wildcard : "", check_path);
+    text_put(out, "%s%s%s", read_host, look_up, wildcards ? look_up_wildcard : "");
+    text_put(out, "    http-request set-var(txn.route) var(txn.to),field(2,|)\n");
+}
+
+void proxy_hosts_put_path_rules(struct text *out)
+{
+    text_put(out, "%s", check_path);
 }
 
 /* The prefix is counted in segments, so that no path appears in the configuration. */

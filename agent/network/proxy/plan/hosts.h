@@ -19,10 +19,12 @@
 /* Appends the lines of PROXY_NAMES_FILE to @names and those of PROXY_STRICT_FILE to @strict. */
 void proxy_hosts_put_maps(const struct proxy_plan *plan, struct text *names, struct text *strict);
 
-/* Appends the frontend rules that look up a request and reject an ambiguous one. They set txn.host,
- * txn.to (its first field is the service), txn.route (empty unless rules name the Route) and the
- * ACL "exempt". */
+/* Appends the frontend rules that look up a request. They set txn.host, txn.to (its first field is
+ * the service) and txn.route (empty unless rules name the Route). */
 void proxy_hosts_put_rules(const struct proxy_plan *plan, struct text *out);
+
+/* Appends the rules that reject an ambiguous path, and the ACL "exempt". */
+void proxy_hosts_put_path_rules(struct text *out);
 
 /* Appends the rules that remove path prefixes. They follow the access rules. */
 void proxy_hosts_put_rewrites(const struct proxy_plan *plan, struct text *out);

@@ -438,7 +438,9 @@ static bool allocate_plan(const struct proxy_view *view, struct proxy_plan *plan
 
 int proxy_plan_make(const struct proxy_view *view, struct proxy_plan *plan)
 {
-    *plan = (struct proxy_plan){0};
+    static const struct addr unknown;
+
+    *plan = (struct proxy_plan){.home = home_make(NULL, &unknown, 0, &unknown)};
     if (view->desired == NULL)
         return ERR_NONE;
     if (!allocate_plan(view, plan)) {
@@ -468,5 +470,6 @@ void proxy_plan_free(struct proxy_plan *plan)
     free(plan->services);
     free(plan->listeners);
     free(plan->names);
+    text_free(&plan->tunnels.hosts);
     *plan = (struct proxy_plan){0};
 }

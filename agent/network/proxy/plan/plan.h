@@ -7,6 +7,8 @@
 
 #include "agent/core/machine/replica.h"
 #include "agent/desired/desired.h"
+#include "agent/desired/policy/home.h"
+#include "agent/desired/tunnels.h"
 #include "agent/network/proxy/plan/access.h"
 
 #define PROXY_NAME_MAX (2 * NODE_NAME_MAX + 8) /* "rest-api.http", "NAMESPACE.SERVICE.65535" */
@@ -77,6 +79,8 @@ struct proxy_plan {
     size_t proxy_count;
     const struct replica *unready; /* the replicas that are known not to be ready */
     size_t unready_count;
+    struct home home;
+    struct tunnels tunnels; /* the plan owns these */
 };
 
 struct proxy_view {

@@ -58,14 +58,15 @@ static const struct {
                  {"to_tls", PROXY_PORT_TLS},
                  {"to_http", PROXY_PORT_HTTP},
                  {"to_tcp", PROXY_PORT_TCP},
-                 {"to_detect", PROXY_PORT_DETECT}};
+                 {"to_detect", PROXY_PORT_DETECT},
+                 {"to_internet_tls", PROXY_PORT_INTERNET_TLS},
+                 {"to_tunnel_tls", PROXY_PORT_TUNNEL_TLS}};
 
-enum frontend { TO_NAMES, TO_TLS, TO_HTTP, TO_TCP, TO_DETECT };
+enum frontend { TO_NAMES, TO_TLS, TO_HTTP, TO_TCP, TO_DETECT, TO_INTERNET_TLS, TO_TUNNEL_TLS };
 
 /* Every incoming packet passes "steer", so that chain does a single lookup. If no socket is
  * listening, "tproxy" lets the packet continue. */
 static const char frontend_rule[] =
-    "add chain " TABLE " %s\n"
     "add rule " TABLE " %s meta l4proto tcp fib daddr type local notrack tproxy ip to 127.0.0.1:%d "
     "meta mark set meta mark or " PROXY_MARK " accept\n";
 
@@ -101,6 +102,24 @@ static void put_name_listeners(struct text *sets, struct text *map, const struct
                 desired_vip_port(plan->vips[i].document, ports[k], false) == NULL)
                 put_listener(sets, map, &at, ports[k] == DESIRED_HTTPS_PORT ? TO_TLS : TO_NAMES);
         }
+}
+
+/* Each packet of a stranger is checked, because with SYN cookies a later one finds the listener. */
+static void put_frontends(const struct proxy_plan *plan, struct text *script)
+{
+    static const char rule[] = "add rule " TABLE " to_tls ip saddr ";
+    char router[ADDR_TEXT];
+
+    for (size_t i = 0; i < sizeof frontends / sizeof frontends[0]; i++)
+        text_put(script, "add chain " TABLE " %s\n", frontends[i].name);
+    text_put(script, "%s!= { ", rule);
+    home_put_networks(plan->home.networks, plan->home.count, ", ", script);
+    text_put(script, " } goto to_internet_tls\n");
+    addr_format_ip(&plan->home.router, router);
+    if (plan->home.router.family != 0)
+        text_put(script, "%s%s goto to_internet_tls\n", rule, router);
+    for (size_t i = 0; i < sizeof frontends / sizeof frontends[0]; i++)
+        text_put(script, frontend_rule, frontends[i].name, frontends[i].port);
 }
 
 void proxy_rules_drain(const struct addr *vips, size_t count, struct text *script)
@@ -147,12 +166,12 @@ void proxy_rules(const struct proxy_plan *plan, struct text *script)
         text_free(&map);
         return;
     }
+    text_put(&map, ", 127.0.0.1 . %d : goto %s", PROXY_PORT_TLS, frontends[TO_TUNNEL_TLS].name);
     text_put(script, "add table " TABLE "\n");
     text_put(script,
              "add set " TABLE " gates { type ipv4_addr . inet_service; elements = { %s } }\n",
              sets.data);
-    for (size_t i = 0; i < sizeof frontends / sizeof frontends[0]; i++)
-        text_put(script, frontend_rule, frontends[i].name, frontends[i].name, frontends[i].port);
+    put_frontends(plan, script);
     text_put(script, "%s", chains);
     text_put(script,
              "add map " TABLE

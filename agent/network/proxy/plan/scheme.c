@@ -77,8 +77,8 @@ void proxy_scheme_put_redirects(const struct proxy_plan *plan, struct text *out)
         if (desired_route_has_tls(route) || desired_route_has_auth(route))
             text_put(out,
                      "    http-request return status 503 content-type text/plain hdr Retry-After 2 "
-                     "string \"The Route %s has no certificate yet. See agentctl status.\\n\" if "
+                     "string \"This Route has no certificate yet. See agentctl status.\\n\" if "
                      "clear waiting { var(txn.route) -m str %s }\n",
-                     route->name, route->name);
+                     route->name);
     }
 }
