@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/bypass.h"
 #include "agent/desired/mentions.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/tunnels.h"
@@ -104,7 +105,9 @@ static void visit_routes(const struct walk *walk, const struct tunnels *tunnels)
 
 static bool has_open_ports(const struct desired *desired, const struct desired_workload *w)
 {
-    return w->image == NULL && w->listen != DESIRED_LISTEN_LOCAL &&
+    bool is_guarded = w->listen != DESIRED_LISTEN_ALL && bypass_find_user_guard(desired, w) != NULL;
+
+    return w->image == NULL && w->listen != DESIRED_LISTEN_LOCAL && !is_guarded &&
            !desired_is_restricted(desired, w);
 }
 
@@ -188,16 +191,21 @@ static void visit_tunnel(struct walk *walk)
     text_free(&tunnels.hosts);
 }
 
+void exposure_visit_tunnels(const struct desired *desired, exposure_visitor *visit, void *context)
+{
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        struct walk walk = {desired, &desired->workloads[i], .visit = visit, .context = context};
+
+        if (is_running(walk.tunnel) && tunnel_is_known(walk.tunnel))
+            visit_tunnel(&walk);
+    }
+}
+
 void exposure_visit(const struct desired *desired, exposure_visitor *visit, void *context)
 {
     const struct walk lan = {.desired = desired, .visit = visit, .context = context};
 
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        struct walk walk = lan;
-        walk.tunnel = &desired->workloads[i];
-        if (is_running(walk.tunnel) && tunnel_is_known(walk.tunnel))
-            visit_tunnel(&walk);
-    }
+    exposure_visit_tunnels(desired, visit, context);
     if (desired->vip_count > 0)
         visit_routes(&lan, NULL);
     visit_ports(&lan);
@@ -214,8 +222,6 @@ static void add_tunnel_risk(void *context, const struct exposure *e)
 {
     const struct desired_workload *tunnel = e->tunnel;
 
-    if (tunnel == NULL)
-        return;
     text_put(context,
              "%s:%d\tthe tunnel %s %s %s (%s) to the internet without a password: ", tunnel->file,
              tunnel->line, tunnel->name, e->possible ? "may open" : "opens", e->at, e->workload);
@@ -254,7 +260,7 @@ static void add_back_end_risks(const struct desired *desired, const struct desir
 
 static void list_risks(const struct desired *desired, struct text *risks)
 {
-    exposure_visit(desired, add_tunnel_risk, risks);
+    exposure_visit_tunnels(desired, add_tunnel_risk, risks);
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
         if (!is_running(w))

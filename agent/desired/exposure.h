@@ -26,6 +26,7 @@ bool exposure_vip_serves(const struct desired_vip *vip, const struct desired_rou
 /* @exposure is valid during the call. Workloads that are switched off are left out. */
 typedef void exposure_visitor(void *context, const struct exposure *exposure);
 void exposure_visit(const struct desired *desired, exposure_visitor *visit, void *context);
+void exposure_visit_tunnels(const struct desired *desired, exposure_visitor *visit, void *context);
 
 /* Appends a line "file:line: …" for each risk that @next has and @before (may be NULL) has not: a
  * tunnel to something without a password, an open back end of a protected workload, and a workload

@@ -282,7 +282,8 @@ struct kind_route {
     const char *vip;
     const struct kind_auth *auth;
     const struct kind_tls *tls;
-    const char *const *allow;
+    const char *const *allow, *const *exempt_ports;
+    const char *access_from;
     uint32_t rate;
     bool strip_prefix;
 };

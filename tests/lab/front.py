@@ -7,7 +7,7 @@ import socket
 from dataclasses import dataclass, field
 
 import flock
-from flock import WAIT_S, eventually, run, workload
+from flock import WAIT_S, eventually, fixture, run, workload
 from test_secret import Flock
 
 HASH = "$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a"  # of "secret"
@@ -60,6 +60,12 @@ def server(name: str, command: list[str], port: dict, **spec: object) -> str:
 
 def mirror(name: str, port: int, **spec: object) -> str:
     return server(name, ["python3", "-c", MIRROR], {"port": port}, **spec)
+
+
+def tunnel(*hosts: str) -> str:
+    """A workload that counts as a tunnel to @hosts. The test itself connects to TUNNEL."""
+    return fixture("tunnel", ["sleep", "1d"], env=[
+        {"name": "TO", "value": "127.0.0.1:15000"}, {"name": "BEHIND", "value": " ".join(hosts)}])
 
 
 def joined(*documents: str) -> str:

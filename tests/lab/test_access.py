@@ -5,7 +5,7 @@ import socket
 
 import flock
 from flock import eventually
-from front import AUTH, TUNNEL, FrontTest, basic, document, exchange, joined, mirror, route
+from front import AUTH, TUNNEL, FrontTest, basic, document, exchange, joined, mirror, route, tunnel
 
 ANN = basic("ann:secret")
 CLIENT_MAX = 256
@@ -35,6 +35,7 @@ class Access(FrontTest):
                 ),
                 "apps/web/users.yaml": cls.users(),
                 "apps/web/programs.yaml": joined(mirror("shop", 5000), mirror("blog", 5001)),
+                "apps/tunnel/tunnel.yaml": tunnel("blog.lan", *(f"{host}.lan" for host in "abcdef")),
                 "apps/web/routes.yaml": joined(
                     route("a", "a.lan", "shop", auth=AUTH),
                     route("a-public", "a.lan", "shop", path="/public"),
@@ -151,7 +152,7 @@ class Access(FrontTest):
         with contextlib.suppress(OSError):
             while len(links) <= CLIENT_MAX:
                 port = (80, 5001)[len(links) % 2]
-                link = stack.enter_context(self.connect((self.vip, port), "ap"))
+                link = stack.enter_context(self.connect((self.vip, port), "pi2"))
                 if exchange(link, "blog.lan", "/").status != 200:
                     break
                 links.append(link)
@@ -171,7 +172,7 @@ class Access(FrontTest):
             for _ in range(CLIENT_MAX):
                 stack.enter_context(self.connect(TUNNEL))
             self.assertEqual(self.ask("blog.lan", at=TUNNEL).status, 200)
-        self.expect(200, "blog.lan", source="ap")
+        self.expect(200, "blog.lan", source="pi2")
 
     def test_z_certificates_that_clients_refuse(self) -> None:
         safe = route("safe", "safe.lan", "blog", tls={"secret": "cert"})

@@ -9,6 +9,7 @@ import ssl
 import time
 
 import flock
+import front
 from flock import eventually, run, workload
 from front import Answer, basic, exchange
 from test_secret import Flock
@@ -120,6 +121,7 @@ class Lock(flock.FlockTest):
                 "apps/edge/front.yaml": flock.VIP,
                 "apps/web/users.yaml": cls.seal("users", htpasswd=USERS),
                 "apps/web/cert.yaml": cls.certificate(),
+                "apps/tunnel/tunnel.yaml": front.tunnel("plain.local", "near.local"),
                 "apps/web/shop.yaml": echo("shop", 5000),
                 "apps/web/open.yaml": echo("open", 5001),
                 "apps/web/proxy.yaml": workload(

@@ -17,6 +17,7 @@ from front import (
     mirror,
     route,
     server,
+    tunnel,
 )
 from test_secret import Flock
 
@@ -74,6 +75,7 @@ class Passwords(FrontTest):
                 "apps/edge/vip.yaml": flock.VIP,
                 "apps/web/users.yaml": cls.users(),
                 "apps/web/routes.yaml": ROUTES,
+                "apps/tunnel/tunnel.yaml": tunnel("shop.lan", "blog.lan", "near.lan", "open.lan"),
                 "apps/web/programs.yaml": joined(mirror("shop", 5000), mirror("blog", 5001)),
             }
         )
@@ -185,14 +187,18 @@ class Passwords(FrontTest):
         sent = ("X-Forwarded-For: 203.0.113.9", "X-Forwarded-Proto: https", "X-User: eve")
         self.addCleanup(self.set_proxies, "", "shop.lan")
         self.set_proxies(f"  trustedProxies: [{flock.ADDRESS['client']}]\n", "Not found.\n")
+        for host in ("near.lan", "blog.lan"):
+            self.assertEqual(self.ask(host, "/", *sent).status, 404)
+        sent = ("X-Forwarded-For: 192.168.7.9", *sent[1:])
         self.assertEqual(self.ask("near.lan", "/", *sent).status, 403)
         for at in (None, (self.vip, 5001)):
             answer = self.ask("blog.lan", "/", *sent, at=at)
             self.assertEqual(
                 [answer.values(name.split(":")[0].lower()) for name in sent],
-                [["203.0.113.9"], ["https"], []],
+                [["192.168.7.9"], ["https"], []],
             )
-        self.assertNotIn("203.0.113.9", self.ask("blog.lan", "/", *sent, source="ap").text)
+        self.assertEqual(self.ask("blog.lan", "/", *sent, source="pi2").values("x-forwarded-for"),
+                         [flock.ADDRESS["pi2"]])
 
     def test_a_preflight_can_pass_without_a_password(self):
         def status(host, *headers):

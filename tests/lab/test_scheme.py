@@ -4,7 +4,7 @@ import http.client
 
 import flock
 from flock import eventually, workload
-from front import AUTH, TUNNEL, basic, joined, mirror, route
+from front import AUTH, TUNNEL, basic, joined, mirror, route, tunnel
 from https_lab import CLIENT, HttpsTest, cluster
 
 ANN = basic("ann:secret")
@@ -21,11 +21,12 @@ class Scheme(HttpsTest):
         cls.ca = certificate["tls.crt"]
         cls.flock.apply(
             {
-                "cluster.yaml": flock.CLUSTER + f"  trustedProxies: [{flock.ADDRESS['ap']}]\n",
+                "cluster.yaml": flock.CLUSTER + f"  trustedProxies: [{flock.ADDRESS['pi2']}]\n",
                 "apps/web/vip.yaml": flock.VIP,
                 "apps/web/web.yaml": mirror("web", 5000),
                 "apps/web/users.yaml": cls.users(),
                 "apps/web/cert.yaml": cls.seal("cert", certificate),
+                "apps/tunnel/tunnel.yaml": tunnel("web.apps.lan"),
                 ROUTES: joined(
                     route("web", "web.apps.lan", "web", tls=tls),
                     route("admin", "web.apps.lan", "web", path="/admin", auth=AUTH),
@@ -48,7 +49,7 @@ class Scheme(HttpsTest):
         self.assertEqual(self.ask("a.b.apps.lan").status, 401)
 
     def test_2_proxies_and_tunnels_name_the_scheme(self):
-        for where in ({"source": "ap"}, {"at": TUNNEL}):
+        for where in ({"source": "pi2"}, {"at": TUNNEL}):
             for headers, status in (
                 ((HTTPS,), 401),
                 ((HTTPS, ANN), 200),
@@ -64,11 +65,11 @@ class Scheme(HttpsTest):
         self.assertEqual(self.ask("web.apps.lan", at=TUNNEL).status, 200)
 
     def test_3_a_tunnel_is_redirected_to_its_public_name(self):
-        tunnel = http.client.HTTPConnection("web.apps.lan")
-        with self.connect(TUNNEL) as tunnel.sock:
+        link = http.client.HTTPConnection("web.apps.lan")
+        with self.connect(TUNNEL) as link.sock:
             headers = {"X-Forwarded-Proto": "http", "X-Forwarded-Host": "public.example.com"}
-            tunnel.request("GET", "/admin?a=b", headers=headers)
-            location = tunnel.getresponse().getheader("Location")
+            link.request("GET", "/admin?a=b", headers=headers)
+            location = link.getresponse().getheader("Location")
         self.assertEqual(location, "https://public.example.com/admin?a=b")
 
     def test_4_a_sealed_certificate_serves_until_the_issuer_delivers(self):

@@ -26,6 +26,17 @@ struct image_port {
  */
 bool image_port_parse(const char *text, struct image_port *port);
 
+enum image_port_protocol {
+    IMAGE_PORT_OTHER,
+    IMAGE_PORT_HTTPS,
+    IMAGE_PORT_UNKNOWN, /* most such ports serve HTTP */
+    IMAGE_PORT_HTTP,
+};
+
+/* What a TCP port speaks, by its @number inside the image. @has_udp_twin: the program uses that
+ * number for UDP too. */
+enum image_port_protocol image_port_guess(uint16_t number, bool has_udp_twin);
+
 /* Folders whose files are neither copied nor kept for the next image. The list ends with NULL. */
 extern const char *const image_temporary_folders[];
 

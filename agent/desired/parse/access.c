@@ -6,6 +6,7 @@
 #include "agent/desired/certificates.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
+#include "proto/base/array.h"
 #include "proto/base/text.h"
 
 /* The node that serves the Route decrypts the two references in memory. */
@@ -168,11 +169,35 @@ int route_read_access(const struct object *object, struct route_item *item)
                                   &item->route.allow_count);
 
     item->route.rate = spec->rate;
+    if (spec->access_from != NULL && (spec->auth != NULL || spec->allow != NULL))
+        return object_error(object, "spec.accessFrom", "expected either this, or auth and allow");
     if (rc == 0 && spec->auth != NULL)
         rc = read_auth(object, item, spec->auth);
     if (rc == 0 && spec->tls != NULL)
         rc = read_tls(object, item, spec->tls);
     return rc;
+}
+
+/* Exempt paths are not taken over, because they belong to another program. */
+int route_inherit_access(struct build *build, const struct desired_route *routes, size_t count,
+                         struct desired_route *route)
+{
+    const char *name = route->spec->access_from;
+    const struct desired_route *from;
+
+    if (name == NULL)
+        return 0;
+    from = array_find(routes, count, sizeof *routes, offsetof(struct desired_route, name), name);
+    if (from == NULL || strcmp(from->app, route->app) != 0 || from->spec->access_from != NULL)
+        return report_add(&build->report, ERR_INVALID, route->file, route->line,
+                          "spec.accessFrom: the app %s has no Route %s with rules of its own. Name "
+                          "one in the same folder of apps/",
+                          route->app, name);
+    route->users = from->users;
+    route->forward = from->forward;
+    route->allow = from->allow;
+    route->allow_count = from->allow_count;
+    return 0;
 }
 
 /* ---- the effect of an access policy on its workload ---- */

@@ -218,6 +218,9 @@ void workloads_report_order(const struct desired *before, const struct desired *
 /* Sets .order, .fail_early and .has_dependents of @all. */
 void workloads_choose_order(enum desired_order by_default, struct desired_workload *all,
                             size_t count);
+/* For spec.accessFrom of @route, which is one of the sorted @routes. */
+int route_inherit_access(struct build *build, const struct desired_route *routes, size_t count,
+                         struct desired_route *route);
 int routes_finish(struct build *build);
 int ports_finish(struct build *build);  /* after routes, workloads and addresses */
 int access_finish(struct build *build); /* after ports */

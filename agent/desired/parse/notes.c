@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/archive.h"
+#include "agent/desired/bypass.h"
 #include "agent/desired/exposure.h"
 #include "agent/desired/k3s_version.h"
 #include "agent/desired/parse/build.h"
@@ -265,6 +266,23 @@ static void check_k3s_version(const struct desired *before, const struct desired
     report_err(faults, &line);
 }
 
+static void check_bypasses(const struct desired *before, const struct desired *next,
+                           struct report *faults)
+{
+    struct err line = {.code = ERR_INVALID};
+    struct text ways = {0};
+
+    bypass_list_new(before, next, &ways);
+    if (ways.failed)
+        report_no_memory(faults);
+    for (char *rest = ways.data, *way; !ways.failed && (way = strsep(&rest, "\n")) != NULL;) {
+        snprintf(line.text, sizeof line.text, "%s", way);
+        if (rest != NULL)
+            report_err(faults, &line);
+    }
+    text_free(&ways);
+}
+
 int desired_admit(const struct desired *before, const struct desired *next, bool emptied,
                   const struct desired_network *network, char **warnings, char **report,
                   struct err *err)
@@ -285,6 +303,7 @@ int desired_admit(const struct desired *before, const struct desired *next, bool
     exposure_warn(before, next, &lines);
     protection_report(before, next, &lines);
     workloads_report_order(before, next, &lines);
+    check_bypasses(before, next, &faults);
     check_k3s_version(before, next, &faults, &lines);
     limits_check(before, next, &faults, &lines);
     if (archive_check_settings(before, next, &line) != ERR_NONE)

@@ -240,7 +240,8 @@ int routes_finish(struct build *build)
         routes[count++] = i->route;
     array_sort(routes, count, sizeof *routes, offsetof(struct desired_route, name));
     for (size_t i = 0; i < count; i++)
-        if (resolve_port(build, &routes[i]) != 0 || check_route(build, routes, i) != 0)
+        if (resolve_port(build, &routes[i]) != 0 || check_route(build, routes, i) != 0 ||
+            route_inherit_access(build, routes, count, &routes[i]) != 0)
             rc = ERR_INVALID;
     desired->routes = routes;
     desired->route_count = count;

@@ -21,6 +21,14 @@ static bool is_port_name(const char *text)
     return strlen(text) < VALUE_PORT_NAME_MAX && name_valid(text);
 }
 
+/* Without a leading zero, so that equal numbers are equal texts. */
+static bool is_port_number(const char *text)
+{
+    uint64_t number;
+
+    return text[0] != '0' && schema_number(text, &number) && number <= UINT16_MAX;
+}
+
 static bool is_probe_port(const char *text)
 {
     uint64_t number;
@@ -330,6 +338,11 @@ const struct schema_format format_port_name = {
     .expected = "a name of at most 15 of a-z, 0-9 and -, such as http",
     .pattern = "^[a-z0-9]([a-z0-9-]{0,13}[a-z0-9])?$",
     .check = is_port_name,
+};
+const struct schema_format format_port_number = {
+    .expected = "a port from 1 to 65535",
+    .pattern = "^[1-9][0-9]{0,4}$",
+    .check = is_port_number,
 };
 const struct schema_format format_probe_port = {
     .expected = "the name or the number of one of the workload's ports",

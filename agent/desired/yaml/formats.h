@@ -8,6 +8,7 @@
 extern const struct schema_format format_name;        /* a DNS label */
 extern const struct schema_format format_logs_to;
 extern const struct schema_format format_port_name;   /* a DNS label of at most 15 bytes */
+extern const struct schema_format format_port_number;
 extern const struct schema_format format_probe_port;  /* the name or number of a port */
 extern const struct schema_format format_label_key;   /* at most 63 bytes */
 extern const struct schema_format format_label_value; /* at most 63 bytes, may be empty */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/desired/bypass.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/network/policy/sets.h"
@@ -80,7 +81,7 @@ static void put_for_user(const struct policy_view *view, struct text *script, co
 static void put_declarations(struct text *script)
 {
     static const char *const chains[] = {"judge",  "ports",   "here",   "elsewhere", "group",
-                                         "nearby", "unknown", "beyond", "home",      "refuse", "to_home"};
+                                         "nearby", "unknown", "beyond", "home",      "refuse", "to_home", "guarded"};
 
     text_put(script, "add table " TABLE "\n");
     for (size_t i = 0; i < POLICY_SETS; i++) {
@@ -186,6 +187,38 @@ static void put_image_loopbacks(const struct policy_view *view, struct text *scr
         text_put(script, RULE "judge ip daddr %s/24 " BLOCK " == %" PRIu32 " goto own\n", ip, uid);
     }
     text_put(script, RULE "judge ip daddr " ID_BLOCK_NETWORK " goto refuse_port\n");
+}
+
+static bool is_listed_before(const struct policy_view *view, const struct policy_caller *caller)
+{
+    for (const struct policy_caller *other = view->callers; other < caller; other++)
+        if (other->uid == caller->uid && other->desired == caller->desired)
+            return true;
+    return false;
+}
+
+/* The processes of a pushed app with a password answer only members, whatever port they open. Each
+ * packet is judged, because with SYN cookies the first one has no user. */
+static void put_guards(const struct policy_view *view, struct text *script)
+{
+    bool has_guard = false;
+
+    for (size_t i = 0; i < view->caller_count; i++) {
+        const struct policy_caller *caller = &view->callers[i];
+        const struct desired_route *guard = bypass_find_user_guard(caller->desired, caller->workload);
+        bool has_own_user = caller->uid >= view->first_uid && caller->uid <= view->last_uid;
+
+        if (guard == NULL || caller->is_build || !has_own_user || is_listed_before(view, caller))
+            continue;
+        text_put(script, RULE "out oifname != lo " USER " %" PRIu32, caller->uid);
+        for (size_t k = 0; k < text_list_count(guard->spec->exempt_ports); k++)
+            text_put(script, " tcp sport != %s", guard->spec->exempt_ports[k]);
+        text_put(script, " jump guarded\n");
+        has_guard = true;
+    }
+    if (has_guard)
+        text_put(script, RULE "guarded ip daddr @machines return\n" RULE
+                              "guarded meta l4proto tcp ct direction reply goto refuse\n");
 }
 
 /* Only the first packet of a TCP connection is judged, so no connection needs to be tracked. */
@@ -295,6 +328,7 @@ void policy_rules(const struct policy_view *view, struct text *script)
 
     put_declarations(script);
     put_refusals(script);
+    put_guards(view, script);
     put_entry(view, &features, script);
     put_ports(view, &features, script);
     put_limits(view, script);

@@ -174,6 +174,7 @@ static void make_rules(struct world *world, enum situation situation, int64_t no
     const struct addr vip = parse(VIP, 0), here = parse(HERE, 0), there = parse(THERE, 0);
     struct policy_view view = {world->desired,
                                .networks = {"", ", 2001:db8:1::/64"},
+                               .home = home_make(world->desired, &here, 24, &(struct addr){0}),
                                .first_uid = FIRST_UID,
                                .last_uid = FIRST_UID + 100,
                                .first_port = 20000,

@@ -4,35 +4,39 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/desired/bypass.h"
+#include "agent/desired/kinds.h"
 #include "proto/wire/keys.h"
-#include "tools/agentctl/apps/catalog/addition.h"
 #include "tools/agentctl/apps/route_edit.h"
+#include "tools/agentctl/repository/files/login_secret.h"
 #include "tools/agentctl/repository/files/secret_file.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define USER_MAX 63
 #define PASSWORD_MAX 128 /* bytes; openssl passwd cuts one of more than 256 */
 
-struct login_secret {
-    char name[NODE_NAME_MAX + 1];
-    char path[DESIRED_PATH_MAX];
-};
-
-static struct login_secret name_secret(const char *app)
-{
-    struct login_secret secret;
-
-    snprintf(secret.name, sizeof secret.name, "%.57s-login", app);
-    snprintf(secret.path, sizeof secret.path, "apps/%.63s/secret-%.57s-login.yaml", app, app);
-    return secret;
-}
-
 static void print_protection(const struct route_edit *edit)
 {
-    for (const struct desired_route *r = edit->first; r != NULL; r = route_edit_next(edit, r)) {
+    const struct desired *desired = edit->desired;
+    const struct desired_route *guard = bypass_find_guard(desired, edit->app);
+    struct text ways = {0};
+
+    for (const struct desired_route *r = desired->routes; r < desired->routes + desired->route_count;
+         r++) {
         const char *need = r->users != NULL ? "a password" : "no password";
 
-        printf("%s%s asks for %s\n", r->hosts[0], r->path, r->forward != NULL ? "a sign-in" : need);
+        if (strcmp(r->app, edit->app) == 0)
+            printf("%s%s asks for %s\n", r->hosts[0], r->path,
+                   r->forward != NULL ? "a sign-in" : need);
     }
+    if (guard == NULL)
+        return;
+    for (size_t i = 0; i < text_list_count(guard->spec->exempt_ports); i++)
+        printf("port %s asks for no password, because exemptPorts lists it\n",
+               guard->spec->exempt_ports[i]);
+    bypass_list(desired, edit->app, true, &ways);
+    fputs(ways.size > 0 ? ways.data : "", stdout);
+    text_free(&ways);
 }
 
 static int check_no_sign_in(const struct route_edit *edit, struct err *err)
@@ -72,19 +76,33 @@ static int read_password(char password[PASSWORD_MAX + 1], struct err *err)
 static int seal_login(const struct context *context, struct route_edit *edit, const char *user,
                       const char *password, struct err *err)
 {
-    const struct login_secret secret = name_secret(edit->app);
-    json_t *values = NULL;
-    char *document = NULL;
-    int rc = addition_make_htpasswd(user, password, &values, err);
+    struct login_secret secret;
+    int rc = login_secret_make(context, edit->app, user, password, &secret, err);
 
-    if (rc == ERR_NONE)
-        rc = secret_seal_values(context, secret.name, values, &document, err);
-    if (rc == ERR_NONE && json_object_set_new(edit->files, secret.path, json_string(document)) != 0)
+    if (rc == ERR_NONE &&
+        json_object_set_new(edit->files, secret.path, json_string(secret.document)) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = route_edit_set(edit, "auth", "secret", secret.name, err);
-    json_decref(values);
-    free(document);
+    free(secret.document);
+    return rc;
+}
+
+/* For the other apps, each commit is checked in this way. */
+static int check_no_bypass(const struct route_edit *edit, struct err *err)
+{
+    struct text ways = {0};
+    int rc = ERR_NONE;
+
+    if (!bypass_is_checked(edit->desired, edit->app))
+        bypass_list(edit->desired, edit->app, false, &ways);
+    print_prefixed(VERDICT_PREFIX, ways.data);
+    if (ways.size > 0 || ways.failed)
+        rc = err_set(err, ERR_CONFLICT,
+                     "nothing has changed, because the password would not cover all of %s: see "
+                     "the lines above",
+                     edit->app);
+    text_free(&ways);
     return rc;
 }
 
@@ -105,10 +123,12 @@ static int set_password(const struct context *context, struct route_edit *edit, 
     if (!is_user_name(user))
         return usage("password", "needs a user name of up to %d letters, digits and ._-@",
                      USER_MAX);
+    if (rc == ERR_NONE)
+        rc = check_no_bypass(edit, &err);
     if (rc == ERR_NONE && is_given)
         rc = read_password(password, &err);
     else if (rc == ERR_NONE)
-        addition_make_password(password);
+        login_make_password(password);
     if (rc == ERR_NONE)
         rc = seal_login(context, edit, user, password, &err);
     status = rc == ERR_NONE ? route_edit_commit(context, edit, "set its password") : fail(&err);
@@ -167,6 +187,7 @@ const struct command password_command = {
     .arguments = "APP [set USER | remove]",
     .summary = "put an app behind a password",
     .help = "set generates a password and prints it once. USER becomes the app's only user.\n"
+            "It covers all pages of the app, or refuses and names the others.\n"
             "Each change is a commit to the app's settings, with the password's sealed hash.\n",
     .examples = "  agentctl password shop set ann\n",
     .options = password_options,

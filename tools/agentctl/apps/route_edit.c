@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/kinds.h"
 #include "agent/desired/settings/route_split.h"
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/generate/settings_file.h"
@@ -17,7 +18,8 @@ const struct desired_route *route_edit_next(const struct route_edit *edit,
 
     for (size_t i = route != NULL ? (size_t)(route - desired->routes) + 1 : 0;
          i < desired->route_count; i++)
-        if (strcmp(desired->routes[i].app, edit->app) == 0)
+        if (strcmp(desired->routes[i].app, edit->app) == 0 &&
+            desired->routes[i].spec->access_from == NULL)
             return &desired->routes[i];
     return NULL;
 }

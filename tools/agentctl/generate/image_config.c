@@ -13,14 +13,9 @@
 int image_rank_web_port(uint16_t number)
 {
     static const uint16_t usual[] = {5000, 8000, 3000, 8080, 80}; /* the most usual one last */
-    static const uint16_t others[] = {21,    22,    25,   53,   110,  143,   443,   445,
-                                      465,   587,   853,  993,  995,  1883,  2222,  3306,
-                                      4222,  5432,  5672, 6379, 8443, 8883,  9443,  11211,
-                                      25565, 27017, 4369, 5671, 9300, 25672, 33060, 50000};
 
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (number == others[i])
-            return 0;
+    if (image_port_guess(number, false) < IMAGE_PORT_UNKNOWN)
+        return 0;
     for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++)
         if (number == usual[i])
             return UINT16_MAX + 1 + (int)i;

@@ -6,8 +6,6 @@
 #include "tools/agentctl/apps/catalog/link.h"
 #include "tools/agentctl/lib/agentctl.h"
 
-#define ADDITION_PASSWORD_SIZE 25 /* with the zero. 24 bytes are also a key for AES */
-
 struct addition {
     const struct context *context;
     struct catalog catalog;
@@ -78,12 +76,6 @@ int addition_link(struct addition *a, const char *app, bool is_new, const char *
                   struct err *err);
 
 /* ---- addition_secrets.c ---- */
-
-void addition_make_password(char password[ADDITION_PASSWORD_SIZE]); /* letters and digits */
-
-/* Sets *@values to those of a secret that a Route's auth can name. */
-int addition_make_htpasswd(const char *user, const char *password, json_t **values,
-                           struct err *err);
 
 /* Writes the secret @name of @app, with the strings in the object @values, for all nodes. A null in
  * place of a string reads standard input. */

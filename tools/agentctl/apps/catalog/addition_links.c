@@ -5,6 +5,7 @@
 #include "agent/deploy/git/os_git_changes.h"
 #include "tools/agentctl/apps/catalog/addition.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/repository/files/login_secret.h"
 
 static int check_takes_links(const struct addition *a, const struct app_link *link, struct err *err)
 {
@@ -23,7 +24,7 @@ static int check_takes_links(const struct addition *a, const struct app_link *li
 
 int addition_add_login(struct addition *a, const struct app_link *link, struct err *err)
 {
-    char password[ADDITION_PASSWORD_SIZE], line[sizeof link->password + 1];
+    char password[LOGIN_PASSWORD_SIZE], line[sizeof link->password + 1];
     bool has_password = desired_secret(a->desired, link->secret) != NULL;
     bool renews = option_given(a->context, "--new-password");
     int rc = link->has_own_server ? ERR_NONE : check_takes_links(a, link, err);
@@ -33,7 +34,7 @@ int addition_add_login(struct addition *a, const struct app_link *link, struct e
     if (rc == ERR_NONE && (renews || !has_password)) {
         json_t *values;
 
-        addition_make_password(password);
+        login_make_password(password);
         values = json_pack("{s:s}", "password", password);
         rc = addition_seal(a, link->server, link->secret, values, err);
         json_decref(values);

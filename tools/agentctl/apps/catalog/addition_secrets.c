@@ -3,24 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/sys/os_child.h"
-#include "proto/wire/keys.h"
 #include "tools/agentctl/apps/catalog/addition.h"
+#include "tools/agentctl/repository/files/login_secret.h"
 #include "tools/agentctl/repository/files/secret_file.h"
-
-#define HASH_MS 60000
-#define HASH_SIZE 256
-
-void addition_make_password(char password[ADDITION_PASSWORD_SIZE])
-{
-    /* 32 characters that are hard to mix up, so each has 5 bits without a bias. */
-    static const char alphabet[] = "abcdefghijkmnpqrstuvwxyz23456789";
-
-    keys_random(password, ADDITION_PASSWORD_SIZE);
-    for (size_t i = 0; i < ADDITION_PASSWORD_SIZE; i++)
-        password[i] = alphabet[(unsigned char)password[i] % (sizeof alphabet - 1)];
-    password[ADDITION_PASSWORD_SIZE - 1] = '\0';
-}
 
 int addition_seal(struct addition *a, const char *app, const char *name, json_t *values,
                   struct err *err)
@@ -35,36 +20,17 @@ int addition_seal(struct addition *a, const char *app, const char *name, json_t 
     return rc;
 }
 
-int addition_make_htpasswd(const char *user, const char *password, json_t **values, struct err *err)
-{
-    static const char *const argv[] = {"openssl", "passwd", "-6", "-stdin", NULL};
-    const struct child_spec spec = {.argv = argv,
-                                    .input = password,
-                                    .input_size = strlen(password),
-                                    .output_max = HASH_SIZE,
-                                    .timeout_ms = HASH_MS};
-    struct child_result result = {0};
-    int rc = child_run(&spec, &result, err);
-
-    if (rc == ERR_NONE && result.status != 0)
-        rc = child_failed(&result, ERR_IO, err, "hash a password with openssl");
-    if (rc == ERR_NONE)
-        *values = json_pack("{s:s++}", "htpasswd", user, ":", result.output);
-    child_result_free(&result);
-    return rc;
-}
-
 static int generate_secret(struct addition *a, const char *app, const struct tree_node *secret,
                            struct err *err)
 {
     const char *key = tree_text(secret, "key"), *user = tree_text(secret, "user");
-    char password[ADDITION_PASSWORD_SIZE];
+    char password[LOGIN_PASSWORD_SIZE];
     json_t *values = NULL;
     int rc = ERR_NONE;
 
-    addition_make_password(password);
+    login_make_password(password);
     if (strcmp(key, "htpasswd") == 0)
-        rc = addition_make_htpasswd(user, password, &values, err);
+        rc = login_make_htpasswd(user, password, &values, err);
     else
         values = json_pack("{s:s}", key, password);
     if (rc == ERR_NONE)
