@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/text.h"
 
 size_t utf8_bom_length(const char *bytes, size_t len)
 {
@@ -129,4 +130,24 @@ size_t newline_convert(char *text, size_t size, enum newline_lone_cr lone_cr)
     }
     memset(text + kept, 0, size - kept);
     return kept;
+}
+
+bool unicode_make_plain(const char *bytes, size_t size, struct text *plain)
+{
+    size_t bom = utf8_bom_length(bytes, size);
+
+    if (!text_reserve(plain, size + UTF16_DECODED(size) + 1))
+        return false;
+    plain->size = size - bom;
+    if (utf16_has_bom(bytes, size)) {
+        if (!utf16_decode(bytes, size, false, plain->data, &plain->size))
+            return false;
+    } else if (size > 0) {
+        memcpy(plain->data, bytes + bom, plain->size);
+    }
+    if (memchr(plain->data, '\0', plain->size) != NULL)
+        return false;
+    plain->size = newline_convert(plain->data, plain->size, NEWLINE_AS_FIRST);
+    plain->data[plain->size] = '\0';
+    return true;
 }

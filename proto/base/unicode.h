@@ -50,4 +50,10 @@ enum newline_lone_cr {
  * new size and @size to zero, so a string stays terminated and a secret leaves no remainder. */
 size_t newline_convert(char *text, size_t size, enum newline_lone_cr lone_cr);
 
+struct text;
+
+/* Sets the empty @plain to the @size bytes in UTF-8, with LF and without a byte order mark. False:
+ * they have a zero or are invalid UTF-16, or plain->failed is set. */
+bool unicode_make_plain(const char *bytes, size_t size, struct text *plain);
+
 #endif

@@ -413,5 +413,198 @@ services:
             self.assertEqual(ports.get("http"), port, dockerfile)
 
 
+def one(keys, rest=""):
+    return f"services:\n  a:\n    image: x\n    {keys}\n{rest}"
+
+
+class Protections(Case):
+    ALL = ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "SETGID", "SETUID", "SETPCAP",
+           "SETFCAP", "SYS_CHROOT", "NET_BIND_SERVICE"]
+    HONOURED = ["read_only: true", "cap_drop: [ALL]", "ulimits: {core: 0}", "tmpfs: /t:noexec",
+                "tmpfs: /t:ro", "cpu_quota: 50000", "volumes: ['/data:ro']"]
+    REFUSED = [("network_mode: none", "", 4), ("dns: 9.9.9.9", "", 4), ("dns: [9.9.9.9]", "", 4),
+               ("dns_search: .", "", 4), ("dns_opt: [use-vc]", "", 4),
+               ("networks: [n]", "networks: {n: {internal: true}}", 5),
+               ("init: true", "networks: {default: {internal: 'True'}}", 5),
+               ("networks: {n: }", "networks: {n: {driver_opts: "
+                "{com.docker.network.bridge.enable_ip_masquerade: 'false'}}}", 5),
+               ("build: {network: none}", "", 4), ("security_opt: ['seccomp:a.json']", "", 4),
+               ("security_opt: [apparmor=own]", "", 4), ("security_opt: ['label:level:s0']", "", 4),
+               ("cap_drop: [CHOWM]", "", 4), ("tmpfs: /t:nr_inodes=9", "", 4)]
+
+    def plan_as_0_7(self):
+        """The manifest of a service that runs without any protection."""
+        self.plan_one("init: true")
+        return "".join(line for line in self.answer["manifest"].splitlines(True)
+                       if "owner's limits" not in line)
+
+    def test_capabilities_in_any_spelling(self):
+        cases = {"cap_drop: [ALL]": self.ALL, "cap_drop: all": self.ALL,
+                 "cap_drop: [all]\n    cap_add: [cap_chown, Dac_Override]": self.ALL[2:],
+                 "cap_drop: [cap_kill, CHOWN, NET_RAW]": ["CHOWN", "KILL"],
+                 "cap_drop: [NET_RAW, MKNOD]": None, "cap_add: [chown]": None}
+        for keys, dropped in cases.items():
+            self.assertEqual(self.plan_one(keys)["container"].get("dropCapabilities"), dropped)
+
+    def test_a_read_only_root_keeps_its_volumes(self):
+        spec = self.plan_one("read_only: ${RO}\n    volumes: [/tmp, /data]", variables={"RO": "yes"})
+        self.assertEqual((spec["container"]["readOnlyRoot"], spec["volumes"], list_mounts(spec)),
+                         (True, ["/data"], [("image", None, "/tmp", False)]))
+        self.assertNotIn("readOnlyRoot", self.plan_one("read_only: false")["container"])
+
+    def test_mounts_keep_their_restrictions(self):
+        spec = self.plan_one(
+            "tmpfs: ['/a:rw,noexec,nosuid,size=1m,mode=1770,uid=7', '/b:ro']\n"
+            "    volumes: [{type: tmpfs, target: /c, tmpfs: {size: 2k, mode: 0700}}, 't:/d', /e:ro]\n"
+            "    volumes_from: ['b:ro']",
+            rest="  b: {image: x, volumes: ['v:/f']}\n"
+                 "volumes: {v: , t: {driver_opts: {type: tmpfs, o: size=1k}}}", source="{}")
+        self.assertEqual([mount.get("options") or mount["readOnly"]
+                          for mount in spec["container"]["mounts"]],
+                         ["noexec,size=1048576,mode=1770,uid=7", True, "size=2048,mode=700",
+                          "size=1024", True, True])
+
+    def test_ulimits_and_the_quota(self):
+        spec = self.plan_one("ulimits: {core: 0, nproc: {soft: 5, hard: 9}, memlock: -1}\n"
+                             "    cpu_quota: 25000\n    cpu_period: 50000")
+        self.assertEqual((spec["container"]["ulimits"], spec["resources"]["limits"]),
+                         (["core=0:0", "nproc=5:9"], {"cpu": "500m"}))
+
+    def test_what_holds_or_loosens_is_accepted(self):
+        self.plan_one("security_opt: [no-new-privileges, 'no-new-privileges:true',\n"
+                      "      {no-new-privileges: true}, 'seccomp:unconfined', label=disable]\n"
+                      "    dns: []", rest="networks: {unused: {internal: true}}", source="{}")
+        self.assertNotIn("warning", self.answer["notes"])
+
+    def test_a_deployed_service_gets_a_protection_only_by_a_push(self):
+        old = self.plan_as_0_7()
+        for keys in self.HONOURED:
+            with self.subTest(keys):
+                bare = self.plan_one(keys, previous=old, command=True)
+                self.assertRegex(self.answer["openings"], "^compose.yaml:4: a: .*runs without")
+                self.assertEqual(self.plan_one(keys, previous=old, release=old), bare)
+                pushed = self.plan_one(keys, previous=old)
+                self.assertNotEqual(pushed, bare)
+                new = self.answer["manifest"]
+                self.assertEqual(self.plan_one(keys, previous=new, command=True), pushed)
+                self.assertEqual(self.answer["openings"], "")
+                self.assertEqual(self.plan_one(keys, previous=old, release=new), pushed)
+
+    def test_what_covey_cannot_give_is_refused_unless_it_is_deployed(self):
+        old, plain = self.plan_as_0_7(), {"files": {"compose.yaml": one("init: true")}}
+        for keys, rest, line in self.REFUSED:
+            with self.subTest(keys):
+                compose = one(keys, rest)
+                for request in {}, {"previous": old, "before": plain}:
+                    self.assertRegex(self.refuse(compose, **request),
+                                     rf"^compose.yaml:{line}: a: .*Without this line, \w+")
+                for request in ({"before": {"files": {"compose.yaml": compose}}}, {"command": True},
+                                {"before": plain, "release": old}):
+                    self.plan(compose, previous=old, source="{}", **request)
+                    self.assertIn(f"warning: compose.yaml:{line}: a: Covey cannot",
+                                  self.answer["notes"])
+                    self.assertRegex(self.answer["openings"], f"^compose.yaml:{line}: a: ")
+
+    def test_a_sealed_value_does_not_make_a_command_fail(self):
+        self.plan_one("dns: $V\n    read_only: $V\n    cap_drop: [$V]", previous=self.plan_as_0_7(),
+                      command=True, variables={"V": SEALED})
+        self.assertNotIn("secret", self.answer["openings"])
+
+    def test_no_advice_removes_a_vpn(self):
+        for name, mode in ("gluetun", "service:gluetun"), ("box", "container:own"):
+            compose = (f"services:\n  {name}: {{image: x, cap_add: [NET_ADMIN], container_name: own}}\n"
+                       f"  torrent: {{image: x, network_mode: '{mode}'}}")
+            said = self.refuse(compose)
+            self.assertRegex(said, "compose.yaml:3: .*would leave by the home's address")
+            self.assertNotRegex(said, "skip|Remove")
+            self.assertIn("source.skip cannot leave it out, because torrent uses its network",
+                          self.refuse(compose, source=f"skip: {name}"))
+
+    def test_advice_says_that_a_proxy_s_login_is_lost(self):
+        compose = ("services:\n  traefik: {image: x, volumes: ['/var/run/docker.sock:/s']}\n"
+                   "  a: {image: x, labels: [traefik.http.middlewares.m.basicauth.users=u]}")
+        self.assertRegex(self.refuse(compose), "skip=traefik\nWithout traefik, the login .* is gone")
+        self.plan(compose, source="skip: traefik")
+        self.assertRegex(self.answer["notes"], "warning: .*the login .* password app set")
+
+
+class LimitedKey(Case):
+    GREEDY = ("mem_limit: 64g\n    pids_limit: 1000000\n    ulimits: {nofile: 1000000}\n"
+              "    stop_grace_period: 1h\n"
+              "    healthcheck: {test: ok, interval: 1h, timeout: 9m, retries: 99}")
+
+    def find_limits(self, compose, **request):
+        return {name: spec.get("resources", {}).get("limits", {})
+                for name, spec in self.plan(compose, **request).items()}
+
+    def push(self, compose, **request):
+        self.plan(compose, **request)
+        return self.answer["manifest"]
+
+    def test_it_gets_at_most_the_defaults_and_says_how_to_get_more(self):
+        spec = self.plan_one(self.GREEDY, limited=True)
+        self.assertNotIn("resources", spec)
+        self.assertEqual((spec["terminationGracePeriodSeconds"],
+                          *list(spec["readinessProbe"].values())[1:]), (30, 120, 60, 10))
+        self.assertIn("settings app set workloads.app.resources.limits.memory=65536Mi",
+                      self.answer["notes"])
+        self.assertEqual(self.find_limits(one("mem_limit: 64m"), limited=True),
+                         {"a": {"memory": "64Mi"}})
+        self.assertNotIn("warning", self.answer["notes"])
+
+    def test_the_times_of_a_dockerfile_are_bound_too(self):
+        answer = ask({"Dockerfile": "FROM scratch\nHEALTHCHECK --interval=1h CMD ok"},
+                     dockerfile=True, limited=True)
+        self.assertEqual(list_specs(answer)["app"]["readinessProbe"]["periodSeconds"], 120)
+
+    def test_it_may_lower_what_the_owner_has_pushed_and_go_back(self):
+        last = self.push(one("mem_limit: 4g\n    cpus: 0.5"))
+        for keys, memory in ("mem_limit: 2g", "2048Mi"), ("mem_limit: 8g\n    cpus: 4", "4096Mi"):
+            self.assertEqual(self.find_limits(one(keys), limited=True, previous=last),
+                             {"a": {"memory": memory, "cpu": "500m"}})
+            last = self.answer["manifest"]
+
+    def test_another_name_escapes_no_limit(self):
+        self.assertEqual(self.find_limits("services: {b: {image: x}}", limited=True,
+                                          previous=self.push(one("mem_limit: 128m"))),
+                         {"b": {"memory": "128Mi"}})
+        self.assertEqual(self.find_limits(
+            "services: {a: {image: x}, b: {image: x}}", limited=True,
+            source="workloads: {app: {resources: {limits: {memory: 96Mi}}}}")["b"]["memory"], "96Mi")
+
+    def test_its_services_share_one_limit(self):
+        compose = "services: {a: {image: x}, b: {image: x, mem_limit: 24m}, c: {image: x}}"
+        self.assertEqual(self.find_limits(compose, limited=True),
+                         {name: {"memory": memory, "pids": 341}
+                          for name, memory in (("a", "500Mi"), ("b", "24Mi"), ("c", "500Mi"))})
+        self.assertEqual(self.find_limits(compose, limited=True, previous=self.push(compose)),
+                         {"a": {}, "b": {"memory": "24Mi"}, "c": {}})
+
+    def test_only_the_owner_s_push_raises_what_a_key_has_asked_for(self):
+        compose = one(self.GREEDY)
+        owners, keys = self.push(compose), self.push(compose, limited=True)
+        self.assertEqual(self.push(compose, previous=keys, command=True), keys)
+        self.assertEqual(self.push(compose, previous=owners, release=keys), keys)
+        self.assertEqual(self.push(compose, previous=keys, release=owners, limited=True), keys)
+        self.assertEqual(self.push(compose, previous=keys, release=owners), owners)
+        self.assertEqual(self.push(compose, previous=owners, command=True), owners)
+        self.assertEqual(self.push(compose, previous=keys), owners)
+
+    def test_the_limits_of_an_older_manifest_last_until_a_key_changes_the_app(self):
+        compose = one("mem_limit: 64g")
+        old = self.push(compose).replace("# The owner's limits", "# Nothing")
+        kept = self.push(compose, previous=old, command=True)
+        self.assertIn("65536Mi", kept)
+        self.assertNotIn("65536", self.push(compose, previous=kept, limited=True))
+
+
+class Names(Case):
+    def test_capitals_do_not_matter(self):
+        answer = ask({"Docker-Compose.YML": "services: {a: {build: .}}", "DockerFile": "FROM scratch",
+                      "Docker-Compose.Override.yml": "services: {a: {user: b}}"})
+        spec = list_specs(answer)["a"]
+        self.assertEqual((spec["build"]["dockerfile"], spec["imageUser"]), ("DockerFile", "b"))
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -32,6 +32,18 @@ services:
     command: redis-cli -h db setnx token ${{TOKEN}}
     depends_on: [db]
   quits: {{image: "{redis}", command: "true"}}
+  locked:
+    build: {{context: app, args: [MAKER=ann]}}
+    entrypoint: /src/start
+    stop_signal: SIGKILL
+    healthcheck: {{test: "grep CapBnd /proc/self/status >/tmp/probe"}}
+    read_only: true
+    cap_drop: [all]
+    cap_add: [kill]
+    security_opt: ["no-new-privileges:true"]
+    ulimits: {{core: 0, nproc: 999999999}}
+    tmpfs: ["/small:noexec,size=64k,mode=700", "/large:size=64000g"]
+    volumes: [/own, /tmp]
   db:
     image: {redis}
     command: redis-server --protected-mode no --appendonly yes
@@ -63,15 +75,17 @@ FROM base
 COPY --link --from=maker /made /www
 RUN rm -r /www/gone /bin/vi && mkdir -p /conf/own && echo image > /conf/own/word
 COPY . /src
+VOLUME /declared /run
 RUN --mount=type=bind,source=www,target=/pages cp -r /pages/. /www && chmod +x /www/cgi-bin/*
 CMD ["httpd", "-f", "-p", "80", "-h", "/www"]
 """
+CAP_KILL = 5
 UNUSED_STEPS_MAX = 16  # of os_dockerfile.c
 ASK = """#!/bin/sh
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
 printf 'get token\\r\\nquit\\r\\n' | nc db 6379 | tr -d '\\r' | sed -n 2p
 """
-SOURCE: Files = {"Dockerfile": DOCKERFILE, ".dockerignore": "*.log\n", "build.log": "",
+SOURCE: Files = {"Dockerfile": DOCKERFILE, "build.log": "",
                  "www/index.html": "one", "www/cgi-bin/token": ASK}
 
 
@@ -84,6 +98,9 @@ class Compose(ImageTest):
     def add_base(self, app: str, folder: str) -> None:
         own = self.commit(app, {f"{folder}/.keep": ""})
         Path(own, folder, "base.tar").write_bytes(images.base().archive)
+        # These two are as Windows saves them, and the script lacks the right to run.
+        Path(own, folder, ".dockerignore").write_bytes("*.log\r\n".encode("utf-16"))
+        Path(own, folder, "start").write_bytes(b"#!/bin/sh\r\nexec httpd -f\r\n")
 
     def push_project(self, app: str, token: str) -> str:
         self.add_base(app, "app")
@@ -104,6 +121,18 @@ class Compose(ImageTest):
         return self.flock.inside("client", "redis-cli", "-h", self.address, "-p", str(port), "get",
                                  "token", check=False).stdout.strip()
 
+    def check_restrictions(self) -> None:
+        self.assertEqual(self.sh("shop-locked", """
+            for d in / /src /own /declared /run /tmp /small /dev/shm; do
+                touch $d/x 2>/dev/null && echo $d
+            done; true""").split(), ["/own", "/declared", "/run", "/tmp", "/small", "/dev/shm"])
+        self.assertEqual(self.sh("shop-locked", "grep -h 'CapBnd\\|NoNew' /tmp/probe /proc/1/status;"
+                                 "ulimit -Hc; chown 1 /own/x 2>/dev/null || echo no").split(),
+                         [*["CapBnd:", f"{1 << CAP_KILL:016x}"] * 2, "NoNewPrivs:", "1", "0", "no"])
+        mounts = self.sh("shop-locked", "cat /proc/mounts")
+        self.assertRegex(mounts, r"/small tmpfs \S*noexec\S*size=64k,mode=700")
+        self.assertNotRegex(mounts, r"/large tmpfs \S*size=\d{11}k")
+
     def test_1_one_push_runs_all_services(self) -> None:
         said = self.push_project("shop", "made-up-1")
         self.assertIn("shop runs by compose.yaml, because it has that file", said)
@@ -115,7 +144,7 @@ class Compose(ImageTest):
                          ["one", "by ann\n", "made-up-1\n"])
         self.assertEqual(self.sh("shop-app",
                                  "cat /run/secrets/api-key /conf/own/word; ls /src /www"),
-                         "made-up-keyimage\n/src:\nDockerfile\nbase.tar\nwww\n\n/www:\nassets\n"
+                         "made-up-keyimage\n/src:\nDockerfile\nbase.tar\nstart\nwww\n\n/www:\nassets\n"
                          "cgi-bin\nindex.html\nstep\nuser\nusers")
         self.assertEqual(self.sh("shop-app", "wget -qO- front/edition; ls /bin/vi; true"), "first")
         own = self.sh("shop-seed", "grep ' seed' /etc/hosts").split()[0]
@@ -126,6 +155,7 @@ class Compose(ImageTest):
         self.assertNotEqual(self.get("shop", "/users").split()[1], "0")
         self.assertNotIn("made-up", self.in_cluster("log", "--patch", "main"))
         flock.eventually(lambda: self.ask_published(6380) == "made-up-1", "6380 is not published")
+        self.check_restrictions()
         self.await_all_good()
 
     def test_2_two_apps_have_a_db_on_one_pi(self) -> None:
@@ -208,14 +238,19 @@ class Compose(ImageTest):
             self.assertRegex(push_limited(self.compose.replace(old, new), False),
                              rf"compose.yaml:\d+: .*{reason}")
         wider = self.compose.replace('["${DB_PORT}:6379"]', '["${DB_PORT}:6379", "7000:7000"]')
-        self.assertIn("7000:7000 is not published", push_limited(wider, True))
+        wider = wider.replace("container_name: cache", "container_name: cache\n    pids_limit: 9999")
+        self.assertRegex(push_limited(wider, True),
+                         "(?s)7000:7000 is not published.*db: the limit for processes is 1024")
         self.config("shop", "set", "GREETING=again")
-        self.assertNotIn("7000", self.in_cluster("show", "main:apps/shop/shop.yaml"))
+        self.assertNotRegex(self.in_cluster("show", "main:apps/shop/shop.yaml"), r"\b(7000|9999)\b")
         self.assertEqual(self.ask_published(6380), "made-up-1")
 
         self.sh("shop-app", "ln -s /etc /conf/link")
         said = push_limited(wider.replace("./uploads:", "./conf/link:"), False)
         self.assertIn("its mount at /uploads", said)
+        self.assertRegex(self.push("shop", {"compose.yaml": self.compose.replace(
+            "container_name: cache", "network_mode: none")}, succeeds=False),
+            r"compose.yaml:\d+: db: network_mode: Covey cannot")
         self.push("shop", {"compose.yaml": self.compose})
 
     def test_8_the_files_of_a_service_stay_its_own_under_another_web_service(self) -> None:
@@ -241,6 +276,14 @@ class Compose(ImageTest):
         self.assertEqual((self.get("solo"), self.get("solo", "/step")), ("two", step))
         self.shell("rebuild", "solo", "--no-cache")
         self.assertNotEqual(self.get("solo", "/step"), step)
+        own = Path(self.commit("solo", {"www/index.html": "three"}))
+        (own / "Dockerfile").write_bytes(DOCKERFILE.encode("utf-16") + many_steps.encode("utf-16-le"))
+        self.push("solo", {})
+        self.assertEqual(self.get("solo"), "three")
+        (own / ".dockerignore").write_bytes("*.log\n".encode("utf-16-le"))
+        self.assertIn(".dockerignore cannot be read", self.push("solo", {}, succeeds=False))
+        (own / ".dockerignore").unlink()
+        self.push("solo", {})
         self.assertIn("built from a Dockerfile", self.image("show", "solo", succeeds=False))
         self.shell("settings", "solo", "set", "jobs.tidy.schedule=@daily", "jobs.tidy.command=true")
 

@@ -80,6 +80,28 @@ static json_t *list_files(json_t *files)
     return listing;
 }
 
+static enum compose_occasion read_occasion(const json_t *request)
+{
+    if (json_object_get(request, "release") != NULL)
+        return COMPOSE_ROLLBACK;
+    return json_is_true(json_object_get(request, "command")) ? COMPOSE_COMMAND : COMPOSE_PUSH;
+}
+
+static json_t *list_asked_before(const struct compose_input *next, const json_t *before)
+{
+    struct fixture fixture = {before, NULL};
+    struct compose_input input = *next;
+    json_t *asked;
+
+    if (before == NULL)
+        return NULL;
+    input.context = &fixture;
+    input.listing = list_files(json_object_get(before, "files"));
+    asked = compose_list_protections(&input);
+    json_decref(input.listing);
+    return asked;
+}
+
 json_t *compose_fixture_plan(const json_t *request)
 {
     const char *source = json_string_value(json_object_get(request, "source"));
@@ -91,6 +113,10 @@ json_t *compose_fixture_plan(const json_t *request)
                                   .previous =
                                       json_string_value(json_object_get(request, "previous")),
                                   .reads_env_file = true,
+                                  .occasion = read_occasion(request),
+                                  .release = json_string_value(json_object_get(request, "release")),
+                                  .is_limited = json_is_true(json_object_get(request, "limited")),
+                                  .default_memory = UINT64_C(1) << 30,
                                   .context = &fixture,
                                   .read = read_file,
                                   .describe = describe,
@@ -98,7 +124,7 @@ json_t *compose_fixture_plan(const json_t *request)
     const struct tree_document *settings = NULL;
     struct compose_output output;
     struct arena arena = {0};
-    json_t *answer = json_object();
+    json_t *answer = json_object(), *asked;
     struct err err;
     int rc;
 
@@ -108,12 +134,16 @@ json_t *compose_fixture_plan(const json_t *request)
         input.source = settings != NULL ? settings->root : NULL;
     input.devices = tree_get(input.source, "devices");
     input.folders = tree_get(input.source, "folders");
+    input.workloads = tree_get(input.source, "workloads");
+    input.asked_before = asked = list_asked_before(&input, json_object_get(request, "before"));
     rc = json_is_true(json_object_get(request, "dockerfile"))
              ? compose_plan_dockerfile(&input, &output, &err)
              : compose_plan(&input, &output, &err);
     text_put(&output.notes, "%s", output.warnings.size > 0 ? output.warnings.data : "");
     json_object_set_new(answer, "unused",
                         json_string(output.unused.size > 0 ? output.unused.data : ""));
+    json_object_set_new(answer, "openings",
+                        json_string_nocheck(output.openings.size > 0 ? output.openings.data : ""));
     json_object_set_new(answer, "notes",
                         json_string_nocheck(output.notes.size > 0 ? output.notes.data : ""));
     if (rc == ERR_NONE) {
@@ -126,6 +156,7 @@ json_t *compose_fixture_plan(const json_t *request)
     }
     compose_output_free(&output);
     arena_free(&arena);
+    json_decref(asked);
     json_decref(input.listing);
     json_decref(input.variables);
     json_decref(fixture.descriptions);

@@ -9,7 +9,11 @@
  * "source" and "devices" as one YAML map "source", the "images" that have a configuration, the
  * "previous" manifest, and "dockerfile": true for that way. The answer has "notes", the "unused"
  * variables, and either "error" or "manifest". With a manifest, it has "invalid" if the cluster
- * would refuse it, and the variables of a pushed .env in "clear" and "private". */
+ * would refuse it, and the variables of a pushed .env in "clear" and "private".
+ *
+ * It is the owner's push, unless the request has "limited": true, "command": true, or the manifest
+ * of the "release" of a rollback. "before" has the deployed "files", if those were others. The
+ * answer also has the "openings". */
 json_t *compose_fixture_plan(const json_t *request);
 
 #endif

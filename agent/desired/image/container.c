@@ -2,12 +2,15 @@
 
 #include <string.h>
 
+#include "agent/desired/image/restrictions.h"
+#include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/text.h"
 
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 #define ADDRESS_BYTES "0123456789abcdefABCDEF.:"
 #define ADDRESS_MAX 45
+#define CAPABILITIES_MAX 41
 
 const char *const container_mount_types[] = {"volume", "project", "file", "tmpfs",
                                              "image",  "folder",  NULL};
@@ -66,11 +69,14 @@ const struct schema_format format_hosts_entry = {
     .check = is_hosts_entry,
 };
 
+/* A tmpfs has its options in the place of a source. */
 void container_mount_format(const struct kind_mount *mount, struct text *lines)
 {
+    const char *source = mount->type == CONTAINER_MOUNT_TMPFS ? mount->options : mount->source;
+
     text_put(lines, "%s\t%s%s\t%s\t%s\n", container_mount_types[mount->type],
              mount->is_read_only ? "r" : "w", mount->revision != NULL ? "p" : "",
-             mount->source != NULL ? mount->source : "", mount->path);
+             source != NULL ? source : "", mount->path);
 }
 
 bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX],
@@ -90,6 +96,8 @@ bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX]
         mount->type++;
     mount->is_read_only = strchr(flags, 'r') != NULL;
     mount->revision = strchr(flags, 'p');
+    if (mount->type == CONTAINER_MOUNT_TMPFS && mount->source[0] != '\0')
+        mount->options = mount->source;
     return true;
 }
 
@@ -124,6 +132,12 @@ static const struct schema_field mount_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_mount, is_read_only),
      .help = "the container cannot write there"},
+    {.name = "options",
+     .type = SCHEMA_TEXT,
+     .format = &format_tmpfs_options,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_mount, options),
+     .help = "of a tmpfs, such as noexec,size=1048576; it is never larger than the memory limit"},
     {.name = NULL},
 };
 
@@ -178,6 +192,27 @@ static const struct schema_field container_fields[] = {
      .offset = offsetof(struct kind_container, runs_once),
      .help = "the containers that depend on it wait until it has exited with 0; use it with "
              "restartPolicy: OnFailure"},
+    {.name = "readOnlyRoot",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, has_read_only_root),
+     .help = "it can write only to its mounts, its volumes and /dev/shm"},
+    {.name = "dropCapabilities",
+     .type = SCHEMA_TEXTS,
+     .high = CAPABILITIES_MAX,
+     .format = &format_capability,
+     .unordered = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, dropped_capabilities),
+     .help = "capabilities that none of its processes has, such as CHOWN"},
+    {.name = "ulimits",
+     .type = SCHEMA_TEXTS,
+     .high = ULIMITS_MAX,
+     .format = &format_ulimit,
+     .unordered = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, ulimits),
+     .help = "limits of each of its processes, up to agentd's own"},
     {.name = NULL},
 };
 

@@ -31,6 +31,7 @@ struct kind_mount {
     const char *path, *source;
     const char *revision; /* not NULL: the source has pushed files */
     bool is_read_only;
+    const char *options; /* of a tmpfs, for tmpfs_options_parse; or NULL */
 };
 
 struct kind_container {
@@ -38,6 +39,8 @@ struct kind_container {
     const char *const *aliases, *const *hosts;
     struct schema_list mounts; /* struct kind_mount */
     bool runs_once;
+    bool has_read_only_root;
+    const char *const *dropped_capabilities, *const *ulimits;
 };
 
 extern const struct schema_table kind_container_table;

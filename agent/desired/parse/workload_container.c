@@ -22,6 +22,8 @@ static const char *find_objection(const struct object *object, const struct kind
         return "the name of a volume has at most 63 letters, digits, '-', '.' and '_'";
     if (mount->type == CONTAINER_MOUNT_FILE && !workload_has_file(object, spec, mount->source))
         return "spec.files has no such file";
+    if (mount->options != NULL && mount->type != CONTAINER_MOUNT_TMPFS)
+        return "only the type tmpfs has options";
     if (mount->revision != NULL && mount->type != CONTAINER_MOUNT_PROJECT)
         return "only the type project has a revision";
     if (mount->revision != NULL && spec->container->source == NULL)

@@ -20,6 +20,7 @@
     "  run --root DIR --details DIR --volumes LINES --hostname NAME --hosts LINES\n"               \
     "      --data DIR [--mounts LINES] [--devices LINES] [--pushed DIR]\n"                         \
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
+    "      [--root-mode read-only] [--drop-capabilities HEX] [--ulimits LIST]\n"                   \
     "      [--stop-signal image] -- COMMAND...\n"                                                  \
     "  enter --pid PID -- COMMAND...\n"
 
@@ -148,22 +149,26 @@ static int print_usage(void)
 static int run_or_enter(const char *verb, char **arguments, const char **command)
 {
     const char *pid = find_option(arguments, "--pid");
-    const struct container_order order = {.root = find_option(arguments, "--root"),
-                                          .details = find_option(arguments, "--details"),
-                                          .volumes = find_option(arguments, "--volumes"),
-                                          .hostname = find_option(arguments, "--hostname"),
-                                          .hosts = find_option(arguments, "--hosts"),
-                                          .data = find_option(arguments, "--data"),
-                                          .mounts = find_option(arguments, "--mounts"),
-                                          .devices = find_option(arguments, "--devices"),
-                                          .pushed = find_option(arguments, "--pushed"),
-                                          .filter = find_option(arguments, "--filter"),
-                                          .user = find_option(arguments, "--user"),
-                                          .cwd = find_option(arguments, "--cwd"),
-                                          .files = find_option(arguments, "--files"),
-                                          .has_image_stop_signal =
-                                              find_option(arguments, "--stop-signal") != NULL,
-                                          .command = command};
+    const char *dropped = find_option(arguments, "--drop-capabilities");
+    const struct container_order order = {
+        .root = find_option(arguments, "--root"),
+        .details = find_option(arguments, "--details"),
+        .volumes = find_option(arguments, "--volumes"),
+        .hostname = find_option(arguments, "--hostname"),
+        .hosts = find_option(arguments, "--hosts"),
+        .data = find_option(arguments, "--data"),
+        .mounts = find_option(arguments, "--mounts"),
+        .devices = find_option(arguments, "--devices"),
+        .pushed = find_option(arguments, "--pushed"),
+        .filter = find_option(arguments, "--filter"),
+        .user = find_option(arguments, "--user"),
+        .cwd = find_option(arguments, "--cwd"),
+        .files = find_option(arguments, "--files"),
+        .has_image_stop_signal = find_option(arguments, "--stop-signal") != NULL,
+        .command = command,
+        .has_read_only_root = find_option(arguments, "--root-mode") != NULL,
+        .dropped_capabilities = dropped != NULL ? strtoull(dropped, NULL, 16) : 0,
+        .ulimits = find_option(arguments, "--ulimits")};
     bool is_complete = order.root != NULL && order.details != NULL && order.volumes != NULL &&
                        order.hostname != NULL && order.hosts != NULL && order.data != NULL;
     struct err err;

@@ -18,6 +18,7 @@
 #define FIRST_REAL_TIME_SIGNAL 34
 #define LAST_SIGNAL 64
 
+/* Those of a Docker container, without the three that need the Pi's root. */
 static const struct {
     const char *name;
     unsigned number;
@@ -30,12 +31,15 @@ static const struct {
 
 #define CAPABILITY_COUNT (sizeof capabilities / sizeof capabilities[0])
 
-uint64_t bundle_capabilities(void)
+uint64_t bundle_read_capabilities(const json_t *process)
 {
+    const json_t *names = json_object_get(json_object_get(process, "capabilities"), "bounding");
     uint64_t bits = 0;
 
     for (size_t i = 0; i < CAPABILITY_COUNT; i++)
-        bits |= UINT64_C(1) << capabilities[i].number;
+        for (size_t k = 0; k < json_array_size(names); k++)
+            if (text_equals(json_string_value(json_array_get(names, k)), capabilities[i].name))
+                bits |= UINT64_C(1) << capabilities[i].number;
     return bits;
 }
 
@@ -236,15 +240,27 @@ static json_t *make_environment(const struct bundle_order *order)
     return list;
 }
 
-static json_t *make_capabilities(const struct bundle_user *user)
+static json_t *make_capabilities(const struct bundle_order *order)
 {
     json_t *names = json_array();
 
     for (size_t i = 0; i < CAPABILITY_COUNT; i++)
-        (void)json_array_append_new(names, json_string(capabilities[i].name));
-    if (user->uid != 0)
+        if ((order->dropped_capabilities >> capabilities[i].number & 1) == 0)
+            (void)json_array_append_new(names, json_string(capabilities[i].name));
+    if (order->user->uid != 0)
         return json_pack("{s:o}", "bounding", names);
     return json_pack("{s:O, s:O, s:o}", "bounding", names, "permitted", names, "effective", names);
+}
+
+static json_t *make_ulimits(const struct bundle_order *order)
+{
+    json_t *list = json_array();
+
+    for (const struct ulimit *u = order->ulimits; u < order->ulimits + order->ulimit_count; u++)
+        (void)json_array_append_new(list,
+                                    json_pack("{s:s, s:I, s:I}", "type", u->name, "soft",
+                                              (json_int_t)u->soft, "hard", (json_int_t)u->hard));
+    return list;
 }
 
 static json_t *make_user(const struct bundle_order *order)
@@ -283,8 +299,16 @@ static void add_own_mounts(json_t *mounts, const char *lines)
     struct kind_mount mount;
 
     for (size_t i = 0; container_mount_next(&lines, line, &mount); i++) {
+        struct tmpfs_options tmpfs;
+        bool forbids_programs = mount.options != NULL &&
+                                tmpfs_options_parse(mount.options, &tmpfs) &&
+                                tmpfs.forbids_programs;
+        char options[sizeof "rbind,ro,noexec"];
+
         snprintf(source, sizeof source, BUNDLE_MOUNT, i);
-        add_mount(mounts, mount.path, "bind", source, mount.is_read_only ? "rbind,ro" : "rbind");
+        snprintf(options, sizeof options, "rbind%s%s", mount.is_read_only ? ",ro" : "",
+                 forbids_programs ? ",noexec" : "");
+        add_mount(mounts, mount.path, "bind", source, options);
     }
 }
 
@@ -301,6 +325,7 @@ static void add_devices(json_t *mounts, const char *lines)
 
 static json_t *make_mounts(const struct bundle_order *order)
 {
+    const char *of_names = order->has_read_only_root ? "bind,ro" : "bind";
     json_t *mounts = json_array();
 
     add_mount(mounts, "/proc", "proc", "proc", "nosuid,nodev,noexec");
@@ -312,9 +337,9 @@ static json_t *make_mounts(const struct bundle_order *order)
     add_mount(mounts, "/sys", "bind", "/sys", "rbind");
     /* The sandbox's own, which has the size of its memory limit. */
     add_mount(mounts, "/dev/shm", "bind", "/dev/shm", "bind");
-    add_mount(mounts, "/etc/hosts", "bind", BUNDLE_FOLDER "/hosts", "bind");
-    add_mount(mounts, "/etc/hostname", "bind", BUNDLE_FOLDER "/hostname", "bind");
-    add_mount(mounts, "/etc/resolv.conf", "bind", BUNDLE_FOLDER "/resolv.conf", "bind");
+    add_mount(mounts, "/etc/hosts", "bind", BUNDLE_FOLDER "/hosts", of_names);
+    add_mount(mounts, "/etc/hostname", "bind", BUNDLE_FOLDER "/hostname", of_names);
+    add_mount(mounts, "/etc/resolv.conf", "bind", BUNDLE_FOLDER "/resolv.conf", of_names);
     if (order->devices != NULL)
         add_devices(mounts, order->devices);
     if (order->mounts != NULL)
@@ -348,13 +373,14 @@ int bundle_make(const struct bundle_order *order, json_t **bundle, struct err *e
         json_decref(variables);
         return err_set(err, ERR_INVALID, "the image has no command: give it the setting command");
     }
-    process =
-        json_pack("{s:o, s:o, s:o, s:o, s:o, s:b}", "args", arguments, "env", variables, "cwd",
-                  json_sprintf("%s%s", cwd[0] == '/' ? "" : "/", cwd), "user", make_user(order),
-                  "capabilities", make_capabilities(order->user), "noNewPrivileges", true);
-    *bundle = json_pack("{s:s, s:{s:s}, s:s, s:o, s:o, s:o, s:{s:s*}}", "ociVersion", "1.0.2",
-                        "root", "path", order->root, "hostname", order->hostname, "process",
-                        process, "mounts", make_mounts(order), "linux", make_linux(order),
-                        "annotations", BUNDLE_FILTER, order->filter);
+    process = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:b}", "args", arguments, "env", variables,
+                        "cwd", json_sprintf("%s%s", cwd[0] == '/' ? "" : "/", cwd), "user",
+                        make_user(order), "capabilities", make_capabilities(order), "rlimits",
+                        make_ulimits(order), "noNewPrivileges", true);
+    *bundle =
+        json_pack("{s:s, s:{s:s, s:b}, s:s, s:o, s:o, s:o, s:{s:s*}}", "ociVersion", "1.0.2",
+                  "root", "path", order->root, "readonly", order->has_read_only_root, "hostname",
+                  order->hostname, "process", process, "mounts", make_mounts(order), "linux",
+                  make_linux(order), "annotations", BUNDLE_FILTER, order->filter);
     return *bundle != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 }

@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "agent/desired/image/restrictions.h"
 #include "proto/base/err.h"
 
 #define BUNDLE_FOLDER "/tmp/bundle"              /* in the private /tmp of agent-image */
@@ -14,8 +15,8 @@
 #define BUNDLE_GROUPS_MAX 64
 #define BUNDLE_HOME_MAX 256
 
-/* Those of a Docker container, without the three that need the Pi's root. Bit n is number n. */
-uint64_t bundle_capabilities(void);
+/* Those that the member "process" of a bundle may have. Bit n is number n. */
+uint64_t bundle_read_capabilities(const json_t *process);
 
 struct bundle_user {
     uint32_t uid, gid;
@@ -41,6 +42,10 @@ struct bundle_order {
     const char *cwd, *files, *filter; /* each may be NULL; the filter is in base64 */
     const char *mounts;               /* for container_mount_next, or NULL */
     const char *devices;              /* lines for device_parse, or NULL */
+    bool has_read_only_root;
+    uint64_t dropped_capabilities; /* bit n is number n */
+    struct ulimit ulimits[ULIMITS_MAX];
+    size_t ulimit_count;
 };
 
 /* The value for which @word stands (IMAGE_VARIABLE_WORD) among the "NAME=VALUE" of @variables, or

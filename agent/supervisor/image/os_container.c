@@ -10,9 +10,12 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/desired/image/container.h"
+#include "agent/desired/image/fields.h"
 #include "agent/supervisor/image/distribution.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_accounts.h"
@@ -75,7 +78,56 @@ static int make_volumes(int root, const char *volumes, const struct bundle_user 
     return rc;
 }
 
+static void put_volume_mount(const char *path, struct text *lines)
+{
+    container_mount_format(&(struct kind_mount){.type = CONTAINER_MOUNT_IMAGE, .path = path},
+                           lines);
+}
+
+/* A volume stays writable in a read-only root only as a mount. order->volumes lacks those that the
+ * image declares in a temporary folder. */
+static void list_mounts(const struct container_order *order, const json_t *config,
+                        struct text *lines)
+{
+    const char *rest = order->volumes, *declared;
+    char path[PATH_MAX];
+    const json_t *unused;
+
+    if (order->has_read_only_root) {
+        while (text_next_line(&rest, path, sizeof path))
+            put_volume_mount(path, lines);
+        json_object_foreach(json_object_get(config, "Volumes"), declared, unused)
+        {
+            snprintf(path, sizeof path, "%.*s",
+                     (int)strlen(declared) - text_ends_with(declared, "/"), declared);
+            if (image_is_temporary(path) && format_mount_path.check(path))
+                put_volume_mount(path, lines);
+        }
+    }
+    text_put(lines, "%s", order->mounts != NULL ? order->mounts : "");
+}
+
 /* ---- the bundle ---- */
+
+/* No process of an image may raise a hard limit, and crun would fail if it tried. */
+static int read_ulimits(const char *list, struct bundle_order *wishes, struct err *err)
+{
+    for (size_t length; list != NULL && *list != '\0'; list += length + (list[length] == ',')) {
+        char text[ULIMIT_TEXT_MAX];
+        struct ulimit limit;
+        struct rlimit own;
+
+        length = strcspn(list, ",");
+        snprintf(text, sizeof text, "%.*s", (int)length, list);
+        if (wishes->ulimit_count == ULIMITS_MAX || !ulimit_parse(text, &limit) ||
+            getrlimit((int)limit.resource, &own) != 0)
+            return err_set(err, ERR_INVALID, "the ulimit %s cannot be set", text);
+        limit.hard = limit.hard < own.rlim_max ? limit.hard : own.rlim_max;
+        limit.soft = limit.soft < limit.hard ? limit.soft : limit.hard;
+        wishes->ulimits[wishes->ulimit_count++] = limit;
+    }
+    return ERR_NONE;
+}
 
 /* The file is mounted in the image, so it must be rewritten in place. */
 static bool write_in_place(const char *path, const char *text)
@@ -144,6 +196,10 @@ static int write_bundle(const struct container_order *order, const json_t *confi
 
     wishes.filter = filter;
     wishes.devices = order->devices;
+    wishes.has_read_only_root = order->has_read_only_root;
+    wishes.dropped_capabilities = order->dropped_capabilities;
+    if (rc == ERR_NONE)
+        rc = read_ulimits(order->ulimits, &wishes, err);
     if (rc == ERR_NONE)
         rc = bundle_make(&wishes, &bundle, err);
     if (rc == ERR_NONE && !write_names(order))
@@ -152,6 +208,27 @@ static int write_bundle(const struct container_order *order, const json_t *confi
         rc = err_set(err, ERR_INVALID, "the command and the variables of an image must be UTF-8");
     json_decref(bundle);
     free(filter);
+    return rc;
+}
+
+static int prepare_bundle(const struct container_order *given, int root, const json_t *config,
+                          const struct bundle_user *user, struct err *err)
+{
+    struct container_order order = *given;
+    struct text mounts = {0};
+    int rc = ERR_NONE;
+
+    list_mounts(given, config, &mounts);
+    order.mounts = mounts.size > 0 ? mounts.data : NULL;
+    if (mounts.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && mkdir(BUNDLE_FOLDER, 0700) != 0)
+        rc = err_errno(err, ERR_IO, errno, "create " BUNDLE_FOLDER);
+    if (rc == ERR_NONE && order.mounts != NULL)
+        rc = mounts_prepare(&order, root, user, err);
+    if (rc == ERR_NONE)
+        rc = write_bundle(&order, config, user, err);
+    text_free(&mounts);
     return rc;
 }
 
@@ -178,12 +255,8 @@ static int prepare(const struct container_order *order, int *stop_signal, struct
     add_device_groups(&user);
     if (rc == ERR_NONE)
         rc = make_volumes(root, order->volumes, &user, err);
-    if (rc == ERR_NONE && mkdir(BUNDLE_FOLDER, 0700) != 0)
-        rc = err_errno(err, ERR_IO, errno, "create " BUNDLE_FOLDER);
-    if (rc == ERR_NONE && order->mounts != NULL)
-        rc = mounts_prepare(order, root, &user, err);
     if (rc == ERR_NONE)
-        rc = write_bundle(order, config, &user, err);
+        rc = prepare_bundle(order, root, config, &user, err);
     json_decref(whole);
     close(root);
     return rc;

@@ -24,6 +24,9 @@ struct container_order { /* strings are borrowed */
     const char *filter, *user, *cwd, *files; /* each may be NULL */
     bool has_image_stop_signal;              /* SIGTERM becomes the image's StopSignal */
     const char *const *command;
+    bool has_read_only_root;
+    uint64_t dropped_capabilities; /* bit n is number n */
+    const char *ulimits;           /* for ulimit_parse, with commas between them; or NULL */
 };
 
 /* Returns when the image's first process has ended, and sets *@status as a shell would. Signals are

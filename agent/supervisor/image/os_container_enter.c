@@ -69,12 +69,13 @@ static uint32_t read_id(const json_t *number)
     return (uint32_t)json_integer_value(number);
 }
 
-static bool become_user(const json_t *user)
+static bool become_user(const json_t *process)
 {
+    const json_t *user = json_object_get(process, "user");
     const json_t *listed = json_object_get(user, "additionalGids");
     uid_t uid = read_id(json_object_get(user, "uid"));
     gid_t gid = read_id(json_object_get(user, "gid")), groups[2 * BUNDLE_GROUPS_MAX];
-    uint64_t bounding = bundle_capabilities(), kept = uid == 0 ? bounding : 0;
+    uint64_t bounding = bundle_read_capabilities(process), kept = uid == 0 ? bounding : 0;
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     const struct __user_cap_data_struct sets[2] = {{(uint32_t)kept, (uint32_t)kept, 0}};
     size_t count = 0;
@@ -150,8 +151,8 @@ int container_enter(pid_t pid, const char **command, int *status, struct err *er
     const json_t *process = json_object_get(bundle, "process");
     const char *filter = distribution_text(json_object_get(bundle, "annotations"), BUNDLE_FILTER);
 
-    if (rc == ERR_NONE && (chdir(distribution_text(process, "cwd")) != 0 ||
-                           !become_user(json_object_get(process, "user")) || !load_filter(filter)))
+    if (rc == ERR_NONE && (chdir(distribution_text(process, "cwd")) != 0 || !become_user(process) ||
+                           !load_filter(filter)))
         rc = err_errno(err, ERR_IO, errno, "become a process of the image");
     if (rc == ERR_NONE) {
         take_environment(process);

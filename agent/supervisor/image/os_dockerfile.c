@@ -1,16 +1,19 @@
 #include "agent/supervisor/image/os_dockerfile.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <pwd.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/mount.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/desired/image/dockerfile.h"
+#include "agent/desired/image/dockerignore.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_container.h"
 #include "agent/supervisor/image/os_pull.h"
@@ -19,9 +22,11 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/unicode.h"
 
 /* These are in the sandbox's own /tmp. */
 #define SIMPLE_FILE "/tmp/Dockerfile"
+#define SIMPLE_IGNORE_FILE "/tmp/dockerignore"
 #define RUN_ROOT "/tmp/buildah"
 #define SHORT_NAMES "/tmp/registries.conf"
 
@@ -35,7 +40,7 @@
 struct command {
     const char *words[WORDS_MAX + 1];
     size_t count;
-    char store[PATH_MAX], ignore_file[PATH_MAX];
+    char store[PATH_MAX];
 };
 
 struct made_images {          /* as buildah's output names them */
@@ -62,27 +67,118 @@ static void begin_command(struct command *command, const char *verb)
 
 /* ---- before the build ---- */
 
-static int write_simple_file(const char *dockerfile, struct err *err)
+/* Sets the empty @plain to the file @path of @context, in UTF-8 and with LF. */
+static int read_plain(int context, const char *path, struct text *plain, struct err *err)
 {
-    int context = open(IMAGE_CONTEXT, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int fd = context >= 0 ? os_root_open(context, dockerfile, O_RDONLY) : -1;
-    struct text written = {0}, simple = {0};
-    int rc = fd >= 0 ? os_fd_read(fd, dockerfile, DOCKERFILE_MAX, &written, err)
-                     : err_errno(err, ERR_INVALID, errno, "open %s", dockerfile);
+    int fd = os_root_open(context, path, O_RDONLY), rc;
+    struct text written = {0};
 
-    if (rc == ERR_NONE)
-        dockerfile_simplify(written.size > 0 ? written.data : "", &simple);
-    if (rc == ERR_NONE && simple.failed)
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (rc == ERR_NONE)
-        rc = os_file_replace(AT_FDCWD, SIMPLE_FILE, simple.data, simple.size, 0644, OS_VOLATILE,
-                             err);
+    if (fd < 0)
+        return err_errno(err, ERR_INVALID, errno, "open %s", path);
+    rc = os_fd_read(fd, path, DOCKERFILE_MAX, &written, err);
+    if (rc == ERR_NONE && !unicode_make_plain(written.data, written.size, plain))
+        rc = plain->failed
+                 ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                 : err_set(err, ERR_INVALID, "%s cannot be read as text. Save it as UTF-8", path);
     text_free(&written);
+    close(fd);
+    return rc;
+}
+
+static int write_simple(const char *path, const struct text *simple, struct err *err)
+{
+    if (simple->failed)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return os_file_replace(AT_FDCWD, path, simple->size > 0 ? simple->data : "", simple->size, 0644,
+                           OS_VOLATILE, err);
+}
+
+static int write_simple_dockerfile(int context, const char *dockerfile, struct err *err)
+{
+    struct text plain = {0}, simple = {0};
+    int rc = read_plain(context, dockerfile, &plain, err);
+
+    if (rc == ERR_NONE) {
+        dockerfile_simplify(plain.data, &simple);
+        rc = write_simple(SIMPLE_FILE, &simple, err);
+    }
+    text_free(&plain);
     text_free(&simple);
-    if (fd >= 0)
-        close(fd);
-    if (context >= 0)
-        close(context);
+    return rc;
+}
+
+/* Changes @path to the spelling that the context has, as Windows finds it. False: it has none. A
+ * link that leads nowhere counts, so that reading it fails. */
+static bool find_spelling(int context, char *path)
+{
+    char *name = strrchr(path, '/') != NULL ? strrchr(path, '/') + 1 : path;
+    char folder[PATH_MAX], found[NAME_MAX + 1] = "";
+    const struct dirent *entry;
+    DIR *listing;
+    int fd;
+
+    snprintf(folder, sizeof folder, "./%.*s", (int)(name - path), path);
+    fd = os_root_open(context, folder, O_RDONLY | O_DIRECTORY);
+    listing = fd >= 0 ? fdopendir(fd) : NULL;
+    if (listing == NULL) {
+        if (fd >= 0)
+            close(fd);
+        return true;
+    }
+    while (strcmp(found, name) != 0 && (entry = readdir(listing)) != NULL)
+        if (strcasecmp(entry->d_name, name) == 0)
+            snprintf(found, sizeof found, "%s", entry->d_name);
+    closedir(listing);
+    memcpy(name, found, strlen(found));
+    return found[0] != '\0';
+}
+
+static bool find_ignore_file(int context, const char *dockerfile, char path[PATH_MAX])
+{
+    const char *const names[][2] = {
+        {dockerfile, ".dockerignore"}, {"", ".containerignore"}, {"", ".dockerignore"}};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (os_path_format(path, NULL, "%s%s", names[i][0], names[i][1]) == ERR_NONE &&
+            find_spelling(context, path))
+            return true;
+    return false;
+}
+
+/* buildah itself would ignore nothing if it could not read the file. */
+static int write_simple_ignore_file(int context, const char *dockerfile, struct err *err)
+{
+    struct text plain = {0}, simple = {0};
+    char path[PATH_MAX];
+    size_t line = 0;
+    int rc = ERR_NONE;
+
+    if (find_ignore_file(context, dockerfile, path))
+        rc = read_plain(context, path, &plain, err);
+    if (rc == ERR_NONE && plain.size > 0)
+        line = dockerignore_simplify(plain.data, &simple);
+    if (line > 0)
+        rc = err_set(err, ERR_INVALID, "line %zu of %.200s is not UTF-8. Save it as UTF-8", line,
+                     path);
+    if (rc != ERR_NONE)
+        err_wrap(err, "the build would get the files that it is to ignore");
+    else
+        rc = write_simple(SIMPLE_IGNORE_FILE, &simple, err);
+    text_free(&plain);
+    text_free(&simple);
+    return rc;
+}
+
+static int write_simple_files(const char *dockerfile, struct err *err)
+{
+    int context = open(IMAGE_CONTEXT, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+
+    if (context < 0)
+        return err_errno(err, ERR_IO, errno, "open the build's context");
+    rc = write_simple_dockerfile(context, dockerfile, err);
+    if (rc == ERR_NONE)
+        rc = write_simple_ignore_file(context, dockerfile, err);
+    close(context);
     return rc;
 }
 
@@ -157,12 +253,12 @@ static void add_arguments(struct command *command, json_t *names)
     json_decref(values);
 }
 
-static void make_build_command(struct command *command, const char *dockerfile, const char *target,
-                               json_t *names)
+static void make_build_command(struct command *command, const char *target, json_t *names)
 {
     /* Docker's format keeps HEALTHCHECK and SHELL. With --iidfile, buildah would name no step. */
     static const char *const options[] = {"--isolation=chroot", "--layers", "--format=docker",
-                                          ("--file=" SIMPLE_FILE)};
+                                          ("--file=" SIMPLE_FILE),
+                                          ("--ignorefile=" SIMPLE_IGNORE_FILE)};
 
     begin_command(command, "build");
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
@@ -170,12 +266,6 @@ static void make_build_command(struct command *command, const char *dockerfile, 
     if (target[0] != '\0') {
         add_word(command, "--target");
         add_word(command, target);
-    }
-    if (os_path_format(command->ignore_file, NULL, IMAGE_CONTEXT "/%s.dockerignore", dockerfile) ==
-            ERR_NONE &&
-        access(command->ignore_file, F_OK) == 0) {
-        add_word(command, "--ignorefile");
-        add_word(command, command->ignore_file);
     }
     add_arguments(command, names);
     add_word(command, IMAGE_CONTEXT);
@@ -284,11 +374,11 @@ int dockerfile_build(const char *dockerfile, const char *target, int *status, st
     int rc = os_path_format(command.store, err, "%s/store", home);
 
     if (rc == ERR_NONE)
-        rc = write_simple_file(dockerfile, err);
+        rc = write_simple_files(dockerfile, err);
     if (rc == ERR_NONE)
         rc = prepare_buildah(home, err);
     if (rc == ERR_NONE) {
-        make_build_command(&command, dockerfile, target, names);
+        make_build_command(&command, target, names);
         rc = run_build(&command, &made, status, err);
     }
     if (rc == ERR_NONE && *status == 0) {

@@ -1,10 +1,12 @@
 #include "agent/supervisor/image/os_mounts.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mount.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/desired/image/container.h"
@@ -179,6 +181,29 @@ static int bind_source(int source, size_t index, struct err *err)
     return ERR_NONE;
 }
 
+/* The bundle's folder has the size of the memory limit, which no size of a tmpfs may raise. */
+static int mount_own_tmpfs(const char *text, size_t index, struct err *err)
+{
+    char point[PATH_MAX], data[2 * TMPFS_OPTIONS_MAX];
+    struct tmpfs_options options;
+    struct statvfs outer;
+    uint64_t size;
+
+    snprintf(point, sizeof point, BUNDLE_MOUNT, index);
+    if (!tmpfs_options_parse(text, &options))
+        return err_set(err, ERR_INVALID, "expected %s", format_tmpfs_options.expected);
+    if (statvfs(point, &outer) != 0)
+        return err_errno(err, ERR_IO, errno, "measure %s", point);
+    size = (uint64_t)outer.f_blocks * outer.f_frsize;
+    if (options.size != 0 && options.size < size)
+        size = options.size;
+    snprintf(data, sizeof data, "size=%" PRIu64 ",mode=%" PRIo64 ",uid=%" PRIu64 ",gid=%" PRIu64,
+             size, options.mode, options.uid, options.gid);
+    if (mount("tmpfs", point, "tmpfs", MS_NOSUID | MS_NODEV, data) != 0)
+        return err_errno(err, ERR_IO, errno, "mount it");
+    return ERR_NONE;
+}
+
 int mounts_prepare(const struct container_order *order, int root, const struct bundle_user *user,
                    struct err *err)
 {
@@ -197,6 +222,8 @@ int mounts_prepare(const struct container_order *order, int root, const struct b
         rc = open_source(&p, &mount, &source, err);
         if (rc == ERR_NONE)
             rc = bind_source(source, i, err);
+        if (rc == ERR_NONE && mount.options != NULL)
+            rc = mount_own_tmpfs(mount.options, i, err);
         if (rc != ERR_NONE)
             err_wrap(err, "its mount at %s", mount.path);
         if (source >= 0)

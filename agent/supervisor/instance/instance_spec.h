@@ -7,6 +7,7 @@
 #include "agent/core/effect.h"
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/image/container.h"
+#include "agent/desired/image/restrictions.h"
 #include "agent/supervisor/instance/uv_instances.h"
 #include "agent/supervisor/process/os_cgroup.h"
 #include "agent/supervisor/process/os_files.h"
@@ -34,6 +35,7 @@ struct instance_keeper {
 struct instance_image { /* the texts that the shim of an image borrows */
     char root[INSTANCE_PATH_MAX], details[INSTANCE_PATH_MAX], filter[INSTANCE_PATH_MAX];
     char place[INSTANCE_PLACE_MAX], pushed[INSTANCE_PATH_MAX];
+    char dropped[sizeof "ffffffffffffffff"], ulimits[ULIMITS_MAX * ULIMIT_TEXT_MAX];
     struct text volumes, hosts, mounts, devices;
 };
 

@@ -1,5 +1,6 @@
 #include "agent/supervisor/instance/os_image.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
+#include "agent/desired/yaml/formats.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_file.h"
@@ -201,6 +203,21 @@ static void add_option(struct shim_spec *shim, const char *name, const char *val
     shim->runner[count + 1] = value;
 }
 
+static void add_restrictions(const struct kind_container *container, struct instance_spec *spec)
+{
+    struct instance_image *image = &spec->image;
+    uint64_t dropped = 0;
+
+    for (size_t i = 0; i < text_list_count(container->dropped_capabilities); i++)
+        dropped |= schema_value(&format_capability, container->dropped_capabilities[i]);
+    snprintf(image->dropped, sizeof image->dropped, "%" PRIx64, dropped);
+    for (size_t i = 0; i < text_list_count(container->ulimits); i++)
+        text_join(image->ulimits, sizeof image->ulimits, ",", "%s", container->ulimits[i]);
+    add_option(&spec->shim, "--root-mode", container->has_read_only_root ? "read-only" : NULL);
+    add_option(&spec->shim, "--drop-capabilities", dropped != 0 ? image->dropped : NULL);
+    add_option(&spec->shim, "--ulimits", image->ulimits[0] != '\0' ? image->ulimits : NULL);
+}
+
 static void set_runner(const struct instance_keeper *keeper, const struct effect_start *effect,
                        struct instance_spec *spec)
 {
@@ -223,6 +240,8 @@ static void set_runner(const struct instance_keeper *keeper, const struct effect
     add_option(shim, "--cwd", w->working_dir);
     add_option(shim, "--files", effect->file_count > 0 ? spec->files : NULL);
     add_option(shim, "--stop-signal", w->stop_signal == 0 ? "image" : NULL);
+    if (w->spec->container != NULL)
+        add_restrictions(w->spec->container, spec);
     shim->runner[text_list_count(shim->runner)] = "--";
     shim->sandbox.seccomp = NULL; /* crun must mount, and loads the filter afterwards */
 }

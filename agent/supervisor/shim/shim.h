@@ -52,7 +52,7 @@
 #define SHIM_FOLDERS_MAX 8           /* host folders */
 #define SHIM_ON_DISK_MAX 2           /* folders of its own that are on a disk */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
-#define SHIM_RUNNER_MAX 32           /* words before the command of an image */
+#define SHIM_RUNNER_MAX 40           /* words before the command of an image */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
 #define SHIM_RECORD_MAX 2048         /* bytes of a record */
 #define SHIM_REQUEST_MAX 256         /* bytes of a request */

@@ -8,9 +8,11 @@
 
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/dockerfile.h"
+#include "agent/desired/image/dockerignore.h"
 #include "agent/supervisor/image/bundle.h"
 #include "agent/supervisor/image/project.h"
 #include "agent/supervisor/overlay/os_layer.h"
+#include "proto/base/unicode.h"
 
 #define SH "[\"/bin/sh\", \"-c\", "
 
@@ -43,6 +45,23 @@ static void test_a_dockerfile_loses_only_what_buildah_lacks(void **state)
         assert_string_equal(simple.data, cases[i][1]);
         text_free(&simple);
     }
+}
+
+static void test_a_dockerignore_from_windows_is_read_or_refused(void **state)
+{
+    static const char wide[] = "\xff\xfe" "a\0\r\0\n\0b\0", without_mark[] = "a\0\n\0";
+    struct text plain = {0}, simple = {0};
+
+    (void)state;
+    assert_true(unicode_make_plain(wide, sizeof wide - 1, &plain));
+    assert_string_equal(plain.data, "a\nb");
+    text_free(&plain);
+    assert_false(unicode_make_plain(without_mark, sizeof without_mark - 1, &plain));
+    text_free(&plain);
+    assert_int_equal(dockerignore_simplify("# \xe4\n a b \t\r" UTF8_BOM "c\\d\n!e\\f\ng\\\n", &simple), 0);
+    assert_string_equal(simple.data, "a b\nc\\d\nc/d\n!e\\f\ng/\n");
+    assert_int_equal(dockerignore_simplify("a\n\xe4\n", &simple), 2);
+    text_free(&simple);
 }
 
 /* Each version is absent, or one of three contents. */
@@ -114,6 +133,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_dockerfile_loses_only_what_buildah_lacks),
+        cmocka_unit_test(test_a_dockerignore_from_windows_is_read_or_refused),
         cmocka_unit_test(test_no_push_loses_what_an_app_has_written),
         cmocka_unit_test(test_a_mount_survives_its_line),
         cmocka_unit_test(test_a_word_stands_for_a_variable),

@@ -193,7 +193,7 @@ static int prepare_folders(struct job *job, const struct reuse *reuse, struct er
     if (rc == ERR_NONE)
         rc = job_copy_sources(job, job->result, err);
     if (rc == ERR_NONE)
-        rc = finish_programs(job, true, err);
+        rc = finish_programs(job, job->result, true, err);
     return rc == ERR_NONE && job->reused != NULL ? reuse_fill(job, reuse, err) : rc;
 }
 

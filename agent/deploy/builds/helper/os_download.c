@@ -262,5 +262,5 @@ int job_download(struct job *job, struct err *err)
         rc = unpack(&download, err);
     if (rc == ERR_NONE)
         rc = move_result(&download, err);
-    return rc == ERR_NONE ? finish_programs(job, false, err) : rc;
+    return rc == ERR_NONE ? finish_programs(job, job->result, false, err) : rc;
 }

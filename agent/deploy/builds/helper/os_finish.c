@@ -19,19 +19,8 @@
  * script with an archive at its end has a zero byte somewhere. */
 static bool convert_text(const struct text *script, struct text *plain)
 {
-    size_t bom = utf8_bom_length(script->data, script->size);
-
-    if (!text_reserve(plain, script->size + UTF16_DECODED(script->size)))
-        return false;
-    plain->size = script->size - bom;
-    if (!utf16_has_bom(script->data, script->size))
-        memcpy(plain->data, script->data + bom, plain->size);
-    else if (!utf16_decode(script->data, script->size, false, plain->data, &plain->size))
-        return false;
-    if (memchr(plain->data, '\0', plain->size) != NULL)
-        return false;
-    plain->size = newline_convert(plain->data, plain->size, NEWLINE_AS_FIRST);
-    return plain->size != script->size || memcmp(plain->data, script->data, plain->size) != 0;
+    return unicode_make_plain(script->data, script->size, plain) &&
+           (plain->size != script->size || memcmp(plain->data, script->data, plain->size) != 0);
 }
 
 static int convert_script(struct job *job, const struct tree_entry *entry, struct err *err)
@@ -126,11 +115,11 @@ static int visit_program(void *context, const struct tree_entry *entry, struct e
     return ERR_NONE;
 }
 
-int finish_programs(struct job *job, bool are_sources, struct err *err)
+int finish_programs(struct job *job, const char *folder, bool are_sources, struct err *err)
 {
     struct programs programs = {.job = job, .are_sources = are_sources};
 
-    return os_folder_walk_path(job->result, 0, visit_program, &programs, err);
+    return os_folder_walk_path(folder, 0, visit_program, &programs, err);
 }
 
 /* ---- the finished result ---- */

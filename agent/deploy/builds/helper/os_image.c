@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/deploy/builds/helper/os_finish.h"
 #include "agent/deploy/builds/helper/os_job.h"
 #include "agent/deploy/builds/helper/os_results.h"
 #include "agent/supervisor/image/interface.h"
@@ -118,6 +119,8 @@ int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
 
     if (rc == ERR_NONE)
         rc = job_copy_sources(job, context, err);
+    if (rc == ERR_NONE)
+        rc = finish_programs(job, context, true, err);
     if (rc == ERR_NONE)
         rc = job_run_build(job, argv, job->work, err);
     return rc == ERR_NONE ? keep_image(job, job->cache, bytes, err) : rc;

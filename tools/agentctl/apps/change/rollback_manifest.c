@@ -1,6 +1,7 @@
 #include "tools/agentctl/apps/change/rollback_manifest.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
@@ -8,6 +9,7 @@
 #include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/generate/setting.h"
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/repository/progress/verdict.h"
 
 static bool is_generated(const char *text)
@@ -30,7 +32,7 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     json_t *now = NULL, *then = NULL;
     const char *old, *kept; /* the settings */
     char path[DESIRED_PATH_MAX];
-    bool has_old_values;
+    bool has_old_values, has_old_limits;
     int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, &now, NULL, err);
 
     snprintf(path, sizeof path, "/v1/files?rev=%.40s", manifest->to);
@@ -45,8 +47,12 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     kept = member_string(json_object_get(now, "files"), path);
     has_old_values = regenerate_is_compose(then, manifest->app) &&
                      !regenerate_has_same_inputs(manifest->app, old, kept);
+    /* The owner may have lowered a limit or closed a port since. */
+    has_old_limits = getenv(LIMITED_KEY_VARIABLE) != NULL &&
+                     manifest->change == MANIFEST_REGENERATED &&
+                     regenerate_is_compose(then, manifest->app);
     if (manifest->change != MANIFEST_CONVERTED &&
-        (has_old_values || !setting_agree_for_recipe(old, kept)))
+        (has_old_values || has_old_limits || !setting_agree_for_recipe(old, kept)))
         manifest->change = MANIFEST_RECONFIGURED;
     json_decref(then);
     json_decref(now);
@@ -57,7 +63,7 @@ int rollback_manifest_generate(const struct context *context,
                                const struct rollback_manifest *manifest, json_t **body,
                                struct err *err)
 {
-    struct import import = {.name = manifest->app, .is_rollback = true};
+    struct import import = {.name = manifest->app, .release = manifest->to, .is_rollback = true};
     struct import_changes changes = {0};
     int rc;
 

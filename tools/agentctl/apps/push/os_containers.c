@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/desired/reference.h"
 #include "agent/desired/settings/settings.h"
@@ -16,17 +17,27 @@
 #include "tools/agentctl/repository/files/secret_text.h"
 #include "tools/agentctl/repository/progress/verdict.h"
 
+#define RECOMMENDED_MEMORY (UINT64_C(1) << 30)
+
 struct lookup { /* what compose_input's functions use */
     const struct container_push *push;
     const char *tree;
-    json_t *texts; /* the files that were read */
+    json_t *texts;           /* the files that were read */
+    json_t *release, *asked; /* for read_history */
     struct pins pins;
-    struct desired *desired; /* of the head; it is loaded for the first port */
+    struct desired *desired; /* of the head; it is loaded when it is needed */
 };
 
 static bool is_push(const struct import *import)
 {
     return !import->is_rollback && import->settings == NULL;
+}
+
+static enum compose_occasion find_occasion(const struct import *import)
+{
+    if (import->is_rollback)
+        return COMPOSE_ROLLBACK;
+    return is_push(import) ? COMPOSE_PUSH : COMPOSE_COMMAND;
 }
 
 /* ---- what the generator asks for ---- */
@@ -77,16 +88,30 @@ static bool has_port(const struct desired_workload *w, struct image_port port)
     return false;
 }
 
+static const struct desired *load_desired(struct lookup *lookup)
+{
+    if (lookup->desired == NULL)
+        lookup->desired = git_load_desired(lookup->push->repo, lookup->push->head);
+    return lookup->desired;
+}
+
+/* As instance_memory_limit has it. A head that cannot be read must not lift the limit. */
+static uint64_t find_default_memory(struct lookup *lookup)
+{
+    const struct desired *desired = load_desired(lookup);
+    uint64_t half = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE) / 2;
+    uint64_t limit = desired != NULL ? desired->default_memory : RECOMMENDED_MEMORY;
+
+    return limit < half ? limit : half;
+}
+
 /* Only the owner's push opens a port. A setting must not open what a limited key has pushed. */
 static const char *refuse_port(void *context, struct image_port port)
 {
     struct lookup *lookup = context;
     const struct container_push *push = lookup->push;
-    const struct desired *desired;
+    const struct desired *desired = load_desired(lookup);
 
-    if (lookup->desired == NULL)
-        lookup->desired = git_load_desired(push->repo, push->head);
-    desired = lookup->desired;
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
         if (has_port(&desired->workloads[i], port))
             return strcmp(desired->workloads[i].app, push->import->name) == 0
@@ -110,6 +135,59 @@ static json_t *list_variables(const struct tree_node *settings)
             (void)json_object_set_new(variables, tree_text(item, "name"),
                                       json_string(tree_text(item, "value")));
     return variables;
+}
+
+/* ---- what the app had before ---- */
+
+/* Sets *@asked, which the caller releases, to the protections of the deployed Compose file. */
+static int list_deployed_protections(const struct container_push *push,
+                                     const struct compose_input *next, const char *source,
+                                     json_t **asked, struct err *err)
+{
+    char name[COMMIT_TEXT + IMPORT_PATH_SIZE], tree[COMMIT_TEXT];
+    const struct git_call find = {.args = {"rev-parse", "--verify", name}};
+    struct lookup lookup = {push, tree, .texts = json_object()};
+    struct compose_input input = {.app = next->app,
+                                  .host = next->host,
+                                  .source =
+                                      tree_get(tree_get(push->deployed_settings, "spec"), "source"),
+                                  .devices = next->devices,
+                                  .folders = next->folders,
+                                  .listing = json_object(),
+                                  .variables = list_variables(push->deployed_settings),
+                                  .context = &lookup,
+                                  .read = read_text};
+    int rc = ERR_NONE;
+
+    snprintf(name, sizeof name, "%.40s:%s", push->head, source);
+    /* Without those files, nothing has been asked for. */
+    if (import_read_id(push->repo, &find, "find the deployed files", tree, NULL) == ERR_NONE)
+        rc = list_files(push->repo, tree, input.listing, err);
+    *asked = rc == ERR_NONE ? compose_list_protections(&input) : NULL;
+    if (rc == ERR_NONE && *asked == NULL)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_decref(input.listing);
+    json_decref(input.variables);
+    json_decref(lookup.texts);
+    return rc;
+}
+
+/* The texts of @input are borrowed from @lookup. */
+static int read_history(struct lookup *lookup, const struct import_changes *changes,
+                        struct compose_input *input, struct err *err)
+{
+    const struct container_push *push = lookup->push;
+    int rc = ERR_NONE;
+
+    if (push->import->release != NULL) {
+        lookup->release = json_pack("{s:n}", changes->manifest_path);
+        rc = import_read_files(push->repo, push->import->release, IMPORT_TOP, lookup->release, err);
+        input->release = member_string(lookup->release, changes->manifest_path);
+    }
+    if (rc == ERR_NONE && way_of_manifest(push->manifest) == WAY_BY_COMPOSE)
+        rc = list_deployed_protections(push, input, changes->source, &lookup->asked, err);
+    input->asked_before = lookup->asked;
+    return rc;
 }
 
 /* ---- the way ---- */
@@ -304,6 +382,9 @@ static int plan_container(struct container_push *push, struct compose_input *inp
     int rc = pins_open(&lookup->pins, push->repo, push->head, import,
                        tree_text(tree_get(own, "nodeSelector"), "covey.dev/node"), err);
 
+    input->default_memory = find_default_memory(lookup);
+    if (rc == ERR_NONE)
+        rc = read_history(lookup, changes, input, err);
     if (rc == ERR_NONE)
         rc = push->way == WAY_BY_COMPOSE
                  ? plan_compose(push, input, &output, env_file, changes, err)
@@ -341,6 +422,9 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .listing = json_object(),
         .variables = list_variables(push->settings),
         .is_worker = recipe != NULL && recipe->web.size == 0,
+        .occasion = find_occasion(push->import),
+        .is_limited = getenv(LIMITED_KEY_VARIABLE) != NULL,
+        .workloads = tree_get(tree_get(push->settings, "spec"), "workloads"),
         .context = &lookup,
         .read = read_text,
         .describe = describe,
@@ -354,6 +438,8 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
     json_decref(input.listing);
     json_decref(input.variables);
     json_decref(lookup.texts);
+    json_decref(lookup.release);
+    json_decref(lookup.asked);
     desired_free(lookup.desired);
     return rc;
 }

@@ -9,9 +9,10 @@ struct container_push {
     const struct git_repo *repo;
     const char *head;
     const struct import *import;
-    const char *manifest;             /* that the app has; "": it is new */
-    const char *settings_text;        /* "": it has none */
-    const struct tree_node *settings; /* of that text, or NULL */
+    const char *manifest;                      /* that the app has; "": it is new */
+    const char *settings_text;                 /* "": it has none */
+    const struct tree_node *settings;          /* of that text, or NULL */
+    const struct tree_node *deployed_settings; /* before a command changes them, or NULL */
     const struct recipe_platform *platform;
     const struct recipe_plan *recipe; /* NULL: no recipe can run the app */
 

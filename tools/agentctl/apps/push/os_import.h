@@ -23,6 +23,7 @@ struct import {
     struct git_commit info;
     struct recipe_platform platform;
     const char *settings; /* replaces settings.yaml, and only the manifest is wanted; or NULL */
+    const char *release;  /* for a rollback, the cluster's commit that has these files */
     bool is_repeated;     /* another commit came first, and the notes were printed already */
     bool converts;        /* an edited manifest becomes a generated one and settings */
     bool is_rollback;     /* only the manifest is wanted, and only if it is Covey's */

@@ -475,6 +475,7 @@ static int choose_way(struct planner *p, struct err *err)
                                 p->manifest,
                                 member_string(p->files, p->changes->settings_path),
                                 p->settings,
+                                p->deployed_settings,
                                 &p->platform,
                                 .recipe = p->next.manifest.size > 0 ? &p->next.plan : NULL};
     /* Its owner has taken the manifest over, so nothing may refuse the push. */

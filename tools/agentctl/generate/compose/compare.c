@@ -97,8 +97,11 @@ const struct tree_node *compare_find_deployed(struct compose *c, const struct se
 {
     for (const struct tree_document *d = read_previous(c); d != NULL; d = d->next) {
         const struct tree_node *spec = tree_get(d->root, "spec");
+        const struct tree_node *container = tree_get(spec, "container");
+        bool is_only_image =
+            s->entry == NULL && tree_get(tree_get(spec, "build"), "dockerfile") != NULL;
 
-        if (strcmp(tree_text(tree_get(spec, "container"), "name"), s->name) == 0)
+        if (is_only_image || strcmp(tree_text(container, "name"), s->name) == 0)
             return spec;
     }
     return NULL;

@@ -14,6 +14,12 @@
 #define COMPOSE_FILE_MAX ((size_t)1 << 20) /* bytes of each file that is read */
 #define COMPOSE_PINS ".covey-images.json"  /* in the cluster's copy of the app's files */
 
+enum compose_occasion {
+    COMPOSE_COMMAND, /* the files stay, and a variable or a setting may change */
+    COMPOSE_PUSH,
+    COMPOSE_ROLLBACK,
+};
+
 struct compose_input {
     const char *app;
     const char *host;                          /* of a Pi, for suggested commands */
@@ -24,6 +30,15 @@ struct compose_input {
     json_t *variables;   /* of its config; a sealed one is a reference */
     bool reads_env_file; /* a pushed .env has the variables that those lack */
     bool is_worker;      /* its source opens no port, as far as the recipes can tell */
+
+    enum compose_occasion occasion;
+    const char *release; /* for a rollback, the manifest that these files had */
+    /* What compose_list_protections makes of the deployed files and settings. NULL: these are
+     * those. */
+    const json_t *asked_before;
+    bool is_limited;                   /* a limited key makes the change */
+    uint64_t default_memory;           /* the cluster's, in bytes; 0: it has none */
+    const struct tree_node *workloads; /* that section of the app's settings, or NULL */
 
     void *context;
     /* The file as UTF-8 with LF, which the context keeps; NULL: it cannot be read. */
@@ -59,6 +74,10 @@ int compose_plan_dockerfile(const struct compose_input *input, struct compose_ou
 
 /* Whether the Compose file builds nothing and serves no pages. It asks no registry. */
 bool compose_has_only_servers(const struct compose_input *input);
+
+/* A new set with the protections that each service of the Compose file asks for, or NULL if there
+ * is no memory. It asks no registry. */
+json_t *compose_list_protections(const struct compose_input *input);
 
 void compose_output_free(struct compose_output *output);
 

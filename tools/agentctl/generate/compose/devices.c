@@ -25,17 +25,23 @@ static const char *find_grant(const struct compose *c, const struct device *want
     return by_inside;
 }
 
+static void check_permissions(struct compose *c, const struct entry *item, const char *letters)
+{
+    if (letters != NULL && strchr(letters, 'w') == NULL)
+        protections_refuse(c, item, "a device only for reading", "it may write to the device too");
+}
+
 /* "PATH[:INSIDE[:PERMISSIONS]]" or a map, in the form of spec.devices. NULL: that is not known. */
 static const char *read_device(struct compose *c, const struct entry *item)
 {
-    static const char *const keys[] = {"source", "target", NULL};
-    static const char *const idle[] = {"permissions", NULL};
+    static const char *const keys[] = {"source", "target", "permissions", NULL};
     const char *text, *last;
 
     if (item->kind == TREE_MAP) {
         const char *target = entry_clear_text(c, entry_get(item, "target"));
 
-        keys_check_map(c, item, keys, idle);
+        keys_check_map(c, item, keys, NULL);
+        check_permissions(c, item, protections_read_text(c, entry_get(item, "permissions")));
         text = entry_clear_text(c, entry_get(item, "source"));
         return text != NULL && target != NULL ? compose_format(c, "%s:%s", text, target) : text;
     }
@@ -43,8 +49,7 @@ static const char *read_device(struct compose *c, const struct entry *item)
     last = text != NULL ? strrchr(text, ':') : NULL;
     if (last == NULL || last[1] == '\0' || last[1 + strspn(last + 1, "rwm")] != '\0')
         return text;
-    if (strchr(last, 'w') == NULL)
-        compose_note(c, item, "it may write to this device too");
+    check_permissions(c, item, last);
     return compose_format(c, "%.*s", (int)(last - text), text);
 }
 
@@ -71,7 +76,7 @@ void devices_read(struct compose *c)
             text = compose_format(c, "%s", wanted.path);
         compose_refuse(
             c, item, "the app has not been given the device %s. Set it, or remove this line", text);
-        compose_offer_skip(c);
+        skip_offer(c);
         (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
     }
 }

@@ -23,7 +23,8 @@ void compose_begin(struct compose *c, const struct compose_input *input,
                           .needed_in_clear = json_object(),
                           .passed_over = json_object(),
                           .lacking_devices = json_object(),
-                          .lacking_folders = json_object()};
+                          .lacking_folders = json_object(),
+                          .asked = json_object()};
 }
 
 void compose_end(struct compose *c)
@@ -39,6 +40,8 @@ void compose_end(struct compose *c)
     json_decref(c->passed_over);
     json_decref(c->lacking_devices);
     json_decref(c->lacking_folders);
+    json_decref(c->asked);
+    text_free(&c->allowance);
     text_free(&c->faults);
     text_free(&c->to_skip);
     arena_free(&c->arena);
@@ -236,14 +239,6 @@ void compose_refuse(struct compose *c, const struct entry *entry, const char *fo
         c->fault_count++ < COMPOSE_FAULTS_MAX)
         text_put(&c->faults, "%s", line.data);
     text_free(&line);
-}
-
-/* What the app builds is hardly something that it can do without. */
-void compose_offer_skip(struct compose *c)
-{
-    if (entry_get(c->current->entry, "build") == NULL &&
-        !compose_list_has(c->to_skip.data, c->current->name))
-        text_put(&c->to_skip, "%s%s", c->to_skip.size > 0 ? "," : "", c->current->name);
 }
 
 void compose_note(struct compose *c, const struct entry *entry, const char *format, ...)

@@ -42,7 +42,7 @@ bool host_folders_grant(struct compose *c, const struct entry *entry, const char
     }
     if (is_of_kernel(source) || strpbrk(source, ":,") != NULL) {
         compose_refuse(c, entry, "a container cannot see %.80s of the Pi", source);
-        compose_offer_skip(c);
+        skip_offer(c);
         return false;
     }
     compose_refuse(c, entry,

@@ -14,6 +14,7 @@
 #define COMPOSE_TEXT_MAX 262144   /* bytes of one value, with its variables filled in */
 #define COMPOSE_FAULTS_MAX 20     /* that one push prints */
 #define COMPOSE_PORTS_MAX 64      /* that are read of one service */
+#define COMPOSE_NO_PRIVILEGES "a container has no privileges on the Pi"
 
 /* A value of a Compose file, without aliases and with its variables filled in. */
 struct entry {
@@ -58,12 +59,14 @@ struct compose {
     const char *file, *folder; /* the first Compose file, and where it is */
     struct entry *top;
     const struct tree_document *deployed; /* input->previous, once it has been parsed */
-    json_t *pushed;          /* the variables of the pushed .env; or NULL */
-    json_t *used, *unset;    /* sets of variables */
-    json_t *needed_in_clear; /* those that a manifest must have in clear, but cannot */
-    json_t *passed_over;     /* the set of keys that have no effect here */
+    json_t *pushed;                       /* the variables of the pushed .env; or NULL */
+    json_t *used, *unset;                 /* sets of variables */
+    json_t *needed_in_clear;              /* those that a manifest must have in clear, but cannot */
+    json_t *passed_over;                  /* the set of keys that have no effect here */
     json_t *lacking_devices; /* the path of each entry that the setting "devices" lacks */
     json_t *lacking_folders; /* for each path that "folders" lacks, whether it is written to */
+    json_t *asked;           /* the set of protections, each as "SERVICE NAME" */
+    struct text allowance;   /* comments of the manifest, which allowance.c reads again */
     struct text faults;      /* lines */
     size_t fault_count;
     struct text to_skip;     /* the services that cannot run here, with commas between them */
@@ -114,7 +117,6 @@ void compose_note(struct compose *c, const struct entry *entry, const char *form
 void compose_note_opening(struct compose *c, const struct entry *entry, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void compose_warn(struct compose *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void compose_offer_skip(struct compose *c); /* c->current needs what no container gets */
 void compose_pass_over(struct compose *c, const char *key);
 
 /* The command that gives the app @setting, such as "source.skip=proxy". */
@@ -136,6 +138,8 @@ const char *path_folder(struct compose *c, const char *path);
 /* The part of @path below @folder, or NULL. */
 const char *path_below(const char *path, const char *folder);
 bool path_is_file(const struct compose_input *input, const char *path);
+/* The pushed file that is @path but for capitals, as on Windows; NULL: there is none. */
+const char *path_find_file(const struct compose_input *input, const char *path);
 /* A hash of the file or of all in the folder @path; 0: the push has nothing there. */
 uint64_t path_hash(const struct compose *c, const char *path);
 
@@ -162,6 +166,34 @@ json_t *value_split_words(const char *line);
 bool value_parse_duration(const char *text, int64_t *nanoseconds);
 bool value_parse_bytes(const char *text, uint64_t *bytes);
 
+/* ---- protections.c: @name tells the protections of c->current apart, and is plain English ---- */
+
+/* Whether the manifest is to have the protection that @entry asks for. A service that runs without
+ * it gets it only by a push, because it may stop working. @is_deployed: it runs with it. */
+bool protections_take(struct compose *c, const struct entry *entry, const char *name,
+                      bool is_deployed);
+/* Refuses what Covey cannot do, unless the deployed service has asked for it too. @loss says what
+ * happens without it. */
+void protections_refuse(struct compose *c, const struct entry *entry, const char *name,
+                        const char *loss);
+/* As entry_clear_text, but a command does not fail for a variable that no push has needed. */
+const char *protections_read_text(struct compose *c, const struct entry *entry);
+bool protections_read_flag(struct compose *c, const struct entry *entry);
+
+/* ---- skip.c: services that are left out ---- */
+
+void skip_offer(struct compose *c); /* c->current needs what no container gets */
+void skip_put_offer(struct compose *c, struct text *lines);
+void skip_check(struct compose *c);
+/* Refuses @mode, by which c->current would use the network of the container @name. */
+void skip_refuse_shared_network(struct compose *c, const struct entry *mode, const char *name);
+
+/* ---- allowance.c ---- */
+
+/* Keeps a limited key's services within the owner's limits, after they have their health checks. */
+void allowance_apply(struct compose *c);
+bool allowance_is_recorded(const char *manifest); /* it is by Covey 0.8 or later */
+
 /* ---- each of these reads some keys of c->current ---- */
 
 void keys_check_top(struct compose *c);
@@ -177,6 +209,11 @@ void environment_read(struct compose *c);
 /* @word, or if it has a reference, a word that stands for a new variable with that value. */
 json_t *environment_make_word(struct compose *c, const char *word);
 void mounts_read(struct compose *c);
+/* For mounts.c: the options of a tmpfs for its manifest, or NULL. @list may be NULL. */
+const char *tmpfs_read_list(struct compose *c, const struct entry *entry, const char *list);
+const char *tmpfs_read_map(struct compose *c, const struct entry *map);
+void networks_read(struct compose *c);
+void sandbox_read(struct compose *c); /* before its mounts */
 void ports_read(struct compose *c);
 void process_read(struct compose *c);
 void process_read_health(struct compose *c);                  /* after its image and the web port */

@@ -1,36 +1,33 @@
 /* What becomes of each key of the Compose specification: it is read, passed over, or refused. */
 #include <string.h>
-#include <strings.h>
 
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
-#define NO_PRIVILEGES "a container has no privileges on the Pi"
-
 /* clang-format off */
 static const char *const read_keys[] = {
-    "build", "cap_add", "command", "configs", "container_name", "cpus", "depends_on", "deploy",
-    "devices", "entrypoint", "env_file", "environment", "expose", "extends", "external_links",
-    "extra_hosts", "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode",
-    "networks", "pids_limit", "ports", "profiles", "restart", "scale", "secrets",
+    "build", "cap_add", "cap_drop", "command", "configs", "container_name", "cpu_period",
+    "cpu_quota", "cpus", "depends_on", "deploy", "devices", "dns", "dns_opt", "dns_search",
+    "entrypoint", "env_file", "environment", "expose", "extends", "external_links", "extra_hosts",
+    "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode", "networks",
+    "pids_limit", "ports", "profiles", "read_only", "restart", "scale", "secrets", "security_opt",
     "stop_grace_period", "stop_signal", "tmpfs", "ulimits", "user", "volumes", "volumes_from",
     "working_dir", NULL};
 
-/* These concern Docker itself, or tighten a sandbox, or tune what Covey decides. */
+/* These concern Docker itself, or give a container more, or tune what Covey decides. */
 static const char *const idle_keys[] = {
-    "annotations", "attach", "blkio_config", "cap_drop", "cgroup_parent", "cpu_count",
-    "cpu_percent", "cpu_period", "cpu_quota", "cpu_rt_period", "cpu_rt_runtime", "cpu_shares",
-    "cpuset", "develop", "dns", "dns_opt", "dns_search", "domainname", "group_add", "init",
-    "isolation", "label_file", "labels", "logging", "mac_address", "mem_reservation",
-    "mem_swappiness", "memswap_limit", "oom_kill_disable", "oom_score_adj", "platform",
-    "pull_policy", "pull_refresh_after", "read_only", "security_opt", "shm_size", "stdin_open",
-    "storage_opt", "sysctls", "tty", NULL};
+    "annotations", "attach", "blkio_config", "cgroup_parent", "cpu_count", "cpu_percent",
+    "cpu_rt_period", "cpu_rt_runtime", "cpu_shares", "cpuset", "develop", "domainname",
+    "group_add", "init", "isolation", "label_file", "labels", "logging", "mac_address",
+    "mem_reservation", "mem_swappiness", "memswap_limit", "oom_kill_disable", "oom_score_adj",
+    "platform", "pull_policy", "pull_refresh_after", "shm_size", "stdin_open", "storage_opt",
+    "sysctls", "tty", NULL};
 /* clang-format on */
 
 static const struct {
     const char *key, *why;
 } refused_keys[] = {
-    {"privileged", NO_PRIVILEGES},
+    {"privileged", COMPOSE_NO_PRIVILEGES},
     {"device_cgroup_rules", "a container sees only the devices that it lists"},
     {"gpus", "a container sees only the devices that it lists"},
     {"pid", "a container sees only its own processes"},
@@ -87,46 +84,6 @@ void keys_check_map(struct compose *c, const struct entry *map, const char *cons
 
 /* ---- a service ---- */
 
-static void check_capability(struct compose *c, const struct entry *item)
-{
-    static const char *const given[] = {"CHOWN",   "DAC_OVERRIDE", "FOWNER",           "FSETID",
-                                        "KILL",    "SETGID",       "SETUID",           "SETPCAP",
-                                        "SETFCAP", "SYS_CHROOT",   "NET_BIND_SERVICE", NULL};
-    /* Programs that ask for these usually run without them. */
-    static const char *const optional[] = {"AUDIT_WRITE", "DAC_READ_SEARCH", "IPC_LOCK",
-                                           "MKNOD",       "NET_RAW",         "SYS_NICE",
-                                           "SYS_PTRACE",  "SYS_RESOURCE",    NULL};
-    const char *name = entry_clear_text(c, item);
-
-    if (name == NULL)
-        return;
-    name += text_starts_with(name, "CAP_") ? strlen("CAP_") : 0;
-    if (text_list_has(optional, name))
-        compose_note(c, item, "it runs without the capability %s", name);
-    if (text_list_has(optional, name) || text_list_has(given, name))
-        return;
-    compose_refuse(c, item, "it cannot have the capability %.40s: " NO_PRIVILEGES, name);
-    compose_offer_skip(c);
-}
-
-static void check_network_mode(struct compose *c, const struct entry *mode)
-{
-    const char *text = entry_clear_text(c, mode);
-
-    if (text == NULL || strcmp(text, "bridge") == 0 || strcmp(text, "default") == 0)
-        return;
-    if (strcmp(text, "host") == 0)
-        compose_refuse(c, mode,
-                       "a container cannot take over the Pi's network. If it needs no "
-                       "broadcasts, remove this line and list its ports");
-    else if (strcmp(text, "none") == 0)
-        compose_note(c, mode, "it has a network all the same. networkPolicy limits the whole app");
-    else
-        compose_refuse(c, mode,
-                       "each service has its own address. Remove this line, and use the "
-                       "other service's name in place of localhost");
-}
-
 /* Such a line asks for nothing. */
 static bool is_off(const struct entry *entry)
 {
@@ -173,14 +130,10 @@ void keys_check_service(struct compose *c)
             check_key(c, entry, entry->key, read_keys, idle_keys);
         } else if (!is_off(entry)) {
             compose_refuse(c, entry, "%s", why);
-            compose_offer_skip(c);
+            skip_offer(c);
         }
     }
     check_shapes(c, service);
-    for (const struct entry *item = entry_first(entry_get(service, "cap_add")); item != NULL;
-         item = item->next)
-        check_capability(c, item);
-    check_network_mode(c, entry_get(service, "network_mode"));
 }
 
 /* ---- the top ---- */
@@ -193,10 +146,6 @@ static void check_network(struct compose *c, const struct entry *network)
         compose_refuse(c, network,
                        "a container cannot have an address in the home network. Publish "
                        "its ports instead");
-    if (entry_is_true(entry_get(network, "internal")))
-        compose_note(c, network,
-                     "its services reach the internet all the same. networkPolicy "
-                     "limits the whole app");
 }
 
 void keys_check_top(struct compose *c)

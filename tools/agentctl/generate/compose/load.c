@@ -265,9 +265,11 @@ static void add_usual_override(struct compose *c)
     for (const char *const *name = names; *name != NULL; name++) {
         const char *path = path_resolve(c, c->folder, *name);
 
-        if (path == NULL || !path_is_file(c->input, path))
+        if (path == NULL || (path = path_find_file(c->input, path)) == NULL)
             continue;
-        compose_note(c, NULL, "%s counts too, as with Docker. If it is for development, run: %s",
+        compose_note(c, NULL,
+                     "%s counts too, as with Docker. If it is for development, this leaves it out, "
+                     "with whatever it restricts: %s",
                      path, compose_suggest(c, compose_format(c, "source.composeFile=%s", c->file)));
         add_override(c, path);
         return;

@@ -55,7 +55,8 @@ static void wrap_scalar(struct compose *c, struct entry *entry, const char *key)
 void merge_normalize(struct compose *c, struct entry *service)
 {
     static const char *const maps[] = {"environment", "labels", "depends_on", "networks", NULL};
-    static const char *const lists[] = {"env_file", "tmpfs", NULL};
+    static const char *const lists[] = {"env_file", "tmpfs",   "cap_drop",   "security_opt",
+                                        "dns",      "dns_opt", "dns_search", NULL};
 
     for (const char *const *key = maps; *key != NULL; key++)
         make_map(c, entry_get(service, *key));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/settings/patch.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
 #define SECRETS_FOLDER "/run/secrets/"
@@ -14,9 +15,29 @@ struct wish { /* one mount, as the file asks for it */
     const struct entry *entry;
     const char *path;
     bool is_read_only;
+    const char *options; /* of a tmpfs, or NULL */
 };
 
 /* ---- the list ---- */
+
+/* Whether the mount is to have its @field, which @name describes. */
+static bool takes_restriction(struct compose *c, const struct wish *wish, const char *field,
+                              const char *name)
+{
+    const struct tree_node *container = tree_get(compare_find_deployed(c, c->current), "container");
+    const struct tree_node *deployed = patch_first(tree_get(container, "mounts"));
+
+    while (deployed != NULL && strcmp(tree_text(deployed, "path"), wish->path) != 0)
+        deployed = deployed->next;
+    return protections_take(c, wish->entry, compose_format(c, "%s at %s", name, wish->path),
+                            tree_get(deployed, field) != NULL);
+}
+
+/* For the forms that Covey 0.7 has mounted writable. */
+static bool takes_read_only(struct compose *c, const struct wish *wish)
+{
+    return takes_restriction(c, wish, "readOnly", "a read-only mount");
+}
 
 /* The last mount at a path counts, and an outer path comes before an inner one. */
 static void add_mount(struct compose *c, const struct wish *wish, enum container_mount_type type,
@@ -33,6 +54,8 @@ static void add_mount(struct compose *c, const struct wish *wish, enum container
         (void)json_object_set_new(mount, "revision", json_sprintf("%016" PRIx64, revision));
     if (wish->is_read_only)
         (void)json_object_set_new(mount, "readOnly", json_true());
+    if (wish->options != NULL && takes_restriction(c, wish, "options", "the options of its tmpfs"))
+        (void)json_object_set_new(mount, "options", json_string(wish->options));
     for (; at < json_array_size(mounts); at++) {
         int order = strcmp(json_string_value(json_object_get(json_array_get(mounts, at), "path")),
                            wish->path);
@@ -139,7 +162,7 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
         compose_refuse(c, wish->entry, "list %.80s under devices, in place of volumes", source);
     } else if (text_ends_with(source, "docker.sock") || text_ends_with(source, "podman.sock")) {
         compose_refuse(c, wish->entry, "there is no Docker on the Pis, and so no %.60s", source);
-        compose_offer_skip(c);
+        skip_offer(c);
     } else if (on_pi != NULL) {
         if (host_folders_grant(c, wish->entry, compose_format(c, "/%s", on_pi), wish->is_read_only))
             add_mount(c, wish, CONTAINER_MOUNT_FOLDER, on_pi, 0);
@@ -149,6 +172,16 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
                        "and for a folder of the Pi, its absolute path",
                        source);
     }
+}
+
+/* @list has the options of mount(8), or is NULL. */
+static void add_tmpfs(struct compose *c, const struct wish *given, const char *list)
+{
+    struct wish wish = *given;
+
+    wish.options = tmpfs_read_list(c, wish.entry, list);
+    wish.is_read_only |= compose_list_has(list, "ro") && takes_read_only(c, &wish);
+    add_mount(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
 }
 
 static void add_named_volume(struct compose *c, const struct wish *wish, const char *name)
@@ -172,7 +205,9 @@ static void add_named_volume(struct compose *c, const struct wish *wish, const c
     driver = entry_clear_text(c, entry_get(declared, "driver"));
     options = entry_get(declared, "driver_opts");
     if (text_equals(entry_clear_text(c, entry_get(options, "type")), "tmpfs")) {
-        add_mount(c, wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
+        const struct entry *list = entry_get(options, "o");
+
+        add_tmpfs(c, wish, protections_read_text(c, list));
         return;
     }
     if (entry_first(options) != NULL || (driver != NULL && strcmp(driver, "local") != 0))
@@ -184,8 +219,18 @@ static void add_named_volume(struct compose *c, const struct wish *wish, const c
 
 /* ---- the keys ---- */
 
+/* @is_lent_read_only: the volume is another service's, and volumes_from says ":ro". */
+static void settle_read_only(struct compose *c, struct wish *wish, const char *source,
+                             bool is_lent_read_only)
+{
+    bool is_unnamed_read_only = source == NULL && wish->is_read_only;
+
+    if (is_unnamed_read_only || (is_lent_read_only && !wish->is_read_only))
+        wish->is_read_only = takes_read_only(c, wish);
+}
+
 /* "[SOURCE:]TARGET[:OPTIONS]" */
-static void read_short_volume(struct compose *c, const struct entry *item)
+static void read_short_volume(struct compose *c, const struct entry *item, bool is_lent_read_only)
 {
     const char *text = entry_clear_text(c, item), *source = NULL, *target, *options;
     struct wish wish = {.entry = item};
@@ -204,6 +249,7 @@ static void read_short_volume(struct compose *c, const struct entry *item)
     wish.is_read_only = options != NULL && compose_list_has(options + 1, "ro");
     if (!read_target(c, &wish, compose_format(c, "%.*s", (int)strcspn(target, ":"), target)))
         return;
+    settle_read_only(c, &wish, source, is_lent_read_only);
     if (source == NULL)
         add_mount(c, &wish, CONTAINER_MOUNT_IMAGE, NULL, 0);
     else if (source[0] == '.' || strpbrk(source, "/\\~") != NULL)
@@ -212,21 +258,26 @@ static void read_short_volume(struct compose *c, const struct entry *item)
         add_named_volume(c, &wish, source);
 }
 
-static void read_long_volume(struct compose *c, const struct entry *item)
+static void read_long_volume(struct compose *c, const struct entry *item, bool is_lent_read_only)
 {
-    static const char *const keys[] = {"type", "source", "target", "read_only", "volume", NULL};
-    static const char *const idle[] = {"bind", "tmpfs", "consistency", NULL};
+    static const char *const keys[] = {"type",   "source", "target", "read_only",
+                                       "volume", "tmpfs",  NULL};
+    static const char *const idle[] = {"bind", "consistency", NULL};
     static const char *const none[] = {NULL}, *const idle_of_volume[] = {"nocopy", "labels", NULL};
     const char *type = entry_clear_text(c, entry_get(item, "type"));
     const char *source = entry_clear_text(c, entry_get(item, "source"));
     const char *target = entry_clear_text(c, entry_get(item, "target"));
-    struct wish wish = {item, .is_read_only = entry_is_true(entry_get(item, "read_only"))};
+    struct wish wish = {item,
+                        .is_read_only = protections_read_flag(c, entry_get(item, "read_only"))};
 
     keys_check_map(c, item, keys, idle);
     keys_check_map(c, entry_get(item, "volume"), none, idle_of_volume);
     if (!read_target(c, &wish, target != NULL ? target : "") ||
         (source == NULL && entry_get(item, "source") != NULL))
         return;
+    settle_read_only(c, &wish, source, is_lent_read_only);
+    if (text_equals(type, "tmpfs"))
+        wish.options = tmpfs_read_map(c, entry_get(item, "tmpfs"));
     if (text_equals(type, "tmpfs"))
         add_mount(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
     else if (text_equals(type, "bind") && source != NULL)
@@ -239,14 +290,14 @@ static void read_long_volume(struct compose *c, const struct entry *item)
         compose_refuse(c, item, "expected the type volume or tmpfs, or bind with a source");
 }
 
-static void read_volumes(struct compose *c, const struct entry *service)
+static void read_volumes(struct compose *c, const struct entry *service, bool is_lent_read_only)
 {
     for (const struct entry *item = entry_first(entry_get(service, "volumes")); item != NULL;
          item = item->next) {
         if (item->kind == TREE_MAP)
-            read_long_volume(c, item);
+            read_long_volume(c, item, is_lent_read_only);
         else
-            read_short_volume(c, item);
+            read_short_volume(c, item, is_lent_read_only);
     }
 }
 
@@ -263,9 +314,8 @@ static void read_volumes_from(struct compose *c, const struct entry *item)
         compose_refuse(c, item, "volumes_from needs a service that lists volumes");
         return;
     }
-    compose_note(c, item, "it gets the named volumes and folders of %s, as that service has them",
-                 other->key);
-    read_volumes(c, other);
+    compose_note(c, item, "it gets the named volumes and folders of %s", other->key);
+    read_volumes(c, other, text_ends_with(text, ":ro"));
 }
 
 /* DB_PASSWORD for db-password */
@@ -340,7 +390,8 @@ static void read_files(struct compose *c, const char *key, const char *folder)
 }
 
 /* A volume without a name needs a mount only inside another one, where it shows the image's files.
- * Elsewhere it is a volume of the image. */
+ * Elsewhere it is a volume of the image, and needs one only to differ from a read-only root or to
+ * be read-only itself. */
 static void settle_unnamed(json_t *spec)
 {
     json_t *container = json_object_get(spec, "container");
@@ -349,7 +400,9 @@ static void settle_unnamed(json_t *spec)
     for (size_t i = json_array_size(mounts); i-- > 0;) {
         const json_t *mount = json_array_get(mounts, i);
         const char *path = json_string_value(json_object_get(mount, "path"));
-        bool is_inside = false;
+        bool is_inside = false, is_volume = format_volume.check(path);
+        bool keeps_mount = json_object_get(mount, "readOnly") != NULL ||
+                           (!is_volume && json_object_get(container, "readOnlyRoot") != NULL);
 
         for (size_t k = 0; k < i; k++)
             is_inside |= path_below(path, json_string_value(json_object_get(
@@ -357,9 +410,10 @@ static void settle_unnamed(json_t *spec)
         if (is_inside || !text_equals(json_string_value(json_object_get(mount, "type")),
                                       container_mount_types[CONTAINER_MOUNT_IMAGE]))
             continue;
-        if (format_volume.check(path))
+        if (is_volume)
             (void)json_array_append_new(compose_array(spec, "volumes"), json_string(path));
-        (void)json_array_remove(mounts, i);
+        if (!keeps_mount)
+            (void)json_array_remove(mounts, i);
     }
     if (json_array_size(mounts) == 0)
         (void)json_object_del(container, "mounts");
@@ -401,7 +455,7 @@ void mounts_read(struct compose *c)
     for (const struct entry *item = entry_first(entry_get(service, "volumes_from")); item != NULL;
          item = item->next)
         read_volumes_from(c, item);
-    read_volumes(c, service);
+    read_volumes(c, service, false);
     for (const struct entry *item = entry_first(entry_get(service, "tmpfs")); item != NULL;
          item = item->next) {
         const char *text = entry_clear_text(c, item);
@@ -409,7 +463,7 @@ void mounts_read(struct compose *c)
 
         if (text != NULL &&
             read_target(c, &wish, compose_format(c, "%.*s", (int)strcspn(text, ":"), text)))
-            add_mount(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
+            add_tmpfs(c, &wish, strchr(text, ':') != NULL ? strchr(text, ':') + 1 : NULL);
     }
     read_files(c, "secrets", SECRETS_FOLDER);
     read_files(c, "configs", "/");

@@ -1,6 +1,7 @@
 /* Paths among the pushed files. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "tools/agentctl/generate/compose/inside.h"
 
@@ -51,6 +52,19 @@ bool path_is_file(const struct compose_input *input, const char *path)
     return json_object_get(input->listing, path) != NULL;
 }
 
+const char *path_find_file(const struct compose_input *input, const char *path)
+{
+    const char *file, *found = NULL;
+    const json_t *unused;
+
+    json_object_foreach(input->listing, file, unused)
+    {
+        if (strcmp(file, path) == 0 || (found == NULL && strcasecmp(file, path) == 0))
+            found = file;
+    }
+    return found;
+}
+
 /* The cluster's copy gains the pins, and loses the .env, so neither counts. */
 uint64_t path_hash(const struct compose *c, const char *path)
 {
@@ -74,13 +88,18 @@ static bool find_first(const struct compose_input *input, const char *const *nam
 {
     const char *folder = compose_read_setting(input, "folder");
     bool is_top = folder == NULL || strcmp(folder, ".") == 0;
+    const char *similar = NULL;
 
     for (; *names != NULL; names++) {
         snprintf(path, DESIRED_PATH_MAX, "%s%s%s", is_top ? "" : folder, is_top ? "" : "/", *names);
         if (path_is_file(input, path))
             return true;
+        if (similar == NULL)
+            similar = path_find_file(input, path);
     }
-    return false;
+    if (similar != NULL)
+        snprintf(path, DESIRED_PATH_MAX, "%s", similar);
+    return similar != NULL;
 }
 
 bool compose_find_file(const struct compose_input *input, char path[DESIRED_PATH_MAX])
@@ -97,7 +116,7 @@ bool compose_find_file(const struct compose_input *input, char path[DESIRED_PATH
 
 bool compose_find_dockerfile(const struct compose_input *input, char path[DESIRED_PATH_MAX])
 {
-    static const char *const names[] = {"Dockerfile", "Containerfile", "dockerfile", NULL};
+    static const char *const names[] = {"Dockerfile", "Containerfile", NULL};
     const char *chosen = compose_read_setting(input, "dockerfile");
 
     if (chosen == NULL)

@@ -54,17 +54,6 @@ static void add_service(struct compose *c, const struct entry *entry)
             .spec = json_pack("{s:{s:s, s:s}}", "container", "name", entry->key, "source", "src")};
 }
 
-static void check_skipped(struct compose *c, const struct entry *services, const char *list)
-{
-    for (size_t length; list != NULL && *list != '\0';
-         list += length + strspn(list + length, ", ")) {
-        const char *name = compose_format(c, "%.*s", (int)(length = strcspn(list, ", ")), list);
-
-        if (entry_get(services, name) == NULL)
-            compose_warn(c, "the setting source.skip names %.60s, which is no service", name);
-    }
-}
-
 static void choose_services(struct compose *c)
 {
     const struct entry *services = entry_get(c->top, "services");
@@ -80,7 +69,7 @@ static void choose_services(struct compose *c)
         else if (!has_no_replica(entry))
             add_service(c, entry);
     }
-    check_skipped(c, services, skipped);
+    skip_check(c);
     if (inactive.size > 0)
         compose_note(c, NULL, "these services wait for a profile: %s. To choose one, run: %s",
                      inactive.data, compose_suggest(c, "source.profiles=NAME"));
@@ -173,6 +162,8 @@ static void read_services(struct compose *c)
 {
     keys_check_top(c);
     for_each_service(c, keys_check_service);
+    for_each_service(c, networks_read);
+    for_each_service(c, sandbox_read);
     for_each_service(c, order_read);
     for_each_service(c, source_read_build);
     for_each_service(c, environment_read);
@@ -187,6 +178,7 @@ static void read_services(struct compose *c)
     for_each_service(c, process_read_health);
     for_each_service(c, ports_publish);
     for_each_service(c, order_write);
+    allowance_apply(c);
     tie_to_web(c);
     mention_own_database(c);
     compare_with_previous(c);
@@ -223,6 +215,26 @@ int compose_plan(const struct compose_input *input, struct compose_output *outpu
     compose_end(c);
     free(c);
     return rc;
+}
+
+json_t *compose_list_protections(const struct compose_input *input)
+{
+    struct compose_output output;
+    struct compose *c = open_project(input, &output);
+    json_t *asked;
+
+    if (c == NULL)
+        return NULL;
+    for_each_service(c, networks_read);
+    for_each_service(c, sandbox_read);
+    for_each_service(c, process_read);
+    for_each_service(c, mounts_read);
+    for_each_service(c, devices_read);
+    asked = c->lacks_memory ? NULL : json_incref(c->asked);
+    compose_end(c);
+    free(c);
+    compose_output_free(&output);
+    return asked;
 }
 
 bool compose_has_only_servers(const struct compose_input *input)

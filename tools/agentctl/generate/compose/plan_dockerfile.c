@@ -123,6 +123,7 @@ int compose_plan_dockerfile(const struct compose_input *input, struct compose_ou
     *c->current = (struct service){input->app, input->app, .spec = json_object()};
     read_dockerfile(c, c->current, c->file);
     c->main = c->current;
+    allowance_apply(c);
     rc = write_result(c, WAY_DOCKERFILE, err);
     compose_end(c);
     free(c);

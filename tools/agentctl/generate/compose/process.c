@@ -12,6 +12,7 @@
 #define MIB (UINT64_C(1) << 20)
 #define OPEN_FILES_MAX 1048576
 #define CORES_MAX 1024
+#define CPU_PERIOD_US 100000 /* as with Docker */
 
 static void set(struct compose *c, const char *field, json_t *value)
 {
@@ -130,6 +131,33 @@ static const struct entry *either(const struct entry *first, const struct entry 
     return first != NULL ? first : second;
 }
 
+static double read_microseconds(struct compose *c, const struct entry *entry, double normal)
+{
+    const char *text = protections_read_text(c, entry);
+    int64_t nanoseconds;
+
+    if (text == NULL)
+        return normal;
+    return value_parse_duration(text, &nanoseconds) ? (double)nanoseconds / 1000
+                                                    : strtod(text, NULL);
+}
+
+/* The older way to say "cpus". 0: there is no such limit. */
+static double read_quota(struct compose *c, const struct entry *service)
+{
+    const struct entry *quota = entry_get(service, "cpu_quota");
+    const struct tree_node *deployed =
+        tree_get(tree_get(compare_find_deployed(c, c->current), "resources"), "limits");
+    double period = read_microseconds(c, entry_get(service, "cpu_period"), CPU_PERIOD_US);
+    double cores = read_microseconds(c, quota, 0) / (period > 0 ? period : CPU_PERIOD_US);
+    bool is_limit = cores >= 0.001 && cores <= CORES_MAX;
+
+    return is_limit &&
+                   protections_take(c, quota, "its cpu_quota", tree_get(deployed, "cpu") != NULL)
+               ? cores
+               : 0;
+}
+
 static void read_limits(struct compose *c, const struct entry *service, const struct entry *limits)
 {
     const struct entry *memory =
@@ -148,16 +176,14 @@ static void read_limits(struct compose *c, const struct entry *service, const st
     if (bytes > 0)
         set_limit(c, "memory",
                   json_sprintf("%lluMi", (unsigned long long)((bytes + MIB - 1) / MIB)));
+    if (cores == 0)
+        cores = read_quota(c, service);
     if (cores > 0)
         set_limit(c, "cpu", json_sprintf("%.0fm", cores * 1000));
     if (pids >= 1)
         set_limit(c, "pids", json_integer((json_int_t)pids));
     if (open_files >= 1)
         set_limit(c, "openFiles", json_integer((json_int_t)open_files));
-    for (const struct entry *limit = entry_first(entry_get(service, "ulimits"));
-         limit != NULL && limit->key != NULL; limit = limit->next)
-        if (limit != files)
-            compose_pass_over(c, compose_format(c, "ulimits.%.20s", limit->key));
 }
 
 static void read_deploy(struct compose *c, const struct entry *service)

@@ -79,9 +79,7 @@ static const char *find_dockerfile(struct compose *c, const struct entry *entry,
     const char *written = entry_clear_text(c, entry_get(entry, "dockerfile"));
     const char *path = path_resolve(c, context, written != NULL ? written : "Dockerfile");
 
-    if (written == NULL && path != NULL && !path_is_file(c->input, path))
-        path = path_resolve(c, context, "dockerfile"); /* Windows takes one for the other */
-    return path != NULL && path_is_file(c->input, path) ? path : NULL;
+    return path != NULL ? path_find_file(c->input, path) : NULL;
 }
 
 void source_read_build(struct compose *c)

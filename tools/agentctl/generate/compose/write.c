@@ -76,6 +76,7 @@ static void write_manifest(const struct compose *c, const char *way)
 
     settings_path(app, settings);
     text_put(&body, MANIFEST_HEADER "%s).\n# Your settings belong in %s.\n", way, settings);
+    text_put(&body, "%s", c->allowance.size > 0 ? c->allowance.data : "");
     put_workload(c, c->main, &body);
     for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
         if (s == c->main)
@@ -110,20 +111,12 @@ static void note_passed_over(struct compose *c)
 static int refuse(struct compose *c, struct err *err)
 {
     struct text *notes = &c->output->notes;
-    const char *skipped = compose_read_setting(c->input, "skip");
-    size_t to_skip = c->to_skip.size > 0;
 
-    for (const char *at = c->to_skip.data; at != NULL && (at = strchr(at + 1, ',')) != NULL;)
-        to_skip++;
     text_truncate(notes, 0);
     text_put(notes, "%s", c->faults.size > 0 ? c->faults.data : "");
     if (c->fault_count > COMPOSE_FAULTS_MAX)
         text_put(notes, "and %zu more\n", c->fault_count - COMPOSE_FAULTS_MAX);
-    if (to_skip > 0 && to_skip < c->service_count)
-        text_put(notes, "To leave out a service that the app can do without, run: %s\n",
-                 compose_suggest(c, compose_format(c, "source.skip=%s%s%s",
-                                                   skipped != NULL ? skipped : "",
-                                                   skipped != NULL ? "," : "", c->to_skip.data)));
+    skip_put_offer(c, notes);
     return err_set(err, ERR_INVALID, "%.200s cannot run as it is: see the lines above",
                    c->file[0] != '\0' ? c->file : "the app");
 }

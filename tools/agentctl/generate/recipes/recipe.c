@@ -335,6 +335,8 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
     rc = recipe_apply_matching(app, rule_first(app->common, "unclear"), err);
     if (rc != ERR_NONE)
         return rc;
+    if (!has_language && app->plan->edition == EDITION_CURRENT)
+        text_put(sought, "  Containers: compose.yaml, docker-compose.yml, Dockerfile\n");
     text_put(&app->plan->notes, "It looked for:\n%s", sought->failed ? "" : sought->data);
     if (app->plan->edition == EDITION_CURRENT && !app->plan->has_0_5)
         return err_set(err, ERR_INVALID,

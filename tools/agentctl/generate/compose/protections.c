@@ -1,0 +1,80 @@
+/* When a protection that a Compose file asks for takes effect, and what becomes of one that Covey
+ * cannot give. Neither may make a command or a rollback of a deployed app fail. */
+#include <string.h>
+#include <strings.h>
+
+#include "agent/desired/reference.h"
+#include "tools/agentctl/generate/compose/inside.h"
+
+/* Returns whether the deployed service has asked for it too. */
+static bool record(struct compose *c, const char *name)
+{
+    const char *key = compose_format(c, "%s %s", c->current->name, name);
+    const json_t *before = c->input->asked_before;
+
+    c->lacks_memory |= json_object_set_new_nocheck(c->asked, key, json_true()) != 0;
+    return compare_find_deployed(c, c->current) != NULL &&
+           (before == NULL || json_object_get(before, key) != NULL);
+}
+
+static void warn(struct compose *c, const struct entry *entry, const char *sentence)
+{
+    compose_warn(c, "%s:%d: %s: %s", entry->file, entry->line, c->current->name, sentence);
+}
+
+bool protections_take(struct compose *c, const struct entry *entry, const char *name,
+                      bool is_deployed)
+{
+    const char *sentence = compose_format(c, "it runs without %s until the app's next push", name);
+    bool is_open = record(c, name) && !is_deployed;
+    bool waits = c->input->occasion == COMPOSE_ROLLBACK
+                     ? !allowance_is_recorded(c->input->release)
+                     : c->input->occasion == COMPOSE_COMMAND && is_open;
+
+    if (is_open)
+        compose_note_opening(c, entry, "%s", sentence);
+    if (waits)
+        warn(c, entry, sentence);
+    return !waits;
+}
+
+void protections_refuse(struct compose *c, const struct entry *entry, const char *name,
+                        const char *loss)
+{
+    bool was_accepted = record(c, name) || c->input->occasion == COMPOSE_ROLLBACK;
+    const char *sentence = compose_format(c, "Covey cannot give it %s, so %s", name, loss);
+
+    if (!was_accepted) {
+        compose_refuse(c, entry,
+                       "Covey cannot give it %s. Without this line, %s. Remove the line only if "
+                       "you accept that",
+                       name, loss);
+        return;
+    }
+    compose_note_opening(c, entry, "%s", sentence);
+    warn(c, entry, sentence);
+}
+
+const char *protections_read_text(struct compose *c, const struct entry *entry)
+{
+    struct reference reference;
+    bool is_unknown;
+
+    if (entry == NULL)
+        return NULL;
+    is_unknown = entry->unset != NULL || entry->fault != NULL || entry->text == NULL ||
+                 reference_next(entry->text, 0, &reference, NULL) != 0;
+    return is_unknown && c->input->occasion != COMPOSE_PUSH ? NULL : entry_clear_text(c, entry);
+}
+
+/* A word that is neither counts as true, which is the safe one. */
+bool protections_read_flag(struct compose *c, const struct entry *entry)
+{
+    static const char *const words[] = {"false", "no", "off", "n", "0", ""};
+    const char *text = protections_read_text(c, entry);
+
+    for (size_t i = 0; text != NULL && i < sizeof words / sizeof words[0]; i++)
+        if (strcasecmp(text, words[i]) == 0)
+            return false;
+    return entry != NULL;
+}

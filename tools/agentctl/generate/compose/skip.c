@@ -1,0 +1,196 @@
+/* The setting source.skip leaves services out. One of them may protect the others: a VPN, or a
+ * proxy that asks for a login. */
+#include <string.h>
+
+#include "tools/agentctl/generate/compose/inside.h"
+
+#define BY_HOME_ADDRESS "would leave by the home's address"
+
+static const struct entry *list_services(const struct compose *c)
+{
+    return entry_first(entry_get(c->top, "services"));
+}
+
+/* ---- what a service is for ---- */
+
+static bool contains_any(const char *text, const char *const *words)
+{
+    for (; text != NULL && *words != NULL; words++)
+        if (strcasestr(text, *words) != NULL)
+            return true;
+    return false;
+}
+
+static const char *read_raw(const struct entry *map, const char *key)
+{
+    return entry_get(map, key) != NULL ? entry_get(map, key)->text : NULL;
+}
+
+static bool is_called(const struct entry *service, const char *const *words)
+{
+    return contains_any(service->key, words) || contains_any(read_raw(service, "image"), words);
+}
+
+/* Whether a key or a value in the list or map @parent has one of the @words. */
+static bool mentions(const struct entry *parent, const char *const *words)
+{
+    for (const struct entry *item = entry_first(parent); item != NULL; item = item->next)
+        if (contains_any(item->key, words) || contains_any(item->text, words))
+            return true;
+    return false;
+}
+
+static bool is_vpn(const struct entry *service)
+{
+    static const char *const names[] = {"gluetun", "vpn", "wireguard", "tailscale", NULL};
+    static const char *const devices[] = {"/dev/net/tun", NULL};
+
+    return is_called(service, names) || mentions(entry_get(service, "devices"), devices);
+}
+
+static bool is_named(const struct entry *service, const char *name)
+{
+    return text_equals(service->key, name) ||
+           text_equals(read_raw(service, "container_name"), name);
+}
+
+/* A service that runs and has the network of @service, or NULL. */
+static const struct service *find_network_user(const struct compose *c, const struct entry *service)
+{
+    for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
+        const char *mode = read_raw(s->entry, "network_mode");
+
+        if (mode != NULL && strchr(mode, ':') != NULL && is_named(service, strchr(mode, ':') + 1))
+            return s;
+    }
+    return NULL;
+}
+
+static bool is_gate(const struct entry *service)
+{
+    static const char *const names[] = {"authelia", "authentik", "oauth",    "forward-auth",
+                                        "tinyauth", "vouch",     "pomerium", NULL};
+
+    return is_called(service, names);
+}
+
+static bool is_proxy(const struct entry *service)
+{
+    static const char *const names[] = {"traefik", "caddy", "nginx", "proxy", "swag", NULL};
+    static const char *const of_socket[] = {"socket", NULL};
+
+    return is_called(service, names) && !is_called(service, of_socket);
+}
+
+/* As far as the Compose file shows it. A proxy's own files can ask for one too. */
+static bool asks_for_login(const struct compose *c)
+{
+    static const char *const words[] = {"basicauth",    "basic_auth",  "digestauth",  "forwardauth",
+                                        "forward_auth", "ipallowlist", "ipwhitelist", "htpasswd",
+                                        ".middlewares", NULL};
+
+    for (const struct entry *service = list_services(c); service != NULL; service = service->next)
+        if (is_gate(service) || mentions(entry_get(service, "labels"), words) ||
+            mentions(entry_get(service, "volumes"), words))
+            return true;
+    return false;
+}
+
+/* What the app loses without @service, or NULL. */
+static const char *describe_loss(struct compose *c, const struct entry *service)
+{
+    if (is_vpn(service))
+        return "traffic that went through its VPN " BY_HOME_ADDRESS;
+    if (!is_gate(service) && !is_proxy(service))
+        return NULL;
+    return compose_format(c,
+                          "%s is gone, and the whole home network reaches the pages behind it. To "
+                          "ask for a password, run: ssh covey@%s password %s set",
+                          asks_for_login(c) ? "the login or the list of addresses that it checks"
+                                            : "any login or list of addresses that it checks",
+                          c->input->host, c->input->app);
+}
+
+/* ---- the offer ---- */
+
+/* What the app builds is hardly something that it can do without. */
+void skip_offer(struct compose *c)
+{
+    const struct entry *service = c->current->entry;
+    bool is_essential = entry_get(service, "build") != NULL || is_vpn(service) ||
+                        find_network_user(c, service) != NULL;
+
+    if (!is_essential && !compose_list_has(c->to_skip.data, c->current->name))
+        text_put(&c->to_skip, "%s%s", c->to_skip.size > 0 ? "," : "", c->current->name);
+}
+
+void skip_put_offer(struct compose *c, struct text *lines)
+{
+    const char *skipped = compose_read_setting(c->input, "skip");
+    const struct service *s, *end = c->services + c->service_count;
+    size_t count = 0;
+
+    for (s = c->services; s < end; s++)
+        count += compose_list_has(c->to_skip.data, s->name);
+    if (count == 0 || count == c->service_count)
+        return;
+    text_put(
+        lines, "To leave out a service that the app can do without, run: %s\n",
+        compose_suggest(c, compose_format(c, "source.skip=%s%s%s", skipped != NULL ? skipped : "",
+                                          skipped != NULL ? "," : "", c->to_skip.data)));
+    for (s = c->services; s < end; s++)
+        if (compose_list_has(c->to_skip.data, s->name) && describe_loss(c, s->entry) != NULL)
+            text_put(lines, "Without %s, %s\n", s->name, describe_loss(c, s->entry));
+}
+
+/* ---- the setting ---- */
+
+static void check_skipped(struct compose *c, const struct entry *service)
+{
+    const struct service *user = find_network_user(c, service);
+    const char *loss = describe_loss(c, service);
+
+    if (user != NULL)
+        compose_refuse(c, service,
+                       "source.skip cannot leave it out, because %s uses its network, and that "
+                       "service's traffic " BY_HOME_ADDRESS ". Leave out both, or neither",
+                       user->name);
+    else if (loss != NULL && (is_vpn(service) || asks_for_login(c)))
+        compose_warn(c, "source.skip leaves out %.60s. Without it, %s", service->key, loss);
+}
+
+void skip_check(struct compose *c)
+{
+    const char *list = compose_read_setting(c->input, "skip");
+
+    for (size_t length; list != NULL && *list != '\0';
+         list += length + strspn(list + length, ", ")) {
+        const char *name = compose_format(c, "%.*s", (int)(length = strcspn(list, ", ")), list);
+        const struct entry *service = entry_get(entry_get(c->top, "services"), name);
+
+        if (service == NULL)
+            compose_warn(c, "the setting source.skip names %.60s, which is no service", name);
+        else
+            check_skipped(c, service);
+    }
+}
+
+void skip_refuse_shared_network(struct compose *c, const struct entry *mode, const char *name)
+{
+    const struct entry *other = list_services(c);
+
+    while (other != NULL && !is_named(other, name))
+        other = other->next;
+    if (other != NULL && is_vpn(other))
+        compose_refuse(c, mode,
+                       "Covey cannot send its traffic through %.60s. Without that VPN, all of "
+                       "it " BY_HOME_ADDRESS ", unprotected. Run this service on another machine",
+                       name);
+    else
+        compose_refuse(c, mode,
+                       "each service has its own address, and cannot use the network of %.60s. If "
+                       "that is a VPN or a filter, this service's traffic " BY_HOME_ADDRESS
+                       ", unprotected. If they only talk over localhost, use the other's name in "
+                       "place of that and of this line",
+                       name);
+}
