@@ -85,7 +85,7 @@ static void test_no_push_loses_what_an_app_has_written(void **state)
 
 static void test_a_mount_survives_its_line(void **state)
 {
-    const struct kind_mount sent = {CONTAINER_MOUNT_PROJECT, "/a b", "c:d", "1", true};
+    const struct kind_mount sent = {CONTAINER_MOUNT_PROJECT, "/a b", "c:d", "1", true, NULL};
     char line[CONTAINER_MOUNT_LINE_MAX];
     struct text lines = {0};
     struct kind_mount got;

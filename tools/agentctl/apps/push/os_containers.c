@@ -162,7 +162,7 @@ static int list_deployed_protections(const struct container_push *push,
     snprintf(name, sizeof name, "%.40s:%s", push->head, source);
     /* Without those files, nothing has been asked for. */
     if (import_read_id(push->repo, &find, "find the deployed files", tree, NULL) == ERR_NONE)
-        rc = list_files(push->repo, tree, input.listing, err);
+        rc = import_list_files(push->repo, tree, input.listing, err);
     *asked = rc == ERR_NONE ? compose_list_protections(&input) : NULL;
     if (rc == ERR_NONE && *asked == NULL)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
