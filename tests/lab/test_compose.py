@@ -36,12 +36,12 @@ services:
     build: {{context: app, args: [MAKER=ann]}}
     entrypoint: /src/start
     stop_signal: SIGKILL
-    healthcheck: {{test: "grep CapBnd /proc/self/status >/tmp/probe"}}
+    healthcheck: {{test: "sh /src/limits >/tmp/next && mv /tmp/next /tmp/probe"}}
     read_only: true
     cap_drop: [all]
     cap_add: [kill]
     security_opt: ["no-new-privileges:true"]
-    ulimits: {{core: 0, nproc: 999999999}}
+    ulimits: {{core: 0, nproc: 999999999, nofile: 777}}
     tmpfs: ["/small:noexec,size=64k,mode=700", "/large:size=64000g"]
     volumes: [/own, /tmp]
   db:
@@ -79,13 +79,15 @@ VOLUME /declared /run
 RUN --mount=type=bind,source=www,target=/pages cp -r /pages/. /www && chmod +x /www/cgi-bin/*
 CMD ["httpd", "-f", "-p", "80", "-h", "/www"]
 """
-CAP_KILL = 5
+LIMITS = """grep 'CapBnd\\|NoNewPrivs' /proc/self/status; ulimit -Hc; ulimit -Hn
+touch /x 2>/dev/null || echo read-only"""
+LOCKED = ["CapBnd:", f"{1 << 5:016x}", "NoNewPrivs:", "1", "0", "777", "read-only"]  # 5: CAP_KILL
 UNUSED_STEPS_MAX = 16  # of os_dockerfile.c
 ASK = """#!/bin/sh
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
 printf 'get token\\r\\nquit\\r\\n' | nc db 6379 | tr -d '\\r' | sed -n 2p
 """
-SOURCE: Files = {"Dockerfile": DOCKERFILE, "build.log": "",
+SOURCE: Files = {"Dockerfile": DOCKERFILE, "build.log": "", "limits": LIMITS,
                  "www/index.html": "one", "www/cgi-bin/token": ASK}
 
 
@@ -126,9 +128,13 @@ class Compose(ImageTest):
             for d in / /src /own /declared /run /tmp /small /dev/shm; do
                 touch $d/x 2>/dev/null && echo $d
             done; true""").split(), ["/own", "/declared", "/run", "/tmp", "/small", "/dev/shm"])
-        self.assertEqual(self.sh("shop-locked", "grep -h 'CapBnd\\|NoNew' /tmp/probe /proc/1/status;"
-                                 "ulimit -Hc; chown 1 /own/x 2>/dev/null || echo no").split(),
-                         [*["CapBnd:", f"{1 << CAP_KILL:016x}"] * 2, "NoNewPrivs:", "1", "0", "no"])
+        inside = self.flock.must(self.home("shop"), "exec", "shop-locked", "--", "sh", "/src/limits",
+                                 input="").stdout
+        seen = {"run": self.sh("shop-locked", LIMITS), "exec": inside,
+                "health check": self.sh("shop-locked", "cat /tmp/probe")}
+        self.assertEqual({way: text.split() for way, text in seen.items()},
+                         dict.fromkeys(seen, LOCKED))
+        self.assertEqual(self.sh("shop-locked", "chown 1 /own/x 2>/dev/null || echo no"), "no")
         mounts = self.sh("shop-locked", "cat /proc/mounts")
         self.assertRegex(mounts, r"/small tmpfs \S*noexec\S*size=64k,mode=700")
         self.assertNotRegex(mounts, r"/large tmpfs \S*size=\d{11}k")
@@ -144,8 +150,8 @@ class Compose(ImageTest):
                          ["one", "by ann\n", "made-up-1\n"])
         self.assertEqual(self.sh("shop-app",
                                  "cat /run/secrets/api-key /conf/own/word; ls /src /www"),
-                         "made-up-keyimage\n/src:\nDockerfile\nbase.tar\nstart\nwww\n\n/www:\nassets\n"
-                         "cgi-bin\nindex.html\nstep\nuser\nusers")
+                         "made-up-keyimage\n/src:\nDockerfile\nbase.tar\nlimits\nstart\nwww\n\n"
+                         "/www:\nassets\ncgi-bin\nindex.html\nstep\nuser\nusers")
         self.assertEqual(self.sh("shop-app", "wget -qO- front/edition; ls /bin/vi; true"), "first")
         own = self.sh("shop-seed", "grep ' seed' /etc/hosts").split()[0]
         self.assertIn(f" addr={own}:", self.sh("shop-seed", "redis-cli -h db client info"))
@@ -282,6 +288,11 @@ class Compose(ImageTest):
         self.assertEqual(self.get("solo"), "three")
         (own / ".dockerignore").write_bytes("*.log\n".encode("utf-16-le"))
         self.assertIn(".dockerignore cannot be read", self.push("solo", {}, succeeds=False))
+        (own / ".dockerignore").write_bytes(b"*.log\n" * (1 << 18))
+        self.assertIn("it is to ignore", self.push("solo", {}, succeeds=False))
+        (own / ".dockerignore").unlink()
+        (own / ".dockerignore").symlink_to("../elsewhere")
+        self.assertIn("it is to ignore", self.push("solo", {}, succeeds=False))
         (own / ".dockerignore").unlink()
         self.push("solo", {})
         self.assertIn("built from a Dockerfile", self.image("show", "solo", succeeds=False))
@@ -296,6 +307,17 @@ class Compose(ImageTest):
         said = self.push("odd", {"Procfile": "web: exit 1\n", "Dockerfile": "FROM scratch\n"},
                          succeeds=False)
         self.assertIn("to build its Dockerfile instead", said)
+
+    def test_a_job_has_the_protections_of_its_service(self) -> None:
+        self.add_base("vault", ".")
+        self.push("vault", {**SOURCE, "compose.yaml": """
+services:
+  a: {build: ., stop_signal: SIGKILL, read_only: true, cap_drop: [ALL], cap_add: [KILL],
+      ulimits: {core: 0, nofile: 777}}"""})
+        self.shell("settings", "vault", "set", "jobs.look.schedule=@yearly",
+                   "jobs.look.command=sh /src/limits >/declared/seen")
+        self.shell("cron", "run", "vault-look", "--wait")
+        self.assertEqual(self.sh("vault", "cat /declared/seen").split(), LOCKED)
 
 
 if __name__ == "__main__":

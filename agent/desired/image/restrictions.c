@@ -1,5 +1,6 @@
 #include "agent/desired/image/restrictions.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -7,7 +8,6 @@
 #include "proto/base/text.h"
 
 #define DIGITS_MAX 18 /* so that a number fits into int64_t */
-#define ULIMIT_PREFIX "RLIMIT_"
 #define MODE_FOR_ALL 01777
 #define MODE_MAX 07777
 
@@ -28,7 +28,7 @@ static bool take_number(const char **rest, const char *label, int base, uint64_t
     return true;
 }
 
-bool ulimit_parse(const char *text, struct ulimit *limit)
+bool ulimit_find(const char *name, struct ulimit *limit)
 {
     /* In the order of their numbers, which is the same on ARM and x86. */
     static const char *const names[ULIMITS_MAX] = {
@@ -36,17 +36,22 @@ bool ulimit_parse(const char *text, struct ulimit *limit)
         "RLIMIT_CORE",     "RLIMIT_RSS",   "RLIMIT_NPROC",  "RLIMIT_NOFILE",
         "RLIMIT_MEMLOCK",  "RLIMIT_AS",    "RLIMIT_LOCKS",  "RLIMIT_SIGPENDING",
         "RLIMIT_MSGQUEUE", "RLIMIT_NICE",  "RLIMIT_RTPRIO", "RLIMIT_RTTIME"};
-    size_t length = strspn(text, "abcdefghijklmnopqrstuvwxyz");
-    const char *rest = text + length;
 
     *limit = (struct ulimit){0};
-    for (unsigned i = 0; i < ULIMITS_MAX; i++) {
-        const char *name = names[i] + strlen(ULIMIT_PREFIX);
-
-        if (strlen(name) == length && strncasecmp(text, name, length) == 0)
+    for (unsigned i = 0; i < ULIMITS_MAX; i++)
+        if (strcasecmp(name, names[i]) == 0)
             *limit = (struct ulimit){.resource = i, .name = names[i]};
-    }
-    return limit->name != NULL && take_number(&rest, "=", 10, &limit->soft) &&
+    return limit->name != NULL;
+}
+
+bool ulimit_parse(const char *text, struct ulimit *limit)
+{
+    size_t length = strspn(text, "abcdefghijklmnopqrstuvwxyz");
+    const char *rest = text + length;
+    char name[ULIMIT_TEXT_MAX];
+
+    snprintf(name, sizeof name, "RLIMIT_%.*s", (int)length, text);
+    return ulimit_find(name, limit) && take_number(&rest, "=", 10, &limit->soft) &&
            take_number(&rest, ":", 10, &limit->hard) && *rest == '\0' && limit->soft <= limit->hard;
 }
 

@@ -16,6 +16,9 @@ struct ulimit {
     uint64_t soft, hard;
 };
 
+/* Sets @limit to the resource @name, such as "RLIMIT_CORE", with limits of 0. */
+bool ulimit_find(const char *name, struct ulimit *limit);
+
 /* Parses "NAME=SOFT:HARD", such as "core=0:0". */
 bool ulimit_parse(const char *text, struct ulimit *limit);
 

@@ -129,6 +129,23 @@ static int read_ulimits(const char *list, struct bundle_order *wishes, struct er
     return ERR_NONE;
 }
 
+/* The shim has set this limit. The bundle repeats it for container_enter. */
+static void add_open_files(struct bundle_order *wishes)
+{
+    struct ulimit *limit = &wishes->ulimits[wishes->ulimit_count];
+    struct rlimit own;
+
+    for (size_t i = 0; i < wishes->ulimit_count; i++)
+        if (wishes->ulimits[i].resource == RLIMIT_NOFILE)
+            return;
+    if (wishes->ulimit_count == ULIMITS_MAX || getrlimit(RLIMIT_NOFILE, &own) != 0 ||
+        !ulimit_find("RLIMIT_NOFILE", limit))
+        return;
+    limit->soft = own.rlim_cur;
+    limit->hard = own.rlim_max;
+    wishes->ulimit_count++;
+}
+
 /* The file is mounted in the image, so it must be rewritten in place. */
 static bool write_in_place(const char *path, const char *text)
 {
@@ -200,6 +217,7 @@ static int write_bundle(const struct container_order *order, const json_t *confi
     wishes.dropped_capabilities = order->dropped_capabilities;
     if (rc == ERR_NONE)
         rc = read_ulimits(order->ulimits, &wishes, err);
+    add_open_files(&wishes);
     if (rc == ERR_NONE)
         rc = bundle_make(&wishes, &bundle, err);
     if (rc == ERR_NONE && !write_names(order))

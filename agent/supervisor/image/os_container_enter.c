@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -122,6 +123,36 @@ static void take_environment(const json_t *process)
     }
 }
 
+/* No process of an image may raise a hard limit, so a lower one of the caller stays. */
+static bool lower_limit(int resource, struct rlimit wanted)
+{
+    struct rlimit own;
+
+    if (getrlimit(resource, &own) != 0)
+        return false;
+    own.rlim_max = wanted.rlim_max < own.rlim_max ? wanted.rlim_max : own.rlim_max;
+    own.rlim_cur = wanted.rlim_cur < own.rlim_max ? wanted.rlim_cur : own.rlim_max;
+    return setrlimit(resource, &own) == 0;
+}
+
+static bool take_limits(const json_t *process)
+{
+    bool is_taken = true;
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(json_object_get(process, "rlimits"), i, entry)
+    {
+        const struct rlimit wanted = {(rlim_t)json_integer_value(json_object_get(entry, "soft")),
+                                      (rlim_t)json_integer_value(json_object_get(entry, "hard"))};
+        struct ulimit limit;
+
+        is_taken = is_taken && ulimit_find(distribution_text(entry, "type"), &limit) &&
+                   lower_limit((int)limit.resource, wanted);
+    }
+    return is_taken;
+}
+
 /* Only a child gets into the PID namespace. */
 static int run_child(const json_t *process, const char **command, int *status, struct err *err)
 {
@@ -133,7 +164,8 @@ static int run_child(const json_t *process, const char **command, int *status, s
 
         for (size_t i = 0; i < count; i++)
             command[i] = bundle_fill_word(json_object_get(process, "env"), command[i]);
-        execvp(command[0], (char *const *)command);
+        if (take_limits(process))
+            execvp(command[0], (char *const *)command);
         fprintf(stderr, "%s cannot run in the image: %s\n", command[0], strerror(errno));
         _exit(NOT_FOUND);
     }
