@@ -520,6 +520,55 @@ class Protections(Case):
             self.assertIn("source.skip cannot leave it out, because torrent uses its network",
                           self.refuse(compose, source=f"skip: {name}"))
 
+    def test_no_advice_removes_the_device_of_a_vpn(self):
+        said = self.refuse(one("devices: [/dev/net/tun]", "  b: {image: x}"))
+        self.assertRegex(said, "compose.yaml:2: a: this VPN .* by the home's address")
+        self.assertNotRegex(said, "skip|[Rr]emove|devices=")
+
+    def test_advice_says_what_an_unknown_vpn_or_a_filter_has_done(self):
+        compose = one("cap_add: [NET_ADMIN]", "  fail2ban: {image: x, privileged: true}\n"
+                                              "  b: {image: x}")
+        self.assertRegex(self.refuse(compose), "skip=fail2ban,a\nWithout a, any VPN .*\n"
+                                               "Without fail2ban, the requests that it blocks")
+        self.plan(compose, source="skip: 'a,fail2ban'")
+        self.assertEqual(self.answer["notes"].count("warning: source.skip leaves out"), 2)
+
+    def test_a_vpn_that_was_left_out_on_earlier_advice_is_an_opening_until_a_push(self):
+        compose, old = one("init: true", "  gluetun: {image: x}"), self.plan_as_0_7()
+        self.plan(compose, source="skip: gluetun", previous=old, command=True)
+        self.assertRegex(self.answer["openings"], "^compose.yaml:5: gluetun: .* this VPN")
+        self.plan(compose, source="skip: gluetun", previous=old)
+        self.plan(compose, source="skip: gluetun", previous=self.answer["manifest"], command=True)
+        self.assertEqual(self.answer["openings"], "")
+
+    def test_protect_gives_what_a_rollback_keeps(self):
+        old = self.plan_as_0_7()
+        self.assertIn("readOnlyRoot",
+                      self.plan_one("read_only: true", previous=old, protect=True)["container"])
+        new = self.answer["manifest"]
+        self.plan_one("read_only: true", previous=new, command=True)
+        self.assertEqual(self.answer["manifest"], new)
+        self.plan_one("read_only: true", previous=new, release=new)
+        self.assertEqual(self.answer["manifest"], new)
+
+    def test_an_image_with_a_misread_dockerignore_is_built_again_by_a_push(self):
+        base = {"Dockerfile": "FROM scratch", "compose.yaml": "services: {a: {build: .}}"}
+        misread = {".dockerignore": "\ufeff.env"}, {".DockerIgnore": ".env"}
+        for is_alone in False, True:
+            old = ask(base, dockerfile=is_alone)["manifest"].replace("# The owner's", "# No")
+            for files in misread:
+                with self.subTest(is_alone=is_alone, files=files):
+                    request = {"files": base | files, "dockerfile": is_alone}
+                    kept = ask(**request, previous=old, command=True,
+                               **({} if is_alone else {"before": request}))
+                    self.assertRegex(kept["openings"], r"(?i)^\.dockerignore:1: ")
+                    self.assertNotIn("revision", kept["manifest"])
+                    pushed = ask(**request, previous=old)["manifest"]
+                    self.assertIn("revision", pushed)
+                    again = ask(**request, previous=pushed, command=True)
+                    self.assertEqual((again["manifest"], again["openings"]), (pushed, ""))
+        self.assertNotIn("revision", ask(base | {".dockerignore": ".env\r\n"})["manifest"])
+
     def test_advice_says_that_a_proxy_s_login_is_lost(self):
         compose = ("services:\n  traefik: {image: x, volumes: ['/var/run/docker.sock:/s']}\n"
                    "  a: {image: x, labels: [traefik.http.middlewares.m.basicauth.users=u]}")
@@ -584,6 +633,7 @@ class LimitedKey(Case):
         compose = one(self.GREEDY)
         owners, keys = self.push(compose), self.push(compose, limited=True)
         self.assertEqual(self.push(compose, previous=keys, command=True), keys)
+        self.assertEqual(self.push(compose, previous=keys, protect=True), keys)
         self.assertEqual(self.push(compose, previous=owners, release=keys), keys)
         self.assertEqual(self.push(compose, previous=keys, release=owners, limited=True), keys)
         self.assertEqual(self.push(compose, previous=keys, release=owners), owners)
@@ -596,6 +646,37 @@ class LimitedKey(Case):
         kept = self.push(compose, previous=old, command=True)
         self.assertIn("65536Mi", kept)
         self.assertNotIn("65536", self.push(compose, previous=kept, limited=True))
+        protected = self.push(compose, previous=old, protect=True)
+        self.assertIn("65536Mi", protected)
+        self.assertNotIn("65536", self.push(compose, previous=protected, limited=True))
+
+    def test_such_limits_are_an_opening_if_the_app_has_a_key(self):
+        compose = one("mem_limit: 64g")
+        owners = self.push(compose)
+        old = owners.replace("# The owner's limits", "# Nothing")
+        self.assertIn("65536Mi", self.push(compose, previous=old, command=True, hasKey=True))
+        self.assertEqual(self.answer["openings"],
+                         "a: a limited key may have raised the limit for memory\n")
+        protected = self.push(compose, previous=old, protect=True, hasKey=True)
+        self.assertNotIn("65536", protected)
+        for previous, has_key in (old, False), (owners, True), (protected, True):
+            self.push(compose, previous=previous, command=True, hasKey=has_key)
+            self.assertEqual(self.answer["openings"], "")
+
+    def test_no_spelling_of_unlimited_lifts_a_limit(self):
+        last = self.push(one("mem_limit: 64m\n    pids_limit: 50\n    cpus: 0.5"))
+        for keys in ("init: true", "mem_limit: 0\n    pids_limit: -1\n    cpus: 0",
+                     "pids_limit: 99999999999\n    cpus: 0.0001\n    mem_limit: 9000t",
+                     "deploy: {resources: {limits: {memory: 9g, pids: 9999, cpus: '9'}}}",
+                     "cpu_quota: -1\n    shm_size: 9g\n    memswap_limit: -1"):
+            self.assertEqual(self.find_limits(one(keys), limited=True, previous=last),
+                             {"a": {"memory": "64Mi", "pids": 50, "cpu": "500m"}}, keys)
+
+    def test_the_times_of_an_image_are_bound_too(self):
+        check = {"Test": ["CMD", "ok"], "Interval": 3600 * 10**9, "Retries": 99}
+        probe = self.plan_one("init: true", limited=True, images={
+            "docker.io/library/x:latest": {"Healthcheck": check}})["readinessProbe"]
+        self.assertEqual((probe["periodSeconds"], probe["failureThreshold"]), (120, 10))
 
 
 class Names(Case):

@@ -18,11 +18,16 @@ struct fixture {
     json_t *descriptions;
 };
 
-static const char *read_file(void *context, const char *path)
+static const json_t *read_bytes(void *context, const char *path)
 {
     const struct fixture *fixture = context;
 
-    return json_string_value(json_object_get(json_object_get(fixture->request, "files"), path));
+    return json_object_get(json_object_get(fixture->request, "files"), path);
+}
+
+static const char *read_file(void *context, const char *path)
+{
+    return json_string_value(read_bytes(context, path));
 }
 
 static int describe(void *context, const struct image_name *name, const json_t **description,
@@ -84,6 +89,8 @@ static enum compose_occasion read_occasion(const json_t *request)
 {
     if (json_object_get(request, "release") != NULL)
         return COMPOSE_ROLLBACK;
+    if (json_is_true(json_object_get(request, "protect")))
+        return COMPOSE_PROTECT;
     return json_is_true(json_object_get(request, "command")) ? COMPOSE_COMMAND : COMPOSE_PUSH;
 }
 
@@ -116,9 +123,11 @@ json_t *compose_fixture_plan(const json_t *request)
                                   .occasion = read_occasion(request),
                                   .release = json_string_value(json_object_get(request, "release")),
                                   .is_limited = json_is_true(json_object_get(request, "limited")),
+                                  .has_limited_key = json_is_true(json_object_get(request, "hasKey")),
                                   .default_memory = UINT64_C(1) << 30,
                                   .context = &fixture,
                                   .read = read_file,
+                                  .read_bytes = read_bytes,
                                   .describe = describe,
                                   .refuse_port = refuse_port};
     const struct tree_document *settings = NULL;

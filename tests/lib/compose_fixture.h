@@ -11,9 +11,9 @@
  * variables, and either "error" or "manifest". With a manifest, it has "invalid" if the cluster
  * would refuse it, and the variables of a pushed .env in "clear" and "private".
  *
- * It is the owner's push, unless the request has "limited": true, "command": true, or the manifest
- * of the "release" of a rollback. "before" has the deployed "files", if those were others. The
- * answer also has the "openings". */
+ * It is the owner's push, unless the request has "limited", "command" or "protect" as true, or the
+ * manifest of the "release" of a rollback. "hasKey": the app has a limited key. "before" has the
+ * deployed "files", if those were others. The answer also has the "openings". */
 json_t *compose_fixture_plan(const json_t *request);
 
 #endif

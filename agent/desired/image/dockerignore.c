@@ -69,3 +69,19 @@ size_t dockerignore_simplify(const char *text, struct text *out)
     }
     return 0;
 }
+
+bool dockerignore_is_plain(const char *bytes, size_t size)
+{
+    bool is_comment = false;
+
+    for (size_t i = 0; i < size; i++) {
+        bool ends_line = i + 1 == size || bytes[i + 1] == '\n';
+        bool is_special = (unsigned char)bytes[i] > '~' || bytes[i] == '\\';
+
+        if (i == 0 || bytes[i - 1] == '\n')
+            is_comment = bytes[i] == '#';
+        if (bytes[i] == '\0' || (bytes[i] == '\r' && !ends_line) || (is_special && !is_comment))
+            return false;
+    }
+    return true;
+}

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <sys/resource.h>
 
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/dockerfile.h"
@@ -62,6 +63,51 @@ static void test_a_dockerignore_from_windows_is_read_or_refused(void **state)
     assert_string_equal(simple.data, "a b\nc\\d\nc/d\n!e\\f\ng/\n");
     assert_int_equal(dockerignore_simplify("a\n\xe4\n", &simple), 2);
     text_free(&simple);
+}
+
+static void test_a_dockerignore_is_plain_if_buildah_reads_it_as_meant(void **state)
+{
+    static const char *const plain[] = {"", "a\r\nb\r", "# \xc3\xa4 \\\n*.log"};
+    static const char *const others[] = {UTF8_BOM "# a", "a\\b", "# a\rb", "a" NO_BREAK_SPACE};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
+        assert_true(dockerignore_is_plain(plain[i], strlen(plain[i])));
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        assert_false(dockerignore_is_plain(others[i], strlen(others[i])));
+    assert_false(dockerignore_is_plain("#\0", 2));
+}
+
+static void test_a_ulimit_has_a_known_name_and_two_ordered_numbers(void **state)
+{
+    static const char *const invalid[] = {
+        "",         "core",      "core=1",   "core=2:1", "core=-1:1",
+        "cor=1:1",  "cores=1:1", "CORE=1:1", "core=1:1,", "core=1:9999999999999999999"};
+    struct ulimit limit;
+
+    (void)state;
+    assert_true(ulimit_parse("nproc=5:9", &limit));
+    assert_string_equal(limit.name, "RLIMIT_NPROC");
+    assert_true(limit.resource == RLIMIT_NPROC && limit.soft == 5 && limit.hard == 9);
+    assert_true(ulimit_find("RLIMIT_RTTIME", &limit) && limit.resource == RLIMIT_RTTIME);
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++)
+        assert_false(ulimit_parse(invalid[i], &limit));
+}
+
+static void test_a_tmpfs_takes_only_its_known_options(void **state)
+{
+    static const char *const invalid[] = {"",       "noexec,",    "noexecs",   "size=1k", "mode=8",
+                                          "suid",   "mode=10000", "uid=65536", "gid=65536"};
+    struct tmpfs_options options;
+
+    (void)state;
+    assert_true(tmpfs_options_parse("size=9,noexec,mode=750,uid=1,gid=2", &options));
+    assert_true(options.size == 9 && options.forbids_programs && options.mode == 0750 &&
+                options.uid == 1 && options.gid == 2);
+    assert_true(tmpfs_options_parse("uid=7", &options));
+    assert_true(options.size == 0 && !options.forbids_programs && options.mode == 01777);
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++)
+        assert_false(tmpfs_options_parse(invalid[i], &options));
 }
 
 /* Each version is absent, or one of three contents. */
@@ -134,6 +180,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_dockerfile_loses_only_what_buildah_lacks),
         cmocka_unit_test(test_a_dockerignore_from_windows_is_read_or_refused),
+        cmocka_unit_test(test_a_dockerignore_is_plain_if_buildah_reads_it_as_meant),
+        cmocka_unit_test(test_a_ulimit_has_a_known_name_and_two_ordered_numbers),
+        cmocka_unit_test(test_a_tmpfs_takes_only_its_known_options),
         cmocka_unit_test(test_no_push_loses_what_an_app_has_written),
         cmocka_unit_test(test_a_mount_survives_its_line),
         cmocka_unit_test(test_a_word_stands_for_a_variable),

@@ -1,10 +1,12 @@
 #include "tools/agentctl/lib/limited_key.h"
 
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/deploy/git/os_git.h"
+#include "agent/sys/os_file.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* The head of the branch still has a workload that has failed, which the applied state may lack. */
@@ -41,4 +43,20 @@ bool limited_key_may_read(const struct context *context, const char *name)
     is_own = w != NULL && strcmp(w->app, app) == 0;
     desired_free(desired);
     return is_own;
+}
+
+bool limited_key_exists(const char *app)
+{
+    const struct passwd *user = getpwnam(KEYS_USER);
+    char path[PATH_MAX], command[sizeof LIMITED_KEY_COMMAND "\"" + NODE_NAME_MAX];
+    struct text keys;
+    bool exists;
+
+    if (user == NULL || os_path_format(path, NULL, "%s" KEYS_FILE, user->pw_dir) != ERR_NONE ||
+        os_file_read(AT_FDCWD, path, 0, KEYS_FILE_MAX, &keys, NULL) != ERR_NONE)
+        return false;
+    snprintf(command, sizeof command, LIMITED_KEY_COMMAND "%s\"", app);
+    exists = strstr(keys.data, command) != NULL;
+    text_free(&keys);
+    return exists;
 }

@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/login/older_verbs.h"
 
 /* A forced command is "[allow RIGHTS] [push-only APP]". Release 0.4 knows only the second part, and
  * refuses a key with the first. */
 #define ALLOW "allow "
-#define PUSH_ONLY "push-only "
 #define RIGHTS_TEXT_MAX 128
 #define VERBS_TEXT_MAX 128
 
@@ -80,7 +80,7 @@ void access_put_forced(struct text *out, const struct access_key *key)
         access_put_rights(out, key->granted);
     }
     if (key->app[0] != '\0')
-        text_put(out, "%s" PUSH_ONLY "%s", key->granted != 0 ? " " : "", key->app);
+        text_put(out, "%s" LIMITED_KEY_COMMAND "%s", key->granted != 0 ? " " : "", key->app);
 }
 
 int access_parse_forced(const char *line, struct access_key *key, struct err *err)
@@ -96,14 +96,14 @@ int access_parse_forced(const char *line, struct access_key *key, struct err *er
         line += strlen(rights);
         if (*line++ == '\0')
             return ERR_NONE;
-    } else if (!text_starts_with(line, PUSH_ONLY)) {
+    } else if (!text_starts_with(line, LIMITED_KEY_COMMAND)) {
         return ERR_NOTFOUND;
     }
-    if (!text_starts_with(line, PUSH_ONLY) || !name_valid(line + strlen(PUSH_ONLY)))
+    if (!text_starts_with(line, LIMITED_KEY_COMMAND) || !name_valid(line + strlen(LIMITED_KEY_COMMAND)))
         return err_set(err, ERR_INVALID,
                        "this key's line in authorized_keys is damaged: remove the key, and add it "
                        "again with agentctl ssh-key");
-    snprintf(key->app, sizeof key->app, "%s", line + strlen(PUSH_ONLY));
+    snprintf(key->app, sizeof key->app, "%s", line + strlen(LIMITED_KEY_COMMAND));
     return ERR_NONE;
 }
 

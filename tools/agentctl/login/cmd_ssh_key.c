@@ -11,12 +11,11 @@
 
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/login/access.h"
 #include "tools/agentctl/login/ssh_keys.h"
 #include "tools/agentctl/repository/files/secret_file.h"
 
-#define USER "covey"
-#define FILE_MAX (256 * 1024) /* bytes of authorized_keys */
 #define OPTIONS "restrict"    /* no forwarding, no terminal: sshd(8) */
 #define FORCED OPTIONS ",command=\""
 #define FORCED_MAX 256
@@ -28,17 +27,17 @@
  * user does not exist), ERR_IO. */
 static int find_file(char path[PATH_SIZE], bool make, struct err *err)
 {
-    const struct passwd *user = getpwnam(USER);
+    const struct passwd *user = getpwnam(KEYS_USER);
 
     if (user == NULL)
         return err_set(err, ERR_NOTFOUND,
-                       "there is no user " USER " on this machine: Covey's package creates it");
+                       "there is no user " KEYS_USER " on this machine: Covey's package creates it");
     snprintf(path, PATH_SIZE, "%s/.ssh", user->pw_dir);
     if (make && mkdir(path, 0755) != 0 && errno != EEXIST)
         return err_errno(err, errno == EACCES ? ERR_DENIED : ERR_IO, errno,
                          "create the folder %s (sudo?)", path);
-    if (snprintf(path, PATH_SIZE, "%s/.ssh/authorized_keys", user->pw_dir) >= PATH_SIZE)
-        return err_set(err, ERR_LIMIT, "the home of " USER " has too long a path");
+    if (snprintf(path, PATH_SIZE, "%s" KEYS_FILE, user->pw_dir) >= PATH_SIZE)
+        return err_set(err, ERR_LIMIT, "the home of " KEYS_USER " has too long a path");
     return ERR_NONE;
 }
 
@@ -83,7 +82,7 @@ static int read_authorized_keys(const char *path, char **text, struct err *err)
     int rc = check_permission(path, R_OK, err);
 
     if (rc == ERR_NONE)
-        rc = secret_file_read(path, FILE_MAX, text, &len, err);
+        rc = secret_file_read(path, KEYS_FILE_MAX, text, &len, err);
     if (rc != ERR_NOTFOUND)
         return rc;
     *text = strdup("");
@@ -263,7 +262,7 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
     int rc = find_file(path, adds, &err);
 
     if (rc == ERR_NONE && adds)
-        rc = secret_file_read_text(argument, FILE_MAX / 8, &added, &size, NULL, &err);
+        rc = secret_file_read_text(argument, KEYS_FILE_MAX / 8, &added, &size, NULL, &err);
     if (rc == ERR_NONE)
         rc = lock_authorized_keys(path, &lock, &err);
     if (rc == ERR_NONE)

@@ -22,7 +22,7 @@
 struct lookup { /* what compose_input's functions use */
     const struct container_push *push;
     const char *tree;
-    json_t *texts;           /* the files that were read */
+    json_t *texts, *bytes;   /* the files that were read */
     json_t *release, *asked; /* for read_history */
     struct pins pins;
     struct desired *desired; /* of the head; it is loaded when it is needed */
@@ -37,7 +37,9 @@ static enum compose_occasion find_occasion(const struct import *import)
 {
     if (import->is_rollback)
         return COMPOSE_ROLLBACK;
-    return is_push(import) ? COMPOSE_PUSH : COMPOSE_COMMAND;
+    if (!is_push(import))
+        return COMPOSE_COMMAND;
+    return import->is_stored ? COMPOSE_PROTECT : COMPOSE_PUSH;
 }
 
 /* ---- what the generator asks for ---- */
@@ -57,16 +59,26 @@ static json_t *decode(const json_t *bytes)
     return decoded;
 }
 
-static const char *read_text(void *context, const char *path)
+static const json_t *read_bytes(void *context, const char *path)
 {
     const struct lookup *lookup = context;
     json_t *wanted = json_pack("{s:n}", path);
 
-    if (json_object_get(lookup->texts, path) == NULL && path[0] != '\0' &&
+    if (json_object_get(lookup->bytes, path) == NULL && path[0] != '\0' &&
         strchr(path, '\n') == NULL &&
-        import_read_files(lookup->push->repo, lookup->tree, IMPORT_TOP, wanted, NULL) == ERR_NONE)
-        (void)json_object_set_new(lookup->texts, path, decode(json_object_get(wanted, path)));
+        import_read_files(lookup->push->repo, lookup->tree, IMPORT_TOP, wanted, NULL) == ERR_NONE &&
+        json_is_string(json_object_get(wanted, path)))
+        (void)json_object_update(lookup->bytes, wanted);
     json_decref(wanted);
+    return json_object_get(lookup->bytes, path);
+}
+
+static const char *read_text(void *context, const char *path)
+{
+    const struct lookup *lookup = context;
+
+    if (json_object_get(lookup->texts, path) == NULL)
+        (void)json_object_set_new(lookup->texts, path, decode(read_bytes(context, path)));
     return json_string_value(json_object_get(lookup->texts, path));
 }
 
@@ -146,7 +158,7 @@ static int list_deployed_protections(const struct container_push *push,
 {
     char name[COMMIT_TEXT + IMPORT_PATH_SIZE], tree[COMMIT_TEXT];
     const struct git_call find = {.args = {"rev-parse", "--verify", name}};
-    struct lookup lookup = {push, tree, .texts = json_object()};
+    struct lookup lookup = {push, tree, .texts = json_object(), .bytes = json_object()};
     struct compose_input input = {.app = next->app,
                                   .host = next->host,
                                   .source =
@@ -156,7 +168,8 @@ static int list_deployed_protections(const struct container_push *push,
                                   .listing = json_object(),
                                   .variables = list_variables(push->deployed_settings),
                                   .context = &lookup,
-                                  .read = read_text};
+                                  .read = read_text,
+                                  .read_bytes = read_bytes};
     int rc = ERR_NONE;
 
     snprintf(name, sizeof name, "%.40s:%s", push->head, source);
@@ -169,6 +182,7 @@ static int list_deployed_protections(const struct container_push *push,
     json_decref(input.listing);
     json_decref(input.variables);
     json_decref(lookup.texts);
+    json_decref(lookup.bytes);
     return rc;
 }
 
@@ -211,7 +225,8 @@ static void print_way(const struct compose_input *input, const struct way_facts 
         return;
     fprintf(stderr, VERDICT_PREFIX "%s runs by %s, because %s", input->app, what, choice.why);
     if (others[0] != '\0')
-        fprintf(stderr, ". For another way: ssh covey@%s settings %s set source.way=%s",
+        fprintf(stderr, ". For another way%s: ssh covey@%s settings %s set source.way=%s",
+                choice.way == WAY_BY_COMPOSE ? ", without that file's services and protections" : "",
                 input->host, input->app, others);
     fputc('\n', stderr);
 }
@@ -411,7 +426,7 @@ static int plan_container(struct container_push *push, struct compose_input *inp
 int containers_plan(struct container_push *push, struct import_changes *changes, struct err *err)
 {
     const struct recipe_plan *recipe = push->recipe;
-    struct lookup lookup = {push, changes->tree, .texts = json_object()};
+    struct lookup lookup = {push, changes->tree, .texts = json_object(), .bytes = json_object()};
     struct compose_input input = {
         .app = push->import->name,
         .host = push->platform->host[0] != '\0' ? push->platform->host : EXAMPLE_HOST,
@@ -424,9 +439,11 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .is_worker = recipe != NULL && recipe->web.size == 0,
         .occasion = find_occasion(push->import),
         .is_limited = getenv(LIMITED_KEY_VARIABLE) != NULL,
+        .has_limited_key = limited_key_exists(push->import->name),
         .workloads = tree_get(tree_get(push->settings, "spec"), "workloads"),
         .context = &lookup,
         .read = read_text,
+        .read_bytes = read_bytes,
         .describe = describe,
         .refuse_port = refuse_port};
     int rc = import_list_files(push->repo, changes->tree, input.listing, err);
@@ -438,6 +455,7 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
     json_decref(input.listing);
     json_decref(input.variables);
     json_decref(lookup.texts);
+    json_decref(lookup.bytes);
     json_decref(lookup.release);
     json_decref(lookup.asked);
     desired_free(lookup.desired);

@@ -11,6 +11,7 @@
 #include "tools/agentctl/generate/compose/inside.h"
 
 #define ALLOWANCE_LINE "# The owner's limits: "
+#define NOT_KNOWN "not known"
 #define KEY_LINE "# A limited key has changed the app since.\n"
 #define UNLIMITED INT64_MAX
 #define MIB_SHIFT 20
@@ -27,8 +28,8 @@ struct limit {
     const char *keys[PATH_KEYS_MAX + 1]; /* of its field in a spec */
     const char *name, *unit;             /* with a unit, the field is a text */
     enum limit_kind kind;
-    int64_t
-        normal; /* for a key, and unless it is a time also without the field; 0: the cluster's */
+    /* For a key, and unless it is a time also without the field. 0: the cluster's default. */
+    int64_t normal;
     int64_t least;
 };
 
@@ -160,6 +161,13 @@ bool allowance_is_recorded(const char *manifest)
     return find_comment(manifest, ALLOWANCE_LINE) != NULL;
 }
 
+static bool is_known(const char *manifest)
+{
+    const char *text = find_comment(manifest, ALLOWANCE_LINE);
+
+    return text != NULL && !text_starts_with(text, NOT_KNOWN);
+}
+
 static json_t *read_allowance(const char *manifest)
 {
     const char *text = find_comment(manifest, ALLOWANCE_LINE);
@@ -256,8 +264,8 @@ static void report(struct compose *c, const struct service *s, const struct limi
                                        wanted != UNLIMITED ? wanted : 2 * ceiling, limit->unit)));
 }
 
-/* A value below a setting is lowered too, since the owner may unset that. Returns whether any is.
- */
+/* Returns whether it has lowered a value. One that a setting replaces is lowered too, because the
+ * owner may unset that. */
 static bool enforce(struct compose *c, json_t *allowance, const struct limit *limit)
 {
     int64_t spare = find_spare(c, allowance, limit);
@@ -279,13 +287,30 @@ static bool enforce(struct compose *c, json_t *allowance, const struct limit *li
     return has_lowered;
 }
 
+/* Covey 0.7 has given a key all that its file asked for. */
+static bool note_raised(struct compose *c)
+{
+    bool is_raised = false;
+
+    for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
+        for (const struct limit *limit = limits; limit < limits + LIMIT_COUNT; limit++) {
+            if (read_asked(s, limit) <= find_normal(c, limit) || read_setting(c, s, limit) != 0)
+                continue;
+            compose_note_opening(c, NULL, "%s: a limited key may have raised the limit for %s",
+                                 s->name, limit->name);
+            is_raised = true;
+        }
+    }
+    return is_raised;
+}
+
 static void record(struct compose *c, const json_t *allowance, bool is_by_key)
 {
     char *text = json_dumps(allowance, JSON_SORT_KEYS);
 
     if (text != NULL)
         text_put(&c->allowance, ALLOWANCE_LINE "%s\n%s", text, is_by_key ? KEY_LINE : "");
-    c->lacks_memory |= text == NULL || c->allowance.failed;
+    c->lacks_memory |= text == NULL;
     free(text);
 }
 
@@ -295,17 +320,22 @@ void allowance_apply(struct compose *c)
     bool is_owners_rollback = input->occasion == COMPOSE_ROLLBACK && !input->is_limited;
     bool is_owners_push = input->occasion == COMPOSE_PUSH && !input->is_limited;
     const char *origin = is_owners_rollback ? input->release : input->previous;
-    bool is_by_key =
-        input->is_limited || (!is_owners_push && find_comment(origin, KEY_LINE) != NULL);
     /* Covey 0.7 has not recorded who pushed, and only a push finds out. */
-    bool is_unknown = !is_by_key && !is_owners_push && !allowance_is_recorded(origin);
+    bool is_unknown = !input->is_limited && !is_owners_push && !is_known(origin);
+    bool is_suspected = is_unknown && input->has_limited_key && note_raised(c);
+    bool is_by_key = input->is_limited ||
+                     (!is_owners_push && find_comment(origin, KEY_LINE) != NULL) ||
+                     (is_suspected && input->occasion == COMPOSE_PROTECT);
     json_t *allowance =
         is_by_key ? read_allowance(origin) : make_allowance(c, is_unknown && !is_owners_rollback);
     bool has_lowered = false;
 
     for (size_t i = 0; i < LIMIT_COUNT; i++)
         has_lowered |= enforce(c, allowance, &limits[i]);
-    if (!is_unknown || has_lowered)
+    if (!is_unknown || is_by_key || has_lowered)
         record(c, allowance, is_by_key || has_lowered);
+    else if (input->occasion == COMPOSE_PROTECT || allowance_is_recorded(origin))
+        text_put(&c->allowance, ALLOWANCE_LINE NOT_KNOWN "\n");
+    c->lacks_memory |= c->allowance.failed;
     json_decref(allowance);
 }

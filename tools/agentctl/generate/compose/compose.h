@@ -17,6 +17,7 @@
 enum compose_occasion {
     COMPOSE_COMMAND, /* the files stay, and a variable or a setting may change */
     COMPOSE_PUSH,
+    COMPOSE_PROTECT, /* the files stay, and get what a push would give them, but no higher limits */
     COMPOSE_ROLLBACK,
 };
 
@@ -37,12 +38,15 @@ struct compose_input {
      * those. */
     const json_t *asked_before;
     bool is_limited;                   /* a limited key makes the change */
+    bool has_limited_key;              /* such a key may push the app */
     uint64_t default_memory;           /* the cluster's, in bytes; 0: it has none */
     const struct tree_node *workloads; /* that section of the app's settings, or NULL */
 
     void *context;
     /* The file as UTF-8 with LF, which the context keeps; NULL: it cannot be read. */
     const char *(*read)(void *context, const char *path);
+    /* The bytes of the file as a string, which the context keeps; NULL: it cannot be read. */
+    const json_t *(*read_bytes)(void *context, const char *path);
     /* Sets *@description, which is borrowed, to {"image": the name with its digest, "config"}. */
     int (*describe)(void *context, const struct image_name *name, const json_t **description,
                     struct err *err);

@@ -67,6 +67,11 @@ void devices_read(struct compose *c)
             continue;
         }
         grant = find_grant(c, &wanted);
+        if (grant == NULL && strcmp(wanted.path, COMPOSE_TUNNEL_DEVICE) == 0) {
+            compose_refuse(c, item, "it cannot make a tunnel: " COMPOSE_NO_PRIVILEGES);
+            skip_offer(c);
+            continue;
+        }
         if (grant != NULL) {
             (void)json_array_append_new(compose_array(c->current->spec, "devices"),
                                         json_string(grant));
@@ -74,8 +79,7 @@ void devices_read(struct compose *c)
         }
         if (strcmp(wanted.path, wanted.inside) == 0)
             text = compose_format(c, "%s", wanted.path);
-        compose_refuse(
-            c, item, "the app has not been given the device %s. Set it, or remove this line", text);
+        compose_refuse(c, item, "the app has not been given the device %s. Set it, or remove this line", text);
         skip_offer(c);
         (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
     }

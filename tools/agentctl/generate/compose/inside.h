@@ -15,6 +15,7 @@
 #define COMPOSE_FAULTS_MAX 20     /* that one push prints */
 #define COMPOSE_PORTS_MAX 64      /* that are read of one service */
 #define COMPOSE_NO_PRIVILEGES "a container has no privileges on the Pi"
+#define COMPOSE_TUNNEL_DEVICE "/dev/net/tun"
 
 /* A value of a Compose file, without aliases and with its variables filled in. */
 struct entry {
@@ -138,6 +139,7 @@ const char *path_folder(struct compose *c, const char *path);
 /* The part of @path below @folder, or NULL. */
 const char *path_below(const char *path, const char *folder);
 bool path_is_file(const struct compose_input *input, const char *path);
+bool path_is_link(const struct compose_input *input, const char *path);
 /* The pushed file that is @path but for capitals, as on Windows; NULL: there is none. */
 const char *path_find_file(const struct compose_input *input, const char *path);
 /* A hash of the file or of all in the folder @path; 0: the push has nothing there. */
@@ -218,6 +220,8 @@ void ports_read(struct compose *c);
 void process_read(struct compose *c);
 void process_read_health(struct compose *c);                  /* after its image and the web port */
 uint16_t process_find_database_port(const struct service *s); /* of its image; 0: it is none */
+/* For source.c: gives @build a revision if an earlier Covey has misread its .dockerignore. */
+void ignore_file_read(struct compose *c, const char *context, const char *dockerfile, json_t *build);
 void source_read_build(struct compose *c);
 /* Returns its new spec.build. @dockerfile must be below @context. */
 json_t *source_begin_build(struct compose *c, const char *context, const char *dockerfile);

@@ -9,7 +9,6 @@
 
 #define SECRETS_FOLDER "/run/secrets/"
 #define HOME_FOLDER ".home" /* in the project, for paths that begin with ~/ */
-#define SYMBOLIC_LINK_MODE "120000"
 
 struct wish { /* one mount, as the file asks for it */
     const struct entry *entry;
@@ -124,14 +123,13 @@ static bool looks_like_file(const char *path)
 
 static void add_project_path(struct compose *c, const struct wish *wish, const char *path)
 {
-    const char *mode = json_string_value(json_object_get(c->input->listing, path));
     uint64_t revision = path_hash(c, path);
 
     if (text_equals(path_below(path, c->folder), ".env")) {
         add_env_file(c, wish, path);
         return;
     }
-    if (mode != NULL && text_starts_with(mode, SYMBOLIC_LINK_MODE))
+    if (path_is_link(c->input, path))
         compose_refuse(c, wish->entry, "%.100s is a symbolic link: name what it leads to", path);
     if (revision == 0 && looks_like_file(path) && looks_like_file(wish->path))
         compose_note(c, wish->entry,

@@ -5,6 +5,8 @@
 
 #include "tools/agentctl/generate/compose/inside.h"
 
+#define SYMBOLIC_LINK_MODE "120000"
+
 const char *path_resolve(struct compose *c, const char *folder, const char *path)
 {
     char resolved[DESIRED_PATH_MAX];
@@ -50,6 +52,13 @@ const char *path_below(const char *path, const char *folder)
 bool path_is_file(const struct compose_input *input, const char *path)
 {
     return json_object_get(input->listing, path) != NULL;
+}
+
+bool path_is_link(const struct compose_input *input, const char *path)
+{
+    const char *mode = json_string_value(json_object_get(input->listing, path));
+
+    return mode != NULL && text_starts_with(mode, SYMBOLIC_LINK_MODE);
 }
 
 const char *path_find_file(const struct compose_input *input, const char *path)

@@ -227,6 +227,7 @@ json_t *compose_list_protections(const struct compose_input *input)
         return NULL;
     for_each_service(c, networks_read);
     for_each_service(c, sandbox_read);
+    for_each_service(c, source_read_build);
     for_each_service(c, process_read);
     for_each_service(c, mounts_read);
     for_each_service(c, devices_read);

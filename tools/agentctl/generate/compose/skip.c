@@ -42,10 +42,28 @@ static bool mentions(const struct entry *parent, const char *const *words)
 
 static bool is_vpn(const struct entry *service)
 {
-    static const char *const names[] = {"gluetun", "vpn", "wireguard", "tailscale", NULL};
-    static const char *const devices[] = {"/dev/net/tun", NULL};
+    static const char *const names[] = {"gluetun",  "vpn",       "wireguard", "tailscale", "wg-easy",
+                                        "nordlynx", "protonwire", "wireproxy", "tun2socks", "zerotier",
+                                        "netbird",  NULL};
+    static const char *const devices[] = {COMPOSE_TUNNEL_DEVICE, NULL};
 
     return is_called(service, names) || mentions(entry_get(service, "devices"), devices);
+}
+
+/* A VPN of an unknown name needs this too, and so does a firewall. */
+static bool manages_network(const struct entry *service)
+{
+    static const char *const capabilities[] = {"NET_ADMIN", NULL};
+
+    return mentions(entry_get(service, "cap_add"), capabilities);
+}
+
+static bool is_filter(const struct entry *service)
+{
+    static const char *const names[] = {"fail2ban", "crowdsec",  "modsecurity",
+                                        "firewall", "bunkerweb", NULL};
+
+    return is_called(service, names);
 }
 
 static bool is_named(const struct entry *service, const char *name)
@@ -101,8 +119,12 @@ static const char *describe_loss(struct compose *c, const struct entry *service)
 {
     if (is_vpn(service))
         return "traffic that went through its VPN " BY_HOME_ADDRESS;
+    if (is_filter(service))
+        return "the requests that it blocks reach the app";
     if (!is_gate(service) && !is_proxy(service))
-        return NULL;
+        return manages_network(service) ? "any VPN or firewall that it runs is gone, and traffic "
+                                          "that went through it " BY_HOME_ADDRESS
+                                        : NULL;
     return compose_format(c,
                           "%s is gone, and the whole home network reaches the pages behind it. To "
                           "ask for a password, run: ssh covey@%s password %s set",
@@ -120,6 +142,14 @@ void skip_offer(struct compose *c)
     bool is_essential = entry_get(service, "build") != NULL || is_vpn(service) ||
                         find_network_user(c, service) != NULL;
 
+    if (is_vpn(service))
+        compose_refuse(c, service,
+                       "this VPN cannot run here. Without it, traffic that is to go through it "
+                       BY_HOME_ADDRESS ", unprotected. Run it and its users on another machine");
+    else if (manages_network(service))
+        compose_refuse(c, service,
+                       "a VPN or a firewall in it cannot work here. If it has one, its traffic "
+                       BY_HOME_ADDRESS ", unprotected");
     if (!is_essential && !compose_list_has(c->to_skip.data, c->current->name))
         text_put(&c->to_skip, "%s%s", c->to_skip.size > 0 ? "," : "", c->current->name);
 }
@@ -149,13 +179,21 @@ static void check_skipped(struct compose *c, const struct entry *service)
 {
     const struct service *user = find_network_user(c, service);
     const char *loss = describe_loss(c, service);
+    bool is_protection = is_vpn(service) || is_filter(service) || manages_network(service) ||
+                         asks_for_login(c);
+    bool is_by_earlier_advice =
+        c->input->occasion == COMPOSE_COMMAND && c->input->previous != NULL &&
+        c->input->previous[0] != '\0' && !allowance_is_recorded(c->input->previous);
 
+    if (is_vpn(service) && is_by_earlier_advice)
+        compose_note_opening(c, service, "source.skip leaves out this VPN, so traffic leaves by "
+                                         "the home's address");
     if (user != NULL)
         compose_refuse(c, service,
                        "source.skip cannot leave it out, because %s uses its network, and that "
                        "service's traffic " BY_HOME_ADDRESS ". Leave out both, or neither",
                        user->name);
-    else if (loss != NULL && (is_vpn(service) || asks_for_login(c)))
+    else if (loss != NULL && is_protection)
         compose_warn(c, "source.skip leaves out %.60s. Without it, %s", service->key, loss);
 }
 
