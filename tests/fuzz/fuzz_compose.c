@@ -30,7 +30,8 @@ static void read_ignore_file(const char *bytes, size_t size)
     (void)dockerignore_is_plain(bytes, size);
     if (unicode_make_plain(bytes, size, &plain))
         (void)dockerignore_simplify(plain.data, &simple);
-    if (simple.size > 0 && (strchr(simple.data, '\r') != NULL || strstr(simple.data, "\\\n") != NULL))
+    if (simple.size > 0 &&
+        (strchr(simple.data, '\r') != NULL || strstr(simple.data, "\\\n") != NULL))
         abort();
     text_free(&plain);
     text_free(&simple);

@@ -113,23 +113,23 @@ json_t *compose_fixture_plan(const json_t *request)
 {
     const char *source = json_string_value(json_object_get(request, "source"));
     struct fixture fixture = {request, json_array()};
-    struct compose_input input = {.app = "app",
-                                  .host = "pi1.local",
-                                  .listing = list_files(json_object_get(request, "files")),
-                                  .variables = json_object(),
-                                  .previous =
-                                      json_string_value(json_object_get(request, "previous")),
-                                  .reads_env_file = true,
-                                  .occasion = read_occasion(request),
-                                  .release = json_string_value(json_object_get(request, "release")),
-                                  .is_limited = json_is_true(json_object_get(request, "limited")),
-                                  .has_limited_key = json_is_true(json_object_get(request, "hasKey")),
-                                  .default_memory = UINT64_C(1) << 30,
-                                  .context = &fixture,
-                                  .read = read_file,
-                                  .read_bytes = read_bytes,
-                                  .describe = describe,
-                                  .refuse_port = refuse_port};
+    struct compose_input input = {
+        .app = "app",
+        .host = "pi1.local",
+        .listing = list_files(json_object_get(request, "files")),
+        .variables = json_object(),
+        .previous = json_string_value(json_object_get(request, "previous")),
+        .reads_env_file = true,
+        .occasion = read_occasion(request),
+        .release = json_string_value(json_object_get(request, "release")),
+        .is_limited = json_is_true(json_object_get(request, "limited")),
+        .has_limited_key = json_is_true(json_object_get(request, "hasKey")),
+        .default_memory = UINT64_C(1) << 30,
+        .context = &fixture,
+        .read = read_file,
+        .read_bytes = read_bytes,
+        .describe = describe,
+        .refuse_port = refuse_port};
     const struct tree_document *settings = NULL;
     struct compose_output output;
     struct arena arena = {0};

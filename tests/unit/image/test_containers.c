@@ -50,7 +50,9 @@ static void test_a_dockerfile_loses_only_what_buildah_lacks(void **state)
 
 static void test_a_dockerignore_from_windows_is_read_or_refused(void **state)
 {
-    static const char wide[] = "\xff\xfe" "a\0\r\0\n\0b\0", without_mark[] = "a\0\n\0";
+    static const char wide[] = "\xff\xfe"
+                               "a\0\r\0\n\0b\0",
+                      without_mark[] = "a\0\n\0";
     struct text plain = {0}, simple = {0};
 
     (void)state;
@@ -59,7 +61,8 @@ static void test_a_dockerignore_from_windows_is_read_or_refused(void **state)
     text_free(&plain);
     assert_false(unicode_make_plain(without_mark, sizeof without_mark - 1, &plain));
     text_free(&plain);
-    assert_int_equal(dockerignore_simplify("# \xe4\n a b \t\r" UTF8_BOM "c\\d\n!e\\f\ng\\\n", &simple), 0);
+    assert_int_equal(
+        dockerignore_simplify("# \xe4\n a b \t\r" UTF8_BOM "c\\d\n!e\\f\ng\\\n", &simple), 0);
     assert_string_equal(simple.data, "a b\nc\\d\nc/d\n!e\\f\ng/\n");
     assert_int_equal(dockerignore_simplify("a\n\xe4\n", &simple), 2);
     text_free(&simple);
@@ -81,8 +84,8 @@ static void test_a_dockerignore_is_plain_if_buildah_reads_it_as_meant(void **sta
 static void test_a_ulimit_has_a_known_name_and_two_ordered_numbers(void **state)
 {
     static const char *const invalid[] = {
-        "",         "core",      "core=1",   "core=2:1", "core=-1:1",
-        "cor=1:1",  "cores=1:1", "CORE=1:1", "core=1:1,", "core=1:9999999999999999999"};
+        "",        "core",      "core=1",   "core=2:1",  "core=-1:1",
+        "cor=1:1", "cores=1:1", "CORE=1:1", "core=1:1,", "core=1:9999999999999999999"};
     struct ulimit limit;
 
     (void)state;
@@ -96,8 +99,8 @@ static void test_a_ulimit_has_a_known_name_and_two_ordered_numbers(void **state)
 
 static void test_a_tmpfs_takes_only_its_known_options(void **state)
 {
-    static const char *const invalid[] = {"",       "noexec,",    "noexecs",   "size=1k", "mode=8",
-                                          "suid",   "mode=10000", "uid=65536", "gid=65536"};
+    static const char *const invalid[] = {"",     "noexec,",    "noexecs",   "size=1k",  "mode=8",
+                                          "suid", "mode=10000", "uid=65536", "gid=65536"};
     struct tmpfs_options options;
 
     (void)state;

@@ -99,7 +99,8 @@ int access_parse_forced(const char *line, struct access_key *key, struct err *er
     } else if (!text_starts_with(line, LIMITED_KEY_COMMAND)) {
         return ERR_NOTFOUND;
     }
-    if (!text_starts_with(line, LIMITED_KEY_COMMAND) || !name_valid(line + strlen(LIMITED_KEY_COMMAND)))
+    if (!text_starts_with(line, LIMITED_KEY_COMMAND) ||
+        !name_valid(line + strlen(LIMITED_KEY_COMMAND)))
         return err_set(err, ERR_INVALID,
                        "this key's line in authorized_keys is damaged: remove the key, and add it "
                        "again with agentctl ssh-key");

@@ -16,7 +16,7 @@
 #include "tools/agentctl/login/ssh_keys.h"
 #include "tools/agentctl/repository/files/secret_file.h"
 
-#define OPTIONS "restrict"    /* no forwarding, no terminal: sshd(8) */
+#define OPTIONS "restrict" /* no forwarding, no terminal: sshd(8) */
 #define FORCED OPTIONS ",command=\""
 #define FORCED_MAX 256
 #define PATH_SIZE 4096
@@ -31,7 +31,8 @@ static int find_file(char path[PATH_SIZE], bool make, struct err *err)
 
     if (user == NULL)
         return err_set(err, ERR_NOTFOUND,
-                       "there is no user " KEYS_USER " on this machine: Covey's package creates it");
+                       "there is no user " KEYS_USER
+                       " on this machine: Covey's package creates it");
     snprintf(path, PATH_SIZE, "%s/.ssh", user->pw_dir);
     if (make && mkdir(path, 0755) != 0 && errno != EEXIST)
         return err_errno(err, errno == EACCES ? ERR_DENIED : ERR_IO, errno,

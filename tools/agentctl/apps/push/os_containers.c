@@ -226,7 +226,8 @@ static void print_way(const struct compose_input *input, const struct way_facts 
     fprintf(stderr, VERDICT_PREFIX "%s runs by %s, because %s", input->app, what, choice.why);
     if (others[0] != '\0')
         fprintf(stderr, ". For another way%s: ssh covey@%s settings %s set source.way=%s",
-                choice.way == WAY_BY_COMPOSE ? ", without that file's services and protections" : "",
+                choice.way == WAY_BY_COMPOSE ? ", without that file's services and protections"
+                                             : "",
                 input->host, input->app, others);
     fputc('\n', stderr);
 }

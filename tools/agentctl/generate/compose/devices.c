@@ -79,7 +79,8 @@ void devices_read(struct compose *c)
         }
         if (strcmp(wanted.path, wanted.inside) == 0)
             text = compose_format(c, "%s", wanted.path);
-        compose_refuse(c, item, "the app has not been given the device %s. Set it, or remove this line", text);
+        compose_refuse(
+            c, item, "the app has not been given the device %s. Set it, or remove this line", text);
         skip_offer(c);
         (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
     }

@@ -221,7 +221,8 @@ void process_read(struct compose *c);
 void process_read_health(struct compose *c);                  /* after its image and the web port */
 uint16_t process_find_database_port(const struct service *s); /* of its image; 0: it is none */
 /* For source.c: gives @build a revision if an earlier Covey has misread its .dockerignore. */
-void ignore_file_read(struct compose *c, const char *context, const char *dockerfile, json_t *build);
+void ignore_file_read(struct compose *c, const char *context, const char *dockerfile,
+                      json_t *build);
 void source_read_build(struct compose *c);
 /* Returns its new spec.build. @dockerfile must be below @context. */
 json_t *source_begin_build(struct compose *c, const char *context, const char *dockerfile);

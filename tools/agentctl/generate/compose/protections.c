@@ -42,7 +42,8 @@ void protections_refuse(struct compose *c, const struct entry *entry, const char
                         const char *loss)
 {
     bool was_accepted = record(c, name) || c->input->occasion == COMPOSE_ROLLBACK;
-    const char *sentence = compose_format(c, "Covey cannot give it %s, so %s. If you accept that, remove the line", name, loss);
+    const char *sentence = compose_format(
+        c, "Covey cannot give it %s, so %s. If you accept that, remove the line", name, loss);
 
     if (!was_accepted) {
         compose_refuse(c, entry,

@@ -42,9 +42,9 @@ static bool mentions(const struct entry *parent, const char *const *words)
 
 static bool is_vpn(const struct entry *service)
 {
-    static const char *const names[] = {"gluetun",  "vpn",       "wireguard", "tailscale", "wg-easy",
-                                        "nordlynx", "protonwire", "wireproxy", "tun2socks", "zerotier",
-                                        "netbird",  NULL};
+    static const char *const names[] = {"gluetun",   "vpn",      "wireguard",  "tailscale",
+                                        "wg-easy",   "nordlynx", "protonwire", "wireproxy",
+                                        "tun2socks", "zerotier", "netbird",    NULL};
     static const char *const devices[] = {COMPOSE_TUNNEL_DEVICE, NULL};
 
     return is_called(service, names) || mentions(entry_get(service, "devices"), devices);
@@ -144,12 +144,13 @@ void skip_offer(struct compose *c)
 
     if (is_vpn(service))
         compose_refuse(c, service,
-                       "this VPN cannot run here. Without it, traffic that is to go through it "
-                       BY_HOME_ADDRESS ", unprotected. Run it and its users on another machine");
+                       "this VPN cannot run here. Without it, traffic that is to go through "
+                       "it " BY_HOME_ADDRESS
+                       ", unprotected. Run it and its users on another machine");
     else if (manages_network(service))
         compose_refuse(c, service,
-                       "a VPN or a firewall in it cannot work here. If it has one, its traffic "
-                       BY_HOME_ADDRESS ", unprotected");
+                       "a VPN or a firewall in it cannot work here. If it has one, its "
+                       "traffic " BY_HOME_ADDRESS ", unprotected");
     if (!is_essential && !compose_list_has(c->to_skip.data, c->current->name))
         text_put(&c->to_skip, "%s%s", c->to_skip.size > 0 ? "," : "", c->current->name);
 }
@@ -179,15 +180,16 @@ static void check_skipped(struct compose *c, const struct entry *service)
 {
     const struct service *user = find_network_user(c, service);
     const char *loss = describe_loss(c, service);
-    bool is_protection = is_vpn(service) || is_filter(service) || manages_network(service) ||
-                         asks_for_login(c);
-    bool is_by_earlier_advice =
-        c->input->occasion == COMPOSE_COMMAND && c->input->previous != NULL &&
-        c->input->previous[0] != '\0' && !allowance_is_recorded(c->input->previous);
+    bool is_protection =
+        is_vpn(service) || is_filter(service) || manages_network(service) || asks_for_login(c);
+    bool is_by_earlier_advice = c->input->occasion == COMPOSE_COMMAND &&
+                                c->input->previous != NULL && c->input->previous[0] != '\0' &&
+                                !allowance_is_recorded(c->input->previous);
 
     if (is_vpn(service) && is_by_earlier_advice)
-        compose_note_opening(c, service, "source.skip leaves out this VPN, so traffic leaves by "
-                                         "the home's address");
+        compose_note_opening(c, service,
+                             "source.skip leaves out this VPN, so traffic leaves by "
+                             "the home's address");
     if (user != NULL)
         compose_refuse(c, service,
                        "source.skip cannot leave it out, because %s uses its network, and that "
