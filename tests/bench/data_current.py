@@ -25,7 +25,7 @@ ROW_BYTES = 1000
 ROW_S = 10
 UPLOADS = 30 if SMOKE else 3000
 UPLOAD_BYTES = 10000
-ROUNDS_A_DAY = 86400 // 40
+ROUNDS_A_DAY = 86400 // 20
 BACKUPS_A_DAY = 24
 FILES = {
     "Procfile": "web: python3 serve\n",
@@ -194,7 +194,7 @@ def measure_rounds(notes: Notes, report: Report, size: int, count: int) -> None:
     by_hand = median([time_by_hand(notes) for _ in range(6)][1:])
     day = [written / count * ROUNDS_A_DAY / MB for written in rounds]
     history = BACKUPS_A_DAY * median(backups[-3:]) / MB
-    report.add(f"database of {size // MB} MB: the copy is behind, worst", max(behind), "s", goal=60)
+    report.add(f"database of {size // MB} MB: the copy is behind, worst", max(behind), "s", goal=30)
     report.add("  processor time of a round", cpu, "s", peer=by_hand, goal=1.5 * by_hand)
     report.add("  written to the copy's card in a day", day[1] + history, "MB",
                goal=500 if size <= 20 * MB else 1000)
@@ -254,7 +254,7 @@ def measure_dead_card(notes: Notes, report: Report) -> None:
     with notes.write_rows():
         notes.await_round()
         notes.await_round()
-        await_true(60, "the next round's time", lambda: time.time() - notes.read_copy_time() > 39)
+        await_true(60, "the next round's time", lambda: time.time() - notes.read_copy_time() > 19)
         notes.home.cut_power()
         cut = time.monotonic()
     notes.home, notes.other = notes.other, notes.home

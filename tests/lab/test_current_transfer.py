@@ -2,9 +2,11 @@
 
 import os
 import random
+import resource
 import shutil
 import sqlite3
 import threading
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -36,7 +38,20 @@ def query(path: Path, statement: str) -> tuple:
         return db.execute(statement).fetchone()
 
 
+def count_written(action: Callable[[], object]) -> int:
+    """The bytes that the processes of action have written to disks."""
+    os.sync()
+    before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_oublock
+    action()
+    return (resource.getrusage(resource.RUSAGE_CHILDREN).ru_oublock - before) * 512
+
+
 class RoundTest(TransferTest):
+    def mount(self, path: Path, size: str) -> None:
+        path.mkdir(parents=True)
+        flock.run("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", path)
+        self.addCleanup(flock.run, "umount", path)
+
     def order_round(self, epoch: int = 1, folder: str = FOLDER, **options: object) -> str:
         return order("current", "instances/app.0", folder=folder, live=1, **options).replace(
             "copy 1", f"copy 5 {epoch} {ORIGIN}")
@@ -91,6 +106,7 @@ class Rounds(RoundTest):
         self.assertEqual(describe(self.whole()), describe(self.home))
 
     def test_a_round_costs_what_has_changed(self):
+        self.mount(self.top / "data/snapshots", "200m")
         upload = self.home / "upload"
         upload.write_bytes(os.urandom(MIB))
         fill(self.home / "db", "wal", 10000)
@@ -104,10 +120,20 @@ class Rounds(RoundTest):
             os.sync()
             pay(db)
             before = (self.whole().with_name("ab".replace(self.whole().name, "")) / "db").stat()
-            sent = int(self.try_round().split()[-1])
+            written = count_written(self.round)
         self.assertTrue(os.path.samestat(before, (self.whole() / "db").stat()))
-        self.assertLess(sent, MIB // 2)
+        self.assertLess(written, 2 * MIB)
         self.assertEqual(flock.run("fincore", "-nbo", "RES", upload).stdout.strip(), "0")
+
+    def test_a_folder_gets_a_copy_while_there_is_room(self):
+        self.mount(self.state / "data/current", "20m")
+        (self.home / "file").write_bytes(os.urandom(5 * MIB))
+        self.round()
+        before = describe(self.round())
+        (self.home / "more").write_bytes(os.urandom(10 * MIB))
+        self.assertRegex(self.start("local", self.order_round()).stdout.read(),
+                         "^failed .* too full")
+        self.assertEqual(describe(self.whole()), before)
 
     def test_a_round_for_a_database_alone_keeps_the_rest_equal(self):
         folder = self.home / "a[1]/b"

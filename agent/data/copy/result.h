@@ -19,9 +19,6 @@ struct copy_result {
     struct err err;          /* err.code is ERR_NONE once the files are complete and synced */
     char id[COPY_TIME_TEXT]; /* of the new copy; "" for a staged directory */
     uint64_t files, bytes;
-    /* A current copy only: the bytes that it has written to a card and sent over the network,
-     * without those by which the folder has grown. */
-    uint64_t rewritten, resent;
 };
 
 /* None of these is called from within the function that starts or cancels the job. */

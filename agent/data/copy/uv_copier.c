@@ -116,8 +116,6 @@ static void on_line(void *context, const char *at)
         job->has_result = copy_read_word(&at, result->id, sizeof result->id) &&
                           copy_read_number(&at, &result->files) &&
                           copy_read_number(&at, &result->bytes);
-        if (copy_read_number(&at, &result->rewritten))
-            (void)copy_read_number(&at, &result->resent);
         if (strcmp(result->id, "-") == 0)
             result->id[0] = '\0';
     } else if (strcmp(word, "failed") == 0 && copy_read_word(&at, word, sizeof word)) {

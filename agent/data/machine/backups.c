@@ -170,6 +170,7 @@ static void on_done(void *context, const struct copy_result *result)
     bool needs_files = b->is_dump && settings != NULL && settings->restore.command != NULL;
     bool is_empty = result->err.code == ERR_TRUNCATED && !needs_files;
     bool failed = result->err.code != ERR_NONE && !is_empty;
+    bool was_requested = b->queued.kind == JOB_COPY_NOW;
 
     if (b->is_dump && !node_id_equal(b->schedule.target, b->machine->id)) {
         end_sending(b, result);
@@ -182,7 +183,7 @@ static void on_done(void *context, const struct copy_result *result)
     backups_end_attempt(b, !failed);
     if (result->err.code == ERR_NONE) {
         report_success(b, result);
-        currents_note_backup(b->machine, b->instance);
+        currents_note_backup(b->machine, b->instance, was_requested);
     }
     release_instance(b);
     report_trouble(b, failed && settings != NULL ? result->err.text : NULL);

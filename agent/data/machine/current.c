@@ -9,8 +9,7 @@
 #include "agent/data/machine/current_task.h"
 #include "proto/base/shorten.h"
 
-#define ROUNDS_MAX 3         /* at a time, so that a large folder delays no small one */
-#define FAILURES_TOLERATED 3 /* in a row, before the status names the cause */
+#define ROUNDS_MAX 3 /* at a time, so that a large folder delays no small one */
 
 /* ---- the list ---- */
 
@@ -95,9 +94,9 @@ static void report_trouble(const struct current_task *task, const char *reason)
 
 static void end_failures(struct current_task *task)
 {
-    if (task->pace.failures >= FAILURES_TOLERATED)
+    if (pace_is_failing(&task->pace))
         report_trouble(task, NULL);
-    task->pace.failures = 0;
+    task->pace.failures = task->pace.overflows = 0;
 }
 
 /* Nothing is known to be unchanged after the last look that found it so. */
@@ -134,18 +133,33 @@ static void note_look(struct current_task *task, uint64_t fingerprint, bool is_c
 
 /* ---- rounds ---- */
 
+static void on_progress(void *context, uint64_t bytes, uint64_t total)
+{
+    struct current_task *task = context;
+
+    (void)bytes;
+    (void)total;
+    task->is_accepted = true;
+}
+
+static enum round_end judge_round(const struct current_task *task, const struct copy_result *result)
+{
+    if (result->err.code == ERR_NONE)
+        return ROUND_COPIED;
+    return result->err.code == ERR_NOSPACE && task->is_accepted ? ROUND_OVERFLOWED : ROUND_FAILED;
+}
+
 static void on_copied(void *context, const struct copy_result *result)
 {
     struct current_task *task = context;
-    const struct round_cost cost = {task->began, result->rewritten, result->resent,
-                                    .has_failed = result->err.code != ERR_NONE};
+    enum round_end end = judge_round(task, result);
 
     task->work = CURRENT_IDLE;
     task->transfer = NULL;
-    if (!cost.has_failed)
+    if (end == ROUND_COPIED)
         end_failures(task);
-    pace_end_round(&task->pace, data_now(task->machine), &cost);
-    if (task->pace.failures >= FAILURES_TOLERATED)
+    pace_end_round(&task->pace, data_now(task->machine), task->began, end);
+    if (pace_is_failing(&task->pace))
         report_trouble(task, result->err.text);
     data_wake(task->machine, 0); /* for the next folder, or for a move */
 }
@@ -154,7 +168,8 @@ static void start_round(struct current_task *task, node_id holder)
 {
     struct data_machine *machine = task->machine;
     const struct data_claim *claim = node_claim(machine->node, task->instance);
-    const struct copy_watcher watcher = {.done = on_copied, .context = task};
+    const struct copy_watcher watcher = {
+        .progress = on_progress, .done = on_copied, .context = task};
     struct copy_request request = {
         .kind = COPY_CURRENT,
         .live = true,
@@ -170,6 +185,7 @@ static void start_round(struct current_task *task, node_id holder)
     memcpy(request.name, task->instance, sizeof task->instance);
     data_folder_format(claim->folder, request.folder);
     task->work = CURRENT_COPYING;
+    task->is_accepted = false;
     task->obstacles = node_obstacles(machine->node);
     task->began = data_now(machine);
     if (machine->io->copy(machine->context, machine->id, holder, &request, &watcher,
@@ -261,8 +277,7 @@ static void scan_if_due(struct current_task *task)
 
 static void hurry(struct current_task *task)
 {
-    task->scan_at = MONO_ZERO;
-    pace_hurry(&task->pace);
+    task->scan_at = task->pace.next_at = MONO_ZERO;
 }
 
 /* Without a holder no round could end the failures, and the status names why there is none. */
@@ -280,16 +295,17 @@ static void review_failures(struct current_task *task)
     }
 }
 
-void currents_note_backup(struct data_machine *machine, const char *instance)
+void currents_note_backup(struct data_machine *machine, const char *instance, bool was_requested)
 {
     for (struct current_task *task = machine->currents; task != NULL; task = task->next)
-        if (strcmp(task->instance, instance) == 0)
+        if (strcmp(task->instance, instance) == 0 &&
+            (was_requested || !pace_is_overflowing(&task->pace)))
             hurry(task);
 }
 
 /* ---- all tasks ---- */
 
-/* Begins to watch the folder anew, or with @is_own false ends that. The budget stays spent. */
+/* Begins to watch the folder anew, or with @is_own false ends that. */
 static void restart_watch(struct current_task *task, bool is_own)
 {
     end_failures(task);
@@ -297,7 +313,7 @@ static void restart_watch(struct current_task *task, bool is_own)
     task->watch = (struct value_folder){.watched_since = is_own ? data_wall(task->machine) : 0};
     task->move = (struct current_move){0};
     task->fingerprint = 0;
-    task->scan_at = task->pace.next_at = MONO_ZERO;
+    hurry(task);
     task->has_compared = task->has_warned = task->is_stuck = false;
     current_publish_watch(task);
 }

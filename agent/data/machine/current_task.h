@@ -38,6 +38,7 @@ struct current_task {
         changed_at; /* Unix seconds: of that, and of the first one with its result */
     mono_t scan_at;
     unsigned obstacles; /* node_obstacles at the start of the last round */
+    bool is_accepted;   /* the receiver of that round has found room, and has begun to write */
     struct pace pace;
     struct copy_job *transfer;
     struct current_move move;

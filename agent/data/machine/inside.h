@@ -149,7 +149,7 @@ void data_hand_back(struct data_machine *machine);
 /* current.c */
 void currents_check(struct data_machine *machine);
 /* A backup follows each update, so the copy then follows too: an older one may not fit the code. */
-void currents_note_backup(struct data_machine *machine, const char *instance);
+void currents_note_backup(struct data_machine *machine, const char *instance, bool was_requested);
 void currents_free(struct data_machine *machine);
 
 /* current_moves.c */

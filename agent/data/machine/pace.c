@@ -3,42 +3,32 @@
 #include "proto/base/backoff.h"
 
 #define SCAN_MAX_MS 3600000
-#define DAYS_MAX 30 /* that one round can cost */
+#define FAILURES_TOLERATED 2
+#define OVERFLOWS_TOLERATED 1
 
-static int64_t larger(int64_t a, int64_t b)
+bool pace_is_overflowing(const struct pace *pace)
 {
-    return a > b ? a : b;
+    return pace->overflows > OVERFLOWS_TOLERATED;
 }
 
-/* The time in which a budget of @per_day returns @bytes. */
-static int64_t convert(uint64_t bytes, uint64_t per_day)
+bool pace_is_failing(const struct pace *pace)
 {
-    if (bytes > DAYS_MAX * per_day)
-        return DAYS_MAX * PACE_DAY_MS;
-    return (int64_t)(bytes * (uint64_t)PACE_DAY_MS / per_day);
+    return pace->failures > FAILURES_TOLERATED || pace_is_overflowing(pace);
 }
 
-void pace_end_round(struct pace *pace, mono_t now, const struct round_cost *cost)
+void pace_end_round(struct pace *pace, mono_t now, mono_t began, enum round_end end)
 {
-    int64_t cost_ms = mono_diff(now, cost->began) * PACE_TIME_SHARE;
-    mono_t rested_at;
+    int64_t retry_ms = backoff_after(PACE_RETRY_MS, pace->failures, PACE_RETRY_MAX_MS);
 
-    if (!cost->has_failed) {
-        cost_ms = larger(cost_ms, convert(cost->written + PACE_ROUND_BYTES, PACE_WRITTEN_A_DAY));
-        cost_ms = larger(cost_ms, convert(cost->sent, PACE_SENT_A_DAY));
+    if (end == ROUND_COPIED) {
+        *pace = (struct pace){.next_at = mono_add(began, PACE_ROUND_MS)};
+        return;
     }
-    pace->spent_ms = larger(pace->spent_ms - mono_diff(now, pace->counted_at), 0) + cost_ms;
-    pace->counted_at = now;
-    rested_at = cost->has_failed
-                    ? mono_add(now, backoff_after(PACE_RETRY_MS, pace->failures, PACE_RETRY_MAX_MS))
-                    : mono_add(cost->began, PACE_ROUND_MS);
-    pace->failures = cost->has_failed ? pace->failures + 1 : 0;
-    pace->next_at = mono_max(rested_at, mono_add(now, larger(pace->spent_ms - PACE_DAY_MS, 0)));
-}
-
-void pace_hurry(struct pace *pace)
-{
-    pace->next_at = mono_add(pace->counted_at, larger(pace->spent_ms - PACE_DAY_MS, 0));
+    pace->failures++;
+    pace->overflows += end == ROUND_OVERFLOWED;
+    if (end == ROUND_OVERFLOWED && pace_is_overflowing(pace))
+        retry_ms = PACE_OVERFLOW_RETRY_MS;
+    pace->next_at = mono_add(now, retry_ms);
 }
 
 int64_t pace_scan_interval(int64_t scan_ms)

@@ -8,76 +8,49 @@
 
 #include "agent/data/machine/pace.h"
 
-#define DAYS UINT64_C(10)
-#define MB UINT64_C(1000000)
+#define DAY_MS INT64_C(86400000)
 
-/* The number of rounds of a folder that changes all the time. */
-static uint64_t count_rounds(struct round_cost cost, int64_t round_ms)
+/* The rounds in a day, of a folder that changes all the time. */
+static int64_t count_rounds(enum round_end end, int64_t round_ms)
 {
-    const mono_t end = mono_add(MONO_ZERO, (int64_t)DAYS * PACE_DAY_MS);
     struct pace pace = {0};
-    uint64_t count = 0;
+    int64_t count = 0;
 
-    for (; mono_before(pace.next_at, end); count++) {
-        cost.began = pace.next_at;
-        pace_end_round(&pace, mono_add(cost.began, round_ms), &cost);
+    for (mono_t now = MONO_ZERO; now.ms < DAY_MS; now = mono_max(now, pace.next_at), count++) {
+        const mono_t began = now;
+
+        now = mono_add(now, round_ms);
+        pace_end_round(&pace, now, began, end);
     }
     return count;
 }
 
-/* The budget of one day is there at the start, and the last round may overdraw it. */
-static void expect_budget(uint64_t rounds, uint64_t each, uint64_t per_day)
-{
-    assert_in_range(rounds * each, DAYS * per_day, (DAYS + 1) * per_day + 2 * each);
-}
-
-static void a_small_folder_is_never_slowed_down(void **state)
-{
-    const struct round_cost cost = {.written = 100000, .sent = 500000};
-
-    (void)state;
-    assert_int_equal(count_rounds(cost, 3000), DAYS * PACE_DAY_MS / PACE_ROUND_MS);
-}
-
-static void a_busy_folder_keeps_each_budget(void **state)
+static void a_long_round_delays_no_other(void **state)
 {
     (void)state;
-    expect_budget(count_rounds((struct round_cost){.written = 50 * MB}, 1000), 50 * MB,
-                  PACE_WRITTEN_A_DAY);
-    expect_budget(count_rounds((struct round_cost){.sent = 50 * MB}, 1000), 50 * MB,
-                  PACE_SENT_A_DAY);
-    expect_budget(count_rounds((struct round_cost){0}, 60000), 60000,
-                  PACE_DAY_MS / PACE_TIME_SHARE);
-}
-
-static void a_hurried_round_still_keeps_the_budget(void **state)
-{
-    const mono_t now = {1000};
-    struct pace pace = {0};
-
-    (void)state;
-    pace_end_round(&pace, now, &(struct round_cost){.began = now});
-    pace_hurry(&pace);
-    assert_true(mono_reached(now, pace.next_at));
-    pace_end_round(&pace, now, &(struct round_cost){now, .written = 2 * PACE_WRITTEN_A_DAY});
-    pace_hurry(&pace);
-    assert_false(mono_reached(mono_add(now, PACE_DAY_MS), pace.next_at));
+    assert_int_equal(count_rounds(ROUND_COPIED, 3000), DAY_MS / PACE_ROUND_MS);
+    assert_int_equal(count_rounds(ROUND_COPIED, 600000), DAY_MS / 600000);
 }
 
 static void failures_are_repeated_ever_more_slowly(void **state)
 {
-    const uint64_t least = DAYS * PACE_DAY_MS / PACE_RETRY_MAX_MS;
+    const int64_t least = DAY_MS / PACE_RETRY_MAX_MS;
 
     (void)state;
-    assert_in_range(count_rounds((struct round_cost){.has_failed = true}, 0), least, least + 10);
+    assert_in_range(count_rounds(ROUND_FAILED, 0), least, least + 10);
+}
+
+static void a_round_that_fills_the_disk_is_repeated_once(void **state)
+{
+    (void)state;
+    assert_int_equal(count_rounds(ROUND_OVERFLOWED, 0), 2);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_small_folder_is_never_slowed_down),
-        cmocka_unit_test(a_busy_folder_keeps_each_budget),
-        cmocka_unit_test(a_hurried_round_still_keeps_the_budget),
+        cmocka_unit_test(a_long_round_delays_no_other),
+        cmocka_unit_test(a_round_that_fills_the_disk_is_repeated_once),
         cmocka_unit_test(failures_are_repeated_ever_more_slowly),
     };
 

@@ -25,6 +25,8 @@ static struct {
     void *scan_context;
     unsigned attempts, commits;
     bool has_room;
+    bool overflows; /* a round finds no room only after it has begun to write */
+    unsigned rounds;
 } bench;
 
 static mono_t read_now(void *io)
@@ -78,6 +80,11 @@ static int copy(void *io, node_id from, node_id to, const struct copy_request *r
     (void)to;
     (void)job;
     bench.attempts++;
+    bench.rounds += request->kind == COPY_CURRENT;
+    if (bench.overflows && request->kind == COPY_CURRENT) {
+        watcher->progress(watcher->context, 1, 2);
+        return err_set(err, ERR_NOSPACE, "the disk is full");
+    }
     if (!bench.has_room)
         return err_set(err, ERR_NOSPACE, "the disk is full");
     bench.copies[request->kind == COPY_CURRENT] = *watcher;
@@ -145,6 +152,14 @@ static void boot(void)
     show_folder(claim.folder);
 }
 
+static void pass_hours(int hours)
+{
+    for (int hour = 0; hour < hours; hour++) {
+        node->core.now.ms += 3600000;
+        do_what_is_due();
+    }
+}
+
 static int set_up(void **state)
 {
     static const struct data_io io = {.now = read_now,
@@ -168,10 +183,7 @@ static int set_up(void **state)
     use_disk(90);
     assert_int_equal(backups_start(&bench.machine, "notes.0", BACKUP_FOR_USER, &nobody, NULL),
                      ERR_NONE);
-    for (int hour = 0; hour < 12; hour++) {
-        node->core.now.ms += 3600000;
-        do_what_is_due();
-    }
+    pass_hours(12);
     assert_true(node_has_trouble(node, BACKUP));
     assert_true(node_has_trouble(node, CURRENT));
     bench.attempts = 0;
@@ -206,6 +218,19 @@ static void more_room_gives_each_copy_one_attempt(void **state)
     assert_true(node_has_trouble(node, BACKUP) && node_has_trouble(node, CURRENT));
     bench.has_room = true;
     use_disk(88);
+    expect_no_trouble();
+}
+
+static void a_round_that_fills_the_disk_waits_for_more_room(void **state)
+{
+    (void)state;
+    bench.overflows = true;
+    bench.rounds = 0;
+    pass_hours(12);
+    assert_int_equal(bench.rounds, 2);
+    assert_true(node_has_trouble(node, CURRENT));
+    bench.overflows = false;
+    use_disk(80);
     expect_no_trouble();
 }
 
@@ -244,6 +269,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(more_room_gives_each_copy_one_attempt, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_round_that_fills_the_disk_waits_for_more_room, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_changed_manifest_is_tried_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_manual_backup_ends_both_failures, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_failures_end_with_a_revoked_holder, set_up, tear_down),

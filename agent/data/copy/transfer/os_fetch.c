@@ -122,7 +122,7 @@ static bool read_plan(struct receiver *r, const char *at)
     r->is_rescue = read_optional(&at) != 0;
     r->fingerprint = read_optional(&at);
     r->stamp = read_optional(&at);
-    r->snapshot_bytes = read_optional(&at);
+    (void)read_optional(&at);
     if (read_optional(&at) != 0 && is_current)
         r->previous[0] = '\0'; /* the twin misleads */
     r->has_other_files = read_optional(&at) != 0 && is_current;

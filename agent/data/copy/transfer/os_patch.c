@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "agent/data/copy/os_current.h"
@@ -13,7 +12,9 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
-#define BLOCK 512 /* of ru_oublock */
+/* A round leaves as much free again as it takes, up to this. So a large folder does not bring the
+ * disk down to the reserve at which the apps on it are stopped. */
+#define MARGIN_MAX (UINT64_C(1) << 30)
 
 /* Returns the info as it is to be after this round, but for what the plan adds. */
 static struct current_info describe_round(const struct receiver *r, const struct current_info *old)
@@ -50,46 +51,26 @@ static int check_plan(const struct receiver *r, const struct current_dir *dir, u
 {
     uint64_t size, usable;
     int rc = os_folder_space(dir->path, &size, &usable, err);
-    uint64_t folder_max = size / DISK_PART / CURRENT_SIDES;
+    uint64_t needed = growth + (growth < MARGIN_MAX ? growth : MARGIN_MAX);
 
     if (rc != ERR_NONE)
         return rc;
     if (r->files == 0 && r->is_rescue && os_current_has_whole(dir) && dir->info.files > 0)
         return err_set(err, ERR_TRUNCATED,
                        "the failed card shows an empty folder; its copy is kept");
-    if (r->disk_bytes > folder_max)
-        return err_set(err, ERR_LIMIT,
-                       "its folder has over %" PRIu64 " MiB, an eighth of the card. To do without: "
-                       "backup.currentCopy: never",
-                       folder_max >> 20);
-    if (growth > usable)
-        return err_set(err, ERR_NOSPACE, "the disk is too full: %" PRIu64 " MiB are needed",
-                       MIB(growth));
+    if (usable == 0) /* the apps need the room more */
+        (void)os_folder_remove(r->target, NULL);
+    if (needed > usable || usable == 0)
+        return err_set(err, ERR_NOSPACE,
+                       "the disk is too full: %" PRIu64 " MiB are needed, %" PRIu64
+                       " MiB can be spared",
+                       MIB(needed), usable >> 20);
     return ERR_NONE;
-}
-
-static uint64_t count_written(void)
-{
-    struct rusage own = {0}, children = {0};
-
-    (void)getrusage(RUSAGE_SELF, &own);
-    (void)getrusage(RUSAGE_CHILDREN, &children);
-    return ((uint64_t)own.ru_oublock + (uint64_t)children.ru_oublock) * BLOCK;
 }
 
 static uint64_t subtract(uint64_t whole, uint64_t part)
 {
     return whole > part ? whole - part : 0;
-}
-
-static void write_result(const struct receiver *r, uint64_t growth,
-                         char result[RECEIVER_RESULT_MAX])
-{
-    uint64_t rewritten = subtract(count_written(), growth);
-
-    snprintf(result, RECEIVER_RESULT_MAX, "- %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64,
-             r->files, r->disk_bytes, rewritten > r->snapshot_bytes ? rewritten : r->snapshot_bytes,
-             subtract(relay_count_bytes(r->transfer->relay), growth));
 }
 
 /* Only with a stamp does the next round know which files this one may have left half written. */
@@ -131,14 +112,15 @@ static int patch_side(struct receiver *r, const struct current_dir *dir,
         return rc;
     growth = subtract(r->disk_bytes, side->bytes);
     rc = check_plan(r, dir, growth, err);
-    if (rc == ERR_NONE)
-        rc = receiver_fetch(r, err);
+    if (rc != ERR_NONE)
+        return rc;
+    rc = receiver_fetch(r, err);
     /* The clock of files may be a tick behind. */
     if (rc == ERR_NONE && r->is_rescue)
         rc = os_rescue_check(r->transfer->state_dir, r->request->source, r->target, dir->path,
                              info.copy.time - 1, err);
     /* These files either take room that workloads need, or must not be built upon. */
-    if (rc == ERR_NOSPACE || rc == ERR_LIMIT || (rc != ERR_NONE && r->is_rescue))
+    if (rc == ERR_NOSPACE || (rc != ERR_NONE && r->is_rescue))
         (void)os_folder_remove(r->target, NULL);
     if (rc != ERR_NONE)
         return rc;
@@ -146,7 +128,7 @@ static int patch_side(struct receiver *r, const struct current_dir *dir,
     info.copy.fingerprint = r->fingerprint;
     info.files = r->files;
     rc = os_current_commit(dir, &info, err);
-    write_result(r, growth, result);
+    snprintf(result, RECEIVER_RESULT_MAX, "- %" PRIu64 " %" PRIu64, r->files, r->disk_bytes);
     return rc;
 }
 

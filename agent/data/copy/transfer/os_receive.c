@@ -15,6 +15,8 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
+#define DISK_PART 4 /* without max_bytes, one folder's copies may use this part of the disk */
+
 /* ---- before the files ---- */
 
 /* An earlier result is not reused for a live source, whose SQLite journals rsync would leave. */

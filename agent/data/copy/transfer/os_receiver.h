@@ -9,7 +9,6 @@
 #include "proto/base/text.h"
 
 #define RECEIVER_RESULT_MAX 128 /* bytes of the text of RELAY_DONE */
-#define DISK_PART 4 /* without max_bytes, one folder's copies may use this part of the disk */
 #define MIB(bytes) (((bytes) + (1U << 20) - 1) >> 20)
 
 struct receiver {
@@ -35,8 +34,8 @@ struct receiver {
     bool has_other_files;              /* the target has them all, as they were at the plan */
     bool is_rescue;                    /* the disk of the source has failed */
     uint64_t files, bytes, disk_bytes; /* of the source */
-    uint64_t fingerprint, stamp, snapshot_bytes; /* 0 if the sender has not said */
-    struct hashes names;                         /* that the target is to have */
+    uint64_t fingerprint, stamp;       /* 0 if the sender has not said */
+    struct hashes names;               /* that the target is to have */
     bool has_names;
 };
 

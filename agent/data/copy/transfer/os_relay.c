@@ -28,7 +28,6 @@ struct relay {
     bool broken;      /* nothing can be sent any more */
     bool peer_failed; /* it has sent RELAY_FAILED */
     uint64_t acked;   /* bytes, at the last tick */
-    uint64_t bytes;   /* sent and received */
     uint32_t window;
     mono_t ticked;
     size_t in_at, in_size, out_at, out_size;
@@ -116,7 +115,6 @@ static int read_some(struct relay *r, struct err *err)
         return connection_lost(r, n < 0 ? errno : 0, err);
     r->in_at = 0;
     r->in_size = (size_t)n;
-    r->bytes += (uint64_t)n;
     return ERR_NONE;
 }
 
@@ -130,7 +128,6 @@ static int write_some(struct relay *r, struct err *err)
     if (n < 0)
         return connection_lost(r, errno, err);
     r->out_at += (size_t)n;
-    r->bytes += (uint64_t)n;
     if (r->out_at == r->out_size)
         r->out_at = r->out_size = 0;
     return ERR_NONE;
@@ -330,11 +327,6 @@ int relay_unexpected(const struct relay_message *message, struct err *err)
 bool relay_peer_failed(const struct relay *relay)
 {
     return relay != NULL && relay->peer_failed;
-}
-
-uint64_t relay_count_bytes(const struct relay *relay)
-{
-    return relay->bytes;
 }
 
 /* ---- an rsync session ---- */

@@ -18,8 +18,8 @@ enum relay_type {
     RELAY_CHANGED = 'C', /* S: the path of a file that has changed since that stamp */
     RELAY_VERSION = 'V', /* S: the same for a backup, as "SIZE TIME PATH" */
     RELAY_STAGED = 'X',  /* S: the path of a file that comes from the stage, and not the folder */
-    /* S: "FILES BYTES DISK-BYTES FAILED-DISK FINGERPRINT STAMP STAGED-BYTES TWIN-MISLEADS
-     * ONLY-STAGED LOST-STAMP". Earlier releases end sooner. */
+    /* S: "FILES BYTES DISK-BYTES FAILED-DISK FINGERPRINT STAMP 0 TWIN-MISLEADS ONLY-STAGED
+     * LOST-STAMP". Earlier releases end sooner. */
     RELAY_PLAN = 'P',
     RELAY_SERVE = 'N',    /* R: "snapshots" or "files"; an rsync session follows */
     RELAY_DATA = 'D',     /* both: bytes of rsync */
@@ -28,9 +28,8 @@ enum relay_type {
     RELAY_SENT = 'S',     /* R: it has everything. S: the source is still the same directory */
     RELAY_AGAIN = 'M',    /* S of release 0.6, instead of that: R is to fetch the files again */
     RELAY_UPDATE = 'U',   /* S, likewise, after RELAY_CHANGED: R is to fetch a second instant */
-    RELAY_NAMES = 'L', /* S, before RELAY_SENT: hashes of all names that R is to have, in base64 */
-    RELAY_DONE =
-        'R', /* R: "ID FILES BYTES [REWRITTEN RESENT]"; the files are complete and synced */
+    RELAY_NAMES = 'L',  /* S, before RELAY_SENT: hashes of all names that R is to have, in base64 */
+    RELAY_DONE = 'R',   /* R: "ID FILES BYTES"; the files are complete and synced */
     RELAY_FAILED = 'F', /* both, at any time: "CODE MESSAGE" */
 };
 
@@ -59,8 +58,6 @@ int relay_unexpected(const struct relay_message *message, struct err *err); /* E
 
 /* Whether the error that a function has returned was reported by the peer. */
 bool relay_peer_failed(const struct relay *relay);
-
-uint64_t relay_count_bytes(const struct relay *relay); /* sent and received so far */
 
 struct relay_session {
     int from, to; /* sockets of the local rsync, which may be the same; borrowed */
