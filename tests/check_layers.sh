@@ -88,7 +88,7 @@ openssl/.*: agent/(k3s/manifest/sops|network/certificates/helper)/
 seccomp\.h: agent/supervisor/seccomp/
 avahi-.*\.h: agent/network/mdns/agent-names
 msgpack\.h: proto/wire/codec
-sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|tools/agentctl/apps/one_off/os_database
+sqlite3\.h: store/|agent/data/copy/instant/os_sqlite|agent/data/copy/instant/os_overwrite|tools/agentctl/apps/one_off/os_database
 uv\.h: .*/uv_|agent/(runtime|cluster/[a-z]+|daemon(/api|/api/[a-z]+|/space)?)/[^o/][^/]*$|agent/main\.c
 yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/k3s/kube_file
 jansson\.h: agent/(data|daemon/(api|web)|runtime/jobs|supervisor/(image|logs|one_off)|k3s)/|tools/|workloads/

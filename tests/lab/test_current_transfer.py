@@ -125,6 +125,31 @@ class Rounds(RoundTest):
         self.assertLess(written, 2 * MIB)
         self.assertEqual(flock.run("fincore", "-nbo", "RES", upload).stdout.strip(), "0")
 
+    def test_a_stage_on_the_card_is_patched(self):
+        self.mount(self.top / "data/snapshots", "1m")
+        fill(self.home / "large", "wal", 35000)  # it goes through SQLite's backup API
+        fill(self.home / "small", "wal", 10000)
+        with (closing(sqlite3.connect(self.home / "large")) as large,
+              closing(sqlite3.connect(self.home / "small")) as small):
+            def change(statement: str) -> int:
+                for db in (large, small):
+                    db.executescript(statement)
+                written = count_written(self.round)
+                for name, db in (("large", large), ("small", small)):
+                    self.assertEqual(query(self.whole() / name, "pragma quick_check"), ("ok",))
+                    total = "select count(*), sum(money) from account"
+                    self.assertEqual(query(self.whole() / name, total),
+                                     db.execute(total).fetchone())
+                return written
+
+            costs = [change("update account set money = money + 1 where rowid = 9") for _ in "abc"]
+            self.assertLess(costs[-1], 10 * MIB)
+            change("delete from account where rowid > 34000; vacuum")
+        (self.home / "large").unlink()
+        self.round()
+        self.assertEqual([path.name for path in self.state.glob("data/snapshots/*/*/bases/*")],
+                         ["small"])
+
     def test_a_folder_gets_a_copy_while_there_is_room(self):
         self.mount(self.state / "data/current", "20m")
         (self.home / "file").write_bytes(os.urandom(5 * MIB))

@@ -7,15 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/data/copy/os_bases.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/supervisor/overlay/os_layer.h"
 #include "agent/sys/os_data_root.h"
 
 #define INFO_MAX 320
-#define ATTRIBUTE_NAMES_MAX 4096
 
 /* ---- reading ---- */
 
@@ -163,17 +162,6 @@ int os_current_remove(const struct current_dir *dir, bool keeps_info, struct err
     return rc;
 }
 
-/* rsync neither copies nor removes the attributes that an overlay has left on this node. */
-static void remove_trusted_attributes(int fd)
-{
-    char names[ATTRIBUTE_NAMES_MAX];
-    ssize_t size = flistxattr(fd, names, sizeof names);
-
-    for (const char *name = names; size > 0 && name < names + size; name += strlen(name) + 1)
-        if (text_starts_with(name, "trusted."))
-            (void)fremovexattr(fd, name);
-}
-
 struct adoption {
     struct layer_caches caches;
     struct current_info info;
@@ -195,8 +183,9 @@ static int adopt_entry(void *context, const struct tree_entry *entry, struct err
     adoption->info.sides[0].bytes += (uint64_t)entry->stat.st_blocks * 512;
     if (is_directory && overlay_split_path(entry->path, &layer) != NULL)
         fd = os_layer_open(entry->dir, entry->name);
+    /* rsync neither copies nor removes the attributes that an overlay has left on this node. */
     if (fd >= 0) {
-        remove_trusted_attributes(fd);
+        os_tree_remove_attributes(fd, "trusted.");
         close(fd);
     }
     return ERR_NONE;
@@ -248,4 +237,5 @@ void os_current_sweep(const char *state_dir)
         os_current_close(&dir);
     }
     globfree(&found);
+    os_bases_sweep(state_dir);
 }

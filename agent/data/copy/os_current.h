@@ -68,7 +68,8 @@ struct current_entry {
 int os_current_list(const char *state_dir, struct current_entry **list, size_t *count,
                     struct err *err);
 
-/* Removes the sides that no info names. Best effort. */
+/* Removes the sides that no info names, and the bases (os_bases.h) of folders that have left.
+ * Best effort. */
 void os_current_sweep(const char *state_dir);
 
 #endif

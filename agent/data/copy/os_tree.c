@@ -12,6 +12,7 @@
 #include "proto/base/bytes.h"
 #include "proto/wire/keys.h"
 
+#define ATTRIBUTE_NAMES_MAX 4096
 #define BLOCK 65536
 #define OPEN_DIRECTORY (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
 
@@ -242,4 +243,14 @@ bool os_tree_copy_attributes(int from, int to)
             return false;
     }
     return true;
+}
+
+void os_tree_remove_attributes(int fd, const char *prefix)
+{
+    char names[ATTRIBUTE_NAMES_MAX];
+    ssize_t size = flistxattr(fd, names, sizeof names);
+
+    for (const char *name = names; size > 0 && name < names + size; name += strlen(name) + 1)
+        if (strncmp(name, prefix, strlen(prefix)) == 0)
+            (void)fremovexattr(fd, name);
 }

@@ -35,6 +35,9 @@ bool os_tree_hash_file(int fd, off_t size, struct tree_digest *hash);
 /* Copies the extended attributes user.* between two open files. False: errno says why. */
 bool os_tree_copy_attributes(int from, int to);
 
+/* Removes the extended attributes of @fd whose names start with @prefix. Best effort. */
+void os_tree_remove_attributes(int fd, const char *prefix);
+
 /* The bytes on the disk of the tree at @path that it does not share with @previous. */
 uint64_t os_tree_added(const char *path, const char *previous);
 

@@ -10,6 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/data/copy/instant/os_overwrite.h"
+#include "agent/data/copy/os_bases.h"
 #include "agent/data/copy/os_tree.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -116,25 +118,25 @@ static int copy_pages(const char *name, sqlite3 *to, bool exclusive)
  * opened for writing, as any client would open it: it may have a journal to roll back. */
 static int write_snapshot(const struct tree_entry *entry, const char *target)
 {
-    const int flags = SQLITE_OPEN_READWRITE;
     char name[NAME_MAX + 3];
-    sqlite3 *to = NULL;
+    struct overwrite to;
     int rc;
 
     snprintf(name, sizeof name, "./%s", entry->name);
-    if (fchdir(entry->dir) != 0 || close_range(3, ~0U, 0) != 0 ||
-        sqlite3_open_v2(target, &to, flags | SQLITE_OPEN_CREATE, NULL) != SQLITE_OK ||
-        sqlite3_exec(to, "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF", NULL, NULL, NULL) !=
-            SQLITE_OK ||
-        !confine(entry))
+    if (fchdir(entry->dir) != 0 || close_range(3, ~0U, 0) != 0)
         return SQLITE_IOERR;
+    rc = os_overwrite_open(&to, target);
+    if (rc != SQLITE_OK || !confine(entry)) {
+        (void)os_overwrite_close(&to);
+        return rc == SQLITE_FULL ? rc : SQLITE_IOERR;
+    }
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    rc = copy_pages(name, to, false);
+    rc = copy_pages(name, to.db, false);
     /* A full disk has no room for the index of a write-ahead log. With an exclusive lock, SQLite
      * keeps that index in memory. */
     if (rc == SQLITE_IOERR_SHMSIZE)
-        rc = copy_pages(name, to, true);
-    return sqlite3_close(to) == SQLITE_OK ? rc : SQLITE_IOERR;
+        rc = copy_pages(name, to.db, true);
+    return os_overwrite_close(&to) == SQLITE_OK ? rc : SQLITE_IOERR;
 }
 
 static int run_check(sqlite3 *db, const char *pragma)
@@ -290,13 +292,13 @@ static int explain_result(int result, const char *path, struct err *err)
     }
 }
 
-int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t *budget,
-                       bool *made, struct err *err)
+int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, const char *bases,
+                       uint64_t *budget, bool *made, struct err *err)
 {
     char temporary[PATH_MAX];
     int result = SQLITE_FULL;
     uint64_t size, usable;
-    struct stat st;
+    struct stat st, base;
     int rc;
 
     *made = false;
@@ -306,6 +308,9 @@ int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t
         return rc;
     (void)unlink(temporary);
     rc = os_folder_space(dir, &size, &usable, err);
+    if (os_bases_link(bases, entry->path, &st, AT_FDCWD, temporary) &&
+        os_stat(temporary, &base) == 0)
+        usable += (uint64_t)base.st_blocks * 512;
     if (rc == ERR_NONE && (uint64_t)st.st_size <= usable && (uint64_t)st.st_size <= *budget)
         rc = run_child(entry, TASK_SNAPSHOT, temporary, &result, err);
     if (rc == ERR_NONE)

@@ -18,10 +18,11 @@ bool os_sqlite_is_locked(const struct tree_entry *entry);
 
 /* Writes a snapshot of a database that a program is using to @dir/PATH, with its owner, permissions
  * and time. Sets *@made, and takes its bytes from *@budget. @dir must exist and belong to root
- * alone. Without WAL, the program's writers wait meanwhile. A file that SQLite rejects gets no
- * snapshot. Errors: ERR_BUSY (it stays locked), ERR_TIMEOUT, ERR_NOSPACE, ERR_IO, ERR_LIMIT. */
-int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t *budget,
-                       bool *made, struct err *err);
+ * alone. @bases may be NULL (os_bases.h). Without WAL, the program's writers wait meanwhile. A file
+ * that SQLite rejects gets no snapshot. Errors: ERR_BUSY (it stays locked), ERR_TIMEOUT,
+ * ERR_NOSPACE, ERR_IO, ERR_LIMIT. */
+int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, const char *bases,
+                       uint64_t *budget, bool *made, struct err *err);
 
 /* Applies the logs of a copy that nobody else uses. Sets *@is_applied if the file is then whole
  * without them. Errors: ERR_TIMEOUT, ERR_IO. */

@@ -8,12 +8,14 @@
 #include <unistd.h>
 
 #include "agent/data/copy/instant/os_sqlite.h"
+#include "agent/data/copy/os_bases.h"
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/supervisor/overlay/os_overlay.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/id.h"
 
 #define CHUNK ((size_t)128 << 10)
+#define BLOCK 4096
 #define KEY_MAX 48
 #define DATABASE "db" /* its name while SQLite applies its logs */
 /* One write sets the times of its file when it begins, and may take this long. */
@@ -84,7 +86,7 @@ static off_t find_data(int fd, off_t at, off_t size)
     return errno == ENXIO ? size : at;
 }
 
-/* Writes only the chunks that differ. So holes stay holes, and a second call is a comparison. */
+/* Writes only the blocks that differ. So holes stay holes, and a second call is a comparison. */
 static int patch_content(struct refreshing *r, int from, int to, off_t size, struct err *err)
 {
     static uint8_t wanted[CHUNK], staged[CHUNK];
@@ -105,10 +107,14 @@ static int patch_content(struct refreshing *r, int from, int to, off_t size, str
             return ERR_NONE;
         if (length < 0 || pread(to, staged, (size_t)length, at) != length)
             return fail_to_stage(r->entry->path, err);
-        if (memcmp(wanted, staged, (size_t)length) != 0) {
+        for (ssize_t i = 0; i < length; i += BLOCK) {
+            size_t part = length - i < BLOCK ? (size_t)(length - i) : BLOCK;
+
+            if (memcmp(wanted + i, staged + i, part) == 0)
+                continue;
             r->result->differs = r->entry;
             errno = ENOSPC; /* after a short write */
-            if (pwrite(to, wanted, (size_t)length, at) != length)
+            if (pwrite(to, wanted + i, part, at + i) != (ssize_t)part)
                 return fail_to_stage(r->entry->path, err);
         }
         at += length;
@@ -166,6 +172,8 @@ static int refresh_file(struct refreshing *r, const char *path, struct stat *st,
     if (from < 0)
         return ERR_NONE;
     format_key(st, key);
+    if (faccessat(r->stage->inodes, key, F_OK, 0) != 0)
+        (void)os_bases_link(r->stage->bases, path, st, r->stage->inodes, key);
     to = openat(r->stage->inodes, key, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     rc = to >= 0 ? refresh_content(r, from, to, st, err) : fail_to_stage(path, err);
     if (to >= 0)
@@ -287,7 +295,7 @@ static int take_snapshot(struct stage *stage, struct look *look, const struct lo
     int rc = open_shared(source, entry, &view, &shared, err);
 
     if (rc == ERR_NONE)
-        rc = os_sqlite_snapshot(&shared, tree, &left, &is_made, err);
+        rc = os_sqlite_snapshot(&shared, tree, stage->bases, &left, &is_made, err);
     os_overlay_close_view(&view);
     stage->bytes += budget - left;
     if (is_made) {

@@ -13,10 +13,11 @@
 #define STAGE_TREE "tree"
 
 struct stage {
-    const char *dir; /* it is created if need be, and only root may enter its parent */
-    uint64_t budget; /* bytes that the files may take */
-    uint64_t bytes;  /* that they have taken */
-    int inodes;      /* starts as -1 */
+    const char *dir;   /* it is created if need be, and only root may enter its parent */
+    uint64_t budget;   /* bytes that the files may take */
+    uint64_t bytes;    /* that they have taken */
+    int inodes;        /* starts as -1 */
+    const char *bases; /* see os_bases.h; NULL: it keeps none */
 };
 
 struct stage_refresh {

@@ -248,7 +248,7 @@ static int run_snapshot(const char *from, const char *name, const char *to)
 
     if (entry.dir < 0 || os_fstatat(entry.dir, name, &entry.stat, AT_SYMLINK_NOFOLLOW) != 0)
         err_errno(&err, ERR_IO, errno, "open %s/%s", from, name);
-    else if (os_sqlite_snapshot(&entry, to, &budget, &made, &err) == ERR_NONE && !made)
+    else if (os_sqlite_snapshot(&entry, to, NULL, &budget, &made, &err) == ERR_NONE && !made)
         err_set(&err, ERR_INVALID, "%s/%s is not an SQLite database", from, name);
     if (entry.dir >= 0)
         close(entry.dir);

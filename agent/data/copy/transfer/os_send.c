@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/instant/os_instant.h"
+#include "agent/data/copy/os_bases.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_current.h"
 #include "agent/data/copy/os_fingerprint.h"
@@ -39,7 +40,7 @@ struct sender {
     struct look_rule rule;
     struct look look, second;
     struct writers *writers;
-    char stage_dir[PATH_MAX];
+    char stage_dir[PATH_MAX], bases[PATH_MAX];
     struct stage stage; /* its .dir is NULL until it has a place */
     bool is_stage_on_disk;
 };
@@ -185,8 +186,15 @@ static int open_stage(struct sender *s, struct err *err)
     if (rc == ERR_NONE)
         rc = os_path_format(s->stage_dir, err, "%s/" COPY_PART, dir);
     if (rc == ERR_NONE)
-        s->stage = (struct stage){s->stage_dir, measure_stage(s, dir), .inodes = -1};
-    return rc;
+        rc = os_path_format(s->bases, err, "%s/" BASES_FOLDER, dir);
+    if (rc != ERR_NONE)
+        return rc;
+    s->stage = (struct stage){s->stage_dir, measure_stage(s, dir), .inodes = -1};
+    if (s->is_stage_on_disk && s->request->kind == COPY_CURRENT) {
+        s->stage.bases = s->bases;
+        s->stage.budget += s->stage.budget > 0 ? os_folder_bytes(s->bases, SIZE_MAX) : 0;
+    }
+    return ERR_NONE;
 }
 
 static int search_instant(struct sender *s, struct look *look, struct err *err)
@@ -437,7 +445,12 @@ int transfer_send(const struct transfer *transfer, struct err *err)
         rc = open_source(&s, err);
     if (rc == ERR_NONE)
         rc = send_files(&s, err);
+    /* The apps need the room more than the next round does. */
+    if (s.stage.bases != NULL && measure_stage(&s, s.bases) == 0)
+        (void)os_folder_remove(s.bases, NULL);
     close_stage(&s);
+    if (s.request->kind == COPY_CURRENT)
+        os_bases_prune(transfer->state_dir, s.request->name);
     os_writers_close(s.writers);
     look_free(&s.look);
     look_free(&s.second);
