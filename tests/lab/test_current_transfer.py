@@ -46,6 +46,10 @@ def count_written(action: Callable[[], object]) -> int:
     return (resource.getrusage(resource.RUSAGE_CHILDREN).ru_oublock - before) * 512
 
 
+def measure(top: Path) -> int:
+    return sum(path.lstat().st_blocks * 512 for path in top.rglob("*"))
+
+
 class RoundTest(TransferTest):
     def mount(self, path: Path, size: str) -> None:
         path.mkdir(parents=True)
@@ -149,6 +153,24 @@ class Rounds(RoundTest):
         self.round()
         self.assertEqual([path.name for path in self.state.glob("data/snapshots/*/*/bases/*")],
                          ["small"])
+
+    def test_holes_stay_holes(self):
+        sparse = self.home / "downloads/file"
+        sparse.parent.mkdir()
+        with sparse.open("wb") as file:
+            file.seek(3 * MIB)
+            file.write(b"middle")
+            file.truncate(6 * MIB)
+        with (self.home / "reserved").open("wb") as file:  # so that no total shows the holes
+            flock.run("fallocate", "--keep-size", "--length", "7M", file.name)
+        (self.home / "link").hardlink_to(sparse)
+        for mode in (0o600, 0o640, 0o644):
+            sparse.chmod(mode)
+            for copy in (self.round(), self.backup(live=1) / "files"):
+                flock.run("diff", "-r", copy, self.home)
+                self.assertEqual((copy / "downloads/file").stat().st_mode & 0o777, mode)
+                self.assertTrue((copy / "link").samefile(copy / "downloads/file"))
+        self.assertLess(measure(self.state / "data"), MIB)
 
     def test_a_folder_gets_a_copy_while_there_is_room(self):
         self.mount(self.state / "data/current", "20m")

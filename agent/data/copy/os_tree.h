@@ -9,6 +9,7 @@
 #include "proto/base/err.h"
 
 #define TREE_DIGEST 32
+#define TREE_HOLES_MIN (1 << 20) /* bytes */
 
 /* The XOR of a BLAKE2b hash for each entry: of its path, type, permissions, owner and content. It
  * detects damage; it is no defence against somebody who can write the tree. */
@@ -22,6 +23,12 @@ struct tree_sum {
     uint64_t bytes; /* on the disk */
     uint64_t added; /* of those, in files that are not shared with the previous tree */
 };
+
+/* Whether the holes of a file are worth keeping. */
+static inline bool tree_is_sparse(const struct stat *st)
+{
+    return S_ISREG(st->st_mode) && st->st_size - (off_t)st->st_blocks * 512 >= TREE_HOLES_MIN;
+}
 
 /* Reads the tree at @path. With @previous (may be NULL), also computes the digest of that tree, and
  * reads the files that both share by hard links only once. If @previous cannot be read, its digest

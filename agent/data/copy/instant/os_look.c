@@ -294,6 +294,7 @@ static void count_entry(struct walk *walk, const struct tree_entry *entry)
     look->files += !S_ISDIR(st->st_mode);
     look->bytes += S_ISREG(st->st_mode) ? (uint64_t)st->st_size / links : 0;
     look->disk_bytes += (uint64_t)st->st_blocks * 512 / links;
+    look->has_holes = look->has_holes || tree_is_sparse(st);
     look->fingerprint = fingerprint_add(look->fingerprint, entry);
 }
 

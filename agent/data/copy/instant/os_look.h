@@ -78,6 +78,7 @@ struct look {       /* starts as {0} */
     uint64_t files, bytes, disk_bytes;
     bool has_plain_changes; /* more has changed than the staged files */
     bool twin_misleads;     /* a file has changed since that stamp, but may have kept its time */
+    bool has_holes;         /* a file is sparse */
     bool lacks_snapshot;    /* SQLite has rejected a database */
     struct stat top;
     struct look_entry *entries; /* the directories, and the files that have changed */

@@ -8,6 +8,7 @@
 
 #include "agent/data/copy/instant/os_look.h"
 #include "agent/data/copy/os_fingerprint.h"
+#include "agent/data/copy/transfer/os_holes.h"
 #include "agent/data/copy/transfer/os_receiver.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "proto/base/bytes.h"
@@ -127,6 +128,7 @@ static bool read_plan(struct receiver *r, const char *at)
         r->previous[0] = '\0'; /* the twin misleads */
     r->has_other_files = read_optional(&at) != 0 && is_current;
     r->doubts_times = read_optional(&at) != 0 || r->doubts_times;
+    r->has_holes = read_optional(&at) != 0 || r->bytes > r->disk_bytes;
     return !is_current || r->fingerprint != 0;
 }
 
@@ -171,7 +173,7 @@ static struct rsync_fetch describe_session(struct receiver *r)
                                 .previous = is_current ? NULL : previous,
                                 .twin = is_current ? previous : NULL,
                                 .is_copy = !r->staged && !is_current,
-                                .has_holes = r->bytes > r->disk_bytes,
+                                .has_holes = r->has_holes,
                                 .max_rate = r->request->max_rate,
                                 .tick = on_tick,
                                 .context = r};
@@ -313,13 +315,30 @@ static int take_correction(struct receiver *r, const struct relay_message *messa
     return rc == ERR_NONE ? end_sessions(r, *bytes, err) : rc;
 }
 
+/* A backup links an unchanged file. It copies one only if its owner, permissions or time differ. */
+static int keep_holes(const struct receiver *r, struct err *err)
+{
+    const struct text *staged = &r->staged_paths;
+    bool may_copy_files = r->request->kind == COPY_CURRENT ? !r->has_other_files : r->doubts_times;
+    int rc;
+
+    if (!r->has_holes || r->previous[0] == '\0' || !may_copy_files)
+        return ERR_NONE;
+    rc = os_holes_copy(r->previous, r->target, err);
+    for (size_t at = 0; rc == ERR_NONE && at < staged->size; at += strlen(staged->data + at) + 1)
+        rc = outdate(r, staged->data + at, true, err);
+    return rc;
+}
+
 /* The second session gives the directories of the staged files their right owners. */
 int receiver_fetch(struct receiver *r, struct err *err)
 {
     struct relay_message message;
     uint64_t bytes = 0;
-    int rc = r->staged_count > 0 ? fetch_stage(r, &bytes, err) : ERR_NONE;
+    int rc = keep_holes(r, err);
 
+    if (rc == ERR_NONE && r->staged_count > 0)
+        rc = fetch_stage(r, &bytes, err);
     if (rc == ERR_NONE)
         rc = r->has_other_files ? fetch_parents(r, &bytes, err)
                                 : fetch_folder(r, &r->excludes, &bytes, err);

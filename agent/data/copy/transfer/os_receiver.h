@@ -34,6 +34,7 @@ struct receiver {
     bool has_other_files;              /* the target has them all, as they were at the plan */
     bool is_rescue;                    /* the disk of the source has failed */
     uint64_t files, bytes, disk_bytes; /* of the source */
+    bool has_holes;                    /* a file of the source is sparse */
     uint64_t fingerprint, stamp;       /* 0 if the sender has not said */
     struct hashes names;               /* that the target is to have */
     bool has_names;

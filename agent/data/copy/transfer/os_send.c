@@ -281,10 +281,10 @@ static int send_plan(struct sender *s, struct err *err)
             rc = announce_change(s, entry, err);
     }
     snprintf(text, sizeof text,
-             "%" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %" PRIu64 " 0 %d %d %d",
+             "%" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %" PRIu64 " 0 %d %d %d %d",
              look->files, look->bytes, look->disk_bytes, s->is_rescue, look->fingerprint,
              look->stamp, look->twin_misleads, has_staged && !look->has_plain_changes,
-             s->has_lost_stamp);
+             s->has_lost_stamp, look->has_holes);
     return rc == ERR_NONE ? relay_send(s->transfer->relay, RELAY_PLAN, text, err) : rc;
 }
 
