@@ -45,7 +45,7 @@ class Openings(upgrade_lab.UpgradeTest):
         self.assertNotIn("tidy", self.shell("protect", "--yes").stdout)
         self.assertEqual(set(self.findings()), {("SecretNotSealed", "shop")})
         self.assertIn("Forbidden", self.get("site", "/shop.db"))
-        self.shell("destroy", "shop", "--yes")
+        self.assertIn("sealed DB_PASSWORD", self.config("shop", "set", "DB_PASSWORD=new").stderr)
         self.assertEqual(self.findings(), {})
 
 

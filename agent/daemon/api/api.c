@@ -272,6 +272,8 @@ static const struct route {
     {"GET", "/v1/secrets/keys", .list = api_secret_keys},
     /* Seals a SealedSecret again for other nodes, without revealing its values. */
     {"POST", "/v1/secrets/reseal", .handle = api_post_reseal},
+    /* Whether a text with sealed parts stands for a value. Body: text, value. */
+    {"POST", "/v1/secrets/compare", .handle = api_post_compare},
     /* The files of the applied commit. Query: rev for another commit. binaryFiles is base64. */
     {"GET", "/v1/files", .handle = api_get_files, .without_cluster = true},
     /* Prepares a commit for /v1/commit. Body: subject, parent, and files or path and content. */

@@ -150,7 +150,7 @@ api_handler api_get_builds, api_get_build_log, api_post_image;
 api_answer api_answer_builds, api_answer_build_log;
 /* secret.c */
 api_lister api_secret_keys;
-api_handler api_post_reseal;
+api_handler api_post_reseal, api_post_compare;
 /* proxy.c */
 api_lister api_routes;
 api_handler api_get_names, api_get_ca;
@@ -174,6 +174,7 @@ json_t *api_k3s(const struct api *api, const struct status *status); /* the stat
 /* trust.c */
 api_handler api_get_trust, api_post_trust, api_get_rollback, api_post_commit, api_post_webhook;
 api_handler api_get_releases, api_get_app_rollback, api_post_app_rollback; /* releases.c */
+api_handler api_get_removed; /* releases.c */
 api_handler api_get_brief_status; /* status.c; only with a node */
 api_handler api_get_repository;
 api_handler api_get_remote, api_post_remote_survey;

@@ -1,10 +1,11 @@
 /* Sealing to the flock: who can be sealed to, and sealing anew what this node can open. No answer
- * holds a value, and none can be got by asking: what comes in sealed goes out sealed. */
+ * holds a value: what comes in sealed goes out sealed. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
 #include "agent/desired/versions.h"
+#include "agent/supervisor/instance/instance_secret.h"
 #include "proto/keys/seal.h"
 
 /* Nodes that run workloads; the revoked are no members. */
@@ -188,4 +189,36 @@ void api_post_reseal(struct api *api, struct http_request *request)
     }
     json_decref(recipients);
     json_decref(data);
+}
+
+/* ---- comparing ---- */
+
+/* The answer confirms a guess. So it is only for a client that could read the value anyway, by a
+ * commit that it need not sign. */
+void api_post_compare(struct api *api, struct http_request *request)
+{
+    const struct desired *desired = node_desired(api->self->node);
+    const char *text = api_body_string(api, request, "text", "${secret:db/password}");
+    const char *value = text != NULL ? api_body_string(api, request, "value", "abc") : NULL;
+    bool may_read_values =
+        !git_is_strict(&api->repository->repo) && !remotes_are_read_only(&api->repository->remotes);
+    char *filled = NULL;
+    struct err err;
+    bool is_equal;
+
+    if (value == NULL)
+        return;
+    if (!may_read_values) {
+        err_set(&err, ERR_DENIED,
+                "this cluster takes only signed or pulled commits, so it compares no sealed value");
+        api_reply_error(request, &err);
+        return;
+    }
+    is_equal =
+        desired != NULL &&
+        instance_secret_text(&api->self->identity, desired, text, &filled, &err) == ERR_NONE &&
+        text_equals(filled, value);
+    instance_secret_free(filled);
+    api_reply_json(request, json_pack("{s:s, s:s, s:b}", "apiVersion", API_VERSION, "kind",
+                                      "Comparison", "equal", (int)is_equal));
 }

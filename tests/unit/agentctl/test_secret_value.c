@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "tools/agentctl/generate/settings_variables.h"
+
 #define ALL "all"
 #define NONE NULL
 
@@ -89,9 +91,48 @@ static void the_name_or_the_form_decides(void **state)
     }
 }
 
+static int split(void *parts, const char *name, const char *value, struct text *edited)
+{
+    if (secret_value_is_plain(name, value))
+        secret_value_split(name, value, "s", parts, edited);
+    return ERR_NONE;
+}
+
+static void each_part_of_a_setting_gets_its_own_key(void **state)
+{
+    json_t *parts = json_object();
+    json_t *wanted =
+        json_pack("{s:s, s:s, s:s}", "URL", "one", "URL.2", "two", "URL.3", "a://b:c@d");
+    struct text yaml = {0};
+
+    (void)state;
+    text_put(&yaml, "{env: [{name: URL, value: 'a://b:one@localhost:1/?token=two&c'}, "
+                    "{name: A, value: b}], build: {env: [{name: URL, value: 'a://b:c@d'}]}}");
+    assert_int_equal(settings_variables_edit("shop", &yaml, split, parts, NULL), ERR_NONE);
+    assert_string_equal(yaml.data,
+                        "{env: [{name: URL, value: \"a://b:${secret:s/URL}@localhost:1/?token="
+                        "${secret:s/URL.2}&c\"}, {name: A, value: b}], "
+                        "build: {env: [{name: URL, value: \"${secret:s/URL.3}\"}]}}");
+    assert_true(json_equal(parts, wanted));
+    text_free(&yaml);
+    json_decref(parts);
+    json_decref(wanted);
+}
+
+static void only_the_form_keeps_a_value_out_of_a_manifest(void **state)
+{
+    (void)state;
+    assert_int_equal(secret_value_check_clear("SSH_KEY", "id_rsa", NULL), ERR_NONE);
+    assert_int_equal(secret_value_check_clear("REPO", "https://ann:abc@host/a", NULL), ERR_INVALID);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_name_or_the_form_decides)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_name_or_the_form_decides),
+        cmocka_unit_test(each_part_of_a_setting_gets_its_own_key),
+        cmocka_unit_test(only_the_form_keeps_a_value_out_of_a_manifest),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

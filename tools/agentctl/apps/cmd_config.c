@@ -10,6 +10,7 @@
 #include "tools/agentctl/apps/change/config_import.h"
 #include "tools/agentctl/apps/change/first_push.h"
 #include "tools/agentctl/apps/change/regenerate.h"
+#include "tools/agentctl/apps/change/variable_seal.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/repository/files/secret_file.h"
@@ -256,7 +257,7 @@ static int change_setting(const struct context *context, struct settings *s, con
         snprintf(reference, sizeof reference, "${secret:%s/" SECRET_KEY "}", secret);
         value = reference;
         free(document);
-    } else {
+    } else if (value == NULL || strstr(value, secret) == NULL) {
         json_object_set_new(s->secrets, path, json_null());
     }
     json_object_set_new(s->values, name, value != NULL ? json_string_nocheck(value) : json_null());
@@ -286,8 +287,6 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
         if (rc == ERR_NONE)
             rc = edit_files(&s, name, json_string_value(value), err);
     }
-    if (rc == ERR_NONE)
-        config_import_remove_unused(base, s.app, s.files);
     desired_free(s.desired);
     return rc;
 }
@@ -313,6 +312,8 @@ static int change_settings(const struct context *context, struct settings *s, in
                                  .is_setting = true,
                                  .edit = edit_settings,
                                  .editor = s};
+    const struct variable_seal seal = {context, s->app, s->before, s->desired};
+    bool seals_secrets = strcmp(argv[0], "set") == 0 && !option_given(context, "--plain");
     json_t *repository = NULL;
     struct text subject = {0};
     struct err err;
@@ -328,6 +329,8 @@ static int change_settings(const struct context *context, struct settings *s, in
     }
     if (rc == ERR_NONE && subject.failed)
         rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && seals_secrets)
+        rc = variable_seal_values(&seal, s->values, s->secrets, &err);
     if (rc == ERR_NONE)
         rc = edit_settings(s, s->before, &err);
     change.subject = subject.data;
@@ -363,6 +366,8 @@ static int cmd_config(const struct context *context, int argc, char **argv)
                                "seal NAME, import, or convert");
     if (is_dry_run && !converts)
         return usage("config", "takes --dry-run only with convert");
+    if (option_given(context, "--plain") && !text_equals(argv[1], "set"))
+        return usage("config", "takes --plain only with set");
     s.app = argv[0];
     s.files = json_object();
     s.secrets = json_object();
@@ -387,6 +392,7 @@ static int cmd_config(const struct context *context, int argc, char **argv)
 
 static const struct command_option config_options[] = {
     {"--dry-run", .help = "with convert: only show the difference"},
+    {"--plain", .help = "with set: seal no value, even if it looks like a secret"},
     {"--no-wait", .help = "do not wait for the health check"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
     {0},
@@ -397,10 +403,11 @@ const struct command config_command = {
     .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME | import | convert]",
     .summary = "show or change the variables and secrets of an app",
     .help = "Each change is a commit to spec.env of all workloads in apps/APP, and is rolled\n"
-            "back if they fail with it; the next change or push tries it again. A value that\n"
-            "you set is plain text in Git. seal reads it from standard input and encrypts it\n"
-            "for the nodes. import does that for each variable of the .env file on standard\n"
-            "input. All of this also works before the app's first push.\n\n"
+            "back if they fail with it; the next change or push tries it again. set encrypts\n"
+            "a value that looks like a secret, such as DB_PASSWORD; any other is plain text in\n"
+            "Git. seal reads a value from standard input and always encrypts it for the nodes.\n"
+            "import does that for each variable of the .env file on standard input. All of\n"
+            "this also works before the app's first push.\n\n"
             "convert splits a pushed app's edited manifest into a generated one, which follows\n"
             "each push, and your settings.yaml. It shows the fields that change.\n\n"
             "From your PC: ssh covey@pi1.local config APP ...\n",

@@ -7,6 +7,7 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/first_push.h"
 #include "tools/agentctl/apps/change/regenerate.h"
+#include "tools/agentctl/apps/change/variable_seal.h"
 #include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/apps/settings_storage.h"
 #include "tools/agentctl/generate/setting.h"
@@ -302,6 +303,14 @@ static int move_for_disk(const struct request *r, const struct assignment *a)
     return changes_field(a, "disk") ? storage_move_data(&setting) : 0;
 }
 
+static int seal_variables(const struct request *r, struct assignment *a, struct err *err)
+{
+    const struct variable_seal seal = {r->context, r->app, r->before, r->desired};
+    const char *key = a->setting.keys[text_list_count(a->setting.keys) - 1];
+
+    return a->yaml.size > 0 ? variable_seal_setting(&seal, key, &a->yaml, r->files, err) : ERR_NONE;
+}
+
 static int commit_request(const struct context *context, struct request *r, const char *subject)
 {
     struct file_change change = {.before = r->before,
@@ -325,6 +334,8 @@ static int commit_request(const struct context *context, struct request *r, cons
         rc = find_device_home(r, &err);
     for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
         rc = check_storage(r, &r->assignments[i], &err);
+    for (size_t i = 0; i < r->count && rc == ERR_NONE; i++)
+        rc = seal_variables(r, &r->assignments[i], &err);
     if (rc != ERR_NONE || edit_settings(r, r->before, &err) != ERR_NONE)
         return fail(&err);
     status = r->home.is_kept_off ? 0 : devices_fetch_data(context, &r->home);

@@ -1,6 +1,7 @@
 #include "tools/agentctl/generate/secret_value.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -9,6 +10,7 @@
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS
 #define BLANKS " \t\r\n"
 #define WORD_MAX 64        /* bytes of a word of a name that are compared */
+#define KEY_SIZE 64        /* of a value in a SealedSecret */
 #define TOKEN_BYTES_MIN 16 /* after its prefix */
 
 /* ---- names ---- */
@@ -267,4 +269,48 @@ bool secret_value_is_plain(const char *name, const char *value)
     is_plain = marked.failed || (marked.size > 0 && strchr(marked.data, SECRET_MARK) != NULL);
     text_free(&marked);
     return is_plain;
+}
+
+static void choose_key(const char *name, const json_t *parts, char key[KEY_SIZE])
+{
+    snprintf(key, KEY_SIZE, "%.63s", name);
+    for (unsigned number = 2; json_object_get(parts, key) != NULL; number++)
+        snprintf(key, KEY_SIZE, "%.52s.%u", name, number);
+}
+
+void secret_value_split(const char *name, const char *value, const char *secret, json_t *parts,
+                        struct text *stored)
+{
+    static const char marks[] = {SECRET_MARK, '\0'};
+    struct text marked = {0};
+
+    secret_value_mark(name, value, &marked);
+    stored->failed |= marked.failed;
+    for (size_t at = 0; at < marked.size && !stored->failed;) {
+        size_t clear = strcspn(marked.data + at, marks);
+        size_t length = strspn(marked.data + at + clear, marks);
+        char key[KEY_SIZE];
+
+        text_append(stored, value + at, clear);
+        at += clear;
+        if (length == 0)
+            break;
+        choose_key(name, parts, key);
+        text_put(stored, "${secret:%s/%s}", secret, key);
+        if (json_object_set_new(parts, key, json_stringn_nocheck(value + at, length)) != 0)
+            stored->failed = true;
+        at += length;
+    }
+    text_free(&marked);
+}
+
+int secret_value_check_clear(const char *name, const char *value, struct err *err)
+{
+    if (!secret_value_is_plain("", value))
+        return ERR_NONE;
+    return err_set(err, ERR_INVALID,
+                   "the value of %.60s has a password or a token. It cannot be sealed, because the "
+                   "Compose file uses it in an image, a port or a path. Give that place a variable "
+                   "of its own, without the secret",
+                   name);
 }

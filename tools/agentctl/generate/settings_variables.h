@@ -13,8 +13,13 @@ typedef int settings_variable_visitor(void *context, const char *const *keys, co
 int settings_variables_visit(const struct tree_node *settings, settings_variable_visitor *visit,
                              void *context);
 
-/* The value of @name in the list at @keys, or "". */
-const char *settings_variables_find(const struct tree_node *settings, const char *const *keys,
-                                    const char *name);
+/* Puts a new value into the empty @edited, or leaves it empty. An error ends the edit. */
+typedef int settings_variable_editor(void *context, const char *name, const char *value,
+                                     struct text *edited);
+
+/* Edits the variables in @yaml, which is the value of a setting whose last key is @key. Errors: the
+ * first of @edit, ERR_INVALID, ERR_NOMEM. */
+int settings_variables_edit(const char *key, struct text *yaml, settings_variable_editor *edit,
+                            void *context, struct err *err);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "tools/agentctl/apps/catalog/addition.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/change/variable_seal.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/generate/yaml_text.h"
@@ -151,8 +152,9 @@ static int seal_variable(struct addition *a, const char *app, const char *name, 
 static int set_variables(struct addition *a, const char *app, struct err *err)
 {
     const char *sealed = option_value(a->context, "--seal"), *name;
+    const struct variable_seal seal = {a->context, app, a->before, a->desired};
     json_t *value;
-    int rc = ERR_NONE;
+    int rc = variable_seal_values(&seal, a->variables, a->files, err);
 
     json_object_foreach(a->variables, name, value)
     {

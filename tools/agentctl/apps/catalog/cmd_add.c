@@ -349,7 +349,8 @@ const struct command add_command = {
     .summary = "install a database, monitoring or another entry of the catalogue",
     .help = "Without a name, it lists the catalogue. The entries and those that they need\n"
             "become apps in one commit, with sealed passwords, HTTPS and backups. KEY=VALUE\n"
-            "and --seal set variables of the last one. Your settings stay through --update.\n\n"
+            "and --seal set variables of the last one; a value that looks like a secret is\n"
+            "always sealed. Your settings stay through --update.\n\n"
             "At the top of a clone of the cluster's repository it commits there, and you push.\n"
             "From your PC: ssh covey@pi1.local add ...\n\n"
             "add offsite DESTINATION sets up off-site backups, and prints the recovery sheet\n"

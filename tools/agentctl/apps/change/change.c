@@ -5,6 +5,7 @@
 
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/change/config_import.h"
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -247,6 +248,8 @@ static int prepare(const struct context *context, const struct file_change *chan
     attempt->files = json_copy(change->files);
     if (rc == ERR_NONE)
         rc = regenerate_for_variables(context, attempt->base, attempt->files, err);
+    if (rc == ERR_NONE)
+        config_import_remove_unused(attempt->base, attempt->files);
     if (rc == ERR_NONE)
         rc = keep_used_logins(context, change, attempt, err);
     if (rc == ERR_NONE)

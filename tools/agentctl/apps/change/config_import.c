@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/desired/desired.h"
 #include "agent/desired/yaml/formats.h"
-#include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
 #include "proto/base/text.h"
+#include "proto/wire/keys.h"
+#include "tools/agentctl/generate/secret_value.h"
 #include "tools/agentctl/repository/files/secret_file.h"
 #include "tools/agentctl/repository/progress/verdict.h"
 
@@ -68,19 +68,36 @@ static int choose_variables(json_t *all, const struct config_import *import, str
     return ERR_NONE;
 }
 
+/* Each has a new name: an earlier one may still have other variables, and a build runs again only
+ * if the text of a variable changes. */
+void config_import_name_secret(const char *app, char name[NODE_NAME_MAX + 1],
+                               char path[DESIRED_PATH_MAX])
+{
+    uint32_t unique;
+
+    (void)keys_start(NULL); /* the sealing reports its failure */
+    keys_random(&unique, sizeof unique);
+    snprintf(name, NODE_NAME_MAX + 1, NAME_START "%08x", app, (unsigned)unique);
+    snprintf(path, DESIRED_PATH_MAX, FOLDER "%s.yaml", app, name);
+}
+
+bool config_import_is_named_in(const char *value, const char *app)
+{
+    char start[2 * NODE_NAME_MAX];
+
+    snprintf(start, sizeof start, "${secret:" NAME_START, app);
+    return strstr(value, start) != NULL;
+}
+
 int config_import_seal(const struct context *context, const char *app, json_t *imported,
                        json_t *values, json_t *secrets, struct err *err)
 {
-    /* Each import has a new name: an earlier one may still have other variables, and a build runs
-     * again only if the text of a variable changes. */
-    uint64_t unique = hash64_mix((uint64_t)os_clock_wall_ms(), (uint64_t)getpid());
     char secret[NODE_NAME_MAX + 1], path[DESIRED_PATH_MAX], *document = NULL;
     json_t *sealed = json_object(), *value;
     const char *name;
     int rc = ERR_NONE;
 
-    snprintf(secret, sizeof secret, NAME_START "%08x", app, (unsigned)unique);
-    snprintf(path, sizeof path, FOLDER "%s.yaml", app, secret);
+    config_import_name_secret(app, secret, path);
     json_object_foreach(imported, name, value)
     {
         /* ${NAME:-default} in a Compose file must see that a value is empty. */
@@ -100,8 +117,19 @@ int config_import_seal(const struct context *context, const char *app, json_t *i
     return rc;
 }
 
+int config_import_keep_clear(const char *name, const char *value, struct err *err)
+{
+    int rc = secret_value_check_clear(name, value, err);
+
+    if (rc == ERR_NONE)
+        fprintf(stderr,
+                VERDICT_PREFIX "%s is not sealed, because it names an image, a port or a path\n",
+                name);
+    return rc;
+}
+
 /* Moves the variables of @imported that are among @clear to @values. */
-static void keep_clear(json_t *imported, const json_t *clear, json_t *values)
+static int move_clear(json_t *imported, const json_t *clear, json_t *values, struct err *err)
 {
     const char *name;
     json_t *value;
@@ -111,12 +139,12 @@ static void keep_clear(json_t *imported, const json_t *clear, json_t *values)
     {
         if (json_object_get(clear, name) == NULL)
             continue;
-        fprintf(stderr,
-                VERDICT_PREFIX "%s is not sealed, because it names an image, a port or a path\n",
-                name);
+        if (config_import_keep_clear(name, json_string_value(value), err) != ERR_NONE)
+            return err->code;
         json_object_set(values, name, value);
         json_object_del(imported, name);
     }
+    return ERR_NONE;
 }
 
 int config_import_read(const struct context *context, const struct config_import *import,
@@ -127,11 +155,11 @@ int config_import_read(const struct context *context, const struct config_import
 
     if (rc == ERR_NONE)
         rc = choose_variables(imported, import, err);
-    if (rc == ERR_NONE) {
-        keep_clear(imported, import->clear, import->values);
+    if (rc == ERR_NONE)
+        rc = move_clear(imported, import->clear, import->values, err);
+    if (rc == ERR_NONE)
         rc = config_import_seal(context, import->app, imported, import->values, import->secrets,
                                 err);
-    }
     json_decref(imported);
     return rc;
 }
@@ -152,7 +180,7 @@ static bool is_named(json_t *texts, const json_t *replaced, const char *own, con
     return false;
 }
 
-void config_import_remove_unused(const json_t *base, const char *app, json_t *files)
+static void remove_unused(const json_t *base, const char *app, json_t *files)
 {
     json_t *texts = json_object_get(base, "files"), *text;
     char start[DESIRED_PATH_MAX], secret[NODE_NAME_MAX + 1];
@@ -168,4 +196,18 @@ void config_import_remove_unused(const json_t *base, const char *app, json_t *fi
         if (!is_named(texts, files, path, secret) && !is_named(files, NULL, path, secret))
             json_object_set_new(files, path, json_null());
     }
+}
+
+void config_import_remove_unused(const json_t *base, json_t *files)
+{
+    json_t *changed = json_copy(files), *text;
+    char app[NODE_NAME_MAX + 1];
+    const char *path;
+
+    json_object_foreach(changed, path, text)
+    {
+        if (json_is_string(text) && desired_app_of_path(path, app))
+            remove_unused(base, app, files);
+    }
+    json_decref(changed);
 }

@@ -14,6 +14,7 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/apps/change/regenerate.h"
+#include "tools/agentctl/apps/change/variable_seal.h"
 #include "tools/agentctl/apps/image/image.h"
 #include "tools/agentctl/generate/compose/way.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
@@ -32,6 +33,7 @@ struct request {
     struct image_name name;                              /* once it is described, with its digest */
     json_t *description;                                 /* NULL for IMAGE_SET */
     char login_secret[NODE_NAME_MAX + 1], *sealed_login; /* of --login; or "" and NULL */
+    json_t *variables; /* of --env, as they are stored */
 
     json_t *files; /* the changes; edit_files sets this and what follows */
     struct image_release release;
@@ -130,7 +132,7 @@ static int write_settings(const struct request *r, const json_t *base, const cha
                           struct err *err)
 {
     const struct image_settings target = {r->app, manifest, desired_workload(r->desired, r->app),
-                                          r->arguments};
+                                          r->arguments, r->variables};
     char path[DESIRED_PATH_MAX];
     struct text file = {0};
     int rc;
@@ -336,11 +338,16 @@ static int commit_request(struct request *r)
 
 static int change_image(struct request *r, const char *image)
 {
+    const struct variable_seal seal = {r->context, r->app, r->before, r->desired};
     struct err err;
     int rc = check_app(r, &err);
 
     if (rc == ERR_NONE)
+        rc = image_read_variables(r->context, r->variables, &err);
+    if (rc == ERR_NONE)
         rc = describe_image(r, image, &err);
+    if (rc == ERR_NONE)
+        rc = variable_seal_values(&seal, r->variables, r->files, &err);
     if (rc == ERR_NONE)
         rc = edit_files(r, r->before, &err);
     return rc == ERR_NONE ? commit_request(r) : fail(&err);
@@ -357,7 +364,7 @@ static const char *find_compose_app(const struct request *r)
 int image_change(const struct context *context, enum image_verb verb, const char *app,
                  const char *image, char *const *arguments)
 {
-    struct request r = {context, verb, app, arguments, .files = json_object()};
+    struct request r = {context, verb, app, arguments, .variables = json_object(), .files = json_object()};
     bool is_plain = arguments == NULL && !image_has_setting_option(context);
     json_t *repository = NULL;
     struct err err;
@@ -383,6 +390,7 @@ int image_change(const struct context *context, enum image_verb verb, const char
     desired_free(r.desired);
     free(r.sealed_login);
     json_decref(r.description);
+    json_decref(r.variables);
     json_decref(r.files);
     json_decref(r.before);
     json_decref(repository);

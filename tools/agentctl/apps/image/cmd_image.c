@@ -44,7 +44,7 @@ static const struct command_option image_options[] = {
      .help = "open this port of the image on the virtual IP, as N (repeatable)"},
     {"--unpublish", "N[/udp]", .help = "close a published port (repeatable)"},
     {"--volume", "PATH", .help = "a folder that no later image changes (repeatable)"},
-    {"--env", "NAME=VALUE", .help = "a variable, in plain text (repeatable)"},
+    {"--env", "NAME=VALUE", .help = "a variable, sealed if it looks like a secret (repeatable)"},
     {"--user", "USER[:GROUP]", .help = "run it as this user of the image"},
     {"--login", "USER", .help = "for a private registry; the password is read from standard input"},
     {"--node", "NODE", .help = "run it only on this Pi"},

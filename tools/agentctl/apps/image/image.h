@@ -51,11 +51,15 @@ bool image_has_setting_option(const struct context *context);
 int image_apply_web_port(const struct context *context, struct image_release *release,
                          struct err *err);
 
+/* Adds the values of --env to @variables, by name. Errors: ERR_USAGE, ERR_NOMEM. */
+int image_read_variables(const struct context *context, json_t *variables, struct err *err);
+
 struct image_settings {
     const char *app;
     const char *generated;                   /* its manifest */
     const struct desired_workload *workload; /* as it is so far; NULL: it is new */
     char *const *arguments;                  /* as for image_change */
+    json_t *variables;                       /* those of --env, as they are stored */
 };
 
 /* Writes the other options to @file, the text of the app's settings. Errors: ERR_USAGE, and those

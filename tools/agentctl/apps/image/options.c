@@ -159,20 +159,22 @@ static int set_arguments(const struct editor *editor, struct err *err)
     return set_field(editor, "args", &list, err);
 }
 
-static int set_variable(const struct editor *editor, const char *assignment, struct err *err)
+int image_read_variables(const struct context *context, json_t *variables, struct err *err)
 {
-    char *name = strdup(assignment), *value = name;
-    int rc;
+    const char *assignment;
+    int rc = ERR_NONE;
 
-    (void)strsep(&value, "=");
-    if (value == NULL || !format_env_name.check(name))
-        rc = err_set(err, ERR_USAGE,
-                     "--env takes NAME=VALUE. For a secret, use: config %s seal NAME",
-                     editor->target->app);
-    else
-        rc = settings_file_set_variable(editor->file, editor->path, editor->target->generated, name,
-                                        value, err);
-    free(name);
+    for (size_t at = 0; rc == ERR_NONE && (assignment = option_next(context, "--env", &at));) {
+        char *name = strdup(assignment), *value = name;
+
+        (void)strsep(&value, "=");
+        if (name != NULL && (value == NULL || !format_env_name.check(name)))
+            rc = err_set(err, ERR_USAGE, "--env takes NAME=VALUE");
+        else if (name == NULL ||
+                 json_object_set_new(variables, name, json_string_nocheck(value)) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        free(name);
+    }
     return rc;
 }
 
@@ -218,12 +220,17 @@ int image_apply_setting_options(const struct context *context, const struct imag
                                 struct text *file, struct err *err)
 {
     struct editor editor = {target, .file = file};
-    const char *value;
+    const char *name;
+    json_t *value;
     int rc = ERR_NONE;
 
     settings_path(target->app, editor.path);
-    for (size_t at = 0; rc == ERR_NONE && (value = option_next(context, "--env", &at));)
-        rc = set_variable(&editor, value, err);
+    json_object_foreach(target->variables, name, value)
+    {
+        if (rc == ERR_NONE)
+            rc = settings_file_set_variable(file, editor.path, target->generated, name,
+                                            json_string_value(value), err);
+    }
     if (rc == ERR_NONE &&
         (option_given(context, "--publish") || option_given(context, "--unpublish")))
         rc = set_published_ports(context, &editor, err);

@@ -12,6 +12,7 @@
 #include "tools/agentctl/apps/push/pins.h"
 #include "tools/agentctl/generate/compose/compose.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
+#include "tools/agentctl/generate/secret_value.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/repository/files/secret_text.h"
@@ -295,6 +296,8 @@ static int check_clear_values(json_t *values, const char *path, struct err *err)
         if (reference_next(json_string_value(value), 0, &reference, NULL) != 0)
             return err_set(err, ERR_INVALID, "%s: the value of %.60s has a reference of Covey's",
                            path, name);
+        if (secret_value_check_clear(name, json_string_value(value), err) != ERR_NONE)
+            return err_wrap(err, "%s", path);
     }
     return ERR_NONE;
 }

@@ -4,6 +4,7 @@
 
 #include "agent/desired/reference.h"
 #include "tools/agentctl/generate/compose/inside.h"
+#include "tools/agentctl/generate/secret_value.h"
 #include "tools/agentctl/repository/files/env_file.h"
 
 #define WORD_VARIABLE "COVEY_WORD_"
@@ -226,6 +227,20 @@ static bool has_any(json_t *names, const json_t *among)
     return false;
 }
 
+/* Whether config set would seal one of @names. It does not know the files of a refused push. */
+static bool has_secret_name(json_t *names)
+{
+    const json_t *unused;
+    const char *name;
+
+    json_object_foreach(names, name, unused)
+    {
+        if (secret_value_is_plain(name, "VALUE"))
+            return true;
+    }
+    return false;
+}
+
 /* A database that has started once with an empty password keeps it. So an app that plainly expects
  * a .env does not start without any variable. */
 static void check_config(struct compose *c)
@@ -250,8 +265,9 @@ static void check_config(struct compose *c)
     if (json_object_size(c->needed_in_clear) > 0)
         compose_refuse(c, NULL,
                        "images, ports and paths need their variables set, and not sealed. "
-                       "%s: %s set %s",
+                       "%s: %s set %s%s",
                        has_none && expects_some ? "After the import, run" : "Run", config,
+                       has_secret_name(c->needed_in_clear) ? "--plain " : "",
                        join_names(c, c->needed_in_clear, " ", examples));
     json_decref(examples);
 }
