@@ -313,6 +313,23 @@ bool protection_is_lost(const struct desired *before, const struct desired *next
     return false;
 }
 
+bool protection_loosens_policy(const struct desired *before, const struct desired *next,
+                               const char *app)
+{
+    for (const struct desired_workload *w = next->workloads;
+         w < next->workloads + next->workload_count; w++) {
+        const struct desired_workload *old = desired_workload(before, w->name);
+
+        if (old == NULL || strcmp(w->app, app) != 0)
+            continue;
+        if ((policy_ingress(old) != NULL && policy_ingress(w) == NULL) ||
+            (!policy_egress(old)->home_network && policy_egress(w)->home_network) ||
+            (!policy_egress(old)->internet && policy_egress(w)->internet))
+            return true;
+    }
+    return false;
+}
+
 /* Copies to @routes those of @failed that stay, and returns how many. */
 static size_t take_routes(const struct desired *desired, const struct desired *failed,
                           struct desired_route *routes)

@@ -23,6 +23,10 @@ void protection_report_earlier_users(const struct desired *current, const struct
  */
 bool protection_is_lost(const struct desired *before, const struct desired *next, const char *app);
 
+/* Whether the own network policy of a workload of @app would then allow more. */
+bool protection_loosens_policy(const struct desired *before, const struct desired *next,
+                               const char *app);
+
 /* Call it when @desired runs instead of the rolled-back commit @failed. A workload that would lose
  * protection, or get earlier passwords back, keeps its Routes of @failed. Takes over @failed.
  * Errors: ERR_NOMEM, which leaves @desired unchanged. */

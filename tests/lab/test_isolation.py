@@ -177,7 +177,7 @@ class Isolation(AppTest):
         self.push_limited("site", {"index.html": "back"})
         self.expect("site", "/", "back")
 
-    def test_9_with_its_policy_only_by_a_rollback(self) -> None:
+    def test_9_with_its_policy_by_a_rollback_and_by_a_push(self) -> None:
         self.push("friend", {"Procfile": "web: python3 serve\n", **server("friend")})
         self.edit({"apps/friend/settings.yaml": CONFINED})
         self.shell("destroy", "friend", "--yes")
@@ -186,7 +186,7 @@ class Isolation(AppTest):
         self.push_limited("friend", server("back"))
         self.shell("destroy", "friend", "--yes")
         self.push("friend", {})
-        self.assertNotIn("not the home network", self.pi1.text("describe", "friend"))
+        self.assertIn("not the home network", self.pi1.text("describe", "friend"))
 
 
 if __name__ == "__main__":

@@ -294,6 +294,8 @@ static const struct route {
     {"GET", "/v1/releases/rollback", .handle = api_get_app_rollback},
     /* The same with a manifest that was generated anew for that code. Body: manifest. */
     {"POST", "/v1/releases/rollback", .handle = api_post_app_rollback},
+    /* The last commit that had an app which is removed now. Query: app. */
+    {"GET", "/v1/releases/removed", .handle = api_get_removed},
     /* The repository's path and branch, and whether it needs signatures or pulls from a remote. */
     {"GET", "/v1/repository", .handle = api_get_repository},
     /* The connected Git remote, and the result of this node's last exchange with it. */

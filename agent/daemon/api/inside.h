@@ -174,7 +174,7 @@ json_t *api_k3s(const struct api *api, const struct status *status); /* the stat
 /* trust.c */
 api_handler api_get_trust, api_post_trust, api_get_rollback, api_post_commit, api_post_webhook;
 api_handler api_get_releases, api_get_app_rollback, api_post_app_rollback; /* releases.c */
-api_handler api_get_removed; /* releases.c */
+api_handler api_get_removed;                                               /* releases.c */
 api_handler api_get_brief_status; /* status.c; only with a node */
 api_handler api_get_repository;
 api_handler api_get_remote, api_post_remote_survey;

@@ -11,6 +11,7 @@
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/web/status_json.h"
 #include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_removed.h"
 #include "agent/deploy/git/releases/os_git_undone.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
@@ -270,4 +271,27 @@ void api_post_app_rollback(struct api *api, struct http_request *request)
 
     if (manifest != NULL)
         start_rollback(api, request, manifest);
+}
+
+/* ---- a removed app ---- */
+
+static json_t *find_removed(struct api *api, void *app, struct store *store, struct err *err)
+{
+    const struct git_repo *repo = &api->repository->repo;
+    char head[COMMIT_TEXT], last[COMMIT_TEXT];
+
+    (void)store;
+    if (git_head(repo, head, err) != ERR_NONE ||
+        git_find_removed(repo, head, app, last, err) != ERR_NONE)
+        return NULL;
+    return json_pack("{s:s, s:s, s:s}", "apiVersion", API_VERSION, "kind", "RemovedApp", "commit",
+                     last);
+}
+
+void api_get_removed(struct api *api, struct http_request *request)
+{
+    const char *app = http_query(request, "app");
+
+    if (check_query(request, app, NULL))
+        api_run(api, request, api->repository->git, find_removed, NULL, app, strlen(app) + 1);
 }

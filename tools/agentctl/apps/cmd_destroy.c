@@ -212,6 +212,7 @@ static int print_consequences(const struct context *context, const struct remova
         return rc;
     printf("This stops %s, and removes its code, settings and secrets. Git's history keeps them.\n",
            r->app);
+    printf("A new app of this name gets back any password, allowed networks and network policy.\n");
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *item = &list.items[i];
 

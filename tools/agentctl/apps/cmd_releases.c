@@ -7,6 +7,7 @@
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/os_rollback_note.h"
 #include "tools/agentctl/apps/change/releases.h"
+#include "tools/agentctl/apps/change/removed_app.h"
 #include "tools/agentctl/apps/change/rollback_manifest.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -329,7 +330,7 @@ int apps_roll_back_to(const struct context *context, const char *app, const char
 int apps_rollback(const struct context *context, int argc, char **argv)
 {
     const struct context patient = branch_extend_timeout(context);
-    json_t *repository = NULL, *done = NULL;
+    json_t *repository = NULL, *done = NULL, *earlier = NULL;
     struct err err;
     bool with_settings = option_given(context, "--settings"), is_reported;
     int rc, status;
@@ -346,8 +347,16 @@ int apps_rollback(const struct context *context, int argc, char **argv)
     branch_take_remote_commits(context);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)
+        rc = removed_app_fetch(&patient, argv[0], &earlier, &err);
+    if (rc == ERR_NONE)
         rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, with_settings,
                        &done, &err);
+    if (rc == ERR_NONE && earlier != NULL)
+        fprintf(stderr,
+                VERDICT_PREFIX "%s was removed, and gets back its settings, with any password, "
+                               "allowed networks and network policy\n",
+                argv[0]);
+    json_decref(earlier);
     status = rc == ERR_NONE ? apps_await_commit(context, member_string(done, "commit"), argv[0])
                             : fail(&err);
     if (rc == ERR_NONE && status == err_exit_status(ERR_DEGRADED))

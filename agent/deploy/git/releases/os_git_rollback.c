@@ -5,6 +5,7 @@
 #include "agent/deploy/git/os_git_merge.h"
 #include "agent/deploy/git/os_git_run.h"
 #include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/deploy/git/releases/os_git_removed.h"
 #include "agent/deploy/git/releases/os_git_steps.h"
 #include "agent/desired/protection.h"
 #include "agent/desired/results.h"
@@ -135,6 +136,29 @@ static int check_effects(const struct desired *before, const struct desired *nex
     return ERR_NONE;
 }
 
+/* A removed app comes back with the settings of the release, which may be older than its last. */
+static int check_comeback(const struct git_repo *repo, const struct git_releases *releases,
+                          const struct desired *next, struct err *err)
+{
+    const char *app = releases->app;
+    struct desired *earlier = NULL;
+    char last[COMMIT_TEXT];
+    int rc = git_find_removed(repo, releases->head, app, last, err);
+
+    if (rc != ERR_NONE)
+        return rc == ERR_NOTFOUND ? ERR_NONE : rc;
+    rc = git_parse_commit(repo, last, &earlier, err);
+    if (rc == ERR_NONE &&
+        (protection_is_lost(earlier, next, app) || protection_loosens_policy(earlier, next, app)))
+        rc = err_set(err, ERR_CONFLICT,
+                     "that release of %s lacks the password, the allowed networks or the network "
+                     "policy that it had at its removal. First bring it back as it was then: "
+                     "rollback %s %.10s",
+                     app, app, last);
+    desired_free(earlier);
+    return rc;
+}
+
 static int check_text(const struct git_repo *repo, const struct git_releases *releases,
                       const char *text, struct err *err)
 {
@@ -155,6 +179,8 @@ static int check_text(const struct git_repo *repo, const struct git_releases *re
         err_wrap(err, "that release does not fit the present settings");
     if (rc == ERR_NONE)
         rc = check_effects(before, next, releases->app, err);
+    if (rc == ERR_NONE && !releases->has_objects)
+        rc = check_comeback(repo, releases, next, err);
     desired_free(before);
     desired_free(next);
     return rc;

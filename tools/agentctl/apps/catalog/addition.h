@@ -9,6 +9,7 @@
 struct addition {
     const struct context *context;
     struct catalog catalog;
+    bool is_in_clone;
     json_t *before;          /* as the answer to GET /v1/files */
     struct desired *desired; /* of those files */
     json_t *pis;             /* its keys are the nodes that run workloads */
@@ -91,6 +92,8 @@ int addition_generate_secrets(struct addition *a, const struct catalog_parts *pa
 
 /* Sets *@before to the files of its last commit, as GET /v1/files answers. */
 int addition_read_clone(json_t **before, struct err *err);
+int addition_read_removed(const char *app, json_t **earlier,
+                          struct err *err); /* removed_app_read */
 int addition_commit_clone(const struct addition *a, const char *message, struct err *err);
 
 #endif

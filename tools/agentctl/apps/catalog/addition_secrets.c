@@ -7,13 +7,18 @@
 #include "tools/agentctl/repository/files/login_secret.h"
 #include "tools/agentctl/repository/files/secret_file.h"
 
+static void format_path(const char *app, const char *name, char path[DESIRED_PATH_MAX])
+{
+    snprintf(path, DESIRED_PATH_MAX, "apps/%.63s/secret-%.63s.yaml", app, name);
+}
+
 int addition_seal(struct addition *a, const char *app, const char *name, json_t *values,
                   struct err *err)
 {
     char path[DESIRED_PATH_MAX], *document = NULL;
     int rc = secret_seal_values(a->context, name, values, &document, err);
 
-    snprintf(path, sizeof path, "apps/%.63s/secret-%.63s.yaml", app, name);
+    format_path(app, name, path);
     if (rc == ERR_NONE)
         rc = addition_write(a, path, document, err);
     free(document);
@@ -41,6 +46,15 @@ static int generate_secret(struct addition *a, const char *app, const struct tre
     return rc;
 }
 
+/* The commit itself has the earlier password of an app that comes back. */
+static bool has_secret(const struct addition *a, const char *app, const char *name)
+{
+    char path[DESIRED_PATH_MAX];
+
+    format_path(app, name, path);
+    return desired_secret(a->desired, name) != NULL || json_object_get(a->files, path) != NULL;
+}
+
 int addition_generate_secrets(struct addition *a, const struct catalog_parts *parts, bool renews,
                               struct err *err)
 {
@@ -50,7 +64,7 @@ int addition_generate_secrets(struct addition *a, const struct catalog_parts *pa
         const struct tree_node *secret = patch_first(tree_get(parts->list[i], "secrets"));
 
         for (; secret != NULL && rc == ERR_NONE; secret = secret->next) {
-            bool exists = desired_secret(a->desired, tree_text(secret, "name")) != NULL;
+            bool exists = has_secret(a, parts->list[0]->key, tree_text(secret, "name"));
             bool is_login = tree_get(secret, "user") != NULL;
 
             if (!exists || (renews && is_login))

@@ -4,10 +4,12 @@
 
 #include "tools/agentctl/apps/catalog/addition.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/change/removed_app.h"
 #include "tools/agentctl/apps/change/variable_seal.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/generate/yaml_text.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 /* Of a value that is put into a quoted string, where these bytes mean only themselves. */
 #define SAFE_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@.:/_+-"
@@ -231,6 +233,31 @@ static int set_cluster_field(struct addition *a, const struct tree_node *field, 
     return rc;
 }
 
+/* It is said at once, because it may be the reason if the commit is refused. */
+static int restore_protections(struct addition *a, const char *app, struct err *err)
+{
+    struct removed_app removed = {app, .since = "", .desired = a->desired};
+    struct text file = {0}, lines = {0};
+    char path[DESIRED_PATH_MAX];
+    int rc = a->is_in_clone ? addition_read_removed(app, &removed.earlier, err)
+                            : removed_app_fetch(a->context, app, &removed.earlier, err);
+
+    settings_path(app, path);
+    text_put(&file, "%s", addition_read(a, path));
+    if (rc == ERR_NONE)
+        rc = removed_app_restore(&removed, &file, err);
+    if (rc == ERR_NONE)
+        rc = removed_app_finish(&removed, read_manifest(a, app), &file, a->files, &lines, err);
+    if (rc == ERR_NONE)
+        rc = write_text(a, path, &file, err);
+    if (rc == ERR_NONE)
+        print_prefixed(VERDICT_PREFIX, lines.data);
+    text_free(&lines);
+    text_free(&file);
+    json_decref(removed.earlier);
+    return rc;
+}
+
 static int configure_new(struct addition *a, const struct tree_node *entry, const char *node,
                          struct err *err)
 {
@@ -239,6 +266,8 @@ static int configure_new(struct addition *a, const struct tree_node *entry, cons
 
     if (rc == ERR_NONE)
         rc = write_first_settings(a, entry, err);
+    if (rc == ERR_NONE)
+        rc = restore_protections(a, entry->key, err);
     if (rc == ERR_NONE && node != NULL)
         rc = select_node(a, entry->key, node, err);
     for (; field != NULL && rc == ERR_NONE; field = field->next)

@@ -280,6 +280,7 @@ static int plan(struct addition *a, int argc, char **argv, struct err *err)
 static int cmd_add(const struct context *context, int argc, char **argv)
 {
     struct addition a = {.context = context,
+                         .is_in_clone = is_in_clone(),
                          .pis = json_object(),
                          .named = json_object(),
                          .variables = json_object(),

@@ -14,11 +14,13 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/apps/change/regenerate.h"
+#include "tools/agentctl/apps/change/removed_app.h"
 #include "tools/agentctl/apps/change/variable_seal.h"
 #include "tools/agentctl/apps/image/image.h"
 #include "tools/agentctl/generate/compose/way.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/repository/files/secret_file.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 #define INSTEAD "Write spec.image in a clone of the cluster's repository, and push that."
 #define SOURCE_PATH "apps/%s/src/image"
@@ -33,10 +35,12 @@ struct request {
     struct image_name name;                              /* once it is described, with its digest */
     json_t *description;                                 /* NULL for IMAGE_SET */
     char login_secret[NODE_NAME_MAX + 1], *sealed_login; /* of --login; or "" and NULL */
-    json_t *variables; /* of --env, as they are stored */
+    json_t *variables;                                   /* of --env, as they are stored */
+    json_t *earlier;                                     /* as in struct removed_app */
 
     json_t *files; /* the changes; edit_files sets this and what follows */
     struct image_release release;
+    struct text comeback; /* lines on what a removed app gets back */
     char trailers[2 * NODE_NAME_MAX + COMMIT_TEXT];
 };
 
@@ -128,18 +132,25 @@ static int write_release(struct request *r, const char *manifest, struct err *er
     return rc;
 }
 
-static int write_settings(const struct request *r, const json_t *base, const char *manifest,
+static int write_settings(struct request *r, const json_t *base, const char *manifest,
                           struct err *err)
 {
     const struct image_settings target = {r->app, manifest, desired_workload(r->desired, r->app),
                                           r->arguments, r->variables};
     char path[DESIRED_PATH_MAX];
+    struct removed_app removed = {r->app, r->earlier, .desired = r->desired};
     struct text file = {0};
     int rc;
 
     settings_path(r->app, path);
-    text_put(&file, "%s", member_string(json_object_get(base, "files"), path));
+    removed.since = member_string(json_object_get(base, "files"), path);
+    text_put(&file, "%s", removed.since);
+    text_truncate(&r->comeback, 0);
     rc = apps_prepare_settings(base, r->app, manifest, &file, err);
+    if (rc == ERR_NONE)
+        rc = removed_app_restore(&removed, &file, err);
+    if (rc == ERR_NONE)
+        rc = removed_app_finish(&removed, manifest, &file, r->files, &r->comeback, err);
     if (rc == ERR_NONE)
         rc = image_apply_setting_options(r->context, &target, &file, err);
     if (rc == ERR_NONE)
@@ -328,6 +339,7 @@ static int commit_request(struct request *r)
                  image_name_format_tagged(&r->name, name));
     if (r->description != NULL)
         image_report_choice(&report);
+    print_prefixed(VERDICT_PREFIX, r->comeback.data);
     status = change_deploy(r->context, &change);
     if (status == 0 && !option_given(r->context, "--no-wait"))
         image_report_success(&report);
@@ -346,6 +358,8 @@ static int change_image(struct request *r, const char *image)
         rc = image_read_variables(r->context, r->variables, &err);
     if (rc == ERR_NONE)
         rc = describe_image(r, image, &err);
+    if (rc == ERR_NONE && r->verb == IMAGE_ADD)
+        rc = removed_app_fetch(r->context, r->app, &r->earlier, &err);
     if (rc == ERR_NONE)
         rc = variable_seal_values(&seal, r->variables, r->files, &err);
     if (rc == ERR_NONE)
@@ -364,7 +378,8 @@ static const char *find_compose_app(const struct request *r)
 int image_change(const struct context *context, enum image_verb verb, const char *app,
                  const char *image, char *const *arguments)
 {
-    struct request r = {context, verb, app, arguments, .variables = json_object(), .files = json_object()};
+    struct request r = {
+        context, verb, app, arguments, .variables = json_object(), .files = json_object()};
     bool is_plain = arguments == NULL && !image_has_setting_option(context);
     json_t *repository = NULL;
     struct err err;
@@ -391,6 +406,8 @@ int image_change(const struct context *context, enum image_verb verb, const char
     free(r.sealed_login);
     json_decref(r.description);
     json_decref(r.variables);
+    json_decref(r.earlier);
+    text_free(&r.comeback);
     json_decref(r.files);
     json_decref(r.before);
     json_decref(repository);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/encoding.h"
 #include "proto/base/unicode.h"
 
 int import_run_git(const struct git_repo *repo, const struct git_call *call, const char *what,
@@ -125,6 +126,41 @@ int import_list_files(const struct git_repo *repo, const char *tree, json_t *lis
     return rc;
 }
 
+static bool put_file(json_t *document, const struct desired_file *file)
+{
+    json_t *text = json_stringn(file->data, file->size);
+    char *encoded;
+
+    if (text != NULL)
+        return json_object_set_new(json_object_get(document, "files"), file->path, text) == 0;
+    encoded = malloc(BASE64_TEXT(file->size));
+    if (encoded == NULL)
+        return false;
+    base64_encode(BASE64_STANDARD, file->data, file->size, encoded);
+    text = json_string(encoded);
+    free(encoded);
+    return json_object_set_new(json_object_get(document, "binaryFiles"), file->path, text) == 0;
+}
+
+int import_read_commit(const struct git_repo *repo, const char *commit, json_t **document,
+                       struct err *err)
+{
+    struct git_tree *files = NULL;
+    const struct desired_file *list;
+    size_t count;
+    int rc = git_read_tree(repo, commit, &files, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    list = git_tree_files(files, &count);
+    *document = json_pack("{s:s, s:{}, s:{}}", "commit", commit, "files", "binaryFiles");
+    for (size_t i = 0; i < count && rc == ERR_NONE; i++)
+        if (desired_wants(list[i].path) && !put_file(*document, &list[i]))
+            rc = err_set(err, ERR_NOMEM, "read %s: %s", list[i].path, err_text(ERR_NOMEM));
+    git_tree_free(files);
+    return rc;
+}
+
 int import_changes_add_texts(const struct import_changes *changes, json_t *files, struct err *err)
 {
     for (const struct git_change *at = changes->list; at < changes->list + changes->count; at++)
@@ -144,4 +180,5 @@ void import_changes_free(struct import_changes *changes)
     text_free(&changes->openings);
     text_free(&changes->notice);
     json_decref(changes->clear_variables);
+    json_decref(changes->earlier_secrets);
 }

@@ -11,6 +11,7 @@
 #define IMPORT_TOP "" /* in place of a path: the folder itself */
 #define IMPORT_PATH_SIZE (2 * APP_NAME_MAX + 16)
 #define IMPORT_LISTING_MAX ((size_t)32 << 20) /* bytes of the list of an app's files */
+#define IMPORT_EARLIER_SECRETS_MAX 16         /* passwords of an app that comes back */
 
 struct context;
 
@@ -33,7 +34,7 @@ struct import {
 };
 
 struct import_changes {
-    struct git_change list[5];
+    struct git_change list[5 + IMPORT_EARLIER_SECRETS_MAX];
     size_t count;
     bool is_first;              /* the app had no manifest */
     bool is_unchanged;          /* the cluster has these files already */
@@ -45,6 +46,7 @@ struct import_changes {
     char tree[COMMIT_TEXT]; /* the app's files without its submodules */
     char steps_path[DESIRED_PATH_MAX];
     struct text manifest, settings, steps;
+    json_t *earlier_secrets; /* of an app that comes back: contents by path */
 
     /* These are for an app that runs in containers. */
     struct text pins;  /* the file COMPOSE_PINS */
@@ -74,6 +76,10 @@ int import_read_id(const struct git_repo *repo, const struct git_call *call, con
 /* Sets "MODE blob ID" in @listing for the path of each file of @tree. */
 int import_list_files(const struct git_repo *repo, const char *tree, json_t *listing,
                       struct err *err);
+
+/* Sets *@document, which the caller releases, to the files of @commit, as GET /v1/files answers. */
+int import_read_commit(const struct git_repo *repo, const char *commit, json_t **document,
+                       struct err *err);
 
 /* Lists the submodules of @tree in @result, as "160000 commit ID\tPATH\0" each. */
 int import_list_submodules(const struct git_repo *repo, const char *tree,

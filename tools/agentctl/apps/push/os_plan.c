@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/deploy/git/os_git_sources.h"
+#include "tools/agentctl/apps/push/os_comeback.h"
 #include "tools/agentctl/apps/push/os_containers.h"
 #include "tools/agentctl/apps/push/os_origin.h"
 #include "tools/agentctl/generate/recipes/kept_way.h"
@@ -33,6 +34,7 @@ struct planner {
     struct version old, next;
     struct container_push container; /* its way, and the manifest for another than the language's */
     struct origin origin;            /* of a manifest without a checksum */
+    struct push_comeback comeback;
     struct arena arena;
 };
 
@@ -80,6 +82,8 @@ static int read_cluster(struct planner *p, struct err *err)
                             json_string(p->import->settings)) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     p->manifest = member_string(p->files, p->changes->manifest_path);
+    if (rc == ERR_NONE && p->manifest[0] == '\0')
+        rc = push_comeback_begin(&p->comeback, p->repo, p->head, p->import, p->files, err);
     if (rc == ERR_NONE)
         rc = parse_file(p, p->changes->manifest_path, &manifest, err);
     if (rc == ERR_NONE)
@@ -573,6 +577,8 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
         rc = is_deployed(&p, &sources) ? plan_update(&p, err) : plan_first(&p, err);
     if (rc == ERR_NONE && p.container.way == WAY_BY_COMPOSE)
         add_imported_variables(changes);
+    if (rc == ERR_NONE && changes->is_first)
+        rc = push_comeback_finish(&p.comeback, changes, err);
     if (changes->manifest.failed || changes->settings.failed || changes->secret.failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && brings_code)
@@ -585,6 +591,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
                 import->name);
     sources_free(&sources);
     origin_free(&p.origin);
+    push_comeback_free(&p.comeback);
     free_version(&p.old);
     free_version(&p.next);
     arena_free(&p.arena);
