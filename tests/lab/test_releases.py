@@ -116,6 +116,14 @@ class Releases(AppTest):
         self.push("blog", None)
         self.expect("blog", "/B", "v2 2")
 
+    def test_a_limited_key_takes_back_no_limit_before_the_first_push(self) -> None:
+        self.shell("settings", "guest", "set", "resources.limits.memory=1Gi")
+        self.shell("settings", "guest", "set", "resources.limits.memory=64Mi")
+        limited = {**os.environ, "FORCED": "allow config push-only guest"}
+        self.assertIn("cannot take back settings",
+                      self.shell("rollback", "guest", check=False, env=limited).stderr)
+        self.assertIn("memory=64Mi", self.shell("settings", "guest").stdout)
+
     def test_commits_that_arrive_at_once_are_all_taken(self) -> None:
         self.push("wiki", {**server("v1"), "Procfile": "web: python3 serve\n"})
         with ThreadPoolExecutor(5) as pool:

@@ -275,6 +275,26 @@ static json_t *resume_rollback(const char *app, const json_t *release)
                      "an earlier command has made it");
 }
 
+static int refuse_limited_key(const char *app, struct err *err)
+{
+    return err_set(err, ERR_DENIED,
+                   "this key is limited to %s, so it cannot take back settings, which may be the "
+                   "owner's",
+                   app);
+}
+
+/* An app that has had no push goes back with its whole folder. */
+static int check_limited_key(const struct context *context, const json_t *releases,
+                             struct rollback_manifest manifest, struct err *err)
+{
+    int rc;
+
+    if (getenv(LIMITED_KEY_VARIABLE) == NULL || releases_have_push(releases))
+        return ERR_NONE;
+    rc = rollback_manifest_compare(context, &manifest, err);
+    return rc == ERR_NONE && manifest.has_other_settings ? refuse_limited_key(manifest.app, err) : rc;
+}
+
 /* @prefix is that of a release's commit, or NULL. With one, @done may be NULL for a dry run. */
 static int roll_back(const struct context *context, const json_t *repository, const char *app,
                      const char *prefix, bool with_settings, json_t **done, struct err *err)
@@ -303,6 +323,7 @@ static int roll_back(const struct context *context, const json_t *repository, co
         choice.with_settings |= with_settings;
         choice.push = releases_find_push(releases, choice.release);
         manifest.to = member_string(choice.release, "commit");
+        rc = check_limited_key(context, releases, manifest, err);
     }
     if (rc == ERR_NONE && choice.push != NULL)
         rc = rollback_manifest_compare(context, &manifest, err);
@@ -339,11 +360,10 @@ int apps_rollback(const struct context *context, int argc, char **argv)
         return usage("rollback", "needs an app, and at most one of its releases");
     if (manifest_check_reserved(argv[0], &err) != ERR_NONE)
         return fail(&err);
-    if (with_settings && getenv(LIMITED_KEY_VARIABLE) != NULL)
-        return fail_with(
-            ERR_DENIED,
-            "this key is limited to %s, so it cannot take back settings, which may be the owner's",
-            argv[0]);
+    if (with_settings && getenv(LIMITED_KEY_VARIABLE) != NULL) {
+        (void)refuse_limited_key(argv[0], &err);
+        return fail(&err);
+    }
     branch_take_remote_commits(context);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)

@@ -149,18 +149,22 @@ int releases_choose_settings(const json_t *releases, const char *app, struct rel
                    app, app);
 }
 
+bool releases_have_push(const json_t *releases)
+{
+    for (size_t i = 0; i < json_array_size(releases); i++)
+        if (member_string(json_array_get(releases, i), "sourceCommit")[0] != '\0')
+            return true;
+    return false;
+}
+
 bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice)
 {
     const json_t *running = json_array_get(releases, find_flag(releases, "running"));
     const json_t *newest = json_array_get(releases, find_flag(releases, "inBranch"));
-    bool is_pushed = false;
 
-    for (size_t i = 0; i < json_array_size(releases); i++)
-        if (member_string(json_array_get(releases, i), "sourceCommit")[0] != '\0')
-            is_pushed = true;
     *choice = choose_withdrawal(releases);
     choice->is_for_setting = true;
-    return is_pushed && member_string(running, "code")[0] != '\0' && newest != NULL &&
+    return releases_have_push(releases) && member_string(running, "code")[0] != '\0' && newest != NULL &&
            newest != running;
 }
 

@@ -45,4 +45,7 @@ const json_t *releases_find_push(const json_t *releases, const json_t *release);
 int releases_find(const json_t *releases, const char *app, const char *prefix,
                   struct release_choice *choice, struct err *err);
 
+/* Whether one of the @releases has come by a push of the app's own repository. */
+bool releases_have_push(const json_t *releases);
+
 #endif

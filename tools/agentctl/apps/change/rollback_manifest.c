@@ -45,6 +45,7 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     settings_path(manifest->app, path);
     old = member_string(json_object_get(then, "files"), path);
     kept = member_string(json_object_get(now, "files"), path);
+    manifest->has_other_settings = strcmp(old, kept) != 0;
     has_old_values = regenerate_is_compose(then, manifest->app) &&
                      !regenerate_has_same_inputs(manifest->app, old, kept);
     /* The owner may have lowered a limit or closed a port since. */

@@ -18,6 +18,7 @@ struct rollback_manifest {
     const char *app, *to; /* set by the caller: .to is the release's commit */
     char head[COMMIT_TEXT];
     enum manifest_change change;
+    bool has_other_settings; /* the release has, compared with the branch */
 };
 
 /* Fills in the rest of @manifest. Errors: those of client_request. */
