@@ -73,9 +73,12 @@ void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
     utf8_shorten(now.what, sizeof now.what, sentence);
     if (before.what[0] != '\0') /* the same problem, perhaps with a new message */
         now.since = before.since;
-    if (value_trouble_encode(&now, bytes, sizeof bytes, &len) != ERR_NONE ||
-        (len == view.value_len && memcmp(bytes, view.value, len) == 0))
+    if (value_trouble_encode(&now, bytes, sizeof bytes, &len) != ERR_NONE)
         return;
+    if (len == view.value_len && memcmp(bytes, view.value, len) == 0) {
+        publish_finding(flock, event->subject, &problem); /* it has what was shortened here */
+        return;
+    }
     outbox_event(flock->outbox, EFFECT_WARNING, event->subject, "%s", sentence);
     /* In this order, no peer sees the trouble without its code. */
     publish_finding(flock, event->subject, &problem);

@@ -225,6 +225,19 @@ static void plan_conversion(struct protections *plan, const char *app)
                 "settings.yaml. The app restarts, and may be built again");
 }
 
+static bool changes_any(const struct protections *plan, json_t *files)
+{
+    const json_t *content;
+    const char *path;
+
+    json_object_foreach(files, path, content)
+    {
+        if (!text_equals(json_string_value(content), read_file(plan, path)))
+            return true;
+    }
+    return false;
+}
+
 static void plan_closing(struct protections *plan, const char *app)
 {
     struct closing closing = {.files = json_object()};
@@ -232,6 +245,9 @@ static void plan_closing(struct protections *plan, const char *app)
     struct err why;
     int rc = plan->close(plan->context, plan->before, app, &closing, &why);
 
+    if (rc == ERR_NONE && closing.lines.size > 0 && !changes_any(plan, closing.files))
+        rc = err_set(&why, ERR_INVALID, "%.*s", (int)strcspn(utf8_repair(closing.lines.data), "\n"),
+                     closing.lines.data);
     if (rc != ERR_NONE || closing.lines.size > 0) {
         if (begin_attempt(plan, app, &attempt) && rc != ERR_NONE)
             attempt.err = why;

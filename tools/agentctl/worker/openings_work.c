@@ -38,8 +38,7 @@ static json_t *describe_lines(const char *app, const struct text *lines)
         count++;
     return json_pack("[o, s, o]",
                      describe(app, "has an opening from an earlier Covey", lines->data, count),
-                     "The app's next push closes what Covey can close. To read all of it and "
-                     "close that now, run: {}",
+                     "The app's next push closes what Covey can close. To do that now, run: {}",
                      json_sprintf("agentctl protect %s", app));
 }
 
