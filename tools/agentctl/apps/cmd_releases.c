@@ -292,7 +292,8 @@ static int check_limited_key(const struct context *context, const json_t *releas
     if (getenv(LIMITED_KEY_VARIABLE) == NULL || releases_have_push(releases))
         return ERR_NONE;
     rc = rollback_manifest_compare(context, &manifest, err);
-    return rc == ERR_NONE && manifest.has_other_settings ? refuse_limited_key(manifest.app, err) : rc;
+    return rc == ERR_NONE && manifest.has_other_settings ? refuse_limited_key(manifest.app, err)
+                                                         : rc;
 }
 
 /* @prefix is that of a release's commit, or NULL. With one, @done may be NULL for a dry run. */

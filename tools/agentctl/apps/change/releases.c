@@ -164,8 +164,8 @@ bool releases_choose_for_setting(const json_t *releases, struct release_choice *
 
     *choice = choose_withdrawal(releases);
     choice->is_for_setting = true;
-    return releases_have_push(releases) && member_string(running, "code")[0] != '\0' && newest != NULL &&
-           newest != running;
+    return releases_have_push(releases) && member_string(running, "code")[0] != '\0' &&
+           newest != NULL && newest != running;
 }
 
 const json_t *releases_find_push(const json_t *releases, const json_t *release)
