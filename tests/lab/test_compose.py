@@ -128,8 +128,8 @@ class Compose(ImageTest):
             for d in / /src /own /declared /run /tmp /small /dev/shm; do
                 touch $d/x 2>/dev/null && echo $d
             done; true""").split(), ["/own", "/declared", "/run", "/tmp", "/small", "/dev/shm"])
-        inside = self.flock.must(self.home("shop"), "exec", "shop-locked", "--", "sh", "/src/limits",
-                                 input="").stdout
+        inside = self.flock.must(self.home("shop"), "exec", "shop-locked", "--", "sh",
+                                 "/src/limits", input="").stdout
         seen = {"run": self.sh("shop-locked", LIMITS), "exec": inside,
                 "health check": self.sh("shop-locked", "cat /tmp/probe")}
         self.assertEqual({way: text.split() for way, text in seen.items()},
@@ -244,7 +244,7 @@ class Compose(ImageTest):
             self.assertRegex(push_limited(self.compose.replace(old, new), False),
                              rf"compose.yaml:\d+: .*{reason}")
         wider = self.compose.replace('["${DB_PORT}:6379"]', '["${DB_PORT}:6379", "7000:7000"]')
-        wider = wider.replace("container_name: cache", "container_name: cache\n    pids_limit: 9999")
+        wider = wider.replace("name: cache", "name: cache\n    pids_limit: 9999")
         self.assertRegex(push_limited(wider, True),
                          "(?s)7000:7000 is not published.*db: the limit for processes is 1024")
         self.config("shop", "set", "GREETING=again")
@@ -283,7 +283,7 @@ class Compose(ImageTest):
         self.shell("rebuild", "solo", "--no-cache")
         self.assertNotEqual(self.get("solo", "/step"), step)
         own = Path(self.commit("solo", {"www/index.html": "three"}))
-        (own / "Dockerfile").write_bytes(DOCKERFILE.encode("utf-16") + many_steps.encode("utf-16-le"))
+        (own / "Dockerfile").write_bytes((DOCKERFILE + many_steps).encode("utf-16"))
         self.push("solo", {})
         self.assertEqual(self.get("solo"), "three")
         (own / ".dockerignore").write_bytes("*.log\n".encode("utf-16-le"))

@@ -1,4 +1,4 @@
-"""A Compose app of Covey 0.7 keeps running after the upgrade, and the status reports what it lacks."""
+"""A Compose app of Covey 0.7 runs on after the upgrade, and the status reports what it lacks."""
 
 import json
 from pathlib import Path

@@ -120,7 +120,7 @@ static int read_ulimits(const char *list, struct bundle_order *wishes, struct er
         length = strcspn(list, ",");
         snprintf(text, sizeof text, "%.*s", (int)length, list);
         if (wishes->ulimit_count == ULIMITS_MAX || !ulimit_parse(text, &limit) ||
-            getrlimit((int)limit.resource, &own) != 0)
+            getrlimit(limit.resource, &own) != 0)
             return err_set(err, ERR_INVALID, "the ulimit %s cannot be set", text);
         limit.hard = limit.hard < own.rlim_max ? limit.hard : own.rlim_max;
         limit.soft = limit.soft < limit.hard ? limit.soft : limit.hard;

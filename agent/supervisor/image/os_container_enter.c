@@ -124,7 +124,7 @@ static void take_environment(const json_t *process)
 }
 
 /* No process of an image may raise a hard limit, so a lower one of the caller stays. */
-static bool lower_limit(int resource, struct rlimit wanted)
+static bool lower_limit(unsigned resource, struct rlimit wanted)
 {
     struct rlimit own;
 
@@ -148,7 +148,7 @@ static bool take_limits(const json_t *process)
         struct ulimit limit;
 
         is_taken = is_taken && ulimit_find(distribution_text(entry, "type"), &limit) &&
-                   lower_limit((int)limit.resource, wanted);
+                   lower_limit(limit.resource, wanted);
     }
     return is_taken;
 }

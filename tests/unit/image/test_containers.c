@@ -71,7 +71,7 @@ static void test_a_dockerignore_from_windows_is_read_or_refused(void **state)
 static void test_a_dockerignore_is_plain_if_buildah_reads_it_as_meant(void **state)
 {
     static const char *const plain[] = {"", "a\r\nb\r", "# \xc3\xa4 \\\n*.log"};
-    static const char *const others[] = {UTF8_BOM "# a", "a\\b", "# a\rb", "a" NO_BREAK_SPACE};
+    static const char *const others[] = {(UTF8_BOM "# a"), "a\\b", "# a\rb", ("a" NO_BREAK_SPACE)};
 
     (void)state;
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
