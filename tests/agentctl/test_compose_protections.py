@@ -93,13 +93,19 @@ class Protections(Case):
                 compose = one(keys, rest)
                 for request in {}, {"previous": old, "before": plain}:
                     self.assertRegex(self.refuse(compose, **request),
-                                     rf"^compose.yaml:{line}: a: .*Without this line, \w+")
+                                     rf"^compose.yaml:{line}: a: .*Without that, \w+")
                 for request in ({"before": {"files": {"compose.yaml": compose}}}, {"command": True},
                                 {"before": plain, "release": old}):
                     self.plan(compose, previous=old, source="{}", **request)
                     self.assertIn(f"warning: compose.yaml:{line}: a: Covey cannot",
                                   self.answer["notes"])
                     self.assertRegex(self.answer["openings"], f"^compose.yaml:{line}: a: ")
+
+    def test_a_step_of_a_build_without_a_network_is_refused(self):
+        files = {"Dockerfile": "FROM scratch\nRUN podman --network=none\nRUN --network=none make\n"}
+        self.assertRegex(self.refuse("services: {a: {build: .}}", files),
+                         "^Dockerfile:3: a: .*reaches the internet.*\n$")
+        self.assertRegex(ask(files, dockerfile=True)["notes"], "^Dockerfile:3: ")
 
     def test_a_sealed_value_does_not_make_a_command_fail(self):
         self.plan_one("dns: $V\n    read_only: $V\n    cap_drop: [$V]", previous=self.plan_as_0_7(),

@@ -43,13 +43,14 @@ void protections_refuse(struct compose *c, const struct entry *entry, const char
 {
     bool was_accepted = record(c, name) || c->input->occasion == COMPOSE_ROLLBACK;
     const char *sentence = compose_format(
-        c, "Covey cannot give it %s, so %s. If you accept that, remove the line", name, loss);
+        c, "Covey cannot give it %s, so %s. If you accept this, remove it from the file", name,
+        loss);
 
     if (!was_accepted) {
-        compose_refuse(c, entry,
-                       "Covey cannot give it %s. Without this line, %s. Remove the line only if "
-                       "you accept that",
-                       name, loss);
+        compose_refuse(
+            c, entry,
+            "Covey cannot give it %s. Without that, %s. Remove it only if you accept this", name,
+            loss);
         return;
     }
     compose_note_opening(c, entry, "%s", sentence);

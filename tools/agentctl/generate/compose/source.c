@@ -35,6 +35,7 @@ json_t *source_begin_build(struct compose *c, const char *context, const char *d
     (void)json_object_set_new(build, "source",
                               json_sprintf(SOURCES "%s%s", context[0] != '\0' ? "/" : "", context));
     (void)json_object_set_new(build, "dockerfile", json_string(path_below(dockerfile, context)));
+    networks_read_dockerfile(c, dockerfile);
     ignore_file_read(c, context, dockerfile, build);
     return build;
 }
