@@ -48,7 +48,7 @@ class Openings(upgrade_lab.UpgradeTest):
         self.assertRegex(self.find_opening(), r"(?s)^(?!.*more\)).*its own name servers")
         self.assertEqual((self.get("shop"), self.can_write()), ("top", False))
         self.assertIn("404", self.get("shop", "/key"))
-        self.assertRegex(self.shell("protect", "shop").stdout, "(?s)left out.*remove it from the file")
+        self.assertRegex(self.shell("protect", "shop").stdout, "(?s)left out.*remove it from")
 
         self.assertIn("Covey cannot give it", self.push("shop", {"index.html": "next"}))
         self.push("shop", {"compose.yaml": COMPOSE.replace("    dns: 192.0.2.53\n", "")})

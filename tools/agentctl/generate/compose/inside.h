@@ -216,7 +216,7 @@ const char *tmpfs_read_list(struct compose *c, const struct entry *entry, const 
 const char *tmpfs_read_map(struct compose *c, const struct entry *map);
 void networks_read(struct compose *c);
 void networks_read_dockerfile(struct compose *c, const char *path); /* for source.c */
-void sandbox_read(struct compose *c); /* before its mounts */
+void sandbox_read(struct compose *c);                               /* before its mounts */
 void ports_read(struct compose *c);
 void process_read(struct compose *c);
 void process_read_health(struct compose *c);                  /* after its image and the web port */
