@@ -80,8 +80,9 @@ static void put_for_user(const struct policy_view *view, struct text *script, co
 
 static void put_declarations(struct text *script)
 {
-    static const char *const chains[] = {"judge",  "ports",   "here",   "elsewhere", "group",
-                                         "nearby", "unknown", "beyond", "home",      "refuse", "to_home", "guarded"};
+    static const char *const chains[] = {"judge", "ports",  "here",    "elsewhere",
+                                         "group", "nearby", "unknown", "beyond",
+                                         "home",  "refuse", "to_home", "guarded"};
 
     text_put(script, "add table " TABLE "\n");
     for (size_t i = 0; i < POLICY_SETS; i++) {
@@ -197,28 +198,55 @@ static bool is_listed_before(const struct policy_view *view, const struct policy
     return false;
 }
 
-/* The processes of a pushed app with a password answer only members, whatever port they open. Each
- * packet is judged, because with SYN cookies the first one has no user. */
-static void put_guards(const struct policy_view *view, struct text *script)
+/* Another node may be answered on a declared port, because it has judged its own apps for that. */
+static void put_guarded(const struct policy_view *view, struct text *script)
+{
+    text_put(script, RULE "guarded ip daddr @machines tcp sport %u-%u return\n",
+             (unsigned)view->first_port, (unsigned)view->last_port);
+    text_put(script, RULE "guarded ip daddr @machines meta l4proto . th sport @%s return\n",
+             policy_set_types[POLICY_SET_CLOSED + POLICY_HERE].name);
+    text_put(script, RULE "guarded ip daddr @machines meta l4proto . th sport @%s return\n",
+             policy_set_types[POLICY_SET_OPEN + POLICY_HERE].name);
+    text_put(script, RULE "guarded goto refuse\n");
+    /* This rule is the last of its chain, so only a port that nobody has declared gets here. */
+    text_put(script, RULE "here meta l4proto tcp ct mark set " USER "\n");
+}
+
+static void put_guard(const struct desired_route *guard, uint32_t uid, struct text *script)
+{
+    struct text answer = {0};
+
+    text_put(&answer, USER " %" PRIu32 " meta l4proto tcp ct direction reply", uid);
+    for (size_t k = 0; k < text_list_count(guard->spec->exempt_ports); k++)
+        text_put(&answer, " tcp sport != %s", guard->spec->exempt_ports[k]);
+    script->failed |= answer.failed;
+    if (!answer.failed) {
+        text_put(script, RULE "out oifname != lo %s jump guarded\n", answer.data);
+        text_put(script, RULE "out oifname lo %s ct mark != { 0, %" PRIu32 " } goto refuse\n",
+                 answer.data, uid);
+    }
+    text_free(&answer);
+}
+
+/* A port that a pushed app with a password opens without declaring it answers only that app and the
+ * node's system. Each packet is judged, because with SYN cookies the first one has no user. Returns
+ * whether there is such an app. */
+static bool put_guards(const struct policy_view *view, struct text *script)
 {
     bool has_guard = false;
 
     for (size_t i = 0; i < view->caller_count; i++) {
         const struct policy_caller *caller = &view->callers[i];
-        const struct desired_route *guard = bypass_find_user_guard(caller->desired, caller->workload);
+        const struct desired_route *guard =
+            bypass_find_user_guard(caller->desired, caller->workload);
         bool has_own_user = caller->uid >= view->first_uid && caller->uid <= view->last_uid;
 
         if (guard == NULL || caller->is_build || !has_own_user || is_listed_before(view, caller))
             continue;
-        text_put(script, RULE "out oifname != lo " USER " %" PRIu32, caller->uid);
-        for (size_t k = 0; k < text_list_count(guard->spec->exempt_ports); k++)
-            text_put(script, " tcp sport != %s", guard->spec->exempt_ports[k]);
-        text_put(script, " jump guarded\n");
+        put_guard(guard, caller->uid, script);
         has_guard = true;
     }
-    if (has_guard)
-        text_put(script, RULE "guarded ip daddr @machines return\n" RULE
-                              "guarded meta l4proto tcp ct direction reply goto refuse\n");
+    return has_guard;
 }
 
 /* Only the first packet of a TCP connection is judged, so no connection needs to be tracked. */
@@ -325,12 +353,15 @@ static void put_limits(const struct policy_view *view, struct text *script)
 void policy_rules(const struct policy_view *view, struct text *script)
 {
     const struct features features = find_features(view->desired);
+    bool has_guard;
 
     put_declarations(script);
     put_refusals(script);
-    put_guards(view, script);
+    has_guard = put_guards(view, script);
     put_entry(view, &features, script);
     put_ports(view, &features, script);
+    if (has_guard)
+        put_guarded(view, script);
     put_limits(view, script);
     put_home_ports(&view->home, script);
     if (view->has_images)

@@ -28,7 +28,7 @@ struct enforcer {
     struct err problem;       /* why the rules are not enforced; ERR_NONE: they are */
 };
 
-void enforcer_sync(struct enforcer *enforcer); /* call after each step of the node */
+void enforcer_sync(struct enforcer *enforcer);    /* call after each step of the node */
 void enforcer_refresh(struct enforcer *enforcer); /* call when self_home has changed */
 
 /* Brings the rules up to date for a process of @workload, once it has its user and its ports.
