@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/node_troubles.h"
+#include "agent/desired/bypass.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/trouble_subjects.h"
 
@@ -90,6 +91,38 @@ static void remove_checked(struct opening_watch *watch, json_t *revisions)
     }
 }
 
+/* The ways are not named, because everybody at home can read the status page. */
+static void report_bypasses(struct opening_watch *watch, const struct desired *desired)
+{
+    json_t *bypassed = json_object(), *unused;
+    char subject[RECORD_KEY_MAX];
+    const char *app;
+
+    for (size_t i = 0; i < desired->route_count; i++) {
+        const struct desired_route *route = &desired->routes[i];
+        struct text ways = {0};
+        struct problem problem;
+
+        if (bypass_is_guard(route))
+            bypass_list(desired, route->app, true, &ways);
+        if (ways.size > 0) {
+            snprintf(subject, sizeof subject, TROUBLE_BYPASS "%.63s", route->app);
+            problem_describe(&problem, "the password of %s does not cover all of it", route->app);
+            queue_problem(watch->queue, subject, &problem);
+            (void)json_object_set_new(bypassed, route->app, json_true());
+            json_object_del(watch->bypassed, route->app);
+        }
+        text_free(&ways);
+    }
+    json_object_foreach(watch->bypassed, app, unused)
+    {
+        snprintf(subject, sizeof subject, TROUBLE_BYPASS "%.63s", app);
+        queue_trouble(watch->queue, subject, NULL);
+    }
+    json_decref(watch->bypassed);
+    watch->bypassed = bypassed;
+}
+
 bool opening_watch_is_busy(const struct opening_watch *watch)
 {
     return agent_job_is_running(job_table_next(watch->table, NULL, AGENT_JOB_OPENINGS, NULL));
@@ -119,6 +152,7 @@ void opening_watch_check(struct opening_watch *watch)
         return;
     watch->state = state;
     watch->has_failed = false;
+    report_bypasses(watch, desired);
     remove_checked(watch, spec.order);
     if (json_object_size(spec.order) == 0)
         json_decref(spec.order);
@@ -129,5 +163,6 @@ void opening_watch_check(struct opening_watch *watch)
 void opening_watch_close(struct opening_watch *watch)
 {
     json_decref(watch->checked);
-    watch->checked = NULL;
+    json_decref(watch->bypassed);
+    watch->checked = watch->bypassed = NULL;
 }

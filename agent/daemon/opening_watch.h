@@ -1,6 +1,6 @@
 /* Reports the apps that run with an opening which their next push would close, or that have a
- * secret in plain text (docs/design/findings.md). A job reads an app when the revision that it runs
- * changes, so agentd knows neither Compose nor a language. */
+ * way around their password or a secret in plain text (docs/design/findings.md). A job reads an app
+ * when the revision that it runs changes, so agentd knows neither Compose nor a language. */
 #ifndef COVEY_DAEMON_OPENING_WATCH_H
 #define COVEY_DAEMON_OPENING_WATCH_H
 
@@ -11,9 +11,10 @@ struct opening_watch { /* begins with its first three members */
     struct self *self;
     struct queue *queue;
     struct job_table *table;
-    json_t *checked; /* the revision of each app that the findings are about */
-    uint64_t state;  /* a hash of the desired state that was last compared with those */
-    bool has_failed; /* the last job has left an app out, so another follows at .retry */
+    json_t *checked;  /* the revision of each app that the findings are about */
+    json_t *bypassed; /* the set of apps that have a way around their password */
+    uint64_t state;   /* a hash of the desired state that was last compared with those */
+    bool has_failed;  /* the last job has left an app out, so another follows at .retry */
     mono_t retry;
 };
 

@@ -7,8 +7,6 @@
 #include "agent/desired/image/fields.h"
 #include "agent/desired/policy/policy.h"
 
-#define LEADS "%s:%d: %s leads to %s without the password of %s. "
-#define EXEMPT "To leave it open, run: settings %s set exemptPorts=%u\n"
 #define WHAT_MAX (EXPOSURE_AT_MAX + NODE_NAME_MAX)
 
 struct search {
@@ -17,9 +15,13 @@ struct search {
     const struct desired_route *main; /* the Route with the app's name, or NULL */
     bool as_written;
     struct text *lines;
+    /* These have "\nWHAT WORKLOAD\n" for each way: those that need no line, and those found. Either
+     * may be NULL. */
+    const struct text *known;
+    struct text *found;
 };
 
-static const struct desired_route *find_main(const struct desired *desired, const char *app)
+const struct desired_route *bypass_find_main(const struct desired *desired, const char *app)
 {
     for (size_t i = 0; desired != NULL && i < desired->route_count; i++)
         if (strcmp(desired->routes[i].name, app) == 0 && strcmp(desired->routes[i].app, app) == 0)
@@ -27,11 +29,16 @@ static const struct desired_route *find_main(const struct desired *desired, cons
     return NULL;
 }
 
+bool bypass_is_guard(const struct desired_route *route)
+{
+    return strcmp(route->name, route->app) == 0 && desired_route_has_auth(route);
+}
+
 const struct desired_route *bypass_find_guard(const struct desired *desired, const char *app)
 {
-    const struct desired_route *route = find_main(desired, app);
+    const struct desired_route *route = bypass_find_main(desired, app);
 
-    return route != NULL && desired_route_has_auth(route) ? route : NULL;
+    return route != NULL && bypass_is_guard(route) ? route : NULL;
 }
 
 const struct desired_route *bypass_find_user_guard(const struct desired *desired,
@@ -44,11 +51,28 @@ const struct desired_route *bypass_find_user_guard(const struct desired *desired
 
 bool bypass_is_checked(const struct desired *desired, const char *app)
 {
-    const struct desired_route *route = find_main(desired, app);
+    const struct desired_route *route = bypass_find_main(desired, app);
     const struct desired_workload *w =
         route != NULL ? desired_workload(desired, route->workload) : NULL;
 
     return w != NULL && (w->links->is_pushed || w->image != NULL);
+}
+
+/* Begins the line about a way, which its advice completes. False: it needs none. */
+static bool begin_line(const struct search *search, const char *file, int line, const char *what,
+                       const char *workload)
+{
+    char key[WHAT_MAX + NODE_NAME_MAX + sizeof "\n \n"];
+
+    snprintf(key, sizeof key, "\n%s %s\n", what, workload);
+    if (search->found != NULL)
+        text_put(search->found, "%s", key);
+    if (search->known != NULL && search->known->size > 0 &&
+        strstr(search->known->data, key) != NULL)
+        return false;
+    text_put(search->lines, "%s:%d: %s leads to %s without the password of %s. ", file, line, what,
+             workload, search->app);
+    return true;
 }
 
 /* ---- ports ---- */
@@ -79,9 +103,21 @@ static bool is_exempt(const struct search *search, uint16_t number)
     return search->main != NULL && text_list_has(search->main->spec->exempt_ports, text);
 }
 
+/* The setting replaces the list. */
+static void put_exemption(const struct search *search, uint16_t number)
+{
+    const char *const *listed = search->main != NULL ? search->main->spec->exempt_ports : NULL;
+
+    text_put(search->lines, "To leave it open, run: settings %s set exemptPorts=", search->app);
+    for (size_t i = 0; i < text_list_count(listed); i++)
+        text_put(search->lines, "%s,", listed[i]);
+    text_put(search->lines, "%u\n", (unsigned)number);
+}
+
 static const struct desired_workload *find_own(const struct search *search, const char *name)
 {
-    const struct desired_workload *w = name != NULL ? desired_workload(search->desired, name) : NULL;
+    const struct desired_workload *w =
+        name != NULL ? desired_workload(search->desired, name) : NULL;
 
     return w != NULL && strcmp(w->app, search->app) == 0 ? w : NULL;
 }
@@ -121,12 +157,13 @@ static void list_ports(const struct search *search, const struct desired_workloa
             snprintf(what, sizeof what, "port %u", (unsigned)number);
         else
             snprintf(what, sizeof what, "the port %s", port->name);
-        text_put(search->lines, LEADS "To close it, run: settings %s set workloads.%s.%s%s", w->file,
-                 w->line, what, w->name, search->app, search->app, w->name,
-                 is_published ? "publishedPorts=null" : "listen=cluster",
+        if (!begin_line(search, w->file, w->line, what, w->name))
+            continue;
+        text_put(search->lines, "To close it, run: settings %s set workloads.%s.%s%s", search->app,
+                 w->name, is_published ? "publishedPorts=null" : "listen=cluster",
                  number != 0 ? ". " : "\n");
         if (number != 0)
-            text_put(search->lines, EXEMPT, search->app, (unsigned)number);
+            put_exemption(search, number);
     }
 }
 
@@ -141,8 +178,10 @@ static void list_vip_ports(const struct search *search, const struct desired_vip
         if (port == NULL || !may_serve_pages(w, port) || is_exempt(search, at->port))
             continue;
         snprintf(what, sizeof what, "port %u of %s", (unsigned)at->port, vip->name);
-        text_put(search->lines, LEADS "Remove it from the VirtualIP. " EXEMPT, vip->file, at->line,
-                 what, w->name, search->app, search->app, (unsigned)at->port);
+        if (!begin_line(search, vip->file, at->line, what, w->name))
+            continue;
+        text_put(search->lines, "Remove it from the VirtualIP. ");
+        put_exemption(search, at->port);
     }
 }
 
@@ -156,9 +195,10 @@ static void list_route(const struct search *search, const struct desired_route *
     if (find_own(search, route->workload) == NULL || gets_password ||
         desired_route_restricts(route) || strcmp(route->path, "/") != 0)
         return;
-    text_put(search->lines,
-             LEADS "Give the Route %s auth, or name in its allow who needs no password\n",
-             route->file, route->line, route->hosts[0], route->workload, search->app, route->name);
+    if (begin_line(search, route->file, route->line, route->hosts[0], route->workload))
+        text_put(search->lines,
+                 "Give the Route %s auth, or name in its allow who needs no password\n",
+                 route->name);
 }
 
 static void list_tunnel(void *context, const struct exposure *exposure)
@@ -172,17 +212,17 @@ static void list_tunnel(void *context, const struct exposure *exposure)
         !may_serve_pages(w, exposure->port))
         return;
     snprintf(what, sizeof what, "the tunnel %s", tunnel->name);
-    text_put(search->lines, LEADS "Point it at 127.0.0.1:15000, with the app's host name\n",
-             tunnel->file, tunnel->line, what, w->name, search->app);
+    if (begin_line(search, tunnel->file, tunnel->line, what, w->name))
+        text_put(search->lines, "Point it at 127.0.0.1:15000, with the app's host name\n");
 }
 
-void bypass_list(const struct desired *desired, const char *app, bool as_written,
-                 struct text *lines)
+static void list_ways(struct search search)
 {
-    struct search search = {desired, app, find_main(desired, app), as_written, lines};
+    const struct desired *desired = search.desired;
 
+    search.main = bypass_find_main(desired, search.app);
     for (size_t i = 0; i < desired->workload_count; i++)
-        if (strcmp(desired->workloads[i].app, app) == 0)
+        if (strcmp(desired->workloads[i].app, search.app) == 0)
             list_ports(&search, &desired->workloads[i]);
     for (size_t i = 0; i < desired->vip_count; i++)
         list_vip_ports(&search, &desired->vips[i]);
@@ -191,36 +231,26 @@ void bypass_list(const struct desired *desired, const char *app, bool as_written
     exposure_visit_tunnels(desired, list_tunnel, &search);
 }
 
-/* The place of a way may change while it stays the same. */
-static void keep_new_lines(const struct text *old, const struct text *now, struct text *lines)
+void bypass_list(const struct desired *desired, const char *app, bool as_written,
+                 struct text *lines)
 {
-    for (const char *line = now->data; line != NULL && *line != '\0';) {
-        size_t length = strcspn(line, "\n") + 1;
-        const char *what = strstr(line, ": ");
-        size_t what_length = length - (size_t)(what - line);
-
-        if (old->size == 0 || memmem(old->data, old->size, what, what_length) == NULL)
-            text_append(lines, line, length);
-        line += length;
-    }
+    list_ways((struct search){desired, app, .as_written = as_written, .lines = lines});
 }
 
 void bypass_list_new(const struct desired *before, const struct desired *next, struct text *lines)
 {
     for (size_t i = 0; i < next->route_count; i++) {
         const char *app = next->routes[i].app;
-        struct text old = {0}, now = {0};
+        struct text old = {0}, old_lines = {0};
 
-        if (strcmp(next->routes[i].name, app) != 0 || bypass_find_guard(next, app) == NULL ||
-            !bypass_is_checked(next, app))
+        if (!bypass_is_guard(&next->routes[i]) || !bypass_is_checked(next, app))
             continue;
-        bypass_list(next, app, true, &now);
-        if (now.size > 0 && bypass_find_guard(before, app) != NULL)
-            bypass_list(before, app, true, &old);
-        lines->failed |= old.failed || now.failed;
-        if (!lines->failed)
-            keep_new_lines(&old, &now, lines);
+        if (bypass_find_guard(before, app) != NULL)
+            list_ways((struct search){before, app, .as_written = true, .lines = &old_lines,
+                                      .found = &old});
+        list_ways((struct search){next, app, .as_written = true, .lines = lines, .known = &old});
+        lines->failed |= old.failed;
         text_free(&old);
-        text_free(&now);
+        text_free(&old_lines);
     }
 }

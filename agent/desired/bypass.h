@@ -8,7 +8,12 @@
 #include "agent/desired/desired.h"
 #include "proto/base/text.h"
 
-/* The Route that has the password or the sign-in of @app, or NULL. */
+/* The Route with the name of @app, or NULL. @desired may be NULL. */
+const struct desired_route *bypass_find_main(const struct desired *desired, const char *app);
+
+/* Whether @route has the password or the sign-in of its whole app; and that Route of @app, or NULL.
+ */
+bool bypass_is_guard(const struct desired_route *route);
 const struct desired_route *bypass_find_guard(const struct desired *desired, const char *app);
 
 /* The same for the app of @w, if the network rules are to close all ports of its user. Any process

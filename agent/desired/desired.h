@@ -458,8 +458,6 @@ struct desired {
     struct desired *failed;
     const struct desired_allowed *proxies; /* spec.trustedProxies of cluster.yaml */
     size_t proxy_count;
-    const struct desired_allowed *private_networks; /* likewise, spec.privateNetworks */
-    size_t private_network_count;
     const struct desired_certificates *certificates; /* certificates.h; NULL: the defaults */
     const struct desired_k3s *k3s; /* sorted by name */
     size_t k3s_count;

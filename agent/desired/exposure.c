@@ -8,8 +8,8 @@
 #include "agent/desired/reference.h"
 #include "agent/desired/tunnels.h"
 
-#define PAGE_PORT ":8800"   /* the default port of the status page */
-#define PRIVATE_PREFIX 8    /* no private network is larger than 10.0.0.0/8 */
+#define PAGE_PORT ":8800" /* the default port of the status page */
+#define PRIVATE_PREFIX 8  /* no private network is larger than 10.0.0.0/8 */
 
 struct walk {
     const struct desired *desired;
@@ -226,7 +226,8 @@ static void add_tunnel_risk(void *context, const struct exposure *e)
              "%s:%d\tthe tunnel %s %s %s (%s) to the internet without a password: ", tunnel->file,
              tunnel->line, tunnel->name, e->possible ? "may open" : "opens", e->at, e->workload);
     if (e->route == NULL)
-        text_put(context, "point it at a Route with spec.auth, through 127.0.0.1" TUNNEL_PROXY_PORT "\n");
+        text_put(context,
+                 "point it at a Route with spec.auth, through 127.0.0.1" TUNNEL_PROXY_PORT "\n");
     else if (desired_route_has_auth(e->route))
         text_put(context,
                  "it is in spec.auth.exemptPaths of the Route %s, so the program must check it\n",

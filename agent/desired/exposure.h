@@ -1,7 +1,8 @@
 /* What a commit makes reachable without a password, from the LAN and through tunnels. Pure.
  *
  * Only the passwords of Routes count: the documents do not show whether a program has a login of
- * its own. Besides the hosts of tunnels.h, a tunnel reaches the services and ports that it names. */
+ * its own. Besides the hosts of tunnels.h, a tunnel reaches the services and ports that it names.
+ */
 #ifndef COVEY_DESIRED_EXPOSURE_H
 #define COVEY_DESIRED_EXPOSURE_H
 

@@ -204,7 +204,8 @@ static const struct schema_field route_fields[] = {
      .unordered = true,
      .offset = offsetof(struct kind_route, exempt_ports),
      .since = SCHEMA_0_8,
-     .help = "in the Route with its app's name: the app's ports that stay open without the password"},
+     .help =
+         "in the Route with its app's name: the app's ports that stay open without the password"},
     {.name = "requestsPerSecond",
      .type = SCHEMA_INTEGER,
      .high = DESIRED_RATE_MAX,

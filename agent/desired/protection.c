@@ -153,16 +153,26 @@ static bool any_path(struct change *c, const struct desired *paths,
     return false;
 }
 
+/* Of an image's ports, the network reaches only the published ones. */
+static bool has_reachable_port(const struct desired_workload *w)
+{
+    for (size_t i = 0; i < w->port_count; i++)
+        if (w->image == NULL || w->ports[i].published != 0)
+            return true;
+    return false;
+}
+
 static bool opens_ports(struct change *c)
 {
     const struct desired_workload *w = c->workload;
 
-    if (w->port_count == 0 || w->listen == DESIRED_LISTEN_LOCAL ||
+    if (!has_reachable_port(w) || w->listen == DESIRED_LISTEN_LOCAL ||
         desired_is_restricted(c->next, w))
         return false;
     snprintf(c->how, sizeof c->how,
              "its ports are now open to the whole network, without a password. To close them, "
-             "set spec.listen: cluster");
+             "set %s",
+             w->image != NULL ? "spec.publishedPorts: null" : "spec.listen: cluster");
     c->file = w->file;
     c->line = w->line;
     return true;

@@ -7,7 +7,8 @@
 #define TROUBLE_READ_ONLY "read-only/"     /* and an app whose own database is read-only */
 #define TROUBLE_NEWER_IMAGE "newer-image/" /* and a workload whose image's tag has moved */
 #define TROUBLE_RELOCATION "relocation/"   /* and a workload whose data cannot change its place */
-#define TROUBLE_OPEN "open/" /* and an app with an opening that its next push closes */
+#define TROUBLE_OPEN "open/"     /* and an app with an opening that its next push closes */
+#define TROUBLE_BYPASS "bypass/" /* and an app with a way around its password */
 #define TROUBLE_PLAIN_SECRET "plain-secret/" /* and an app whose settings have one */
 
 #define TROUBLE_OFFSITE_BACKUP "offsite/backup"

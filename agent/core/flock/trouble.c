@@ -13,8 +13,9 @@ static void format_key(char key[RECORD_KEY_MAX], const char *subject)
 {
     bool is_notice = text_starts_with(subject, VALUE_NOTICE_SUBJECTS) ||
                      text_starts_with(subject, TROUBLE_NEWER_IMAGE);
-    bool is_opening =
-        text_starts_with(subject, TROUBLE_OPEN) || text_starts_with(subject, TROUBLE_PLAIN_SECRET);
+    bool is_opening = text_starts_with(subject, TROUBLE_OPEN) ||
+                      text_starts_with(subject, TROUBLE_BYPASS) ||
+                      text_starts_with(subject, TROUBLE_PLAIN_SECRET);
     const char *start = is_notice ? VALUE_NOTICE_KEY : VALUE_TROUBLE_KEY;
 
     snprintf(key, RECORD_KEY_MAX, "%s%.100s", is_opening ? VALUE_OPENING_KEY : start, subject);

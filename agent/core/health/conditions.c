@@ -397,6 +397,8 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, check_app_held, .trouble = "conflict/", .delay_s = 60, .is_note = true},
     {"AppHasOpening", "app", {"Push the app, or run {}.", {"agentctl protect {name}"}},
      CONDITION_TROUBLE, check_opening, .trouble = TROUBLE_OPEN, .delay_s = 1800, .is_note = true},
+    {"PasswordHasBypass", "app", {"Run {} to see how to close it.", {"agentctl password {name}"}},
+     CONDITION_TROUBLE, check_opening, .trouble = TROUBLE_BYPASS, .delay_s = 1800, .is_note = true},
     {"SecretNotSealed", "app",
      {"Choose a new value, and run {}.", {"agentctl config {name} set NAME=VALUE"}},
      CONDITION_TROUBLE, check_opening, .trouble = TROUBLE_PLAIN_SECRET, .delay_s = 1800,

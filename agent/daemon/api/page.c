@@ -457,20 +457,6 @@ static void get_asset(struct http_request *request, const struct page_asset *ass
     uv_http_reply(request, 200, asset->type, copy, asset->size, asset->headers);
 }
 
-/* tools/reference.py puts these lines into the manual, and requires one for each path below.
- *
- * GET /apps/NAME: The status page: the view of one app. Query: key, from agentctl page.
- * GET /ca.crt: The certificate of the cluster CA, if a Route uses it.
- * GET /live: Server-sent events with the HTML of a view of the status page. Query: view.
- * GET /log: A page with the last log lines of a workload. Query: name, search, key (or web.logs).
- * GET /v1/status: The same document as on the control socket, without quoted output.
- * GET /v1/stream: Server-sent events: the status and the latest events, after each change.
- * GET /v1/targets: Scrape targets, in the format of Prometheus' HTTP service discovery.
- * GET /v1/alerts: The agent's alerts, in Alertmanager's format.
- * GET /metrics: This node's metrics, in the Prometheus or OpenMetrics text format.
- * GET /metrics/k3s: The metrics of k3s. Query: of (apiserver, kubelet or cadvisor), node.
- * POST /v1/webhook: Fetches the Git remotes now. Requires GitHub's X-Hub-Signature-256 header.
- */
 /* A tunnel or a proxy names its client last in X-Forwarded-For. */
 static bool is_from_home(const struct api *api, const struct http_request *request)
 {
@@ -488,6 +474,20 @@ static bool is_from_home(const struct api *api, const struct http_request *reque
            home_has_client(&home, &client);
 }
 
+/* tools/reference.py puts these lines into the manual, and requires one for each path below.
+ *
+ * GET /apps/NAME: The status page: the view of one app. Query: key, from agentctl page.
+ * GET /ca.crt: The certificate of the cluster CA, if a Route uses it.
+ * GET /live: Server-sent events with the HTML of a view of the status page. Query: view.
+ * GET /log: A page with the last log lines of a workload. Query: name, search, key (or web.logs).
+ * GET /v1/status: The same document as on the control socket, without quoted output.
+ * GET /v1/stream: Server-sent events: the status and the latest events, after each change.
+ * GET /v1/targets: Scrape targets, in the format of Prometheus' HTTP service discovery.
+ * GET /v1/alerts: The agent's alerts, in Alertmanager's format.
+ * GET /metrics: This node's metrics, in the Prometheus or OpenMetrics text format.
+ * GET /metrics/k3s: The metrics of k3s. Query: of (apiserver, kubelet or cadvisor), node.
+ * POST /v1/webhook: Fetches the Git remotes now. Requires GitHub's X-Hub-Signature-256 header.
+ */
 void api_page(void *context, struct http_request *request)
 {
     struct api *api = context;

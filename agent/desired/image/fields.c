@@ -125,9 +125,9 @@ static bool is_among(uint16_t number, const uint16_t *numbers)
 enum image_port_protocol image_port_guess(uint16_t number, bool has_udp_twin)
 {
     static const uint16_t http[] = {80, 3000, 5000, 8000, 8080, 0}, https[] = {443, 8443, 9443, 0};
-    static const uint16_t others[] = {21,   22,   25,    53,    110,   143,   445,   465,
-                                      587,  853,  993,   995,   1883,  2222,  3306,  4222,
-                                      4369, 5432, 5671,  5672,  6379,  8883,  9300,  11211,
+    static const uint16_t others[] = {21,    22,    25,    53,    110,   143,  445,  465,
+                                      587,   853,   993,   995,   1883,  2222, 3306, 4222,
+                                      4369,  5432,  5671,  5672,  6379,  8883, 9300, 11211,
                                       25565, 25672, 27017, 33060, 50000, 0};
 
     if (is_among(number, http))

@@ -113,9 +113,6 @@ int cluster_read(const struct object *object)
     build->desired->certificates = spec->certificates;
     rc = access_read_networks(build, spec->proxies, &build->desired->proxies,
                               &build->desired->proxy_count);
-    if (rc == 0)
-        rc = access_read_networks(build, spec->private_networks, &build->desired->private_networks,
-                                  &build->desired->private_network_count);
     if (rc == 0 && spec->offsite != NULL)
         rc = read_offsite(object, spec->offsite);
     if (rc == 0 && spec->system_updates != NULL)

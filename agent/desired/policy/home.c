@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/kinds.h"
+#include "agent/desired/yaml/formats.h"
+
 #define IPV4_BITS 32
 #define LOOPBACK_NETWORK 127
 #define LABEL_MAX 63
@@ -55,6 +58,7 @@ struct home home_make(const struct desired *desired, const struct addr *own, uns
                       const struct addr *router)
 {
     struct home home = {.count = HOME_RESERVED_NETWORKS, .router = *router};
+    const char *const *texts = desired != NULL ? desired->spec->private_networks : NULL;
 
     memcpy(home.networks, reserved, sizeof reserved);
     if (own->family == 4 && prefix > 0) {
@@ -62,12 +66,13 @@ struct home home_make(const struct desired *desired, const struct addr *own, uns
 
         add_network(&home, (struct desired_allowed){addr_from_ipv4_number(first), (uint8_t)prefix});
     }
-    for (size_t i = 0; desired != NULL && i < desired->private_network_count; i++) {
-        const struct desired_allowed *listed = &desired->private_networks[i];
-        bool is_everybody = listed->prefix == 0;
+    for (size_t i = 0; i < text_list_count(texts); i++) {
+        struct desired_allowed listed;
 
-        add_network(&home, *listed);
-        if (is_router(&home, listed) || is_everybody)
+        if (!format_read_network(texts[i], &listed.address, &listed.prefix))
+            continue;
+        add_network(&home, listed);
+        if (is_router(&home, &listed) || listed.prefix == 0)
             home.router = (struct addr){0};
     }
     return home;
@@ -117,8 +122,8 @@ bool home_is_public_name(const char *host)
 
     if (addr_parse(host, 0, &literal.address, NULL) == ERR_NONE)
         return !contain(reserved, HOME_RESERVED_NETWORKS, &literal);
-    if (ending == NULL || strlen(ending + 1) > LABEL_MAX ||
-        strcmp(host, HOME_ROUTER_DOMAIN) == 0 || text_ends_with(host, "." HOME_ROUTER_DOMAIN))
+    if (ending == NULL || strlen(ending + 1) > LABEL_MAX || strcmp(host, HOME_ROUTER_DOMAIN) == 0 ||
+        text_ends_with(host, "." HOME_ROUTER_DOMAIN))
         return false;
     snprintf(line, sizeof line, "\n%s\n", ending + 1);
     return strstr(home_top_level_domains, line) != NULL;

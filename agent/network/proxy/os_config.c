@@ -101,6 +101,7 @@ static int validate_certificates(const char *folder, const struct proxy_certific
     struct text list = {0};
     int rc;
 
+    text_put(&list, "%s", "");
     for (size_t i = 0; i < count; i++)
         proxy_certificate_put_line(&first[i], PROXY_FOR_HOME, &list);
     rc = list.failed ? err_set(err, ERR_NOMEM, "write %s", folder)
@@ -112,7 +113,8 @@ static int validate_certificates(const char *folder, const struct proxy_certific
 /* Lists in @good the certificates that HAProxy accepts. The batches double while they pass, and a
  * batch that fails is halved, so few runs of HAProxy find a bad certificate among many. */
 static int sort_certificates(const char *folder, const char *former,
-                             const struct proxy_config *config, struct text good[PROXY_AUDIENCES], struct err *err)
+                             const struct proxy_config *config, struct text good[PROXY_AUDIENCES],
+                             struct err *err)
 {
     size_t batch = config->certificate_count;
 

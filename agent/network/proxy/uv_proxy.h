@@ -58,7 +58,7 @@ struct proxy {
     struct err err;                      /* result of the last target; ERR_NONE: applied */
 };
 
-void proxy_sync(struct proxy *proxy); /* call after each step of the node */
+void proxy_sync(struct proxy *proxy);    /* call after each step of the node */
 void proxy_refresh(struct proxy *proxy); /* call when self_home has changed */
 /* Replaces HAProxy by a new process, as a changed configuration does. */
 void proxy_restart(struct proxy *proxy);

@@ -157,6 +157,8 @@ static const struct example examples[] = {
     {"AppPushedTwice", STATUS_OK,
      .trouble = {"conflict/shop", "pi2", .value.what = "shop was pushed"}},
     {"AppHasOpening", STATUS_OK, .trouble = {"open/shop", "pi2", .value.what = "shop is open"}},
+    {"PasswordHasBypass", STATUS_OK,
+     .trouble = {"bypass/shop", "pi2", .value.what = "shop has another way"}},
     {"SecretNotSealed", STATUS_OK,
      .trouble = {"plain-secret/shop", "pi2", .value.what = "shop has a secret"}},
     {"AppHeldBack", STATUS_OK, .trouble = {"held/shop", "pi2", .value.what = "shop is held back"}},

@@ -11,6 +11,9 @@
 #define USERS                                                                                      \
     "apiVersion: covey.dev/v1\nkind: SealedSecret\nmetadata: {name: users}\n"                      \
     "spec: {recipients: [{node: pi1, key: QUJD}], encryptedData: {htpasswd: QUJD}}\n---\n"
+#define PUBLIC_ROUTE                                                                               \
+    "apiVersion: covey.dev/v1\nkind: Route\nmetadata: {name: blog}\n"                              \
+    "spec: {hosts: [blog.example.org], service: {name: blog}}\n"
 #define ALLOW ", allow: [10.0.0.0/24]"
 #define SITES                                                                                      \
     SERVER("shop", "8080", "  listen: cluster\n")                                                  \
@@ -82,7 +85,10 @@ static void a_tunnel_reaches_what_it_names(void **state)
     expect_open(SITES TUNNEL("'http://localhost:8081'"), "t *:8081 home\n");
     expect_open(SITES TUNNEL("'http://${service:home/http}'"), "t *:8081 home\n");
     expect_open(SITES TUNNEL("'http://localhost:8800'"), "t *:8800 agentd\n");
-    expect_open(SITES TUNNEL("myhome.local, ':80811'"), "t? http://shop.local/ shop\n");
+    expect_open(SITES TUNNEL("myhome.local, ':80811'"), "");
+    /* One that names no host leads to the public names. */
+    expect_open(SITES TUNNEL("run") SERVER("blog", "82", "  listen: cluster\n") PUBLIC_ROUTE,
+                "t? http://blog.example.org/ blog\n");
 }
 
 static void a_push_warns_of_new_risks_only(void **state)

@@ -114,6 +114,8 @@ static int write_config(const char *name, const char *more, char *good, char *sh
 
     for (int i = 0; i < PROXY_FILES; i++)
         text_put(&config.files[i], "%s", "");
+    for (size_t i = 0; i < config.certificate_count; i++)
+        text_put(&list[i].filters[PROXY_FOR_HOME], " a.local");
     text_put(&config.files[PROXY_FILE_TLS], "good.pem\nshop.pem\n");
     text_put(&config.files[PROXY_FILE_CONFIG],
              "defaults\n    mode http\n    timeout connect 1s\n    timeout client 1s\n"
@@ -133,6 +135,8 @@ static int write_config(const char *name, const char *more, char *good, char *sh
     assert_int_equal(fclose(file), 0);
     for (int i = 0; i < PROXY_FILES; i++)
         text_free(&config.files[i]);
+    for (size_t i = 0; i < config.certificate_count; i++)
+        text_free(&list[i].filters[PROXY_FOR_HOME]);
     return rc;
 }
 
@@ -150,13 +154,14 @@ static void test_bad_certificate_affects_only_its_route(void **state)
     assert_int_equal(write_config("0", "", good, bad, listed, &err), ERR_NONE);
     assert_int_equal(err.code, ERR_NONE);
     assert_int_equal(strncmp(err.text, refused, strlen(refused)), 0);
-    assert_string_equal(listed, "good.pem\n");
+    assert_string_equal(listed, "good.pem a.local\n");
 
     assert_int_equal(write_config("1", "", good, good, listed, &err), ERR_NONE);
     assert_string_equal(err.text, "");
     assert_int_equal(write_config("2", "", good, bad, listed, &err), ERR_NONE);
     assert_int_equal(strncmp(err.text, refused, strlen(refused)), 0);
-    assert_string_equal(listed, "good.pem\nshop.pem\n"); /* the previous certificate stays */
+    /* The previous certificate stays. */
+    assert_string_equal(listed, "good.pem a.local\nshop.pem a.local\n");
 
     assert_int_equal(write_config("3", "    no-such-word\n", good, bad, listed, &err), ERR_INVALID);
     assert_non_null(strstr(err.text, "no-such-word"));

@@ -21,8 +21,8 @@ static void print_protection(const struct route_edit *edit)
     const struct desired_route *guard = bypass_find_guard(desired, edit->app);
     struct text ways = {0};
 
-    for (const struct desired_route *r = desired->routes; r < desired->routes + desired->route_count;
-         r++) {
+    for (const struct desired_route *r = desired->routes;
+         r < desired->routes + desired->route_count; r++) {
         const char *need = r->users != NULL ? "a password" : "no password";
 
         if (strcmp(r->app, edit->app) == 0)
@@ -88,13 +88,15 @@ static int seal_login(const struct context *context, struct route_edit *edit, co
     return rc;
 }
 
-/* For the other apps, each commit is checked in this way. */
+/* For a checked app, the commit is refused if it brings a way with it. That leaves the ways that an
+ * app with a password has already. */
 static int check_no_bypass(const struct route_edit *edit, struct err *err)
 {
     struct text ways = {0};
     int rc = ERR_NONE;
 
-    if (!bypass_is_checked(edit->desired, edit->app))
+    if (!bypass_is_checked(edit->desired, edit->app) ||
+        bypass_find_guard(edit->desired, edit->app) != NULL)
         bypass_list(edit->desired, edit->app, false, &ways);
     print_prefixed(VERDICT_PREFIX, ways.data);
     if (ways.size > 0 || ways.failed)

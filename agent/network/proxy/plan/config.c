@@ -181,10 +181,10 @@ const char *proxy_file_name(enum proxy_file file)
                                                    [PROXY_FILE_STRICT] = PROXY_STRICT_FILE,
                                                    [PROXY_FILE_KNOWN] = POLICY_KNOWN_FILE,
                                                    [PROXY_FILE_PUBLIC] = PROXY_PUBLIC_FILE,
-[PROXY_FILE_TUNNEL] = PROXY_TUNNEL_FILE,
-[PROXY_FILE_TLS] = "tls.lst",
-[PROXY_FILE_INTERNET_TLS] = "internet.lst",
-[PROXY_FILE_TUNNEL_TLS] = "tunnel.lst",
+                                                   [PROXY_FILE_TUNNEL] = PROXY_TUNNEL_FILE,
+                                                   [PROXY_FILE_TLS] = "tls.lst",
+                                                   [PROXY_FILE_INTERNET_TLS] = "internet.lst",
+                                                   [PROXY_FILE_TUNNEL_TLS] = "tunnel.lst",
                                                    [PROXY_FILE_STATE] = PROXY_STATE_FILE,
                                                    [PROXY_FILE_LEAVING] = PROXY_LEAVING_FILE,
                                                    [PROXY_FILE_ACCESS] = "access.txt",
@@ -307,7 +307,8 @@ static void put_names_frontend(struct text *out, const struct proxy_plan *plan)
 
     put_frontend(out, plan, "names", PROXY_PORT_NAMES);
     for (int i = 0; proxy_policies_have_certificate(plan) && i < PROXY_AUDIENCES; i++)
-        text_put(out, "    bind 127.0.0.1:%d transparent ssl crt-list %s alpn h2,http/1.1 strict-sni\n",
+        text_put(out,
+                 "    bind 127.0.0.1:%d transparent ssl crt-list %s alpn h2,http/1.1 strict-sni\n",
                  tls_ports[i], proxy_file_name((enum proxy_file)(PROXY_FILE_TLS + i)));
     text_put(out, "%s%s%s", http, only_websockets, drop_upgrade);
     proxy_hosts_put_rules(plan, out);

@@ -12,7 +12,9 @@
 #define PROXY_PORT_NAMES 15000 /* local programs, such as a tunnel, may connect directly */
 #define PROXY_PORT_TCP 15001
 #define PROXY_PORT_HTTP 15002
-#define PROXY_PORT_TLS 15003 /* the rules send those who connect directly to the port of tunnels */
+#define PROXY_PORT_TLS                                                                             \
+    15003 /* the rules send those who connect directly to the port of tunnels                      \
+           */
 #define PROXY_PORT_DETECT 15004
 #define PROXY_PORT_INTERNET_TLS 15006 /* 15005 is STABLE_ADDRESS_PORT */
 #define PROXY_PORT_TUNNEL_TLS 15007
@@ -45,21 +47,21 @@ enum proxy_file {
     PROXY_FILE_TLS,        /* lists the certificate files; one for each enum proxy_audience */
     PROXY_FILE_INTERNET_TLS,
     PROXY_FILE_TUNNEL_TLS,
-    PROXY_FILE_STATE,      /* PROXY_STATE_FILE */
-    PROXY_FILE_LEAVING,    /* PROXY_LEAVING_FILE, written empty */
-    PROXY_FILE_KNOWN,      /* POLICY_KNOWN_FILE, written empty */
-    PROXY_FILE_REVOKED,    /* POLICY_REVOKED_FILE, written empty */
-    PROXY_FILE_ACCESS,     /* for agentd: see proxy_policies_put_summary */
-    PROXY_FILE_UNKNOWN,    /* the page for names that do not exist */
+    PROXY_FILE_STATE,   /* PROXY_STATE_FILE */
+    PROXY_FILE_LEAVING, /* PROXY_LEAVING_FILE, written empty */
+    PROXY_FILE_KNOWN,   /* POLICY_KNOWN_FILE, written empty */
+    PROXY_FILE_REVOKED, /* POLICY_REVOKED_FILE, written empty */
+    PROXY_FILE_ACCESS,  /* for agentd: see proxy_policies_put_summary */
+    PROXY_FILE_UNKNOWN, /* the page for names that do not exist */
     PROXY_FILES
 };
 
-struct proxy_certificate {         /* written to its own file */
-    char name[NODE_NAME_MAX + 16]; /* "shop.pem", then "shop.1.pem": named after the Route */
-    char *text;                    /* wiped when freed */
-    struct text hosts;             /* the Route's host names, each followed by a space */
+struct proxy_certificate {                /* written to its own file */
+    char name[NODE_NAME_MAX + 16];        /* "shop.pem", then "shop.1.pem": named after the Route */
+    char *text;                           /* wiped when freed */
+    struct text hosts;                    /* the Route's host names, each followed by a space */
     struct text filters[PROXY_AUDIENCES]; /* the names that it is served for, each after a space */
-    bool issued;                   /* by the cluster, which watches its expiry itself */
+    bool issued;                          /* by the cluster, which watches its expiry itself */
 };
 
 struct proxy_config {

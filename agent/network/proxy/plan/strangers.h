@@ -13,7 +13,8 @@
 #define PROXY_APP_NAME                                                                             \
     "%[be_name,field(1,.),concat(,txn.stranger),concat(,sess.stranger),regsub(.*!,Service)]"
 
-/* HAProxy chooses a certificate before any rule runs, so each of these has a listener of its own. */
+/* HAProxy chooses a certificate before any rule runs, so each of these has a listener of its own.
+ */
 enum proxy_audience { PROXY_FOR_HOME, PROXY_FOR_INTERNET, PROXY_FOR_TUNNELS, PROXY_AUDIENCES };
 
 /* Appends those of @names, which are as in proxy_served, that @audience may know. Appends nothing
