@@ -70,7 +70,8 @@ curl --unix-socket /run/covey/agent.sock http://localhost/v1/status
 
 PORT = """\
 Every node serves the status page on this port (`web.listen` in [agent.yaml](agent-yaml.md)),
-without authentication. Everything but the webhook is read-only. The `Host` header must be a name or
+to [the home network](access.md#private-names-and-strangers) and without authentication.
+Everything but the webhook is read-only. The `Host` header must be a name or
 an IP of the node, or be listed in `web.hosts`."""
 
 METRICS = """\

@@ -143,7 +143,7 @@ class Exposure(ImageTest):
 
     # ---- what the owner does ----
 
-    def test_1_pushed_apps_an_image_the_catalogue_and_a_manifest(self) -> None:
+    def test_01_pushed_apps_an_image_the_catalogue_and_a_manifest(self) -> None:
         for app, worker in (("diary", "\nworker: python3 serve diary-jobs 5555"), ("notes", "")):
             self.push(app, {"serve": SERVER, "Procfile": f"web: python3 serve {app} $PORT{worker}"})
         self.shell("password", "diary", "set", "ann")
@@ -160,7 +160,7 @@ class Exposure(ImageTest):
                 *(route(f"private-{n}", host, "blog") for n, host in enumerate(PRIVATE_NAMES))),
             "apps/tunnel/tunnel.yaml": tunnel("site.local")})
 
-    def test_2_a_page_for_localhost_begins_behind_a_password(self) -> None:
+    def test_02_a_page_for_localhost_begins_behind_a_password(self) -> None:
         said = self.push("admin", compose(
             web=service(self.page, "admin", "127.0.0.1:8080:80"),
             vpn=service(self.page, "admin-vpn", f"{VPN}:8081:80")))
@@ -171,7 +171,7 @@ class Exposure(ImageTest):
         self.assertNotIn("with the password", self.push("admin", {"README": "again"}))
         self.assertEqual(self.visit(GUEST, "admin.local", login)[0], 200)
 
-    def test_3_a_password_covers_the_second_page(self) -> None:
+    def test_03_a_password_covers_the_second_page(self) -> None:
         services = {"web": service(self.page, "media", "8989:80"),
                     "films": service(self.page, "films", "7878:80", "2222:22")}
         self.push("media", compose(**services))
@@ -184,7 +184,7 @@ class Exposure(ImageTest):
         self.shell("settings", "media", "set", "exemptPorts=8083")
         self.expect_status(200, GUEST, "media.local", port=8083)
 
-    def test_4_a_way_that_cannot_be_covered_refuses_the_change(self) -> None:
+    def test_04_a_way_that_cannot_be_covered_refuses_the_change(self) -> None:
         self.shell("settings", "wiki", "set", "publishedPorts=9000:8080")
         done = self.shell("password", "wiki", "set", "ann", check=False)
         self.assertNotEqual(done.returncode, 0)
@@ -195,7 +195,7 @@ class Exposure(ImageTest):
         self.assertIn("leads to metrics-app without the password of web", done.stderr)
         self.shell("destroy", "web", "--yes")
 
-    def test_5_a_limited_key_opens_no_port(self) -> None:
+    def test_05_a_limited_key_opens_no_port(self) -> None:
         with mock.patch.dict(os.environ, FORCED="push-only guest"):
             self.push("guest", compose(web=service(self.page, "guest", "8090:80"),
                                        more=service(self.page, "guest-more", "8091:80")))
@@ -203,21 +203,22 @@ class Exposure(ImageTest):
 
     # ---- what answers ----
 
-    def test_6_a_guest_reads_only_what_has_no_password(self) -> None:
+    def test_06_a_guest_reads_only_what_has_no_password(self) -> None:
         for visitor in (GUEST, FROM_VPN):
             pages, ports = self.scan(visitor)
             self.assertEqual(pages, {"notes", "site", "wiki", "blog", "guest", "books", "status"})
-            direct = {port["port"] for app in ("notes", "site", "welcome", "blog")
-                      for instance in self.pi1.instances(app).values() for port in instance["ports"]}
+            direct = {port for app in ("notes", "site", "welcome", "blog")
+                      for instance in self.pi1.instances(app).values()
+                      for port in instance["ports"].values()}
             self.assertEqual(ports - direct, {80, 443, 30683, 2222, 8083, STATUS_PORT, AGENT_PORT})
 
-    def test_7_a_stranger_reads_only_the_public_name_and_the_published_port(self) -> None:
+    def test_07_a_stranger_reads_only_the_public_name_and_the_published_port(self) -> None:
         for visitor in STRANGERS:
             self.assertEqual(self.scan(visitor), (
                 {"blog", "books"}, {80, 443, 30683, 2222, 8083, STATUS_PORT, AGENT_PORT}), visitor)
         self.assertEqual(self.scan(Visitor("ap", INTERNET_V6)), (set(), set()))
 
-    def test_8_a_stranger_learns_no_name(self) -> None:
+    def test_08_a_stranger_learns_no_name(self) -> None:
         names = self.list_names() - {PUBLIC}
         self.assertLessEqual({"diary.local", "media-films.local", *PRIVATE_NAMES}, names)
         for visitor in STRANGERS:
@@ -233,7 +234,7 @@ class Exposure(ImageTest):
         self.assertEqual(self.visit(GUEST, "localhost", f"X-Forwarded-For: {INTERNET}",
                                     address=self.pi1.address, port=STATUS_PORT)[0], 403)
 
-    def test_9_a_tunnel_leads_only_to_what_it_names(self) -> None:
+    def test_09_a_tunnel_leads_only_to_what_it_names(self) -> None:
         local, at = Visitor("pi1", "127.0.0.1"), {"address": "127.0.0.1"}
         for name in self.list_names():
             for headers in ((), (f"X-Forwarded-For: {GUEST.address}",)):

@@ -48,9 +48,10 @@ static int describe(void *context, const struct image_name *name, const json_t *
                : err_set(err, ERR_NOMEM, "no memory");
 }
 
-static const char *refuse_port(void *context, struct image_port port)
+static const char *refuse_port(void *context, struct image_port port, bool is_served)
 {
     (void)context;
+    (void)is_served;
     return port.published == 9999 ? "another app has that number" : NULL;
 }
 
@@ -144,6 +145,8 @@ json_t *compose_fixture_plan(const json_t *request)
     input.devices = tree_get(input.source, "devices");
     input.folders = tree_get(input.source, "folders");
     input.workloads = tree_get(input.source, "workloads");
+    input.route = tree_get(input.source, "route");
+    input.deployed_route = tree_get(input.source, "deployedRoute");
     input.asked_before = asked = list_asked_before(&input, json_object_get(request, "before"));
     rc = json_is_true(json_object_get(request, "dockerfile"))
              ? compose_plan_dockerfile(&input, &output, &err)
@@ -153,6 +156,9 @@ json_t *compose_fixture_plan(const json_t *request)
                         json_string(output.unused.size > 0 ? output.unused.data : ""));
     json_object_set_new(answer, "openings",
                         json_string_nocheck(output.openings.size > 0 ? output.openings.data : ""));
+    json_object_set_new(
+        answer, "password",
+        json_stringn_nocheck(output.password_reason.data, output.password_reason.size));
     json_object_set_new(answer, "notes",
                         json_string_nocheck(output.notes.size > 0 ? output.notes.data : ""));
     if (rc == ERR_NONE) {

@@ -141,11 +141,11 @@ void image_put_data_fields(struct text *out)
                   "  updateStrategy: {order: Recreate} # two versions never share their files\n");
 }
 
-void image_put_route(struct text *out, const char *app)
+void image_put_route(struct text *out, const char *name, const char *workload, const char *port)
 {
     text_put(out,
              "---\napiVersion: covey.dev/v1\nkind: Route\nmetadata: {name: %s}\nspec:\n"
-             "  hosts: [%s.local]\n  service: {name: %s, port: " IMAGE_WEB_PORT "}\n"
+             "  hosts: [%s.local]\n  service: {name: %s, port: %s}\n"
              "  tls: {issuer: cluster}\n",
-             app, app, app);
+             name, name, workload, port);
 }

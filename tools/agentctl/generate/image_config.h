@@ -28,6 +28,6 @@ void image_add_probes(json_t *spec, json_t *probe, const char *web, const char *
 
 /* Each appends lines of the manifest of @app. */
 void image_put_data_fields(struct text *out);
-void image_put_route(struct text *out, const char *app);
+void image_put_route(struct text *out, const char *name, const char *workload, const char *port);
 
 #endif

@@ -295,6 +295,11 @@ bool settings_file_names_python_modules(const struct tree_node *settings)
     return false;
 }
 
+const struct tree_node *settings_file_find_route(const struct tree_node *settings, const char *app)
+{
+    return tree_get(tree_get(tree_get(settings, "spec"), "routes"), app);
+}
+
 const struct tree_node *settings_file_find_field(const struct tree_node *settings, const char *app,
                                                  const char *field)
 {

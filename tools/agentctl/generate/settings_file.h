@@ -33,6 +33,7 @@ int settings_file_set_variable(struct text *file, const char *path, const char *
 
 /* These read a Settings document, which may be NULL. */
 bool settings_file_names_python_modules(const struct tree_node *settings); /* among its packages */
+const struct tree_node *settings_file_find_route(const struct tree_node *settings, const char *app);
 /* A @field of the workload with the app's name, such as devices. */
 const struct tree_node *settings_file_find_field(const struct tree_node *settings, const char *app,
                                                  const char *field);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/desired/bypass.h"
 #include "agent/desired/parse/sources.h"
 #include "agent/desired/versions.h"
 #include "agent/sys/os_file.h"
@@ -140,6 +141,13 @@ int apps_prepare_settings(const json_t *before, const char *app, const char *gen
     return file->failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : rc;
 }
 
+static bool is_open_at_home(const struct desired *desired, const char *app)
+{
+    const struct desired_route *route = bypass_find_main(desired, app);
+
+    return route != NULL && bypass_is_checked(desired, app) && !desired_route_restricts(route);
+}
+
 void apps_print_urls(const struct context *context, const struct desired *desired, const char *app,
                      bool explains)
 {
@@ -156,6 +164,11 @@ void apps_print_urls(const struct context *context, const struct desired *desire
                                "http://%s:8800/ca.crt\n",
                 member_string(network, "address"));
     json_decref(network);
+    if (explains && is_open_at_home(desired, app))
+        fprintf(stderr,
+                VERDICT_PREFIX "everybody in the home network can open %s. To ask for a password, "
+                               "run: password %s set USER\n",
+                app, app);
     for (size_t i = 0; desired != NULL && i < desired->route_count; i++) {
         const struct desired_route *route = &desired->routes[i];
         const struct desired_workload *served = desired_workload(desired, route->workload);

@@ -8,6 +8,7 @@
 #include "tools/agentctl/generate/compose/compose.h"
 #include "tools/agentctl/generate/compose/way.h"
 #include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/repository/progress/verdict.h"
 
 static const char *read_file(const json_t *base, const char *path)
 {
@@ -28,6 +29,10 @@ int regenerate_app(const struct context *context, const json_t *base, struct imp
                            (changes.has_new_pins &&
                             json_object_set_new(files, pins, json_string(changes.pins.data)) != 0)))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && changes.login.document != NULL)
+        rc = import_changes_add_texts(&changes, files, err);
+    if (rc == ERR_NONE)
+        print_prefixed(VERDICT_PREFIX, changes.notice.data);
     import_changes_free(&changes);
     return rc;
 }
@@ -51,13 +56,29 @@ static uint64_t hash_inputs(const char *settings, const char *app)
 
     if (tree_parse(&arena, "", settings, strlen(settings), &documents, NULL) == ERR_NONE) {
         const struct tree_node *own = settings_find(documents);
+        const struct tree_node *route = settings_file_find_route(own, app);
 
         hash = tree_hash(tree_get(tree_get(own, "spec"), "env"));
         hash = hash64_mix(hash, tree_hash(settings_file_find_field(own, app, "devices")));
         hash = hash64_mix(hash, tree_hash(settings_file_find_field(own, app, "folders")));
+        hash = hash64_mix(hash, tree_hash(tree_get(route, "auth")));
+        hash = hash64_mix(hash, tree_hash(tree_get(route, "exemptPorts")));
     }
     arena_free(&arena);
     return hash;
+}
+
+bool regenerate_has_password(const char *app, const char *settings)
+{
+    const struct tree_document *documents = NULL;
+    struct arena arena = {0};
+    bool has_password =
+        tree_parse(&arena, "", settings, strlen(settings), &documents, NULL) == ERR_NONE &&
+        patch_first(tree_get(settings_file_find_route(settings_find(documents), app), "auth")) !=
+            NULL;
+
+    arena_free(&arena);
+    return has_password;
 }
 
 bool regenerate_has_same_inputs(const char *app, const char *settings, const char *other)

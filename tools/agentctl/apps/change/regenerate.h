@@ -16,8 +16,10 @@ int regenerate_for_variables(const struct context *context, const json_t *base, 
                              struct err *err);
 
 bool regenerate_is_compose(const json_t *base, const char *app);
+bool regenerate_has_password(const char *app, const char *settings); /* in that text */
 
-/* Whether the texts of two settings files have the same variables and devices. */
+/* Whether the texts of two settings files have the same variables, devices, folders and password.
+ */
 bool regenerate_has_same_inputs(const char *app, const char *settings, const char *other);
 
 /* A new set of the variables that the Compose file of @app needs in clear. NULL: it has none. */

@@ -48,10 +48,11 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     manifest->has_other_settings = strcmp(old, kept) != 0;
     has_old_values = regenerate_is_compose(then, manifest->app) &&
                      !regenerate_has_same_inputs(manifest->app, old, kept);
-    /* The owner may have lowered a limit or closed a port since. */
-    has_old_limits = getenv(LIMITED_KEY_VARIABLE) != NULL &&
-                     manifest->change == MANIFEST_REGENERATED &&
-                     regenerate_is_compose(then, manifest->app);
+    /* The owner may have lowered a limit or closed a port since. A manifest of Covey 0.7 may
+     * publish a port that leads around the password. */
+    has_old_limits =
+        (getenv(LIMITED_KEY_VARIABLE) != NULL || regenerate_has_password(manifest->app, kept)) &&
+        manifest->change == MANIFEST_REGENERATED && regenerate_is_compose(then, manifest->app);
     if (manifest->change != MANIFEST_CONVERTED &&
         (has_old_values || has_old_limits || !setting_agree_for_recipe(old, kept)))
         manifest->change = MANIFEST_RECONFIGURED;

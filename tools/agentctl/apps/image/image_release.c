@@ -123,7 +123,7 @@ void image_release_write(const struct image_release *release, const char *app, s
     text_put(&body, "  terminationGracePeriodSeconds: 10 # as with Docker\n");
     image_put_data_fields(&body);
     if (release->web_port != 0)
-        image_put_route(&body, app);
+        image_put_route(&body, app, app, IMAGE_WEB_PORT);
     if (body.failed)
         out->failed = true;
     else

@@ -164,6 +164,7 @@ struct accepted {
     bool is_first;   /* the app is new */
     bool is_running; /* it runs these files already, so no commit was made */
     bool has_unused_dockerfile;
+    struct text notice; /* as in struct import_changes */
 };
 
 /* Sets accepted->commit to what is to be pushed, or to @head if the app runs with these files
@@ -183,6 +184,8 @@ static int make_commit(const struct context *context, const struct git_repo *clu
     addition.count = changes.count;
     accepted->is_first = changes.is_first;
     accepted->has_unused_dockerfile = changes.has_unused_dockerfile;
+    text_truncate(&accepted->notice, 0);
+    text_append(&accepted->notice, changes.notice.data, changes.notice.size);
     memcpy(commit, head, COMMIT_TEXT);
     if (rc == ERR_NONE && changes.is_first && getenv(LIMITED_KEY_VARIABLE) != NULL)
         rc = check_not_removed(cluster, head, import->name, changes.source, err);
@@ -299,6 +302,10 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
     int rc = submit(context, cluster, import, &precedence, follows, leftovers, &accepted, err);
 
     precedence_end(&precedence);
+    /* This comes before the wait, which may be long and which the owner may end. */
+    if (rc == ERR_NONE)
+        print_prefixed(VERDICT_PREFIX, accepted.notice.data);
+    text_free(&accepted.notice);
     if (rc != ERR_NONE)
         return rc;
     if (accepted.is_running) {

@@ -35,17 +35,6 @@ int push_comeback_begin(struct push_comeback *comeback, const struct git_repo *r
     return rc;
 }
 
-static void list_settings(struct import_changes *changes)
-{
-    struct git_change *at = changes->list;
-
-    while (at < changes->list + changes->count && at->path != changes->settings_path)
-        at++;
-    if (at == changes->list + changes->count)
-        changes->count++;
-    *at = (struct git_change){.path = changes->settings_path, .content = changes->settings.data};
-}
-
 static int list_secrets(struct import_changes *changes, struct err *err)
 {
     const char *path;
@@ -57,8 +46,7 @@ static int list_secrets(struct import_changes *changes, struct err *err)
                        IMPORT_EARLIER_SECRETS_MAX);
     json_object_foreach(changes->earlier_secrets, path, text)
     {
-        changes->list[changes->count++] =
-            (struct git_change){.path = path, .content = json_string_value(text)};
+        import_changes_add(changes, path, json_string_value(text));
     }
     return ERR_NONE;
 }
@@ -82,7 +70,7 @@ int push_comeback_finish(const struct push_comeback *comeback, struct import_cha
     changes->earlier_secrets = json_object();
     rc = removed_app_finish(&app, changes->manifest.data, &changes->settings,
                             changes->earlier_secrets, &lines, err);
-    list_settings(changes);
+    import_changes_add(changes, changes->settings_path, changes->settings.data);
     if (rc == ERR_NONE)
         rc = list_secrets(changes, err);
     if (rc == ERR_NONE && !comeback->import->is_repeated)

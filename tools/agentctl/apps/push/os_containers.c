@@ -9,6 +9,7 @@
 #include "agent/desired/settings/settings.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/change/config_import.h"
+#include "tools/agentctl/apps/push/os_page_login.h"
 #include "tools/agentctl/apps/push/pins.h"
 #include "tools/agentctl/generate/compose/compose.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
@@ -119,11 +120,13 @@ static uint64_t find_default_memory(struct lookup *lookup)
 }
 
 /* Only the owner's push opens a port. A setting must not open what a limited key has pushed. */
-static const char *refuse_port(void *context, struct image_port port)
+static const char *refuse_port(void *context, struct image_port port, bool is_served)
 {
     struct lookup *lookup = context;
     const struct container_push *push = lookup->push;
     const struct desired *desired = load_desired(lookup);
+    bool is_owners_push =
+        getenv(LIMITED_KEY_VARIABLE) == NULL && is_push(push->import) && !push->import->is_stored;
 
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
         if (has_port(&desired->workloads[i], port))
@@ -133,9 +136,7 @@ static const char *refuse_port(void *context, struct image_port port)
     for (size_t i = 0; desired != NULL && i < desired->vip_count; i++)
         if (desired_vip_port(&desired->vips[i], port.published, port.udp) != NULL)
             return "a virtual IP has that number";
-    if (getenv(LIMITED_KEY_VARIABLE) != NULL || !is_push(push->import) || push->import->is_stored)
-        return "only a push by the cluster's owner opens a port";
-    return NULL;
+    return is_served || is_owners_push ? NULL : "only a push by the cluster's owner opens a port";
 }
 
 static json_t *list_variables(const struct tree_node *settings)
@@ -409,6 +410,8 @@ static int plan_container(struct container_push *push, struct compose_input *inp
                  ? plan_compose(push, input, &output, env_file, changes, err)
                  : compose_plan_dockerfile(input, &output, err);
     print_notes(import, &output, rc);
+    if (rc == ERR_NONE && output.password_reason.size > 0)
+        rc = page_login_add(push, input->host, output.password_reason.data, changes, err);
     text_append(&changes->openings, output.openings.data, output.openings.size);
     if (rc == ERR_NONE) {
         pins_write(&lookup->pins, &changes->pins);
@@ -445,6 +448,8 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .is_limited = getenv(LIMITED_KEY_VARIABLE) != NULL,
         .has_limited_key = limited_key_exists(push->import->name),
         .workloads = tree_get(tree_get(push->settings, "spec"), "workloads"),
+        .route = settings_file_find_route(push->settings, push->import->name),
+        .deployed_route = settings_file_find_route(push->deployed_settings, push->import->name),
         .context = &lookup,
         .read = read_text,
         .read_bytes = read_bytes,
@@ -464,4 +469,14 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
     json_decref(lookup.asked);
     desired_free(lookup.desired);
     return rc;
+}
+
+void containers_add_files(struct import_changes *changes)
+{
+    if (changes->settings.size > 0)
+        import_changes_add(changes, changes->settings_path, changes->settings.data);
+    if (changes->secret.size > 0)
+        import_changes_add(changes, changes->secret_path, changes->secret.data);
+    if (changes->login.document != NULL)
+        import_changes_add(changes, changes->login.path, changes->login.document);
 }

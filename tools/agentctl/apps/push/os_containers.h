@@ -23,8 +23,11 @@ struct container_push {
 };
 
 /* Prints the way and the notes on it. For a container, it may also change changes->tree, .pins,
- * .clear_variables, and for a pushed .env .settings and .secret, whose files the caller adds.
+ * .clear_variables and .notice, .settings, .secret and .login.
  * Errors: those of compose_plan and of Git. */
 int containers_plan(struct container_push *push, struct import_changes *changes, struct err *err);
+
+/* Lists the files of the last three, once the rest of the plan is made. */
+void containers_add_files(struct import_changes *changes);
 
 #endif

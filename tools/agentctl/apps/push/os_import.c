@@ -1,5 +1,6 @@
 #include "tools/agentctl/apps/push/os_import.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -161,6 +162,19 @@ int import_read_commit(const struct git_repo *repo, const char *commit, json_t *
     return rc;
 }
 
+void import_changes_add(struct import_changes *changes, const char *path, const char *content)
+{
+    struct git_change *at = changes->list;
+
+    while (at < changes->list + changes->count && strcmp(at->path, path) != 0)
+        at++;
+    assert(at < changes->list + sizeof changes->list / sizeof changes->list[0]);
+    if (at == changes->list + changes->count)
+        changes->count++;
+    *at = (struct git_change){.path = path, .content = content};
+    changes->is_unchanged = false;
+}
+
 int import_changes_add_texts(const struct import_changes *changes, json_t *files, struct err *err)
 {
     for (const struct git_change *at = changes->list; at < changes->list + changes->count; at++)
@@ -179,6 +193,7 @@ void import_changes_free(struct import_changes *changes)
     text_free(&changes->secret);
     text_free(&changes->openings);
     text_free(&changes->notice);
+    free(changes->login.document);
     json_decref(changes->clear_variables);
     json_decref(changes->earlier_secrets);
 }

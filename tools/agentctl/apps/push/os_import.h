@@ -6,6 +6,7 @@
 #include "agent/deploy/git/os_git_run.h"
 #include "agent/desired/parse/sources.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
+#include "tools/agentctl/repository/files/login_secret.h"
 
 #define IMPORT_TRAILER SOURCES_TRAILER
 #define IMPORT_TOP "" /* in place of a path: the folder itself */
@@ -34,7 +35,7 @@ struct import {
 };
 
 struct import_changes {
-    struct git_change list[5 + IMPORT_EARLIER_SECRETS_MAX];
+    struct git_change list[6 + IMPORT_EARLIER_SECRETS_MAX];
     size_t count;
     bool is_first;              /* the app had no manifest */
     bool is_unchanged;          /* the cluster has these files already */
@@ -52,11 +53,15 @@ struct import_changes {
     struct text pins;  /* the file COMPOSE_PINS */
     bool has_new_pins; /* that differs from the one before */
     char secret_path[DESIRED_PATH_MAX];
-    struct text secret;      /* with the values of a pushed .env */
-    json_t *clear_variables; /* the set of those that its manifest has in clear */
-    struct text openings;    /* as in struct compose_output; also after an error */
-    struct text notice;      /* lines that are printed once, when the commit has been made */
+    struct text secret;        /* with the values of a pushed .env */
+    struct login_secret login; /* for a page that the file keeps private; or without a document */
+    json_t *clear_variables;   /* the set of those that its manifest has in clear */
+    struct text openings;      /* as in struct compose_output; also after an error */
+    struct text notice;        /* lines that are printed once, when the commit has been made */
 };
+
+/* Lists the file @path, in place of an earlier entry for it. Both texts are borrowed. */
+void import_changes_add(struct import_changes *changes, const char *path, const char *content);
 
 /* Adds the files that @changes writes beside the app's source to @files, contents by path. Errors:
  * ERR_NOMEM. */

@@ -161,12 +161,6 @@ static int require_recipe(const struct planner *p, struct err *err)
                    p->next.why.text, p->changes->manifest_path);
 }
 
-static void add_file(struct import_changes *changes, const char *path, const struct text *text)
-{
-    changes->list[changes->count++] = (struct git_change){.path = path, .content = text->data};
-    changes->is_unchanged = false;
-}
-
 static void take_manifest(struct planner *p)
 {
     struct import_changes *changes = p->changes;
@@ -182,7 +176,7 @@ static void take_manifest(struct planner *p)
     if (!changes->is_converted && !p->import->is_repeated)
         fprintf(stderr, VERDICT_PREFIX "%s %s (%s)\n", changes->is_first ? "wrote" : "updated",
                 changes->manifest_path, p->next.plan.language);
-    add_file(changes, changes->manifest_path, &changes->manifest);
+    import_changes_add(changes, changes->manifest_path, changes->manifest.data);
 }
 
 /* The file may exist already, with other documents. */
@@ -240,7 +234,7 @@ static int plan_first(struct planner *p, struct err *err)
         return ERR_NONE;
     rc = begin_settings(p, err);
     settings_file_write(&changes->settings, p->import->name, p->next.manifest.data, NULL);
-    add_file(changes, changes->settings_path, &changes->settings);
+    import_changes_add(changes, changes->settings_path, changes->settings.data);
     return rc;
 }
 
@@ -387,7 +381,7 @@ static int plan_conversion(struct planner *p, struct err *err)
     if (rc == ERR_NONE) {
         changes->is_converted = true;
         take_manifest(p);
-        add_file(changes, changes->settings_path, &changes->settings);
+        import_changes_add(changes, changes->settings_path, changes->settings.data);
         fprintf(stderr,
                 VERDICT_PREFIX "converting %s: each push generates it again, and your settings "
                                "move to %s. %s\n",
@@ -521,17 +515,6 @@ static int plan_update(struct planner *p, struct err *err)
     return state == GENERATED_INTACT ? plan_generated(p, err) : plan_without_checksum(p, err);
 }
 
-/* A first push has added the settings already, unless its .env has changed them. */
-static void add_imported_variables(struct import_changes *changes)
-{
-    bool has_settings = changes->list[changes->count - 1].path == changes->settings_path;
-
-    if (changes->settings.size > 0 && !has_settings)
-        add_file(changes, changes->settings_path, &changes->settings);
-    if (changes->secret.size > 0)
-        add_file(changes, changes->secret_path, &changes->secret);
-}
-
 /* A setting of the build names the source too, and may come before the first push. */
 static bool is_deployed(const struct planner *p, const struct sources *sources)
 {
@@ -576,7 +559,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     if (rc == ERR_NONE)
         rc = is_deployed(&p, &sources) ? plan_update(&p, err) : plan_first(&p, err);
     if (rc == ERR_NONE && p.container.way == WAY_BY_COMPOSE)
-        add_imported_variables(changes);
+        containers_add_files(changes);
     if (rc == ERR_NONE && changes->is_first)
         rc = push_comeback_finish(&p.comeback, changes, err);
     if (changes->manifest.failed || changes->settings.failed || changes->secret.failed)

@@ -11,7 +11,7 @@
 #include "tools/agentctl/generate/compose/inside.h"
 
 #define ALLOWANCE_LINE "# The owner's limits: "
-#define NOT_KNOWN "not known"
+#define NOT_KNOWN "unknown"
 #define KEY_LINE "# A limited key has changed the app since.\n"
 #define UNLIMITED INT64_MAX
 #define MIB_SHIFT 20

@@ -1,4 +1,5 @@
-/* Warns of changes that pass every health check, and yet cut an app off from its data. */
+/* Reads the manifest that is deployed, and warns of changes that pass every health check, and yet
+ * cut an app off from its data. */
 #include <string.h>
 
 #include "agent/desired/settings/patch.h"
@@ -93,7 +94,7 @@ static const struct tree_document *read_previous(struct compose *c)
     return c->deployed;
 }
 
-const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s)
+static const struct tree_node *find_workload(struct compose *c, const struct service *s)
 {
     for (const struct tree_document *d = read_previous(c); d != NULL; d = d->next) {
         const struct tree_node *spec = tree_get(d->root, "spec");
@@ -102,9 +103,53 @@ const struct tree_node *compare_find_deployed(struct compose *c, const struct se
             s->entry == NULL && tree_get(tree_get(spec, "build"), "dockerfile") != NULL;
 
         if (is_only_image || strcmp(tree_text(container, "name"), s->name) == 0)
-            return spec;
+            return d->root;
     }
     return NULL;
+}
+
+const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s)
+{
+    return tree_get(find_workload(c, s), "spec");
+}
+
+static const char *find_port_name(const struct tree_node *spec, uint16_t number)
+{
+    struct image_port port;
+
+    for (const struct tree_node *item = patch_first(tree_get(spec, "ports")); item != NULL;
+         item = item->next)
+        if (image_port_parse(tree_text(item, "port"), &port) && port.number == number)
+            return tree_text(item, "name");
+    return NULL;
+}
+
+const char *compare_find_page(struct compose *c, const struct service *s, uint16_t number)
+{
+    const struct tree_node *workload = find_workload(c, s);
+    const char *name = tree_text(tree_get(workload, "metadata"), "name");
+    const char *port = find_port_name(tree_get(workload, "spec"), number);
+
+    for (const struct tree_document *d = read_previous(c); port != NULL && d != NULL; d = d->next) {
+        const struct tree_node *target = tree_get(tree_get(d->root, "spec"), "service");
+
+        if (strcmp(tree_text(target, "name"), name) == 0 &&
+            strcmp(tree_text(target, "port"), port) == 0)
+            return tree_text(tree_get(d->root, "metadata"), "name");
+    }
+    return NULL;
+}
+
+bool compare_publishes(struct compose *c, const struct service *s, struct image_port port)
+{
+    const struct tree_node *list = tree_get(compare_find_deployed(c, s), "publishedPorts");
+    struct image_port old;
+
+    for (const struct tree_node *item = patch_first(list); item != NULL; item = item->next)
+        if (item->text != NULL && image_port_parse(item->text, &old) && old.udp == port.udp &&
+            old.number == port.number && old.published == port.published)
+            return true;
+    return false;
 }
 
 void compare_with_previous(struct compose *c)

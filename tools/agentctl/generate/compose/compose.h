@@ -41,6 +41,8 @@ struct compose_input {
     bool has_limited_key;              /* such a key may push the app */
     uint64_t default_memory;           /* the cluster's, in bytes; 0: it has none */
     const struct tree_node *workloads; /* that section of the app's settings, or NULL */
+    /* The settings of the app's Route, and those from before a command. Each may be NULL. */
+    const struct tree_node *route, *deployed_route;
 
     void *context;
     /* The file as UTF-8 with LF, which the context keeps; NULL: it cannot be read. */
@@ -50,8 +52,8 @@ struct compose_input {
     /* Sets *@description, which is borrowed, to {"image": the name with its digest, "config"}. */
     int (*describe)(void *context, const struct image_name *name, const json_t **description,
                     struct err *err);
-    /* NULL, or else why the port cannot be published. */
-    const char *(*refuse_port)(void *context, struct image_port port);
+    /* NULL, or else why the port cannot be published. @is_served: the app has it behind a Route. */
+    const char *(*refuse_port)(void *context, struct image_port port, bool is_served);
 };
 
 struct compose_output {
@@ -59,7 +61,9 @@ struct compose_output {
     struct text notes;    /* lines for the person who pushes; after ERR_INVALID, the reasons */
     struct text warnings; /* lines for whoever makes the change, also by a command */
     struct text openings; /* a line for each way in which .previous is more open than the file */
-    struct text unused;   /* the names of the config's variables that reach no service */
+    /* Why the caller must give the app's Route a password; empty: it need not. */
+    struct text password_reason;
+    struct text unused; /* the names of the config's variables that reach no service */
     /* What the app takes from the pushed .env, by name: the values that a manifest must have in
      * clear, and the others. */
     json_t *clear, *private;

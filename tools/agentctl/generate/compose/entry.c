@@ -43,6 +43,7 @@ void compose_end(struct compose *c)
     json_decref(c->asked);
     text_free(&c->allowance);
     text_free(&c->faults);
+    text_free(&c->routes);
     text_free(&c->to_skip);
     arena_free(&c->arena);
 }
@@ -53,6 +54,7 @@ void compose_output_free(struct compose_output *output)
     text_free(&output->notes);
     text_free(&output->warnings);
     text_free(&output->openings);
+    text_free(&output->password_reason);
     text_free(&output->unused);
     json_decref(output->clear);
     json_decref(output->private);
@@ -256,6 +258,15 @@ void compose_note_opening(struct compose *c, const struct entry *entry, const ch
 
     va_start(args, format);
     put_line(c, entry, &c->output->openings, format, args);
+    va_end(args);
+}
+
+void compose_tell(struct compose *c, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    put_line(c, NULL, &c->output->warnings, format, args);
     va_end(args);
 }
 

@@ -33,6 +33,12 @@ struct entry {
     struct entry *first, *next;
 };
 
+struct service_port {
+    struct image_port port; /* .published 0: the file names no number outside */
+    const struct entry *entry;
+    const char *address; /* the only one on which Docker would publish it; NULL: on all */
+};
+
 struct service {
     const char *name;
     const char *workload;
@@ -41,10 +47,10 @@ struct service {
     json_t *config;      /* of its image, as far as that is known */
     const char *context; /* the folder from which it is built, or NULL */
     const char *tag;     /* under which other services can name what it builds; or NULL */
-    struct image_port ports[COMPOSE_PORTS_MAX]; /* .published 0: only for this host */
-    const struct entry *port_entries[COMPOSE_PORTS_MAX];
+    struct service_port ports[COMPOSE_PORTS_MAX];
     size_t port_count;
     uint16_t web_port; /* 0: it is not behind the app's Route */
+    bool has_page;     /* a further Route leads to it */
     bool is_needed;    /* another service depends on it */
     bool runs_once;
 };
@@ -78,7 +84,10 @@ struct compose {
     size_t service_count;
     struct service *main;    /* the workload with the app's name, which owns the data folder */
     struct service *current; /* about which messages are; or NULL */
+    struct text routes;      /* the documents for the further pages */
+    bool has_password;
     bool has_skipped;
+    bool has_lost_login; /* a skipped service has checked the visitors */
     bool asks_registries;
 };
 
@@ -117,6 +126,8 @@ void compose_note(struct compose *c, const struct entry *entry, const char *form
 /* For the status: the app as it is deployed lacks the protection that @entry asks for. */
 void compose_note_opening(struct compose *c, const struct entry *entry, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* These two are also printed for a command. */
+void compose_tell(struct compose *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void compose_warn(struct compose *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void compose_pass_over(struct compose *c, const char *key);
 
@@ -170,6 +181,8 @@ bool value_parse_bytes(const char *text, uint64_t *bytes);
 
 /* ---- protections.c: @name tells the protections of c->current apart, and is plain English ---- */
 
+/* Whether this change may close what is open, although that can stop the app or its clients. */
+bool protections_are_due(const struct compose *c);
 /* Whether the manifest is to have the protection that @entry asks for. A service that runs without
  * it gets it only by a push, because it may stop working. @is_deployed: it runs with it. */
 bool protections_take(struct compose *c, const struct entry *entry, const char *name,
@@ -189,6 +202,13 @@ void skip_put_offer(struct compose *c, struct text *lines);
 void skip_check(struct compose *c);
 /* Refuses @mode, by which c->current would use the network of the container @name. */
 void skip_refuse_shared_network(struct compose *c, const struct entry *mode, const char *name);
+
+/* ---- pages.c ---- */
+
+void pages_find_password(struct compose *c); /* sets .has_password, once .main is known */
+/* Whether that port of c->current would lead around the password, and so must not be published. */
+bool pages_need_cover(struct compose *c, struct image_port port);
+void pages_cover(struct compose *c, struct image_port port);
 
 /* ---- allowance.c ---- */
 
@@ -216,7 +236,8 @@ const char *tmpfs_read_list(struct compose *c, const struct entry *entry, const 
 const char *tmpfs_read_map(struct compose *c, const struct entry *map);
 void networks_read(struct compose *c);
 void networks_read_dockerfile(struct compose *c, const char *path); /* for source.c */
-void sandbox_read(struct compose *c);                               /* before its mounts */
+const char *networks_find_address(struct compose *c); /* for ports that name none; or "" */
+void sandbox_read(struct compose *c);                 /* before its mounts */
 void ports_read(struct compose *c);
 void process_read(struct compose *c);
 void process_read_health(struct compose *c);                  /* after its image and the web port */
@@ -229,7 +250,7 @@ void source_read_build(struct compose *c);
 json_t *source_begin_build(struct compose *c, const char *context, const char *dockerfile);
 void source_read_image(struct compose *c); /* after the builds of all services */
 
-void ports_publish(struct compose *c); /* after its health check */
+void publish_ports(struct compose *c); /* after its health check */
 void order_read(struct compose *c);    /* sets .is_needed and .runs_once of the others */
 void order_write(struct compose *c);   /* after the workloads have their names */
 
@@ -238,6 +259,12 @@ void order_write(struct compose *c);   /* after the workloads have their names *
 /* The spec of the Workload that runs @s now, or NULL. */
 const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s);
 
+/* The name of the Route that leads to port @number of @s now, or NULL. */
+const char *compare_find_page(struct compose *c, const struct service *s, uint16_t number);
+bool compare_publishes(struct compose *c, const struct service *s, struct image_port port);
+
+bool ports_is_for_this_host(const struct service_port *listed);
+bool ports_has_udp(const struct service *s, uint16_t number);
 void ports_choose_web(struct compose *c);
 bool ports_serve_pages(struct compose *c); /* a service other than a developer's tool does */
 void compare_with_previous(struct compose *c);

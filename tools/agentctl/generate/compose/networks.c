@@ -49,7 +49,6 @@ static void check_network(struct compose *c, const char *name)
     const struct entry *routes =
         entry_get(options, "com.docker.network.bridge.enable_ip_masquerade");
     const struct entry *connects = entry_get(options, "com.docker.network.bridge.enable_icc");
-    const struct entry *address = entry_get(options, "com.docker.network.bridge.host_binding_ipv4");
 
     if (protections_read_flag(c, internal))
         refuse_isolation(c, internal, "an internal network");
@@ -58,9 +57,6 @@ static void check_network(struct compose *c, const char *name)
     if (is_switched_off(c, connects))
         protections_refuse(c, connects, "a network that keeps services apart",
                            "the app's other services reach its ports");
-    if (address != NULL && !text_equals(address->text, "0.0.0.0"))
-        protections_refuse(c, address, "one address for all its ports",
-                           "the whole home network reaches those that name no address");
 }
 
 /* The value may be sealed, and is not needed. */
@@ -129,4 +125,22 @@ void networks_read_dockerfile(struct compose *c, const char *path)
         }
     }
     c->lacks_memory |= !dockerfile_close(&file);
+}
+
+static const char *find_binding(struct compose *c, const char *name)
+{
+    const struct entry *network = entry_get(entry_get(c->top, "networks"), name);
+
+    return protections_read_text(c, entry_get(entry_get(network, "driver_opts"),
+                                              "com.docker.network.bridge.host_binding_ipv4"));
+}
+
+const char *networks_find_address(struct compose *c)
+{
+    const struct entry *network = entry_first(entry_get(c->current->entry, "networks"));
+    const char *address = network == NULL ? find_binding(c, "default") : NULL;
+
+    for (; address == NULL && network != NULL && network->key != NULL; network = network->next)
+        address = find_binding(c, network->key);
+    return address != NULL ? address : "";
 }

@@ -176,7 +176,8 @@ static void read_services(struct compose *c)
     ports_choose_web(c);
     name_workloads(c);
     for_each_service(c, process_read_health);
-    for_each_service(c, ports_publish);
+    pages_find_password(c);
+    for_each_service(c, publish_ports);
     for_each_service(c, order_write);
     allowance_apply(c);
     tie_to_web(c);

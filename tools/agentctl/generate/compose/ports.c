@@ -1,4 +1,4 @@
-/* Which port is the app's web page, and which others the virtual IPs serve. */
+/* The ports that a service lists, and which of them is the app's web page. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,8 +29,8 @@ static bool parse_range(const char *text, size_t length, struct range *range)
     return end == text + length && range->first <= range->last && range->last <= UINT16_MAX;
 }
 
-static void add_ports(struct compose *c, const struct entry *item, struct range inside,
-                      struct range outside, bool udp)
+static void add_ports(struct compose *c, const struct entry *item, const char *address,
+                      struct range inside, struct range outside, bool udp)
 {
     struct service *s = c->current;
 
@@ -46,16 +46,18 @@ static void add_ports(struct compose *c, const struct entry *item, struct range 
             compose_refuse(c, item, "it lists more than %d ports", COMPOSE_PORTS_MAX);
             return;
         }
-        s->port_entries[s->port_count] = item;
-        s->ports[s->port_count++] =
-            (struct image_port){(uint16_t)(inside.first + i), udp, (uint16_t)published};
+        s->ports[s->port_count++] = (struct service_port){
+            {(uint16_t)(inside.first + i), udp, (uint16_t)published}, item, address};
     }
 }
 
-static bool is_this_host(const char *address)
+/* The address to which the port is bound, or NULL. @written is the port's own, and may be "". */
+static const char *find_address(struct compose *c, const char *written)
 {
-    return text_starts_with(address, "127.") || text_starts_with(address, "[::1]") ||
-           text_starts_with(address, "::1") || text_starts_with(address, "localhost");
+    static const char *const all[] = {"", "0.0.0.0", "::", "[::]", "[::0]", "[0.0.0.0]", NULL};
+    const char *address = written[0] != '\0' ? written : networks_find_address(c);
+
+    return text_list_has(all, address) ? NULL : address;
 }
 
 /* "[[ADDRESS:]OUTSIDE:]INSIDE[/PROTOCOL]" */
@@ -66,6 +68,8 @@ static void read_short_port(struct compose *c, const struct entry *item, const c
     const char *earlier = colon != NULL ? memrchr(text, ':', (size_t)(colon - text)) : NULL;
     const char *inner = colon != NULL ? colon + 1 : text,
                *outer = earlier != NULL ? earlier + 1 : text;
+    const char *address =
+        compose_format(c, "%.*s", earlier != NULL ? (int)(earlier - text) : 0, text);
     bool udp = strcasecmp(end, "/udp") == 0;
     struct range inside, outside;
 
@@ -76,8 +80,7 @@ static void read_short_port(struct compose *c, const struct entry *item, const c
                        text);
         return;
     }
-    add_ports(c, item, inside, earlier != NULL && is_this_host(text) ? (struct range){0} : outside,
-              udp);
+    add_ports(c, item, find_address(c, address), inside, outside, udp);
 }
 
 static const char *read_part(struct compose *c, const struct entry *item, const char *key,
@@ -158,10 +161,10 @@ static bool is_named_for_visitors(const struct service *s)
 }
 
 /* HTTP/3 aside, a number that is listed for UDP too is another protocol's. */
-static bool is_listed_for_udp(const struct service *s, uint16_t number)
+bool ports_has_udp(const struct service *s, uint16_t number)
 {
     for (size_t i = 0; i < s->port_count; i++)
-        if (s->ports[i].udp && s->ports[i].number == number)
+        if (s->ports[i].port.udp && s->ports[i].port.number == number)
             return true;
     return false;
 }
@@ -175,7 +178,7 @@ static void consider(struct candidate *best, struct service *s, struct image_por
     /* The weightiest first. */
     const bool merits[] = {is_in_front, !is_developers_tool(s), is_named_for_visitors(s),
                            !s->is_needed, has_port_80};
-    int rank = is_listed_for_udp(s, port.number) ? 0 : image_rank_web_port(port.number);
+    int rank = ports_has_udp(s, port.number) ? 0 : image_rank_web_port(port.number);
     long score = 0;
 
     for (size_t i = 0; i < sizeof merits / sizeof merits[0]; i++)
@@ -215,6 +218,23 @@ static uint16_t find_port_for_proxy(const struct compose *c, const struct servic
     return has_proxy ? port : 0;
 }
 
+bool ports_is_for_this_host(const struct service_port *listed)
+{
+    const char *address = listed->address != NULL ? listed->address : "";
+
+    return text_starts_with(address, "127.") || text_starts_with(address, "[::1]") ||
+           text_starts_with(address, "::1") || text_starts_with(address, "localhost");
+}
+
+/* Port 80 of 127.0.0.1 is no sign that visitors come there. */
+static struct image_port as_candidate(const struct service_port *listed)
+{
+    struct image_port port = listed->port;
+
+    port.published = ports_is_for_this_host(listed) ? 0 : port.published;
+    return port;
+}
+
 static struct candidate find_web(struct compose *c)
 {
     struct candidate best = {0};
@@ -222,7 +242,7 @@ static struct candidate find_web(struct compose *c)
 
     for (struct service *s = c->services; s < c->services + c->service_count; s++)
         for (size_t i = 0; i < s->port_count; i++)
-            consider(&best, s, s->ports[i]);
+            consider(&best, s, as_candidate(&s->ports[i]));
     has_listed = best.service != NULL && !is_developers_tool(best.service);
     for (struct service *s = c->services; !has_listed && s < c->services + c->service_count; s++)
         if (find_port_for_proxy(c, s) != 0 && !s->runs_once)
@@ -281,73 +301,4 @@ void ports_choose_web(struct compose *c)
     else if (setting == NULL)
         compose_note(c, NULL, "no service lists a port for web pages. If one has some, run: %s",
                      compose_suggest(c, suggest_web(c)));
-}
-
-/* ---- the other ports ---- */
-
-static bool is_published(const struct compose *c, const struct service *own, struct image_port port)
-{
-    for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
-        const json_t *list = json_object_get(s->spec, "publishedPorts");
-
-        for (size_t i = 0; i < json_array_size(list); i++) {
-            struct image_port other;
-
-            if (image_port_parse(json_string_value(json_array_get(list, i)), &other) &&
-                other.udp == port.udp &&
-                (other.published == port.published || (s == own && other.number == port.number)))
-                return true;
-        }
-    }
-    return false;
-}
-
-static const char *find_objection(const struct compose *c, const struct service *s,
-                                  struct image_port port)
-{
-    bool is_for_web = port.published == DESIRED_HTTP_PORT || port.published == DESIRED_HTTPS_PORT ||
-                      port.published == DESIRED_NODE_PORT;
-    size_t count = json_array_size(json_object_get(s->spec, "ports")) +
-                   json_array_size(json_object_get(s->spec, "publishedPorts"));
-
-    if (is_for_web && !port.udp)
-        return "Covey's own proxy has that number";
-    if (is_published(c, s, port))
-        return "that port or number is published already";
-    if (count >= DESIRED_PORTS_MAX)
-        return "the service has too many ports";
-    return c->input->refuse_port(c->input->context, port);
-}
-
-void ports_publish(struct compose *c)
-{
-    struct service *s = c->current;
-    struct text opened = {0};
-
-    for (size_t i = 0; i < s->port_count; i++) {
-        struct image_port port = s->ports[i];
-        const char *text = compose_format(c, "%u:%u%s", (unsigned)port.published,
-                                          (unsigned)port.number, port.udp ? "/udp" : "");
-        const char *objection;
-
-        /* The web port would be a way around the app's password. */
-        if (!port.udp && port.number == s->web_port)
-            continue;
-        objection = port.published != 0 ? find_objection(c, s, port) : NULL;
-        if (port.published == 0)
-            compose_note(c, s->port_entries[i], "only the app's services reach its port %u",
-                         (unsigned)port.number);
-        else if (objection != NULL)
-            compose_note(c, s->port_entries[i], "%s is not published, because %s", text, objection);
-        else if (json_array_append_new(compose_array(s->spec, "publishedPorts"),
-                                       json_string(text)) == 0)
-            text_put(&opened, "%s%s.local:%u%s", opened.size > 0 ? ", " : "", c->input->app,
-                     (unsigned)port.published, port.udp ? "/udp" : "");
-    }
-    if (opened.size > 0)
-        compose_note(
-            c, NULL, "the whole home network reaches %s at %s. To close that, run: %s", s->name,
-            opened.data,
-            compose_suggest(c, compose_format(c, "workloads.%s.publishedPorts=null", s->workload)));
-    text_free(&opened);
 }

@@ -22,6 +22,11 @@ static void warn(struct compose *c, const struct entry *entry, const char *sente
     compose_warn(c, "%s:%d: %s: %s", entry->file, entry->line, c->current->name, sentence);
 }
 
+bool protections_are_due(const struct compose *c)
+{
+    return c->input->occasion == COMPOSE_PUSH || c->input->occasion == COMPOSE_PROTECT;
+}
+
 bool protections_take(struct compose *c, const struct entry *entry, const char *name,
                       bool is_deployed)
 {

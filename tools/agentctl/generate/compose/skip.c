@@ -127,7 +127,7 @@ static const char *describe_loss(struct compose *c, const struct entry *service)
                                         : NULL;
     return compose_format(c,
                           "%s is gone, and the whole home network reaches the pages behind it. To "
-                          "ask for a password, run: ssh covey@%s password %s set",
+                          "ask for a password, run: ssh covey@%s password %s set USER",
                           asks_for_login(c) ? "the login or the list of addresses that it checks"
                                             : "any login or list of addresses that it checks",
                           c->input->host, c->input->app);
@@ -190,6 +190,7 @@ static void check_skipped(struct compose *c, const struct entry *service)
         compose_note_opening(c, service,
                              "source.skip leaves out this VPN, so traffic leaves by "
                              "the home's address");
+    c->has_lost_login |= (is_gate(service) || is_proxy(service)) && asks_for_login(c);
     if (user != NULL)
         compose_refuse(c, service,
                        "source.skip cannot leave it out, because %s uses its network, and that "

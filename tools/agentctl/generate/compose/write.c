@@ -85,8 +85,9 @@ static void write_manifest(const struct compose *c, const char *way)
         put_workload(c, s, &body);
     }
     if (c->main->web_port != 0)
-        image_put_route(&body, app);
-    if (body.failed)
+        image_put_route(&body, app, app, IMAGE_WEB_PORT);
+    text_append(&body, c->routes.data, c->routes.size);
+    if (body.failed || c->routes.failed)
         c->output->manifest.failed = true;
     else
         generated_write(body.data, &c->output->manifest);
@@ -135,7 +136,8 @@ int write_result(struct compose *c, const char *way, struct err *err)
     note_passed_over(c);
     if (!c->lacks_memory)
         write_manifest(c, way);
-    if (c->lacks_memory || c->output->manifest.failed || c->output->notes.failed)
+    if (c->lacks_memory || c->output->manifest.failed || c->output->notes.failed ||
+        c->output->password_reason.failed)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return ERR_NONE;
 }

@@ -1,0 +1,137 @@
+/* Which of a service's ports the virtual IPs serve, beside the app's web page. */
+#include <string.h>
+
+#include "agent/desired/settings/patch.h"
+#include "tools/agentctl/generate/compose/inside.h"
+
+static bool is_published(const struct compose *c, const struct service *own, struct image_port port)
+{
+    for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
+        const json_t *list = json_object_get(s->spec, "publishedPorts");
+
+        for (size_t i = 0; i < json_array_size(list); i++) {
+            struct image_port other;
+
+            if (image_port_parse(json_string_value(json_array_get(list, i)), &other) &&
+                other.udp == port.udp &&
+                (other.published == port.published || (s == own && other.number == port.number)))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The port that APP.local led to before is not among them: it was never published. */
+static bool has_deployed_further_page(struct compose *c, const struct service *s, uint16_t number)
+{
+    return compare_find_page(c, s, number) != NULL &&
+           strcmp(compare_find_page(c, s, number), c->input->app) != 0;
+}
+
+/* A page that has its Route keeps it, whoever makes the change. */
+static const char *find_objection(struct compose *c, const struct service *s,
+                                  struct image_port port, bool needs_cover)
+{
+    bool is_for_web = port.published == DESIRED_HTTP_PORT || port.published == DESIRED_HTTPS_PORT ||
+                      port.published == DESIRED_NODE_PORT;
+    bool is_served = !port.udp && has_deployed_further_page(c, s, port.number);
+    size_t count = json_array_size(json_object_get(s->spec, "ports")) +
+                   json_array_size(json_object_get(s->spec, "publishedPorts"));
+
+    if (is_for_web && !port.udp)
+        return "Covey's own proxy has that number";
+    if (is_published(c, s, port))
+        return "that port or number is published already";
+    if (count >= DESIRED_PORTS_MAX)
+        return "the service has too many ports";
+    return is_served && needs_cover ? NULL
+                                    : c->input->refuse_port(c->input->context, port, is_served);
+}
+
+static const char *format_port(struct compose *c, struct image_port port)
+{
+    return compose_format(c, "%u:%u%s", (unsigned)port.published, (unsigned)port.number,
+                          port.udp ? "/udp" : "");
+}
+
+/* Whether a port that is bound to one address stays published. Its clients would be cut off, so
+ * only a push closes it. */
+static bool keeps_bound_port(struct compose *c, const struct service_port *listed, bool needs_cover)
+{
+    const char *text = format_port(c, listed->port);
+
+    if (protections_are_due(c) || needs_cover || !compare_publishes(c, c->current, listed->port)) {
+        compose_note(
+            c, listed->entry,
+            "%s is not published, because the file binds it to %.60s. To publish it to the "
+            "whole home network, take that address out of the file",
+            text, listed->address);
+        return false;
+    }
+    compose_note_opening(c, listed->entry,
+                         "the whole home network reaches %s, although the file binds it to %.60s",
+                         text, listed->address);
+    compose_warn(
+        c, "%s stays published until the app's next push, although the file binds it to %.60s",
+        text, listed->address);
+    return true;
+}
+
+static bool is_listed_earlier(const struct service *s, const struct service_port *listed)
+{
+    for (const struct service_port *at = s->ports; at < listed; at++)
+        if (at->address == NULL && at->port.published != 0 && !at->port.udp &&
+            at->port.number == listed->port.number)
+            return true;
+    return false;
+}
+
+/* Returns whether the port is to be published. If not, it has said why. */
+static bool decide_port(struct compose *c, const struct service_port *listed)
+{
+    const struct service *s = c->current;
+    const struct tree_node *setting =
+        tree_get(tree_get(c->input->workloads, s->workload), "publishedPorts");
+    struct image_port port = listed->port;
+    const char *objection;
+    bool needs_cover = pages_need_cover(c, port);
+
+    if (port.published == 0 || ports_is_for_this_host(listed)) {
+        compose_note(c, listed->entry, "only the app's services reach its port %u",
+                     (unsigned)port.number);
+        return false;
+    }
+    if (listed->address != NULL && !keeps_bound_port(c, listed, needs_cover))
+        return false;
+    objection = find_objection(c, s, port, needs_cover);
+    if (objection != NULL)
+        compose_note(c, listed->entry, "%s is not published, because %s", format_port(c, port),
+                     objection);
+    /* The owner's own list replaces the file's, and what it leaves out stays closed. */
+    else if (needs_cover && patch_is_empty(setting) && !is_listed_earlier(s, listed))
+        pages_cover(c, port);
+    return objection == NULL && !needs_cover;
+}
+
+void publish_ports(struct compose *c)
+{
+    struct service *s = c->current;
+    struct text opened = {0};
+
+    for (const struct service_port *at = s->ports; at < s->ports + s->port_count; at++) {
+        /* The web port would be a way around the app's password. */
+        bool is_web_port = !at->port.udp && at->port.number == s->web_port;
+
+        if (!is_web_port && decide_port(c, at) &&
+            json_array_append_new(compose_array(s->spec, "publishedPorts"),
+                                  json_string(format_port(c, at->port))) == 0)
+            text_put(&opened, "%s%s.local:%u%s", opened.size > 0 ? ", " : "", c->input->app,
+                     (unsigned)at->port.published, at->port.udp ? "/udp" : "");
+    }
+    if (opened.size > 0)
+        compose_note(
+            c, NULL, "the whole home network reaches %s at %s. To close that, run: %s", s->name,
+            opened.data,
+            compose_suggest(c, compose_format(c, "workloads.%s.publishedPorts=null", s->workload)));
+    text_free(&opened);
+}
