@@ -47,7 +47,7 @@ spec:
   command: [/bin/sh, -c, 'exec cloudflared tunnel --no-autoupdate --metrics "$HOST:$PORT" run']
   env:
     # - {name: TUNNEL_TOKEN, value: "${secret:tunnel/token}"}
-    - {name: BEHIND, value: smartbiz.local} # tells agentctl routes --open what you chose at Cloudflare
+    - {name: BEHIND, value: smartbiz.local} # the only host that this tunnel reaches
     - {name: NO_AUTOUPDATE, value: "true"}
   ports:
     - {name: metrics, port: 20242}
