@@ -274,6 +274,20 @@ class Catalog(unittest.TestCase):
         self.add("postgres --node pi1")
         self.add("smartbiz")
 
+    def test_an_entry_that_comes_back_keeps_the_password_of_its_page(self):
+        self.add("prometheus")
+        secret = self.read("prometheus/secret-prometheus-login.yaml")
+        shutil.rmtree(self.clone / "apps/prometheus")
+        self.commit({})
+        said = self.add("prometheus")
+        self.assertIn("before its removal: its password", said)
+        self.assertNotIn("with the password", said)
+        self.assertEqual(self.read("prometheus/secret-prometheus-login.yaml"), secret)
+
+    def test_a_secret_among_the_variables_is_sealed(self):
+        self.assertIn("sealed TELEGRAM_TOKEN", self.add("alerts TELEGRAM_TOKEN=1:hunter"))
+        self.assertNotIn("hunter", self.call("git", "log", "-p"))
+
     def test_a_file_that_is_not_committed_stays(self):
         (self.clone / "apps/smartbiz").mkdir()
         (self.clone / "apps/smartbiz/settings.yaml").write_text("mine")

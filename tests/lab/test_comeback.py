@@ -6,6 +6,7 @@ from flock import eventually
 from image_lab import ImageTest
 
 LOGIN = ("-u", "ann:open sesame")
+PRIVATE = 'ports: ["127.0.0.1:8080:80"], env_file: .env'
 BACK = "gets back what protected it before its removal: its password"
 
 
@@ -57,7 +58,7 @@ class Comeback(ImageTest):
         self.assert_protected("wiki")
 
         self.shell("destroy", "wiki", "--yes")
-        compose = f'services: {{wiki: {{image: "{image}", ports: ["127.0.0.1:8080:80"], env_file: .env}}}}'
+        compose = f'services: {{wiki: {{image: "{image}", {PRIVATE}}}}}'
         self.assertIn(BACK, self.push("wiki", {"compose.yaml": compose, ".env": "A=b"}))
         self.assert_protected("wiki")
         self.assertEqual(self.sh("wiki", "echo $A"), "b")

@@ -1,4 +1,4 @@
-"""A variable that looks like a secret reaches its app, and never Git, by whichever command it is set."""
+"""A variable that looks like a secret reaches its app and never Git, whichever command sets it."""
 
 import debian_images as images
 import flock
@@ -51,7 +51,8 @@ class SecretVariables(ImageTest):
                           "DB_PASSWORD=hunter1")
         self.assertIn("sealed DB_PASSWORD:", said)
         self.assertEqual(self.sh("web", "echo $DB_PASSWORD"), "hunter1")
-        self.assertIn("Nothing has changed", self.image("set", "web", "--env", "DB_PASSWORD=hunter1"))
+        said = self.image("set", "web", "--env", "DB_PASSWORD=hunter1")
+        self.assertIn("Nothing has changed", said)
         self.image("set", "web", "--env", "DB_PASSWORD=hunter2")
         self.assertEqual(self.sh("web", "echo $DB_PASSWORD"), "hunter2")
         self.assertEqual(len(self.list_secrets("web")), 1)
