@@ -32,7 +32,9 @@ class Comeback(ImageTest):
         self.shell("destroy", "site", "--yes")
         said = self.shell("rollback", "site", unprotected, check=False).stderr
         self.assertIn("lacks the password", said)
-        self.assertIn("gets back its settings", self.shell(*said.split(": ")[-1].split()).stderr)
+        said = self.shell(*said.split(": ")[-1].split()).stderr
+        self.assertIn("gets back its settings", said)
+        self.assertNotIn("stay as they are", said)
         self.assert_protected("site")
 
         self.shell("destroy", "site", "--yes")

@@ -142,7 +142,7 @@ static json_t *describe_rollback(const struct release_choice *choice, const char
         return json_sprintf("this takes back the changes of %s since %.10s (%s), which "
                             "keeps running; to go further back, roll back again\n",
                             app, to, subject);
-    if (choice->push != NULL && !choice->with_settings)
+    if (choice->push != NULL && !choice->with_settings && !choice->is_removed)
         return json_sprintf("rolling %s back to the code of %.7s (%s). Its settings and data "
                             "stay as they are\n",
                             app, member_string(choice->push, "sourceCommit"),
@@ -322,6 +322,7 @@ static int roll_back(const struct context *context, const json_t *repository, co
         rc = releases_choose(releases, app, &choice, err);
     if (rc == ERR_NONE) {
         choice.with_settings |= with_settings;
+        choice.is_removed = member_is(json_array_get(releases, 0), "code", "");
         choice.push = releases_find_push(releases, choice.release);
         manifest.to = member_string(choice.release, "commit");
         rc = check_limited_key(context, releases, manifest, err);

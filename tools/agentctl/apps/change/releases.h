@@ -18,6 +18,7 @@ struct release_choice {
     bool may_unconvert;  /* no setting has followed the first change that is taken back */
     bool has_same_code;  /* as the branch */
     bool is_for_setting; /* a new setting follows, which is meant for the code that runs */
+    bool is_removed;     /* the branch has no code of the app */
 };
 
 /* The commit of @app whose build every node waits for, and that a newer one drops; or NULL. */
