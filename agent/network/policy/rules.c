@@ -20,6 +20,7 @@
     "10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16, 224.0.0.0/3"
 #define PRIVATE_6 "fc00::/7, fe80::/10, ff00::/8"
 #define CLOSED_MARK "0x00800000" /* of a packet to an image's localhost, for a closed port */
+#define OTHER_APP_MARK "1"       /* of a connection; that of an app with a password is its user */
 #define USER "meta skuid"
 /* An image is in the sets with the first id of its block. */
 #define BLOCK "meta skuid & " ID_BLOCK_MASK
@@ -80,9 +81,9 @@ static void put_for_user(const struct policy_view *view, struct text *script, co
 
 static void put_declarations(struct text *script)
 {
-    static const char *const chains[] = {"judge", "ports",  "here",    "elsewhere",
-                                         "group", "nearby", "unknown", "beyond",
-                                         "home",  "refuse", "to_home", "guarded"};
+    static const char *const chains[] = {"judge",   "ports",   "here",      "elsewhere", "group",
+                                         "nearby",  "unknown", "beyond",    "home",      "refuse",
+                                         "to_home", "guarded", "undeclared"};
 
     text_put(script, "add table " TABLE "\n");
     for (size_t i = 0; i < POLICY_SETS; i++) {
@@ -209,7 +210,8 @@ static void put_guarded(const struct policy_view *view, struct text *script)
              policy_set_types[POLICY_SET_OPEN + POLICY_HERE].name);
     text_put(script, RULE "guarded goto refuse\n");
     /* This rule is the last of its chain, so only a port that nobody has declared gets here. */
-    text_put(script, RULE "here meta l4proto tcp ct mark set " USER "\n");
+    text_put(script, RULE "here meta l4proto tcp jump undeclared\n");
+    text_put(script, RULE "undeclared ct mark set " OTHER_APP_MARK "\n");
 }
 
 static void put_guard(const struct desired_route *guard, uint32_t uid, struct text *script)
@@ -224,6 +226,8 @@ static void put_guard(const struct desired_route *guard, uint32_t uid, struct te
         text_put(script, RULE "out oifname != lo %s jump guarded\n", answer.data);
         text_put(script, RULE "out oifname lo %s ct mark != { 0, %" PRIu32 " } goto refuse\n",
                  answer.data, uid);
+        text_put(script, RULE "undeclared " USER " %" PRIu32 " ct mark set %" PRIu32 " return\n",
+                 uid, uid);
     }
     text_free(&answer);
 }
