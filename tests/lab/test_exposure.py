@@ -18,7 +18,7 @@ from image_lab import ImageTest
 
 ROUTER, INTERNET, VPN = ADDRESS["ap"], "203.0.113.5", "100.100.1.1"
 INTERNET_V6, PIS_V6 = "2001:db8:2::5", {"pi1": "2001:db8:1::11", "pi2": "2001:db8:1::12"}
-PUBLIC, STATUS_PORT, AGENT_PORT = "blog.example.org", 8800, 8801
+PUBLIC, DOWN, STATUS_PORT, AGENT_PORT = "blog.example.org", "down.example.org", 8800, 8801
 PRIVATE_NAMES = ("blog.homelab", "blog", "blog.fritz.box", "10.77.0.240")
 # The worker opens a port that no manifest shows.
 SERVER = """import http.server, sys
@@ -156,6 +156,8 @@ class Exposure(ImageTest):
             "apps/blog/cert.yaml": FrontTest.seal.__func__(self, "cert", certificate),
             "apps/blog/blog.yaml": joined(
                 mirror("blog", 5001).replace('"all"', '"node"'),
+                mirror("broken", 5002, replicas=0).replace('"all"', '"node"'),
+                route("down", DOWN, "broken"),
                 route("public", PUBLIC, "blog", tls={"secret": "cert"}),
                 *(route(f"private-{n}", host, "blog") for n, host in enumerate(PRIVATE_NAMES))),
             "apps/tunnel/tunnel.yaml": tunnel("site.local")})
@@ -219,9 +221,11 @@ class Exposure(ImageTest):
         self.assertEqual(self.scan(Visitor("ap", INTERNET_V6)), (set(), set()))
 
     def test_08_a_stranger_learns_no_name(self) -> None:
-        names = self.list_names() - {PUBLIC}
+        names = self.list_names() - {PUBLIC, DOWN}
         self.assertLessEqual({"diary.local", "media-films.local", *PRIVATE_NAMES}, names)
+        self.assertRegex(self.visit(GUEST, DOWN, port=80)[1], "^broken ")
         for visitor in STRANGERS:
+            self.assertRegex(self.visit(visitor, DOWN, port=80)[1], "^Service ")
             unknown = self.visit(visitor, "unknown.local", port=80)
             self.assertEqual(unknown[0], 404)
             self.assertNotIn("local", unknown[1])

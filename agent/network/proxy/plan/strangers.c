@@ -138,7 +138,7 @@ static void put_programs_with_names(const struct proxy_plan *plan, struct text *
 
 /* A host without a dot has no ending, even if it is the same word as one. */
 static const char hosts[] =
-    "    http-request set-var(txn.stranger) str(!) if local || !private || router\n"
+    "    http-request set-var(txn.stranger) str(!Service) if local || !private || router\n"
     "    acl public var(txn.host),regsub(^[^.]*$,),field(-1,.) -m str -f " PROXY_PUBLIC_FILE "\n"
     "    acl public var(txn.host),regsub(^[^.]*$,) -m str -f " PROXY_PUBLIC_FILE "\n"
     "    acl of_router var(txn.host) -m str " HOME_ROUTER_DOMAIN "\n"
@@ -170,7 +170,9 @@ void proxy_strangers_put_rules(const struct proxy_plan *plan, struct text *out)
 void proxy_strangers_put_port_rule(const struct proxy_plan *plan, struct text *out)
 {
     put_home(&plan->home, "src", out);
-    text_put(out, "    tcp-request session set-var(sess.stranger) str(!) if !private || router\n");
+    text_put(
+        out,
+        "    tcp-request session set-var(sess.stranger) str(!Service) if !private || router\n");
 }
 
 /* A page on the internet can make a browser at home ask for its own name here, and read the answer.

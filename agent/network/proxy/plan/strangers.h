@@ -9,9 +9,10 @@
 #define PROXY_PUBLIC_FILE "public.acl"
 #define PROXY_TUNNEL_FILE "tunnel.acl"
 
-/* A log format for error pages: the name of the backend's workload, which no stranger learns. */
+/* A log format for error pages: the name of the backend's workload, or for a stranger the word at
+ * the end of its variable. HAProxy 2.6 crashes on a regular expression in a default error page. */
 #define PROXY_APP_NAME                                                                             \
-    "%[be_name,field(1,.),concat(,txn.stranger),concat(,sess.stranger),regsub(.*!,Service)]"
+    "%[be_name,field(1,.),concat(,txn.stranger),concat(,sess.stranger),field(-1,!)]"
 
 /* HAProxy chooses a certificate before any rule runs, so each of these has a listener of its own.
  */
