@@ -211,6 +211,9 @@ static void list_tunnel(void *context, const struct exposure *exposure)
     if (tunnel == NULL || w == NULL || exposure->port == NULL ||
         !may_serve_pages(w, exposure->port))
         return;
+    /* A Procfile can name any program and port, but reaches only what the owner has linked. */
+    if (!tunnel->links->is_tunnel)
+        return;
     snprintf(what, sizeof what, "the tunnel %s", tunnel->name);
     if (begin_line(search, tunnel->file, tunnel->line, what, w->name))
         text_put(search->lines, "Point it at 127.0.0.1:15000, with the app's host name\n");
