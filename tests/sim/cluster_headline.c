@@ -6,7 +6,8 @@
 #include "tests/sim/cluster_internal.h"
 
 #define LOOK_MS 1000
-#define REST_MS 3000 /* after a true first line, because computing one is slow */
+#define PROMISE_MS 60000 /* by which a current copy may be behind */
+#define REST_MS 3000     /* after a true first line, because computing one is slow */
 #define OVERDUE_S                                                                                  \
     (BACKUP_SKEW_S + 60 + BACKUP_GRACE_MIN_S) /* of a backup that is due each minute */
 
@@ -47,6 +48,24 @@ static bool is_backup_overdue(const struct machine *m, const char *instance)
            (holder != NULL ? holder->card.backups[card_find(instance)].time : claim->since);
 }
 
+static bool is_current_copy_behind(const struct machine *m)
+{
+    const struct cluster *c = m->cluster;
+    const struct desired_workload *w = node_workload_of(m->node, card_instance(0));
+    bool has_copy = false;
+
+    for (const struct machine *o = c->machines; o < c->machines + c->options.nodes; o++) {
+        const struct sim_current *current = &o->card.currents[0];
+
+        if (current->copy.folder == 0 || current->copy.is_used)
+            continue;
+        if (current->content == c->contents[0] || world_now(c) - current->read_at <= PROMISE_MS)
+            return false;
+        has_copy = true;
+    }
+    return has_copy && w != NULL && w->backup.current && !c->is_idle;
+}
+
 /* Writes what contradicts "All good" on @m into @text. False: nothing does. */
 static bool find_untruth(const struct machine *m, char text[CLUSTER_TEXT_MAX])
 {
@@ -79,6 +98,8 @@ static bool find_untruth(const struct machine *m, char text[CLUSTER_TEXT_MAX])
     for (size_t i = 0; i < SIM_KEPT; i++)
         if (is_backup_overdue(m, card_instance(i)))
             snprintf(text, CLUSTER_TEXT_MAX, "%s has no recent backup", card_instance(i));
+    if (is_current_copy_behind(m))
+        snprintf(text, CLUSTER_TEXT_MAX, "the current copy of %s is behind", card_instance(0));
     return text[0] != '\0';
 }
 

@@ -52,6 +52,7 @@ static int begin(struct cluster *c, const char *backup)
     spec.data = (struct cluster_data){.replicas = 1, .keep = true, .backup = backup};
     cluster_run(c, QUIET_MS);
     cluster_push(c, 0, &spec);
+    cluster_watch_headlines(c);
     if (cluster_run(c, 2 * QUIET_MS) && cluster_current_holder(c) < 0)
         cluster_break(c, "db.0 has no current copy");
     return is_sound(c) ? await_running(c, START_MS, "at first") : -1;
@@ -137,6 +138,7 @@ void play_current_rules(struct scenario_run *run)
     struct cluster *c = run->cluster;
     int owner = begin(c, CURRENT);
     bool is_idle = rng_below(cluster_rng(c), 2) == 0;
+    int64_t silent_s = 7 * QUIET_MS / 1000, behind_s;
 
     if (owner < 0)
         return;
@@ -145,12 +147,16 @@ void play_current_rules(struct scenario_run *run)
     play_stalled_move(c, owner);
     cluster_set_idle(c, is_idle);
     cluster_run(c, 2 * QUIET_MS);
+    cluster_stop(c, (size_t)owner, 3 * QUIET_MS); /* db.0 runs on without its agent */
+    cluster_run(c, 2 * QUIET_MS);
     cluster_power_cut(c, (size_t)owner, CLUSTER_NEVER);
     expect_on(c, -1, 5 * QUIET_MS, "by default, without its node");
     if (!is_sound(c))
         return;
-    if (cluster_behind_s(c, (size_t)(1 - owner)) > BEHIND_MAX_S)
-        cluster_break(c, "the time since the power cut counts as missing writes");
+    behind_s = cluster_behind_s(c, (size_t)(1 - owner));
+    if (behind_s < silent_s || behind_s > silent_s + BEHIND_MAX_S)
+        cluster_break(c, "the stated loss is %lld s after a silence of %lld s", (long long)behind_s,
+                      (long long)silent_s);
     cluster_restore_current(c, (size_t)(1 - owner));
     expect_on(c, 1 - owner, 10000, "after data restore");
     cluster_start(c, (size_t)owner);

@@ -88,7 +88,7 @@ static void measure(const struct data *data, const struct data_claim *claim,
     int64_t equal_until = folder.copied == copy->value.fingerprint ? folder.copied_until : 0;
     bool is_equal = equal_until == VALUE_STILL;
     bool is_lost = is_out_of_reach(data, owner, claim);
-    int64_t end = last_word != 0 ? last_word : data->core->wall, backed_up;
+    int64_t now = data->core->wall, backed_up;
 
     if (is_equal)
         equal_until = last_word - folder.interval_s;
@@ -96,10 +96,11 @@ static void measure(const struct data *data, const struct data_claim *claim,
     /* The owner looks at its folder after each backup, so an equal copy has all that one has. */
     (void)data_find_copy(data, claim->folder, &backed_up);
     copy->is_newest_data = is_lost && (is_equal || copy->complete_at >= backed_up);
-    if (is_equal && !is_lost)
+    copy->silent_s = last_word != 0 ? now - last_word : 0;
+    if (is_equal && !is_lost && folder.interval_s <= CURRENT_FRESH_S)
         copy->behind_s = 0;
     else
-        copy->behind_s = end > copy->complete_at ? end - copy->complete_at : 1;
+        copy->behind_s = now > copy->complete_at ? now - copy->complete_at : 1;
 }
 
 static bool is_of_claim(const struct value_current *copy, const struct data_claim *claim)
@@ -147,7 +148,7 @@ int64_t current_extend_backup(const struct data *data, const struct data_claim *
     int64_t until = folder.backed_up_until;
 
     if (until == VALUE_STILL)
-        until = data->core->wall;
+        until = find_last_word(data, flock_find(data->flock, claim->node));
     return newest != 0 && newest >= folder.backed_up && until > newest ? until : newest;
 }
 

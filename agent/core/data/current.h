@@ -10,12 +10,16 @@
  * behind, and the rest is for the lease, which shows when the silent node has stopped it. */
 #define CURRENT_LOSS_MAX_S 75
 #define CURRENT_DETECTION_MAX_S 15 /* from a member's last frame until it counts as dead */
+#define CURRENT_FRESH_S 15         /* only a look that recent shows that a copy is up to date */
 
 struct current_copy {
     const struct peer *holder; /* NULL: no present node has one of the claim's epoch */
     struct value_current value;
     int64_t complete_at; /* Unix seconds: it lacks nothing that was written before */
-    int64_t behind_s;    /* the most that it lacks; 0: the folder has not changed since */
+    /* The most that it lacks; 0: it is up to date. An app can outlive its agent and its network, so
+     * this includes the time for which the folder's node has been silent. */
+    int64_t behind_s;
+    int64_t silent_s;    /* that time */
     bool is_newest_data; /* the folder itself is out of reach, and no backup is newer */
 };
 

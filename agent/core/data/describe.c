@@ -34,6 +34,20 @@ static void format_age(int64_t seconds, char *text, size_t size)
         snprintf(text, size, "%lld days", (long long)(seconds / DAY_S));
 }
 
+/* The same, but rounded up. */
+static void format_limit(int64_t seconds, char *text, size_t size)
+{
+    int64_t unit = 1;
+
+    if (seconds >= 2 * DAY_S)
+        unit = DAY_S;
+    else if (seconds >= 2 * HOUR_S)
+        unit = HOUR_S;
+    else if (seconds >= 2 * MINUTE_S)
+        unit = MINUTE_S;
+    format_age((seconds + unit - 1) / unit * unit, text, size);
+}
+
 /* An operation sets a folder aside, which no record reports, or leaves an unused one. */
 static bool may_have_other_folder(const struct data *data, const struct data_claim *claim)
 {
@@ -80,7 +94,7 @@ static void add_failover(const struct data *data, const struct data_claim *claim
 
     if (w == NULL || w->backup.failover_s == 0 || owner == NULL || flock_present(owner))
         return;
-    if (current->behind_s <= CURRENT_LOSS_MAX_S)
+    if (current->behind_s - current->silent_s <= CURRENT_LOSS_MAX_S)
         text_join(why->what, sizeof why->what, ", ", "and it is set to fail over after %u s",
                   (unsigned)w->backup.failover_s);
     else
@@ -107,7 +121,7 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
     char age[32];
 
     if (current.is_newest_data) {
-        format_age(current.behind_s, age, sizeof age);
+        format_limit(current.behind_s, age, sizeof age);
         text_join(why->what, sizeof why->what, "; ", "its copy on %s lacks at most the last %s",
                   current.holder->head.name, age);
         add_failover(data, claim, &current, why);

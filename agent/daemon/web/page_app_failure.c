@@ -114,7 +114,7 @@ static void put_with_old_copy(struct html *html, const struct listing_item *item
     begin_entry(html, name, &waits);
     html_put(html,
              "Its files are on %s, and it waits while that Pi is off. It has no current copy, "
-             "because copying fails. The last copy on %s is <span data-calm>%s</span>.",
+             "because copying fails or is slow. The last copy on %s is <span data-calm>%s</span>.",
              item->node, item->current.node, listing_describe_current(&item->current, behind));
     put_way_out(html, item->current.node, "To see why", "alerts", "");
     end_entry(html);

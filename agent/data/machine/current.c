@@ -7,7 +7,6 @@
 
 #include "agent/core/node_troubles.h"
 #include "agent/data/machine/current_task.h"
-#include "proto/base/shorten.h"
 
 #define ROUNDS_MAX 3 /* at a time, so that a large folder delays no small one */
 
@@ -78,24 +77,10 @@ void current_publish_watch(struct current_task *task)
     task->machine->io->submit(task->machine->context, &event);
 }
 
-/* @reason NULL: the rounds work, or are no longer wanted. */
-static void report_trouble(const struct current_task *task, const char *reason)
-{
-    char subject[DATA_INSTANCE_MAX + sizeof "backup/current/"], what[ERR_TEXT_MAX];
-    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = subject};
-
-    snprintf(subject, sizeof subject, "backup/current/%s", task->instance);
-    if (reason != NULL) {
-        shorten_format(what, sizeof what, "%s has no current copy: %s", task->instance, reason);
-        event.trouble.what = what;
-    }
-    task->machine->io->submit(task->machine->context, &event);
-}
-
 static void end_failures(struct current_task *task)
 {
-    if (pace_is_failing(&task->pace))
-        report_trouble(task, NULL);
+    if (task->pace.failures > 0)
+        current_end_report(task);
     task->pace.failures = task->pace.overflows = 0;
 }
 
@@ -119,8 +104,11 @@ static void note_look(struct current_task *task, uint64_t fingerprint, bool is_c
     }
     if (node_folder(task->machine->node, task->instance).is_sole) /* see current_choose_holder */
         end_equality(&watch->copied_until, task);
-    task->scanned_at = data_wall(task->machine);
+    /* A file may have been written just after the look had passed it. */
+    task->scanned_at =
+        data_wall(task->machine) - mono_diff(data_now(task->machine), task->began) / 1000;
     if (is_copied) {
+        current_note_complete(task, task->began);
         watch->copied = fingerprint;
         watch->copied_until = VALUE_STILL;
     }
@@ -156,11 +144,13 @@ static void on_copied(void *context, const struct copy_result *result)
 
     task->work = CURRENT_IDLE;
     task->transfer = NULL;
-    if (end == ROUND_COPIED)
+    if (end == ROUND_COPIED) {
         end_failures(task);
+        current_note_complete(task, task->began);
+    }
     pace_end_round(&task->pace, data_now(task->machine), task->began, end);
-    if (pace_is_failing(&task->pace))
-        report_trouble(task, result->err.text);
+    if (end != ROUND_COPIED && (pace_is_failing(&task->pace) || task->lag.is_reported))
+        current_report_failure(task, result->err.text);
     data_wake(task->machine, 0); /* for the next folder, or for a move */
 }
 
@@ -214,7 +204,7 @@ static void on_scanned(void *context, uint64_t fingerprint)
     struct current_task *task = context;
     struct data_machine *machine = task->machine;
     mono_t now = data_now(machine);
-    int64_t interval_ms = pace_scan_interval(mono_diff(now, task->began));
+    int64_t scan_ms = mono_diff(now, task->began), interval_ms = pace_scan_interval(scan_ms);
     node_id holder;
     bool is_copied;
 
@@ -226,7 +216,7 @@ static void on_scanned(void *context, uint64_t fingerprint)
         return; /* the look may have been at a folder that was replaced */
     is_copied = has_copy(task, node_choose_holder(machine->node, task->instance), fingerprint);
     task->scan_at = mono_add(task->began, interval_ms);
-    task->watch.interval_s = (uint32_t)((interval_ms + DATA_CHECK_MS) / 1000);
+    task->watch.interval_s = (uint32_t)((interval_ms + DATA_CHECK_MS + scan_ms) / 1000);
     note_look(task, fingerprint, is_copied);
     if (is_copied)
         end_failures(task);
@@ -309,6 +299,8 @@ void currents_note_backup(struct data_machine *machine, const char *instance, bo
 static void restart_watch(struct current_task *task, bool is_own)
 {
     end_failures(task);
+    current_end_report(task);
+    task->lag = (struct current_lag){0};
     task->epoch = data_epoch(task->machine->node, task->instance);
     task->watch = (struct value_folder){.watched_since = is_own ? data_wall(task->machine) : 0};
     task->move = (struct current_move){0};
@@ -321,10 +313,13 @@ static void restart_watch(struct current_task *task, bool is_own)
 /* A disk that hangs, or a busy folder, keeps the looks from coming. */
 static void expire_watch(struct current_task *task)
 {
-    if (data_wall(task->machine) - task->scanned_at <= 2 * (int64_t)task->watch.interval_s)
+    int64_t unseen_s = data_wall(task->machine) - task->scanned_at;
+
+    if (unseen_s <= task->watch.interval_s)
         return;
     end_equality(&task->watch.copied_until, task);
-    end_equality(&task->watch.backed_up_until, task);
+    if (unseen_s > 2 * (int64_t)task->watch.interval_s) /* this may cost a needless backup */
+        end_equality(&task->watch.backed_up_until, task);
     current_publish_watch(task);
 }
 
@@ -340,6 +335,8 @@ static void advance(struct current_task *task)
     if (is_outdated && task->transfer != NULL)
         task->machine->io->cancel(task->transfer);
     expire_watch(task);
+    if (is_own && !is_outdated)
+        current_review_lag(task);
     if (task->work != CURRENT_IDLE ||
         data_check_root(task->machine, task->instance, NULL) != ERR_NONE)
         return;

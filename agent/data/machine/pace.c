@@ -2,6 +2,7 @@
 
 #include "proto/base/backoff.h"
 
+#define SCAN_IN_TIME_MS 30000 /* which leaves half a minute for the round */
 #define SCAN_MAX_MS 3600000
 #define FAILURES_TOLERATED 2
 #define OVERFLOWS_TOLERATED 1
@@ -31,9 +32,17 @@ void pace_end_round(struct pace *pace, mono_t now, mono_t began, enum round_end 
     pace->next_at = mono_add(now, retry_ms);
 }
 
+static int64_t round_up(int64_t ms)
+{
+    return (ms / PACE_SCAN_MS + 1) * PACE_SCAN_MS;
+}
+
 int64_t pace_scan_interval(int64_t scan_ms)
 {
-    int64_t ms = (scan_ms * PACE_SCAN_SHARE / PACE_SCAN_MS + 1) * PACE_SCAN_MS;
+    int64_t thrifty_ms = round_up(scan_ms * 100), shortest_ms = round_up(scan_ms * 10);
+    int64_t ms = thrifty_ms < SCAN_IN_TIME_MS ? thrifty_ms : SCAN_IN_TIME_MS;
 
+    if (ms < shortest_ms)
+        ms = shortest_ms;
     return ms < SCAN_MAX_MS ? ms : SCAN_MAX_MS;
 }

@@ -7,7 +7,6 @@
 
 #define PACE_ROUND_MS 20000 /* at least, between the beginnings of two rounds */
 #define PACE_SCAN_MS 10000  /* at least, between two looks at a folder */
-#define PACE_SCAN_SHARE 100 /* which take at most this part of the time */
 #define PACE_RETRY_MS 5000  /* after a failure; it doubles with each further one */
 #define PACE_RETRY_MAX_MS 600000
 #define PACE_OVERFLOW_RETRY_MS 86400000 /* while the rounds overflow */
@@ -32,7 +31,8 @@ bool pace_is_overflowing(const struct pace *pace);
 
 bool pace_is_failing(const struct pace *pace); /* so often that the status must name the cause */
 
-/* The time until the next look at a folder that took @scan_ms; a multiple of PACE_SCAN_MS. */
+/* The time until the next look at a folder that took @scan_ms; a multiple of PACE_SCAN_MS. Looks
+ * take a hundredth of the time, or up to a tenth if the copy would otherwise fall behind. */
 int64_t pace_scan_interval(int64_t scan_ms);
 
 #endif

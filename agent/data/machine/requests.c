@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/current.h"
 #include "agent/core/data/lineage.h"
 #include "agent/core/status_disk.h"
 #include "agent/data/machine/inside.h"
@@ -271,6 +272,9 @@ static void note_current(struct data_job *job)
         if (strcmp(status->data[i].claim->instance, job->name) == 0)
             job->missing_s = status->data[i].current.behind_s;
     status_free(status);
+    /* The lease has stopped the workload long before a failover begins. */
+    if (job->is_automatic && job->missing_s > CURRENT_LOSS_MAX_S)
+        job->missing_s = CURRENT_LOSS_MAX_S;
 }
 
 /* A folder that has come with its disk may fill most of that, so it is not copied. */

@@ -111,6 +111,8 @@ static const struct example examples[] = {
     {"RemotePaused", STATUS_OK, .trouble = {"remote/paused", "pi2", .value.what = "is off"}},
     {"RemoteOutOfSync", STATUS_DEGRADED,
      .trouble = {"remote/refused", "pi2", .value.what = "refuses the push"}},
+    {"CurrentCopyBehind", STATUS_OK,
+     .trouble = {"backup/current/db.0", "pi2", .value.what = "falls behind"}},
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},
     {"ServerTakesNoWrites", STATUS_FAILED,
      .trouble = {"writes/db.0", "pi2", .value.what = "db takes no writes"}},

@@ -1,7 +1,8 @@
-/* A failed backup or current copy leaves the status when its cause ends. The workload is switched
- * off, and the clock stands still once the copies have failed, so no delay runs out by itself. */
+/* A failed backup, or a current copy that fails or lags, leaves the status when its cause ends. The
+ * workload is switched off, and only a test moves the clock, so no delay runs out by itself. */
 #include <stdio.h>
 
+#include "agent/core/data/current.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/node_troubles.h"
 #include "agent/data/machine/inside.h"
@@ -27,6 +28,8 @@ static struct {
     bool has_room;
     bool overflows; /* a round finds no room only after it has begun to write */
     unsigned rounds;
+    bool is_round_stalled;
+    int64_t scan_ms;
 } bench;
 
 static mono_t read_now(void *io)
@@ -102,10 +105,14 @@ static void do_what_is_due(void)
         job = job_queue_next(&bench.queue, node->core.now, &deadline);
         if (job != NULL)
             data_machine_start_copy(&bench.machine, job);
-        if (bench.scanned != NULL)
+        if (bench.scanned != NULL) {
+            node->core.now.ms += bench.scan_ms;
             bench.scanned(bench.scan_context, 1);
+        }
         bench.scanned = NULL;
         for (struct copy_watcher *one = bench.copies; one < bench.copies + 2; one++) {
+            if (bench.is_round_stalled && one == &bench.copies[1])
+                continue;
             if (one->done != NULL)
                 one->done(one->context, &(struct copy_result){0});
             *one = nobody;
@@ -156,6 +163,14 @@ static void pass_hours(int hours)
 {
     for (int hour = 0; hour < hours; hour++) {
         node->core.now.ms += 3600000;
+        do_what_is_due();
+    }
+}
+
+static void pass_seconds(int seconds)
+{
+    for (int ms = 0; ms < seconds * 1000; ms += DATA_CHECK_MS) {
+        node->core.now.ms += DATA_CHECK_MS;
         do_what_is_due();
     }
 }
@@ -234,6 +249,61 @@ static void a_round_that_fills_the_disk_waits_for_more_room(void **state)
     expect_no_trouble();
 }
 
+static void expect_cause(const char *cause)
+{
+    struct status *status = data_status(&bench.machine);
+
+    assert_int_equal(status->trouble_count, 1);
+    assert_string_equal(status->troubles[0].subject, CURRENT);
+    assert_non_null(strstr(status->troubles[0].value.what, cause));
+    status_free(status);
+}
+
+static void a_long_round_is_reported_after_a_minute(void **state)
+{
+    (void)state;
+    use_disk(80);
+    bench.is_round_stalled = true;
+    pass_seconds(55);
+    expect_no_trouble();
+    pass_seconds(10);
+    expect_cause("take long to copy");
+    bench.is_round_stalled = false;
+    pass_seconds(10);
+    expect_no_trouble();
+}
+
+static void rare_looks_are_reported(void **state)
+{
+    (void)state;
+    use_disk(80);
+    bench.scan_ms = 2900;
+    pass_seconds(120);
+    expect_no_trouble();
+    bench.scan_ms = 9000;
+    pass_seconds(45);
+    expect_cause("look through its files");
+    bench.scan_ms = 0;
+    pass_seconds(120);
+    expect_no_trouble();
+}
+
+/* The same records count as up to date only if the looks are frequent. */
+static void an_old_look_shows_no_copy_to_be_up_to_date(void **state)
+{
+    const struct data_claim *claim = node_claim(node, "notes.0");
+    const struct value_current copy = {claim->folder, .origin = pi1, .time = 1, .fingerprint = 1};
+    struct value_folder folder = {1, CURRENT_FRESH_S, .copied = 1, .copied_until = VALUE_STILL};
+
+    (void)state;
+    current_publish_copy(&node->data, claim->instance, &copy);
+    current_publish_folder(&node->data, claim->instance, &folder);
+    assert_int_equal(current_find(&node->data, claim).behind_s, 0);
+    folder.interval_s = 85;
+    current_publish_folder(&node->data, claim->instance, &folder);
+    assert_int_equal(current_find(&node->data, claim).behind_s, 85);
+}
+
 static void a_changed_manifest_is_tried_at_once(void **state)
 {
     (void)state;
@@ -270,6 +340,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(more_room_gives_each_copy_one_attempt, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_round_that_fills_the_disk_waits_for_more_room, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_long_round_is_reported_after_a_minute, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(rare_looks_are_reported, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_old_look_shows_no_copy_to_be_up_to_date, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_changed_manifest_is_tried_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_manual_backup_ends_both_failures, set_up, tear_down),

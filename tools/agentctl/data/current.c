@@ -46,8 +46,8 @@ static void print_outcome(const struct listing_item *item, const char *source, c
     if (item->current.behind_s == 0)
         puts("That copy was up to date.");
     else
-        printf("What it wrote in its last %s on %s may be missing.\n",
-               listing_format_behind(item->current.behind_s, behind), item->node);
+        printf("What it wrote on %s in the last %s may be missing.\n", item->node,
+               listing_format_behind(item->current.behind_s, behind));
     fflush(stdout);
 }
 
