@@ -176,6 +176,22 @@ bool check_object_failing(const struct status *status, size_t i, struct finding 
            describe_unready(status, a, out);
 }
 
+/* A run that is under way says nothing yet, so the one before it counts. */
+bool check_failed_run(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_app *a = &status->apps[i];
+    size_t last = 0;
+
+    while (last < a->run_count && a->runs[last].value.state != VALUE_RUN_ENDED)
+        last++;
+    if (a->off || last == a->run_count || a->runs[last].value.exit_code <= 0)
+        return false;
+    out->health = STATUS_OK;
+    out->since = a->runs[last].value.ended;
+    return describe_finding(out, a->name, "the last run of %s has failed with exit status %d",
+                            a->name, a->runs[last].value.exit_code);
+}
+
 /* A failed run of a CronWorkload stays in the status until the next run. That is no crash loop. */
 static bool is_long_running(const struct status *status, size_t instance)
 {

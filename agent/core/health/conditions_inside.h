@@ -50,6 +50,7 @@ bool check_route(const struct status *status, size_t i, struct finding *out);
 bool check_suspended_replicas(const struct status *status, size_t i, struct finding *out);
 bool check_object_failing(const struct status *status, size_t i, struct finding *out);
 bool check_opening(const struct status *status, size_t i, struct finding *out);
+bool check_failed_run(const struct status *status, size_t i, struct finding *out);
 bool check_crash_loop(const struct status *status, size_t i, struct finding *out);
 
 /* ---- conditions_secrets.c ---- */

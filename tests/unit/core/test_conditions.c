@@ -37,6 +37,7 @@ static const struct status_object crashing = {.value.state = VALUE_BACKOFF};
 static const struct status_object ready = {.value.state = VALUE_READY};
 static const struct data_claim claim = {.instance = "db.0"};
 static const struct data_claim claim_on_pi2 = {.instance = "db.0", .node_name = "pi2"};
+static struct status_run failed_run = {.value = {.state = VALUE_RUN_ENDED, .exit_code = 3}};
 static const struct value_suspend suspension;
 static const struct kind_secret without_scope;
 static const struct desired_recipient only_pi1 = {.node = "pi1"};
@@ -122,6 +123,7 @@ static const struct example examples[] = {
     {"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "is bad"}},
     {"DatabaseNotRestored", STATUS_FAILED,
      .trouble = {"unloaded", "pi2", .value.what = "is closed"}},
+    {"CronFailed", STATUS_OK, .app = {.schedule = "@daily", .runs = &failed_run, .run_count = 1}},
     {"CronOverdue", STATUS_OK, .app = {.schedule = "@daily", .backup_overdue = NOON}},
     {"WorkloadCrashes", STATUS_OK, .app.count = 1,
      .instance = {.name = "backup.0", .node_alive = true, .value.state = VALUE_BACKOFF}},

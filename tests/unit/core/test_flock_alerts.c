@@ -150,6 +150,25 @@ static void an_old_backup_fires(void **state)
     assert_null(find_firing(&w, "CronOverdue"));
 }
 
+static void a_failed_run_fires_until_one_succeeds(void **state)
+{
+    struct world w = make_world();
+    struct status_run runs[] = {{.value = {.state = VALUE_RUN_RUNNING, .exit_code = -1}},
+                                {.value = {.state = VALUE_RUN_ENDED, .exit_code = 1}}};
+
+    (void)state;
+    w.app = (struct status_app){.name = "mail", .schedule = "@daily", .runs = runs, .run_count = 2};
+    advance_time(&w, 310);
+    assert_non_null(find_firing(&w, "CronFailed"));
+    w.app.off = true;
+    advance_time(&w, 30);
+    assert_int_equal(w.alerts.count, 0);
+    w.app.off = false;
+    runs[0].value = (struct value_run){.state = VALUE_RUN_ENDED};
+    advance_time(&w, 30);
+    assert_int_equal(w.alerts.count, 0);
+}
+
 static void refused_commits_and_silent_remotes_fire(void **state)
 {
     struct world w = make_world();
@@ -175,6 +194,7 @@ int main(void)
         cmocka_unit_test(a_power_cut_is_one_alert),
         cmocka_unit_test(a_crash_loop_is_seen_between_its_runs),
         cmocka_unit_test(an_old_backup_fires),
+        cmocka_unit_test(a_failed_run_fires_until_one_succeeds),
         cmocka_unit_test(refused_commits_and_silent_remotes_fire),
     };
 
