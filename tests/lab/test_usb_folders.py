@@ -7,6 +7,7 @@ import signal
 import subprocess
 from unittest import mock
 
+import card_lab
 import debian_images as images
 import flock
 from disk_lab import Disk, DiskTest
@@ -110,6 +111,26 @@ class UsbFolders(DiskTest):
         finally:
             server.send_signal(signal.SIGCONT)
         self.await_all_good()
+
+    def test_3d_a_mounted_disk_that_hangs_is_named(self) -> None:
+        """A loop device finishes no write while the file system under it is frozen."""
+        below = Disk(self.flock, "below")
+        self.pi1.sh(f"""mkdir /media/below /media/own; mount -o loop {below.file} /media/below
+                        mkfs.ext4 -q /media/below/disk 20M
+                        mount -o loop /media/below/disk /media/own""")
+        self.flock.git("pull", "-q", self.pi1.state / "flock.git", "main")
+        self.flock.apply({"apps/own/own.yaml": flock.workload(
+            "own", ["/bin/sleep", "1d"], requiredMounts=["/media/own"], data="scratch",
+            nodeSelector={"covey.dev/node": "pi1"})})
+        self.await_all_good()
+        with card_lab.held(self.pi1.path("/media/below"), "fsfreeze --freeze .",
+                           "fsfreeze --unfreeze ."):
+            write = subprocess.Popen(list(map(str, self.pi1.inside(
+                "sh", "-c", "echo new >/media/own/file; sync /media/own/file"))))
+            self.addCleanup(write.wait)
+            self.await_text("the folder /media/own does not answer", "status")
+        self.await_all_good()
+        self.flock.apply({"apps/own/own.yaml": None})
 
     def test_4_a_compose_file_mounts_only_what_the_owner_has_given(self) -> None:
         compose = COMPOSE.format(image=self.registry.push("nginx:1", images.nginx()))

@@ -305,6 +305,8 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, check_space, .trouble = "space", .delay_s = 60, .is_note = true},
     {"AddedDiskFails", "node", {"Run {} to see each disk.", {"agentctl disk"}},
      CONDITION_TROUBLE, .trouble = TROUBLE_DISK, .delay_s = 60, .has_remedy = true},
+    {"FolderHangs", "node", {"Check that the NAS or the disk of {node} is switched on.", {0}},
+     CONDITION_TROUBLE, .trouble = "shares", .delay_s = 60},
     {"AddedDiskNearlyFull", "node",
      {"Run {} to see the folders' sizes, and make room.", {"agentctl data"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_DISK_SPACE, .delay_s = 60, .is_note = true},

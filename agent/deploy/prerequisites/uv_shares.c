@@ -5,8 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/hardware/storage.h"
+#include "agent/desired/yaml/values.h"
 #include "agent/runtime/uv_job.h"
+#include "agent/sys/os_disk_probe.h"
 
 #define SUBJECT "shares"
 #define LOOK_MS 10000
@@ -15,20 +16,27 @@
 struct share {
     struct share *next;
     struct shares *all;
-    char path[HOST_FOLDER_PATH_MAX];
+    char path[DESIRED_PATH_MAX];
     struct uv_job *probe; /* or NULL */
     unsigned waited_looks;
+    uint64_t device, finished; /* its number, and its finished requests at the last look */
+    unsigned stalled_looks;
     bool is_needed;
     bool has_answered; /* ever: a share may let the workload in, and not root */
     bool is_failing;
 };
+
+static bool is_hanging(const struct share *share)
+{
+    return share->is_needed && (share->is_failing || share->stalled_looks >= SILENT_LOOKS);
+}
 
 static void report(struct shares *shares)
 {
     const struct share *share = shares->first;
     struct problem problem = {0};
 
-    while (share != NULL && !(share->is_needed && share->is_failing))
+    while (share != NULL && !is_hanging(share))
         share = share->next;
     if (share != NULL) {
         problem_describe(&problem, "the folder %.100s does not answer", share->path);
@@ -50,16 +58,33 @@ static void on_probed(void *context, const struct uv_job_result *result)
     report(share->all);
 }
 
+static void on_device(void *context, const char *line)
+{
+    ((struct share *)context)->device = strtoull(line, NULL, 10);
+}
+
 /* A process asks, because a thread that hangs would keep agentd from ending or upgrading. */
 static void start_probe(struct share *share)
 {
-    const char *const args[] = {"stat", "--cached=never", "--", share->path, NULL};
-    const struct uv_job_spec spec = {.args = args, .done = on_probed, .context = share};
+    const char *const args[] = {"sh", "-c",
+                                "exec stat --cached=never --format=%d -- \"$0\" 2>/dev/null",
+                                share->path, NULL};
+    const struct uv_job_spec spec = {
+        .args = args, .line = on_device, .done = on_probed, .context = share};
     struct err err;
 
     share->waited_looks = 0;
     if (uv_job_start(share->all->timer.loop, &spec, &share->probe, &err) != ERR_NONE)
         share->probe = NULL; /* the next look tries again */
+}
+
+/* On a local disk, the kernel answers the probe from its cache while the device hangs. */
+static void look_at_device(struct share *share)
+{
+    uint64_t before = share->finished;
+    bool has_requests = share->device != 0 && os_disk_has_requests(share->device, &share->finished);
+
+    share->stalled_looks = has_requests && share->finished == before ? share->stalled_looks + 1 : 0;
 }
 
 static void look(uv_timer_t *timer)
@@ -76,6 +101,7 @@ static void look(uv_timer_t *timer)
             start_probe(share);
         else if (++share->waited_looks >= SILENT_LOOKS)
             share->is_failing = true;
+        look_at_device(share);
         at = &share->next;
     }
     if (shares->first == NULL)
@@ -111,7 +137,7 @@ int shares_watch(struct shares *shares, uv_loop_t *loop, struct queue *queue,
     for (size_t i = 0; i < needed->count; i++) {
         struct share *share;
 
-        if (!needed->items[i].is_folder)
+        if (needed->items[i].mount == NULL)
             continue;
         share = find_or_add(shares, needed->items[i].mount);
         if (share != NULL)

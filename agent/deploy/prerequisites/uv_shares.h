@@ -1,5 +1,6 @@
-/* Reports a host folder that has stopped answering, as one on a NAS that is switched off does. It
- * stops no workload, because a share that returns goes on where it was. Loop thread only. */
+/* Reports a host folder or a mount that has stopped answering, because its NAS is switched off or
+ * its disk hangs. It stops no workload, because a share that returns goes on where it was. Loop
+ * thread only. */
 #ifndef COVEY_PREREQUISITES_UV_SHARES_H
 #define COVEY_PREREQUISITES_UV_SHARES_H
 
@@ -15,7 +16,7 @@ struct shares { /* all zero at first */
     bool has_reported;
 };
 
-/* Watches the host folders among @needed, in place of the earlier ones. Errors: ERR_NOMEM. */
+/* Watches the folders and mounts among @needed, in place of the earlier ones. Errors: ERR_NOMEM. */
 int shares_watch(struct shares *shares, uv_loop_t *loop, struct queue *queue,
                  const struct effect_prerequisites *needed, struct err *err);
 void shares_close(struct shares *shares);

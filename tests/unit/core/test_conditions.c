@@ -139,6 +139,7 @@ static const struct example examples[] = {
     {"AppFillsDisk", STATUS_FAILED, .trouble = {"filler/web", "pi2", .value.what = "it fills"}},
     {"DiskNearlyFull", STATUS_OK, .trouble = {"space", "pi2", .value.what = "nearly full"}},
     {"AddedDiskFails", STATUS_DEGRADED, .trouble = {"disks/usb", "pi2", .value.what = "unplugged"}},
+    {"FolderHangs", STATUS_DEGRADED, .trouble = {"shares", "pi2", .value.what = "no answer"}},
     {"AddedDiskNearlyFull", STATUS_OK, .trouble = {"disk-space/usb", "pi2", .value.what = "full"}},
     {"DiskHasUnusedData", STATUS_OK, .trouble = {"unused-data/usb", "pi2", .value.what = "data"}},
     {"DataNotMoved", STATUS_OK, .trouble = {"relocation/web", "pi2", .value.what = "no room"}},
