@@ -176,6 +176,8 @@ static void put_image_loopbacks(const struct policy_view *view, struct text *scr
              policy_set_types[POLICY_SET_GRANTED + POLICY_HERE].name);
     text_put(script, RULE "own " PORT " @%s meta mark set " CLOSED_MARK "\n",
              policy_set_types[POLICY_SET_CLOSED + POLICY_HERE].name);
+    text_put(script, RULE "own meta l4proto tcp " PORT " != @%s jump undeclared\n",
+             policy_set_types[POLICY_SET_OPEN + POLICY_HERE].name);
     text_put(script, RULE "own accept\n");
     for (size_t i = 0; i < view->caller_count; i++) {
         uint32_t uid = view->callers[i].uid;
