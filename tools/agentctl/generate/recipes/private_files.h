@@ -11,7 +11,8 @@
  * second, in any case. They mean the same to Apache, bash, Python and regcomp. */
 #define PRIVATE_FILES_PATTERN                                                                      \
     "([.](db3?|s3db|sl3|sqlite[23]?|sqlitedb|duckdb|mdb|accdb|rdb|sql|dump|pgdump|env|bak|backup|" \
-    "old|orig|save|sw[op])([._-][^/]*)?|[/._-](docker|container)file([._-][^/]*)?|"                \
+    "old|orig|save|sw[op]|aof|key|p12|pfx|jks|ppk)([._-][^/]*)?|(key|priv)[^/]*[.]pem|"            \
+    "/id_(rsa|dsa|ecdsa|ed25519)|[/._-](docker|container)file([._-][^/]*)?|"                       \
     "compose[^/]*[.]ya?ml([._-][^/]*)?|[.]php[0-9]?[._-][^/]*|~([.][a-z0-9]+)?|/#[^/]*#)$"
 #define PRIVATE_FILES_EXCEPTIONS                                                                   \
     "[.](html?|css|m?js|json|map|wasm|svg|png|jpe?g|gif|webp|avif|ico|pdf|md|woff2?|[ot]tf|"       \
