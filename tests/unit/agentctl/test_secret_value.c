@@ -39,6 +39,7 @@ static void the_name_or_the_form_decides(void **state)
         {"JAVA_OPTS", "-Xmx1g -Ddb.password='a b'", ALL},
         {"IDENTITY", "-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n", ALL},
         {"REMOTE", "https://ghp_0123456789abcdefghij@github.com/a/b", ALL},
+        {"NEO4J_AUTH", "neo4j/abc", ALL},
         {"HOOK", "https://hooks.slack.com/services/T000/B000/abcdefghijkl", ALL},
 
         {"URL", "postgres://ann:hunter2@${service:db/sql}/a",

@@ -19,6 +19,7 @@ enum name_kind {
     NAME_ORDINARY,
     NAME_SECRET,           /* DB_PASSWORD */
     NAME_SECRET_QUALIFIED, /* PASSWORD_ADMIN, but also TOKEN_BUCKET */
+    NAME_LOGIN,            /* NEO4J_AUTH=user/password, but also AUTH=basic */
 };
 
 /* Copies the word at @at in capitals, and returns what follows. "apiKey" has two words. */
@@ -93,6 +94,8 @@ static enum name_kind classify_name(const char *at, const char *end)
     is_cookie = strcmp(word, "COOKIE") == 0 && strcmp(previous, "ERLANG") == 0;
     if (is_key || is_cookie || is_secret_word(word, previous[0] == '\0'))
         return NAME_SECRET;
+    if (strcmp(word, "AUTH") == 0 && !has_secret_word)
+        return NAME_LOGIN;
     return has_secret_word && !is_property(word) ? NAME_SECRET_QUALIFIED : NAME_ORDINARY;
 }
 
@@ -139,6 +142,8 @@ static bool is_named_secret(enum name_kind kind, const char *value, size_t lengt
 
     if (kind == NAME_ORDINARY || is_switch(value, length) || is_path(value, length))
         return false;
+    if (kind == NAME_LOGIN)
+        return strpbrk(value, ":/") != NULL && strstr(value, "://") == NULL;
     return kind == NAME_SECRET || !is_quantity;
 }
 
