@@ -49,6 +49,13 @@ services:
             self.plan_one('ports: ["127.0.0.1:8080:80"]', source=setting)
             self.assertFalse(self.answer.get("password"), setting)
 
+    def test_a_page_that_loses_its_allow_gets_a_password_at_once(self):
+        keys, allow = 'ports: ["127.0.0.1:8080:80"]', "{allow: [10.0.0.0/8]}"
+        self.plan_one(keys, source=f"route: {allow}")
+        self.plan_one(keys, source=f"deployedRoute: {allow}", previous=self.answer["manifest"],
+                      command=True)
+        self.assertTrue(self.answer["password"])
+
     def test_a_port_for_one_address_is_not_published(self):
         spec = self.plan_one('ports: ["80:80", "10.8.0.1:6379:6379", "5432:5432"]')
         self.assertEqual(spec["publishedPorts"], ["5432:5432"])

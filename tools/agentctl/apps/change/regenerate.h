@@ -18,7 +18,7 @@ int regenerate_for_variables(const struct context *context, const json_t *base, 
 bool regenerate_is_compose(const json_t *base, const char *app);
 bool regenerate_has_password(const char *app, const char *settings); /* in that text */
 
-/* Whether the texts of two settings files have the same variables, devices, folders and password.
+/* Whether the texts of two settings files have the same variables, devices, folders and access.
  */
 bool regenerate_has_same_inputs(const char *app, const char *settings, const char *other);
 

@@ -52,7 +52,7 @@ void pages_find_password(struct compose *c)
     if (!is_private || has_owner_decided(c->input->route))
         return;
     c->current = c->main;
-    if (!protections_are_due(c) &&
+    if (!protections_are_due(c) && !has_owner_decided(c->input->deployed_route) &&
         text_equals(compare_find_page(c, c->main, c->main->web_port), c->input->app)) {
         /* The owner's other programs may use the page, and a command must not lock them out. */
         compose_note_opening(c, entry, "the whole home network reaches %s.local, although %s",
