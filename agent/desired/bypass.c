@@ -82,7 +82,7 @@ static uint16_t find_own_number(const struct desired_port *port)
     return port->inside != 0 ? port->inside : port->port;
 }
 
-static bool may_serve_pages(const struct desired_workload *w, const struct desired_port *port)
+bool bypass_may_serve_pages(const struct desired_workload *w, const struct desired_port *port)
 {
     bool has_udp_twin = false;
 
@@ -150,7 +150,7 @@ static void list_ports(const struct search *search, const struct desired_workloa
         bool is_published = port->published != 0;
         uint16_t number = is_published ? port->published : port->port;
 
-        if (!(is_published || has_open_ports(search, w)) || !may_serve_pages(w, port) ||
+        if (!(is_published || has_open_ports(search, w)) || !bypass_may_serve_pages(w, port) ||
             is_exempt(search, number))
             continue;
         if (number != 0)
@@ -175,7 +175,7 @@ static void list_vip_ports(const struct search *search, const struct desired_vip
         const struct desired_workload *w = find_own(search, at->workload);
         const struct desired_port *port = w != NULL ? desired_port(w, at->target, at->udp) : NULL;
 
-        if (port == NULL || !may_serve_pages(w, port) || is_exempt(search, at->port))
+        if (port == NULL || !bypass_may_serve_pages(w, port) || is_exempt(search, at->port))
             continue;
         snprintf(what, sizeof what, "port %u of %s", (unsigned)at->port, vip->name);
         if (!begin_line(search, vip->file, at->line, what, w->name))
@@ -209,7 +209,7 @@ static void list_tunnel(void *context, const struct exposure *exposure)
     char what[WHAT_MAX];
 
     if (tunnel == NULL || w == NULL || exposure->port == NULL ||
-        !may_serve_pages(w, exposure->port))
+        !bypass_may_serve_pages(w, exposure->port))
         return;
     /* A Procfile can name any program and port, but reaches only what the owner has linked. */
     if (!tunnel->links->is_tunnel)

@@ -21,6 +21,8 @@ const struct desired_route *bypass_find_guard(const struct desired *desired, con
 const struct desired_route *bypass_find_user_guard(const struct desired *desired,
                                                    const struct desired_workload *w);
 
+bool bypass_may_serve_pages(const struct desired_workload *w, const struct desired_port *port);
+
 /* Whether a push of @app, or its image, can add a way without the owner writing it. */
 bool bypass_is_checked(const struct desired *desired, const char *app);
 

@@ -233,7 +233,8 @@ static void add_tunnel_risk(void *context, const struct exposure *e)
                  "it is in spec.auth.exemptPaths of the Route %s, so the program must check it\n",
                  e->route->name);
     else
-        text_put(context, "add spec.auth to the Route %s%s\n", e->route->name,
+        text_put(context, "run password %s set USER, or add spec.auth to the Route %s%s\n",
+                 e->route->app, e->route->name,
                  e->possible ? ", or name the tunnel's hosts in its env" : "");
 }
 

@@ -15,6 +15,14 @@
 #define USER_MAX 63
 #define PASSWORD_MAX 128 /* bytes; openssl passwd cuts one of more than 256 */
 
+static void print_other_protocols(const struct desired_workload *w)
+{
+    for (const struct desired_port *port = w->ports; port < w->ports + w->port_count; port++)
+        if (port->published != 0 && !bypass_may_serve_pages(w, port))
+            printf("port %u%s asks for no password, because it seems to serve no pages\n",
+                   (unsigned)port->published, port->udp ? "/udp" : "");
+}
+
 static void print_protection(const struct route_edit *edit)
 {
     const struct desired *desired = edit->desired;
@@ -34,6 +42,9 @@ static void print_protection(const struct route_edit *edit)
     for (size_t i = 0; i < text_list_count(guard->spec->exempt_ports); i++)
         printf("port %s asks for no password, because exemptPorts lists it\n",
                guard->spec->exempt_ports[i]);
+    for (size_t i = 0; i < desired->workload_count; i++)
+        if (strcmp(desired->workloads[i].app, edit->app) == 0)
+            print_other_protocols(&desired->workloads[i]);
     bypass_list(desired, edit->app, true, &ways);
     fputs(ways.size > 0 ? ways.data : "", stdout);
     text_free(&ways);
