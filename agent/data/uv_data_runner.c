@@ -7,6 +7,7 @@
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_data_root.h"
+#include "proto/wire/points.h"
 
 _Static_assert(ALERTS_INTERVAL_MS == DATA_CHECK_MS, "the daemon checks both at one tick");
 
@@ -145,6 +146,62 @@ static int discard(void *io, const char *path, const char *staged, data_done *do
 
 /* ---- copies ---- */
 
+struct search {
+    const struct data_machine *machine;
+    char instance[DATA_INSTANCE_MAX], folder[DATA_FOLDER_TEXT];
+    int64_t since;
+    data_found *done;
+    void *context;
+    char id[COPY_TIME_TEXT]; /* "": none is found */
+    int64_t time;
+};
+
+static void run_search(void *value, struct store *store)
+{
+    struct search *search = value;
+    const char *state_dir = search->machine->state_dir;
+    struct copy_info *list = NULL;
+    char label[POINTS_LABEL_MAX];
+    size_t count = 0;
+
+    (void)store;
+    (void)os_copies_list(state_dir, search->instance, &list, &count, NULL);
+    for (size_t i = 0; i < count; i++) { /* the newest first */
+        const struct copy_info *copy = &list[i];
+        bool is_own = strcmp(copy->folder, search->folder) == 0 && copy->kind == COPY_FILES &&
+                      strcmp(copy->from, search->machine->name) == 0;
+
+        if (!is_own || copy->damaged || copy->time < search->since ||
+            os_copies_read_label(state_dir, copy, label, sizeof label))
+            continue;
+        memcpy(search->id, copy->id, sizeof search->id);
+        search->time = copy->time;
+    }
+    free(list);
+}
+
+static void on_searched(void *value)
+{
+    const struct search *search = value;
+    char path[COPY_PATH_MAX];
+
+    snprintf(path, sizeof path, "data/copies/%s/%s/%s", search->instance, search->folder,
+             search->id);
+    search->done(search->context, search->id[0] != '\0' ? path : NULL, search->time);
+}
+
+static int find_own_copy(void *io, const char *instance, uint64_t folder, int64_t since,
+                         data_found *done, void *context, struct err *err)
+{
+    const struct data_runner *runner = io;
+    struct search search = {&runner->machine, .since = since, .done = done, .context = context};
+
+    snprintf(search.instance, sizeof search.instance, "%s", instance);
+    data_folder_format(folder, search.folder);
+    return task_start(data_choose_worker(runner, instance), run_search, on_searched, &search,
+                      sizeof search, err);
+}
+
 static int copy(void *io, node_id from, node_id to, const struct copy_request *request,
                 const struct copy_watcher *watcher, struct copy_job **job, struct err *err)
 {
@@ -217,6 +274,7 @@ void data_runner_enter(struct data_runner *runner)
                                       .install = install,
                                       .set_aside = set_aside,
                                       .discard = discard,
+                                      .find_own_copy = find_own_copy,
                                       .scan = data_scan_folder,
                                       .use_current = data_use_current,
                                       .keep_current = data_keep_current,

@@ -15,7 +15,7 @@ static const struct setting {
     {"ARCHIVE_MAX_MB", "a number of megabytes from 1 to 999999999, such as 8000", 9, false},
 };
 
-static bool has_archive(const struct desired_workload *w)
+bool archive_is_used(const struct desired_workload *w)
 {
     for (size_t i = 0; i < w->file_count; i++)
         if (strcmp(w->files[i].path, SCRIPT) == 0)
@@ -52,7 +52,7 @@ int archive_check_settings(const struct desired *before, const struct desired *n
         const struct desired_workload *w = &next->workloads[i];
         const struct desired_workload *old = before ? desired_workload(before, w->name) : NULL;
 
-        for (size_t k = 0; k < sizeof settings / sizeof settings[0] && has_archive(w); k++)
+        for (size_t k = 0; k < sizeof settings / sizeof settings[0] && archive_is_used(w); k++)
             if (check_setting(&settings[k], old, w, err) != ERR_NONE)
                 return ERR_INVALID;
     }

@@ -4,6 +4,8 @@
 
 #include "agent/desired/desired.h"
 
+bool archive_is_used(const struct desired_workload *w);
+
 /* Refuses a wrong value in @next, unless @before, which may be NULL, has the same: that must not
  * block the pushes to other apps. The server reports such a value, and one from a secret.
  * Errors: ERR_INVALID. */

@@ -86,6 +86,34 @@ class Backup(CopyTest):
             {(c / "files/state").read_text() for c in self.copies("cold")}, {"stopped\n"}
         )
 
+    def test_3b_a_pi_alone_keeps_copies_and_hands_them_over(self):
+        def describe(copies):
+            """Each copy's id, with its checksum and its release."""
+            return {copy.name: (copy / "info").read_text().split()[6:] for copy in copies}
+
+        def await_copy(text):
+            eventually(lambda: any((copy / "files/note").read_text() == text
+                                   for copy in self.copies("lone", self.pi1)), self.pi1.events)
+
+        home = self.pi1.state / "instances/lone.0"
+        self.flock.apply({"apps/a/lone.yaml": fixture(
+            "lone", PROGRAM, **ON_PI1, backup={"schedule": "@yearly"})})
+        self.copy_with("lone", "state", "running\n")
+        (home / "link").symlink_to("note")
+        (home / "note").write_text("at once")
+        self.flock.power_off(self.pi2)
+        await_copy("at once")
+        self.pi1.kill()  # each start of an agent that is alone makes one more copy
+        (home / "note").write_text("anew")
+        self.pi1.start()
+        await_copy("anew")
+        made = describe(self.copies("lone", self.pi1))
+        self.assertEqual(len(made), 2)
+        self.flock.power_on(self.pi2)
+        eventually(lambda: not self.copies("lone", self.pi1), self.pi1.events)
+        self.assertLessEqual(made.items(), describe(self.copies("lone")).items())
+        self.flock.settle()
+
     def test_4_without_another_pi_the_copy_is_local_and_warned_of(self):
         flock.lab("lab_host_down", self.flock.prefix, "pi2")
         self.pi2.process.wait(flock.WAIT_S)

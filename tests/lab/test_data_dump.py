@@ -8,7 +8,7 @@ from copy_lab import ON_PI1, CopyTest
 from flock import eventually, fixture
 
 
-def dumped(instance_folder: Path, restore: str) -> str:
+def dumped(instance_folder: Path, restore: str, schedule: str = "@every 3s") -> str:
     """A workload whose dump is its file "rows". The lab's Pis share one disk."""
     return fixture(
         "db",
@@ -17,7 +17,7 @@ def dumped(instance_folder: Path, restore: str) -> str:
         env=[{"name": "PASSWORD", "value": "${secret:db/password}"}],
         securityContext={"privateTmp": False},  # the lab is in /tmp
         backup={
-            "schedule": "@every 3s",
+            "schedule": schedule,
             "keep": 3,
             "exec": {"command": ["cp", f"{instance_folder}/rows", "dump"]},
             "restore": {"exec": {"command": ["sh", "-c", restore]}},
@@ -81,6 +81,16 @@ class Dump(CopyTest):
         eventually(lambda: not job.exists(), "its folder stays")
         self.flock.settle()
         self.assertEqual((home / "rows").read_text(), "newer")
+
+    def test_3_a_pi_alone_dumps_at_once(self):
+        home = self.pi1.state / "instances/db.0"
+        self.flock.apply({"apps/db/db.yaml": dumped(home, "true", "@yearly")})
+        (home / "rows").write_text("alone")
+        self.flock.power_off(self.pi2)
+        eventually(lambda: any((copy / "files/dump").read_text() == "alone"
+                               for copy in self.copies("db", self.pi1)), self.pi1.events)
+        self.flock.power_on(self.pi2)
+        self.flock.settle()
 
 
 if __name__ == "__main__":

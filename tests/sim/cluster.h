@@ -268,6 +268,7 @@ bool cluster_is_copied(const struct cluster *c);     /* a current copy has its l
 void cluster_restore_current(struct cluster *c, size_t node); /* agentctl data restore */
 void cluster_promote_folder(struct cluster *c, size_t node);  /* agentctl data promote */
 /* How far the status of @node says that its copy is behind; -1: it names none. */
+int64_t cluster_backup_time(const struct cluster *c, size_t node); /* of db.0; 0: it has none */
 int64_t cluster_behind_s(const struct cluster *c, size_t node);
 
 /* cluster_operator.c: the commands of agentctl data. The first three pick a random instance and

@@ -102,6 +102,21 @@ void copies_publish(struct machine *m)
         agent_post(m, &event);
 }
 
+void copies_discard(struct machine *m, size_t i)
+{
+    const struct sim_backup own = m->card.backups[i];
+    struct cluster *c = m->cluster;
+    bool has_other = false;
+
+    for (const struct machine *o = c->machines; o < c->machines + c->options.nodes; o++)
+        has_other = has_other || (o != m && o->card.backups[i].time >= own.time);
+    if (!has_other)
+        cluster_break(c, "pi%zu removes the newest backup of %s", m->index + 1, card_instance(i));
+    m->card.backups[i] = (struct sim_backup){0};
+    agent_post(m, &(struct node_event){.type = NODE_COPIES});
+    copies_publish(m);
+}
+
 static void read_source(struct copy_job *job)
 {
     const struct copy_request *request = &job->request;
@@ -150,8 +165,10 @@ static void store_result(struct copy_job *job)
         job->to->data.staged[i] = job->content;
         return;
     }
-    job->to->card.backups[i] =
-        (struct sim_backup){strtoull(job->request.folder, NULL, 16), job->content, world_wall(c)};
+    job->to->card.backups[i] = (struct sim_backup){
+        strtoull(job->request.folder, NULL, 16), job->content,
+        copy_source_is_copy(job->request.source) ? job->from->card.backups[i].time : world_wall(c),
+        .is_own = job->from == job->to};
     c->stats.backups++;
     copies_publish(job->to);
 }

@@ -196,6 +196,11 @@ void cluster_promote_folder(struct cluster *c, size_t node)
         cluster_break(c, "data promote was refused");
 }
 
+int64_t cluster_backup_time(const struct cluster *c, size_t node)
+{
+    return c->machines[node].card.backups[DB].time;
+}
+
 int64_t cluster_behind_s(const struct cluster *c, size_t node)
 {
     const struct machine *m = &c->machines[node];

@@ -17,6 +17,7 @@ enum call_kind {
     CALL_ASSIGN,
     CALL_CHANGE,
     CALL_SCAN,
+    CALL_SEARCH,
     CALL_EXPORT,
     CALL_IMPORT
 };
@@ -28,6 +29,8 @@ struct data_call {
     data_done *done;
     data_answered *answered;
     data_scanned *scanned;
+    data_found *found;
+    struct sim_backup backup;    /* that it is told of */
     struct copy_watcher watcher; /* of a hook */
     void *context;
     struct err err;
@@ -245,7 +248,35 @@ static int discard(void *io, const char *path, const char *staged, data_done *do
 
     if (card_find(staged) < SIM_FOLDERS)
         m->data.staged[card_find(staged)] = 0;
+    if (path != NULL && copy_source_is_copy(path))
+        copies_discard(m, card_find(staged));
     return set_aside(m, path != NULL ? strchr(path, '/') + 1 : "", done, context, err);
+}
+
+static int find_own_copy(void *io, const char *instance, uint64_t folder, int64_t since,
+                         data_found *done, void *context, struct err *err)
+{
+    struct machine *m = io;
+    struct data_call call = {
+        .kind = CALL_SEARCH, .found = done, .context = context, .index = card_find(instance)};
+    const struct sim_backup *own = &m->card.backups[call.index];
+
+    (void)err;
+    if (own->is_own && own->folder == folder && own->time >= since)
+        call.backup = *own;
+    add_call(m, call, 10);
+    return ERR_NONE;
+}
+
+/* The content serves as the copy's id. */
+static void finish_search(const struct data_call *call)
+{
+    char path[COPY_PATH_MAX], folder[DATA_FOLDER_TEXT];
+
+    data_folder_format(call->backup.folder, folder);
+    snprintf(path, sizeof path, "data/copies/%s/%s/%llu", card_instance(call->index), folder,
+             (unsigned long long)call->backup.content);
+    call->found(call->context, call->backup.time != 0 ? path : NULL, call->backup.time);
 }
 
 static int scan(void *io, const char *instance, data_scanned *done, void *context, struct err *err)
@@ -305,6 +336,8 @@ static void finish_call(struct machine *m, const struct data_call *call)
         deliver_answer(call);
     } else if (call->kind == CALL_EXPORT || call->kind == CALL_IMPORT) {
         finish_hook(m, call);
+    } else if (call->kind == CALL_SEARCH) {
+        finish_search(call);
     } else if (call->kind == CALL_SCAN) { /* the content serves as the fingerprint */
         call->scanned(call->context, card_read(m, call->index));
     } else if (call->kind == CALL_ASSIGN && node_is_assigning(m->node)) {
@@ -379,6 +412,7 @@ void data_begin(struct machine *m)
                                       .install = install,
                                       .set_aside = set_aside,
                                       .discard = discard,
+                                      .find_own_copy = find_own_copy,
                                       .scan = scan,
                                       .use_current = currents_use,
                                       .keep_current = currents_keep,

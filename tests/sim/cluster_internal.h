@@ -148,6 +148,7 @@ struct sim_folder {
 struct sim_backup { /* the newest copy of an instance's folder on one card */
     uint64_t folder, content;
     int64_t time; /* Unix seconds; 0: there is none */
+    bool is_own;  /* its node has sent it to itself */
 };
 
 struct sim_current { /* the current copy of an instance's folder on one card */
@@ -485,6 +486,7 @@ void copies_cancel(struct copy_job *job);
 void copies_advance(struct machine *m);
 void copies_note_start(struct machine *m); /* as copier_note_start */
 void copies_publish(struct machine *m);
+void copies_discard(struct machine *m, size_t i); /* the backup that it has handed over */
 void copies_free(struct machine *m);
 
 /* cluster_operator.c. The running node with the newest copy of the folder of @claim, or NULL. */

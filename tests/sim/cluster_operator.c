@@ -72,8 +72,9 @@ static void restore(struct machine *to, const struct data_claim *claim)
     const struct machine *found = operator_find_copy(c, claim);
     const struct machine *from = found != NULL ? found : to;
     uint64_t imported = ++c->serials;
-    struct sim_backup copy =
-        found != NULL ? found->card.backups[i] : (struct sim_backup){imported, imported, 0};
+    struct sim_backup copy = found != NULL
+                                 ? found->card.backups[i]
+                                 : (struct sim_backup){.folder = imported, .content = imported};
     json_t *request = make_request("restore", claim);
     char folder[DATA_FOLDER_TEXT];
 

@@ -86,6 +86,27 @@ static void play_rounds(struct cluster *c, int owner)
         cluster_break(c, "a folder that changes again gets no backup");
 }
 
+static void play_alone(struct cluster *c, size_t owner)
+{
+    size_t other = 1 - owner;
+    int64_t first, second;
+
+    cluster_power_cut(c, other, CLUSTER_NEVER);
+    cluster_run(c, QUIET_MS);
+    first = cluster_backup_time(c, owner);
+    cluster_run(c, HOUR_MS);
+    cluster_set_idle(c, true);
+    cluster_run(c, HOUR_MS + QUIET_MS);
+    second = cluster_backup_time(c, owner);
+    if (is_sound(c) && (first == 0 || second <= first))
+        cluster_break(c, "a node that is alone makes no backup at once, or none on schedule");
+    cluster_start(c, other);
+    if (cluster_run(c, QUIET_MS) &&
+        (cluster_backup_time(c, other) != second || cluster_backup_time(c, owner) != 0))
+        cluster_break(c, "the backup of a node that was alone is not handed over");
+    cluster_set_idle(c, false);
+}
+
 /* Each of them ends with db.0 on @owner again. */
 static void play_moves(struct cluster *c, int owner)
 {
@@ -143,6 +164,7 @@ void play_current_rules(struct scenario_run *run)
     if (owner < 0)
         return;
     play_rounds(c, owner);
+    play_alone(c, (size_t)owner);
     play_moves(c, owner);
     play_stalled_move(c, owner);
     cluster_set_idle(c, is_idle);

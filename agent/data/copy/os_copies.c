@@ -101,20 +101,26 @@ static bool take_last_part(char *path, char *part, size_t size)
     return true;
 }
 
-/* False: @path, which is overwritten, is not named like a copy. */
-static bool read_copy(char *path, struct copy_info *info)
+bool os_copies_parse_id(const char *id, int64_t *time)
 {
     struct tm utc = {0};
-    const char *end;
+    const char *end = strptime(id, TIME_FORMAT, &utc);
 
+    *time = timegm(&utc);
+    return end != NULL && *end == '\0';
+}
+
+bool os_copies_describe(const char *copy, struct copy_info *info)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", copy);
     read_info(path, info);
     if (!take_last_part(path, info->id, sizeof info->id) ||
         !take_last_part(path, info->folder, sizeof info->folder) ||
         !take_last_part(path, info->name, sizeof info->name))
         return false;
-    end = strptime(info->id, TIME_FORMAT, &utc);
-    info->time = timegm(&utc);
-    return end != NULL && *end == '\0';
+    return os_copies_parse_id(info->id, &info->time);
 }
 
 static int compare_copies(const void *left, const void *right)
@@ -138,7 +144,7 @@ static int list_found(int rc, glob_t *found, struct copy_info **list, size_t *co
         return err_set(err, ERR_NOMEM, "list the copies: %s", err_text(ERR_NOMEM));
     }
     for (size_t i = 0; i < found->gl_pathc; i++)
-        *count += read_copy(found->gl_pathv[i], &(*list)[*count]);
+        *count += os_copies_describe(found->gl_pathv[i], &(*list)[*count]);
     qsort(*list, *count, sizeof **list, compare_copies);
     for (struct copy_info *copy = *list; copy < *list + *count; copy++)
         copy->is_newest = copy == *list || strcmp(copy->name, copy[-1].name) != 0 ||

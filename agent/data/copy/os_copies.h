@@ -106,6 +106,10 @@ int os_copies_lock(const char *state_dir, const char *area, const char *name, co
 /* Lists the copies in the directory of one folder id, newest first. */
 int os_copies_in(const char *dir, struct copy_info **list, size_t *count, struct err *err);
 
+/* Describes the directory @copy by its name and its info. False: it is not named like a copy. */
+bool os_copies_describe(const char *copy, struct copy_info *info);
+bool os_copies_parse_id(const char *id, int64_t *time);
+
 /* The stamp of the copy @id in @dir, or 0; and that of @dir/part. Errors: ERR_IO, ERR_NOSPACE. */
 uint64_t os_copies_read_stamp(const char *dir, const char *id);
 int os_copies_write_stamp(const char *dir, uint64_t stamp, struct err *err);

@@ -14,7 +14,6 @@
 #include "proto/base/shorten.h"
 
 #define STOP_POLL_MS 100
-#define RECORD_WAIT_MS 5000
 
 /* ---- the list ---- */
 
@@ -76,8 +75,7 @@ static uint64_t find_own_folder(const struct data_machine *machine, const char *
                : 0;
 }
 
-/* The settings that @b follows. NULL: they, or its folder, are gone. */
-static const struct desired_backup *find_settings(const struct backup_task *b)
+const struct desired_backup *backups_find_settings(const struct backup_task *b)
 {
     const struct desired_workload *w = node_workload_of(b->machine->node, b->instance);
     const struct desired_workload *job =
@@ -114,9 +112,10 @@ static void on_progress(void *context, uint64_t bytes, uint64_t total)
         b->watcher.progress(b->watcher.context, bytes, total);
 }
 
-static void report_success(const struct backup_task *b, const struct copy_result *result)
+void backups_report_success(const struct backup_task *b, node_id holder,
+                            const struct copy_result *result)
 {
-    const struct value_head *head = node_peer(b->machine->node, b->schedule.target);
+    const struct value_head *head = node_peer(b->machine->node, holder);
     char subject[DATA_INSTANCE_MAX + 8];
 
     snprintf(subject, sizeof subject, "app/%s", b->instance);
@@ -153,7 +152,7 @@ static void end_sending(struct backup_task *b, const struct copy_result *result)
     backups_end_attempt(b, true);
     b->schedule.retry_at = MONO_ZERO;
     if (result->err.code == ERR_NONE)
-        report_success(b, result);
+        backups_report_success(b, b->schedule.target, result);
     else
         data_report(b->machine, EFFECT_WARNING, subject,
                     "the dump of %s has not reached another node: %s", b->instance,
@@ -164,7 +163,7 @@ static void end_sending(struct backup_task *b, const struct copy_result *result)
 static void on_done(void *context, const struct copy_result *result)
 {
     struct backup_task *b = context;
-    const struct desired_backup *settings = find_settings(b);
+    const struct desired_backup *settings = backups_find_settings(b);
     /* A node of release 0.6 takes no empty folder, and a job without backup.restore may dump
      * elsewhere. */
     bool needs_files = b->is_dump && settings != NULL && settings->restore.command != NULL;
@@ -182,7 +181,7 @@ static void on_done(void *context, const struct copy_result *result)
         b->state = failed && b->is_dump ? BACKUP_DUMPED : BACKUP_IDLE;
     backups_end_attempt(b, !failed);
     if (result->err.code == ERR_NONE) {
-        report_success(b, result);
+        backups_report_success(b, b->schedule.target, result);
         currents_note_backup(b->machine, b->instance, was_requested);
     }
     release_instance(b);
@@ -192,24 +191,12 @@ static void on_done(void *context, const struct copy_result *result)
     data_wake(b->machine, 0); /* to look for its record */
 }
 
-static void start_copy(struct backup_task *b)
+struct copy_request backups_make_request(const struct backup_task *b,
+                                         const struct desired_backup *settings)
 {
-    const struct copy_watcher watcher = {on_progress, release_instance, on_done, b};
-    const struct desired_backup *settings = find_settings(b);
-    struct copy_request request = {.live = !b->is_dump && !b->stops,
-                                   .kind = b->is_dump ? COPY_DUMP : COPY_FILES};
+    struct copy_request request = {.kind = b->is_dump ? COPY_DUMP : COPY_FILES};
     struct value_copy_before before = node_copy_before(b->machine->node, b->instance);
-    struct copy_result failure = {0};
 
-    /* Such a copy looks for no instant. */
-    assert(!b->stops || node_is_stopped(b->machine->node, b->instance));
-    b->state = BACKUP_COPYING;
-    if (settings == NULL) {
-        err_set(&failure.err, ERR_CONFLICT, "its folder or its spec.backup has changed");
-        on_done(b, &failure);
-        return;
-    }
-    snprintf(request.source, sizeof request.source, "instances/%s", b->source);
     snprintf(request.name, sizeof request.name, "%s", b->instance);
     data_folder_format(b->folder, request.folder);
     request.keep = b->spares_copies ? COPY_KEEP_MAX : settings->keep;
@@ -220,6 +207,27 @@ static void start_copy(struct backup_task *b)
     request.pinned[1] = (uint32_t)before.latest;
     request.max_bytes = b->spares_copies ? INT64_MAX : settings->max_bytes;
     request.max_rate = b->is_dump ? 0 : settings->max_rate;
+    return request;
+}
+
+static void start_copy(struct backup_task *b)
+{
+    const struct copy_watcher watcher = {on_progress, release_instance, on_done, b};
+    const struct desired_backup *settings = backups_find_settings(b);
+    struct copy_request request;
+    struct copy_result failure = {0};
+
+    /* Such a copy looks for no instant. */
+    assert(!b->stops || node_is_stopped(b->machine->node, b->instance));
+    b->state = BACKUP_COPYING;
+    if (settings == NULL) {
+        err_set(&failure.err, ERR_CONFLICT, "its folder or its spec.backup has changed");
+        on_done(b, &failure);
+        return;
+    }
+    request = backups_make_request(b, settings);
+    request.live = !b->is_dump && !b->stops;
+    snprintf(request.source, sizeof request.source, "instances/%s", b->source);
     if (b->machine->io->copy(b->machine->context, b->machine->id, b->schedule.target, &request,
                              &watcher, &b->job, &failure.err) != ERR_NONE)
         on_done(b, &failure);
@@ -261,6 +269,10 @@ static node_id choose_target(struct backup_task *b, const struct desired_backup 
     for (size_t i = 0; !settings->stop && i < count; i++)
         if (holders[i].newest < node_newest_copy(node, b->machine->id, b->folder))
             holders[i].newest = 0;
+    if (if_due && alone_check(b, holders, count, settings->stop)) {
+        holders[0] = alone_describe_self(b);
+        count = 1;
+    }
     /* Another copy of a folder that has not changed would only be written to the card. */
     for (size_t i = 0; if_due && i < count; i++)
         holders[i].newest = node_extend_backup(node, b->instance, holders[i].newest);
@@ -274,7 +286,8 @@ static node_id choose_target(struct backup_task *b, const struct desired_backup 
 
 static void queue_if_due(struct backup_task *b, const struct desired_backup *settings)
 {
-    bool is_due = !node_id_none(choose_target(b, settings, true));
+    bool waits = b->state != BACKUP_IDLE || alone_hand_over(b, choose_target(b, settings, false));
+    bool is_due = !waits && !node_id_none(choose_target(b, settings, true));
     bool awaits_record = b->schedule.copied != 0 && !b->schedule.is_published;
     mono_t now = data_now(b->machine);
 
@@ -299,7 +312,7 @@ static bool may_copy(const struct backup_task *b)
 void data_machine_start_copy(void *machine, struct queued_job *job)
 {
     struct backup_task *b = (struct backup_task *)job;
-    const struct desired_backup *settings = find_settings(b);
+    const struct desired_backup *settings = backups_find_settings(b);
     node_id target = settings != NULL ? choose_target(b, settings, true) : NODE_NONE;
 
     (void)machine;
@@ -320,6 +333,7 @@ static struct backup_task *track_folder(struct data_machine *machine, const char
     if (b != NULL && b->folder != folder && b->state == BACKUP_IDLE) {
         b->folder = folder;
         b->schedule = (struct backup){.failures = b->schedule.failures};
+        b->hand_over = (struct backup_hand_over){0};
     }
     return b;
 }
@@ -390,7 +404,7 @@ static void copy_for_update(struct data_machine *machine, const struct desired_w
         return;
     if (b == NULL) /* the id of a new folder is still being written */
         data_wake(machine, STOP_POLL_MS);
-    if (b == NULL || b->state != BACKUP_IDLE || find_settings(b) == NULL)
+    if (b == NULL || b->state != BACKUP_IDLE || backups_find_settings(b) == NULL)
         return;
     is_repeated = b->answered == older;
     was_sent_away = is_repeated && !node_id_equal(b->schedule.target, machine->id);
@@ -449,7 +463,7 @@ static bool advance_backup(struct backup_task *b)
 
     if (b->is_dump && b->folder == 0) /* an earlier agent has started the job */
         b->folder = backups_find_folder(b->machine, b->instance);
-    settings = find_settings(b);
+    settings = backups_find_settings(b);
     if (settings != NULL && !b->schedule.running)
         follow_manifest(b);
     dumps_expire_request(b, settings != NULL);
@@ -462,7 +476,7 @@ static bool advance_backup(struct backup_task *b)
         if (settings == NULL)
             b->machine->io->cancel(b->job);
     } else if (settings == NULL) {
-        return b->state == BACKUP_DUMPING;
+        return b->state == BACKUP_DUMPING || b->state == BACKUP_HANDING_OVER;
     } else if (b->state == BACKUP_DUMPED &&
                backup_may_begin(&b->schedule, node_obstacles(b->machine->node),
                                 data_now(b->machine))) {
@@ -493,6 +507,9 @@ void backups_check(struct data_machine *machine)
         memcpy(instance, claims[i].instance, sizeof instance);
         if (w != NULL && w->backup.before_update)
             back_up_for_update(machine, w, instance);
+        if (w != NULL && w->backup.restore.command != NULL &&
+            find_own_folder(machine, instance) != 0)
+            dumps_start_alone(machine, w);
         claims = node_claims(machine->node, &count);
     }
     for (struct backup_task **at = &machine->backups, *b; (b = *at) != NULL;) {

@@ -1,9 +1,11 @@
 /* Follows the runs of backup jobs, whose dumps backups.c then stores, and starts a run on request.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/data/machine/backup_task.h"
+#include "agent/desired/archive.h"
 
 #define DUMP_START_S 600 /* the longest wait for a dump that a user has asked for to start */
 #define DUMP_SUFFIX "-backup.0"
@@ -142,22 +144,52 @@ static bool may_dump_again(const struct backup_task *b, int64_t older)
            mono_reached(data_now(b->machine), b->schedule.retry_at);
 }
 
+static bool runs_job(const struct data_machine *machine, const struct desired_workload *w)
+{
+    char job[INSTANCE_MAX];
+    const char *node;
+
+    snprintf(job, sizeof job, "%.100s-backup", w->name);
+    return node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
+           strcmp(node, machine->name) == 0;
+}
+
 void dumps_start_for_update(struct data_machine *machine, const struct desired_workload *w,
                             const char *instance, int64_t older)
 {
     const struct copy_watcher nobody = {0};
-    char source[INSTANCE_MAX], job[INSTANCE_MAX];
+    char source[INSTANCE_MAX];
     const struct backup_task *b;
-    const char *node;
 
     if (!would_dump_count(machine, instance, older))
         return;
     snprintf(source, sizeof source, "%.100s" DUMP_SUFFIX, w->name);
-    snprintf(job, sizeof job, "%.100s-backup", w->name);
     b = backups_find(machine, source);
     if (b != NULL && !may_dump_again(b, older))
         return;
-    if (node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
-        strcmp(node, machine->name) == 0)
+    if (runs_job(machine, w))
         (void)dumps_request(machine, w, &nobody, NULL);
+}
+
+/* A log archive has every moment already, on the server's own node. */
+void dumps_start_alone(struct data_machine *machine, const struct desired_workload *w)
+{
+    const struct copy_watcher nobody = {0};
+    char process[INSTANCE_MAX];
+    struct backup_holder *holders;
+    struct backup_task *b;
+    size_t count;
+    bool has_dumps = !w->backup.folder && w->backup.schedule != NULL, is_due;
+
+    snprintf(process, sizeof process, "%.100s" DUMP_SUFFIX, w->name);
+    b = has_dumps && !archive_is_used(w) ? track_dump(machine, process) : NULL;
+    if (b == NULL || b->state != BACKUP_IDLE)
+        return;
+    b->folder = backups_find_folder(machine, b->instance);
+    holders = node_backup_holders(machine->node, b->folder, data_now(machine), &count);
+    is_due = holders != NULL && alone_check(b, holders, count, false) && !b->alone.has_dumped &&
+             node_newest_copy(machine->node, machine->id, b->folder) < b->alone.since;
+    free(holders);
+    if (is_due && b->watcher.done == NULL && runs_job(machine, w))
+        b->alone.has_dumped = dumps_request(machine, w, &nobody, NULL) == ERR_NONE;
 }

@@ -13,6 +13,8 @@
 /* @err is valid during the call, and only if @rc is an error. */
 typedef void data_done(void *context, int rc, const struct err *err);
 typedef void data_scanned(void *context, uint64_t fingerprint); /* 0: the folder cannot be read */
+/* @path is valid during the call; NULL: there is no such copy. */
+typedef void data_found(void *context, const char *path, int64_t time);
 /* It takes ownership of @data (malloc). */
 typedef void data_answered(void *context, int code, uint8_t *data, size_t size, const char *reason);
 
@@ -40,6 +42,11 @@ struct data_io {
      * directory. Both strings stay valid until @done is called. */
     int (*discard)(void *io, const char *path, const char *staged, data_done *done, void *context,
                    struct err *err);
+
+    /* Finds the oldest copy of @folder that is not older than @since, that this node has stored on
+     * itself, and that is neither damaged nor a part of a stored restore point. */
+    int (*find_own_copy)(void *io, const char *instance, uint64_t folder, int64_t since,
+                         data_found *done, void *context, struct err *err);
 
     /* As os_fingerprint_read, for the folder of @instance. */
     int (*scan)(void *io, const char *instance, data_scanned *done, void *context, struct err *err);

@@ -129,6 +129,7 @@ static bool read_plan(struct receiver *r, const char *at)
     r->has_other_files = read_optional(&at) != 0 && is_current;
     r->doubts_times = read_optional(&at) != 0 || r->doubts_times;
     r->has_holes = read_optional(&at) != 0 || r->bytes > r->disk_bytes;
+    (void)copy_read_word(&at, r->release, sizeof r->release);
     return !is_current || r->fingerprint != 0;
 }
 

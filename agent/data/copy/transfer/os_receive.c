@@ -35,6 +35,23 @@ static int prepare_staged(struct receiver *r, struct err *err)
     return rc == ERR_NONE && !r->reused ? os_folder_remove(r->part, err) : rc;
 }
 
+/* A copy that its node hands over keeps its time and its release. */
+static bool is_handed_over(const struct receiver *r)
+{
+    return !r->staged && copy_source_is_copy(r->request->source);
+}
+
+static int keep_time(const struct receiver *r, int64_t *time, struct err *err)
+{
+    const char *id = strrchr(r->request->source, '/') + 1;
+
+    if (!os_copies_parse_id(id, time))
+        return err_set(err, ERR_INVALID, "\"%.100s\" is not the name of a copy", id);
+    if (r->copy_count > 0 && *time <= r->copies[0].time)
+        return err_set(err, ERR_CONFLICT, "it has a copy that is not older than %s", id);
+    return ERR_NONE;
+}
+
 static int prepare_copy(struct receiver *r, struct err *err)
 {
     int rc = os_copies_in(r->dir, &r->copies, &r->copy_count, err);
@@ -46,13 +63,13 @@ static int prepare_copy(struct receiver *r, struct err *err)
     return rc == ERR_NONE ? os_path_format(r->target, err, "%s/files", r->part) : rc;
 }
 
-/* Another node's stamp is of other files and another clock. */
+/* Another node's stamp is of other files and another clock. No stamp is of a stored copy. */
 static int announce(struct receiver *r, struct err *err)
 {
     bool has_previous = r->previous[0] != '\0';
-    uint64_t stamp = has_previous && strcmp(r->copies[0].from, r->transfer->order->from) == 0
-                         ? os_copies_read_stamp(r->dir, r->copies[0].id)
-                         : 0;
+    bool is_of_source = has_previous && !is_handed_over(r) &&
+                        strcmp(r->copies[0].from, r->transfer->order->from) == 0;
+    uint64_t stamp = is_of_source ? os_copies_read_stamp(r->dir, r->copies[0].id) : 0;
 
     r->doubts_times = r->reused || (has_previous && stamp == 0);
     return receiver_announce(r, stamp, stamp, err);
@@ -177,9 +194,10 @@ static int finish_copy(struct receiver *r, struct err *err)
                                .added = sum.added,
                                .digest = sum.digest};
     snprintf(info->from, sizeof info->from, "%s", r->transfer->order->from);
-    memcpy(info->release, r->transfer->order->release, sizeof info->release);
-    rc = choose_time(r, &info->time, err);
-    if (rc == ERR_NONE && r->stamp != 0 && !r->is_rescue)
+    memcpy(info->release, is_handed_over(r) ? r->release : r->transfer->order->release,
+           sizeof info->release);
+    rc = is_handed_over(r) ? keep_time(r, &info->time, err) : choose_time(r, &info->time, err);
+    if (rc == ERR_NONE && r->stamp != 0 && !r->is_rescue && !is_handed_over(r))
         rc = os_copies_write_stamp(r->dir, r->stamp, err);
     if (rc == ERR_NONE)
         rc = os_copies_commit(r->dir, info, err);

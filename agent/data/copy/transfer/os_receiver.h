@@ -38,6 +38,7 @@ struct receiver {
     uint64_t fingerprint, stamp;       /* 0 if the sender has not said */
     struct hashes names;               /* that the target is to have */
     bool has_names;
+    char release[COMMIT_TEXT]; /* of a source that is a copy; "": not known */
 };
 
 /* ---- os_fetch.c ---- */

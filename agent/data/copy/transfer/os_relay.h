@@ -19,7 +19,7 @@ enum relay_type {
     RELAY_VERSION = 'V', /* S: the same for a backup, as "SIZE TIME PATH" */
     RELAY_STAGED = 'X',  /* S: the path of a file that comes from the stage, and not the folder */
     /* S: "FILES BYTES DISK-BYTES FAILED-DISK FINGERPRINT STAMP 0 TWIN-MISLEADS ONLY-STAGED
-     * LOST-STAMP HOLES". Earlier releases end sooner. */
+     * LOST-STAMP HOLES RELEASE". Only a stored copy has the last. Earlier releases end sooner. */
     RELAY_PLAN = 'P',
     RELAY_SERVE = 'N',    /* R: "snapshots" or "files"; an rsync session follows */
     RELAY_DATA = 'D',     /* both: bytes of rsync */

@@ -43,6 +43,7 @@ struct sender {
     char stage_dir[PATH_MAX], bases[PATH_MAX];
     struct stage stage; /* its .dir is NULL until it has a place */
     bool is_stage_on_disk;
+    struct copy_info copy; /* if the source is one */
 };
 
 /* ---- the source ---- */
@@ -66,6 +67,7 @@ static int open_copy(struct sender *s, struct err *err)
         rc = err_set(err, ERR_BUSY, "the copy is being removed");
     if (rc == ERR_NONE)
         rc = os_copies_verify(copy, err);
+    (void)os_copies_describe(copy, &s->copy);
     return rc == ERR_NONE ? os_path_format(s->path, err, "%s/files", copy) : rc;
 }
 
@@ -281,10 +283,10 @@ static int send_plan(struct sender *s, struct err *err)
             rc = announce_change(s, entry, err);
     }
     snprintf(text, sizeof text,
-             "%" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %" PRIu64 " 0 %d %d %d %d",
+             "%" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %" PRIu64 " 0 %d %d %d %d %s",
              look->files, look->bytes, look->disk_bytes, s->is_rescue, look->fingerprint,
              look->stamp, look->twin_misleads, has_staged && !look->has_plain_changes,
-             s->has_lost_stamp, look->has_holes);
+             s->has_lost_stamp, look->has_holes, s->copy.release);
     return rc == ERR_NONE ? relay_send(s->transfer->relay, RELAY_PLAN, text, err) : rc;
 }
 
