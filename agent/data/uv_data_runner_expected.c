@@ -43,6 +43,19 @@ static enum listing_data data_of(const struct desired_workload *workload)
     return workload->data == DESIRED_DATA_SCRATCH ? LISTING_SCRATCH : LISTING_KEEP;
 }
 
+static bool has_lost_disk(const struct status *status, const struct data_claim *claim)
+{
+    const char *disk = "";
+
+    for (size_t i = 0; i < status->data_count; i++)
+        if (strcmp(status->data[i].claim->instance, claim->instance) == 0)
+            disk = status->data[i].disk;
+    for (size_t i = 0; i < status->disk_count; i++)
+        if (strcmp(status->disks[i].value.name, disk) == 0)
+            return status->disks[i].value.state == VALUE_DISK_MISSING;
+    return false;
+}
+
 static json_t *allowed_nodes(const struct self *self, const struct status *status,
                              const struct desired_workload *workload,
                              const struct data_claim *claim)
@@ -58,6 +71,12 @@ static json_t *allowed_nodes(const struct self *self, const struct status *statu
                  node_may_run(self->node, workload, node->id)))
                 json_array_append_new(names, json_string(node->name));
         }
+    if (claim == NULL || !has_lost_disk(status, claim))
+        return names;
+    /* A restore prefers the folder's own node, which cannot take it without its disk. */
+    for (size_t i = 0; json_array_size(names) > 1 && i < json_array_size(names); i++)
+        if (strcmp(json_string_value(json_array_get(names, i)), claim->node_name) == 0)
+            json_array_remove(names, i);
     return names;
 }
 
