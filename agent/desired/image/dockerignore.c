@@ -1,5 +1,6 @@
 #include "agent/desired/image/dockerignore.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "proto/base/encoding.h"
@@ -37,11 +38,26 @@ static size_t measure_without_last_blanks(const char *line, size_t length)
     return kept;
 }
 
+/* buildah makes a regular expression of a pattern, in which a quoted letter is a class or an error.
+ * Such a letter stands for itself, so it needs no backslash. */
+static void put_as_quoted(const char *pattern, size_t length, struct text *out)
+{
+    for (size_t i = 0; i < length; i++) {
+        bool quotes = pattern[i] == '\\' && i + 1 < length;
+
+        if (quotes && !isalnum((unsigned char)pattern[i + 1]))
+            (void)text_append(out, &pattern[i], 1);
+        i += quotes;
+        (void)text_append(out, &pattern[i], 1);
+    }
+    text_put(out, "\n");
+}
+
 /* On Windows a backslash separates folders, and elsewhere it quotes. Both readings leave out. */
 static void put_pattern(const char *pattern, size_t length, struct text *out)
 {
     if (pattern[length - 1] != '\\') /* buildah would refuse the whole file */
-        text_put(out, "%.*s\n", (int)length, pattern);
+        put_as_quoted(pattern, length, out);
     if (pattern[0] == '!' || memchr(pattern, '\\', length) == NULL ||
         memchr(pattern, '[', length) != NULL)
         return;

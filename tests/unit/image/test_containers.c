@@ -62,8 +62,8 @@ static void test_a_dockerignore_from_windows_is_read_or_refused(void **state)
     assert_false(unicode_make_plain(without_mark, sizeof without_mark - 1, &plain));
     text_free(&plain);
     assert_int_equal(
-        dockerignore_simplify("# \xe4\n a b \t\r" UTF8_BOM "c\\d\n!e\\f\ng\\\n", &simple), 0);
-    assert_string_equal(simple.data, "a b\nc\\d\nc/d\n!e\\f\ng/\n");
+        dockerignore_simplify("# \xe4\n a b \t\r" UTF8_BOM "c\\p\n!e\\*\ng\\\n", &simple), 0);
+    assert_string_equal(simple.data, "a b\ncp\nc/p\n!e\\*\ng/\n");
     assert_int_equal(dockerignore_simplify("a\n\xe4\n", &simple), 2);
     text_free(&simple);
 }
