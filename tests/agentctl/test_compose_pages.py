@@ -89,6 +89,22 @@ workloads: {app-films: {publishedPorts: null}}""")
         self.assertEqual((specs["web"]["publishedPorts"], list(list_routes(self.answer))),
                          (["9091:9090"], ["app.local"]))
 
+    def test_the_owners_rollback_has_the_ports_of_its_release(self):
+        keys = 'ports: ["80:80", "2223:22"]'
+        self.plan_one(keys)
+        release = self.answer["manifest"]
+        self.plan_one('ports: ["80:80"]')
+        request = {"previous": self.answer["manifest"], "release": release, "opensNoPort": True}
+        self.assertEqual(self.plan_one(keys, **request)["publishedPorts"], ["2223:22"])
+        self.assertNotIn("publishedPorts", self.plan_one(keys, limited=True, **request))
+
+    def test_the_pages_return_to_their_ports_without_the_password(self):
+        self.plan(self.MEDIA, source=self.PASSWORD)
+        specs = self.plan(self.MEDIA, source="deployedRoute: {auth: {secret: s}}", command=True,
+                          previous=self.answer["manifest"], opensNoPort=True)
+        self.assertEqual(specs["web"]["publishedPorts"], ["9091:9090"])
+        self.assertIn("warning: 8443:443 of films is not published", self.answer["notes"])
+
     def test_a_way_around_an_earlier_password_waits_for_the_push(self):
         self.plan(self.MEDIA)
         previous, both = self.answer["manifest"], self.PASSWORD + "\ndeployedRoute: {auth: {secret: s}}"

@@ -48,10 +48,12 @@ static int describe(void *context, const struct image_name *name, const json_t *
                : err_set(err, ERR_NOMEM, "no memory");
 }
 
-static const char *refuse_port(void *context, struct image_port port, bool is_served)
+static const char *refuse_port(void *context, struct image_port port, bool was_opened)
 {
-    (void)context;
-    (void)is_served;
+    const json_t *request = ((const struct fixture *)context)->request;
+
+    if (!was_opened && json_is_true(json_object_get(request, "opensNoPort")))
+        return "only a push opens a port";
     return port.published == 9999 ? "another app has that number" : NULL;
 }
 

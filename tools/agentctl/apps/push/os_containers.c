@@ -120,7 +120,7 @@ static uint64_t find_default_memory(struct lookup *lookup)
 }
 
 /* Only the owner's push opens a port. A setting must not open what a limited key has pushed. */
-static const char *refuse_port(void *context, struct image_port port, bool is_served)
+static const char *refuse_port(void *context, struct image_port port, bool was_opened)
 {
     struct lookup *lookup = context;
     const struct container_push *push = lookup->push;
@@ -136,7 +136,7 @@ static const char *refuse_port(void *context, struct image_port port, bool is_se
     for (size_t i = 0; desired != NULL && i < desired->vip_count; i++)
         if (desired_vip_port(&desired->vips[i], port.published, port.udp) != NULL)
             return "a virtual IP has that number";
-    return is_served || is_owners_push ? NULL : "only a push by the cluster's owner opens a port";
+    return was_opened || is_owners_push ? NULL : "only a push by the cluster's owner opens a port";
 }
 
 static json_t *list_variables(const struct tree_node *settings)

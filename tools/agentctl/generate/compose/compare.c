@@ -94,9 +94,10 @@ static const struct tree_document *read_previous(struct compose *c)
     return c->deployed;
 }
 
-static const struct tree_node *find_workload(struct compose *c, const struct service *s)
+static const struct tree_node *find_workload(const struct tree_document *manifest,
+                                             const struct service *s)
 {
-    for (const struct tree_document *d = read_previous(c); d != NULL; d = d->next) {
+    for (const struct tree_document *d = manifest; d != NULL; d = d->next) {
         const struct tree_node *spec = tree_get(d->root, "spec");
         const struct tree_node *container = tree_get(spec, "container");
         bool is_only_image =
@@ -110,7 +111,7 @@ static const struct tree_node *find_workload(struct compose *c, const struct ser
 
 const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s)
 {
-    return tree_get(find_workload(c, s), "spec");
+    return tree_get(find_workload(read_previous(c), s), "spec");
 }
 
 static const char *find_port_name(const struct tree_node *spec, uint16_t number)
@@ -124,13 +125,14 @@ static const char *find_port_name(const struct tree_node *spec, uint16_t number)
     return NULL;
 }
 
-const char *compare_find_page(struct compose *c, const struct service *s, uint16_t number)
+static const char *find_page(const struct tree_document *manifest, const struct service *s,
+                             uint16_t number)
 {
-    const struct tree_node *workload = find_workload(c, s);
+    const struct tree_node *workload = find_workload(manifest, s);
     const char *name = tree_text(tree_get(workload, "metadata"), "name");
     const char *port = find_port_name(tree_get(workload, "spec"), number);
 
-    for (const struct tree_document *d = read_previous(c); port != NULL && d != NULL; d = d->next) {
+    for (const struct tree_document *d = manifest; port != NULL && d != NULL; d = d->next) {
         const struct tree_node *target = tree_get(tree_get(d->root, "spec"), "service");
 
         if (strcmp(tree_text(target, "name"), name) == 0 &&
@@ -140,9 +142,11 @@ const char *compare_find_page(struct compose *c, const struct service *s, uint16
     return NULL;
 }
 
-bool compare_publishes(struct compose *c, const struct service *s, struct image_port port)
+static bool publishes(const struct tree_document *manifest, const struct service *s,
+                      struct image_port port)
 {
-    const struct tree_node *list = tree_get(compare_find_deployed(c, s), "publishedPorts");
+    const struct tree_node *list =
+        tree_get(tree_get(find_workload(manifest, s), "spec"), "publishedPorts");
     struct image_port old;
 
     for (const struct tree_node *item = patch_first(list); item != NULL; item = item->next)
@@ -150,6 +154,35 @@ bool compare_publishes(struct compose *c, const struct service *s, struct image_
             old.number == port.number && old.published == port.published)
             return true;
     return false;
+}
+
+const char *compare_find_page(struct compose *c, const struct service *s, uint16_t number)
+{
+    return find_page(read_previous(c), s, number);
+}
+
+bool compare_publishes(struct compose *c, const struct service *s, struct image_port port)
+{
+    return publishes(read_previous(c), s, port);
+}
+
+/* The port that APP.local leads to does not count, because it was never published. */
+static bool has_opened(const struct compose *c, const struct tree_document *manifest,
+                       const struct service *s, struct image_port port)
+{
+    const char *page = port.udp ? NULL : find_page(manifest, s, port.number);
+
+    return publishes(manifest, s, port) || (page != NULL && strcmp(page, c->input->app) != 0);
+}
+
+bool compare_was_opened(struct compose *c, const struct service *s, struct image_port port)
+{
+    const char *text = c->input->is_limited ? NULL : c->input->release;
+    const struct tree_document *release = NULL;
+
+    if (text != NULL && tree_parse(&c->arena, "", text, strlen(text), &release, NULL) != ERR_NONE)
+        release = NULL;
+    return has_opened(c, read_previous(c), s, port) || has_opened(c, release, s, port);
 }
 
 void compare_with_previous(struct compose *c)

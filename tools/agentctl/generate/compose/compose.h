@@ -52,8 +52,9 @@ struct compose_input {
     /* Sets *@description, which is borrowed, to {"image": the name with its digest, "config"}. */
     int (*describe)(void *context, const struct image_name *name, const json_t **description,
                     struct err *err);
-    /* NULL, or else why the port cannot be published. @is_served: the app has it behind a Route. */
-    const char *(*refuse_port)(void *context, struct image_port port, bool is_served);
+    /* NULL, or else why the port cannot be published. @was_opened: the owner has opened it before.
+     */
+    const char *(*refuse_port)(void *context, struct image_port port, bool was_opened);
 };
 
 struct compose_output {

@@ -205,7 +205,8 @@ void skip_refuse_shared_network(struct compose *c, const struct entry *mode, con
 
 /* ---- pages.c ---- */
 
-void pages_find_password(struct compose *c); /* sets .has_password, once .main is known */
+void pages_find_password(struct compose *c);      /* sets .has_password, once .main is known */
+bool pages_had_password(const struct compose *c); /* before this change */
 /* Whether that port of c->current would lead around the password, and so must not be published. */
 bool pages_need_cover(struct compose *c, struct image_port port);
 void pages_cover(struct compose *c, struct image_port port);
@@ -262,6 +263,9 @@ const struct tree_node *compare_find_deployed(struct compose *c, const struct se
 /* The name of the Route that leads to port @number of @s now, or NULL. */
 const char *compare_find_page(struct compose *c, const struct service *s, uint16_t number);
 bool compare_publishes(struct compose *c, const struct service *s, struct image_port port);
+/* Whether @port is published or is a further page, now or in the release that the owner goes back
+ * to. */
+bool compare_was_opened(struct compose *c, const struct service *s, struct image_port port);
 
 bool ports_is_for_this_host(const struct service_port *listed);
 bool ports_has_udp(const struct service *s, uint16_t number);

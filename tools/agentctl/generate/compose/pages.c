@@ -16,6 +16,11 @@ static bool has_auth(const struct tree_node *route)
     return patch_first(tree_get(route, "auth")) != NULL;
 }
 
+bool pages_had_password(const struct compose *c)
+{
+    return has_auth(c->input->deployed_route);
+}
+
 /* "password APP remove" writes a null. */
 static bool has_owner_decided(const struct tree_node *route)
 {
@@ -90,8 +95,7 @@ static enum image_port_protocol guess_protocol(const struct service *s, struct i
 bool pages_need_cover(struct compose *c, struct image_port port)
 {
     const struct compose_input *input = c->input;
-    bool was_uncovered = has_auth(input->deployed_route) &&
-                         !is_exempt(input->deployed_route, port) &&
+    bool was_uncovered = pages_had_password(c) && !is_exempt(input->deployed_route, port) &&
                          compare_publishes(c, c->current, port);
 
     if (!c->has_password || guess_protocol(c->current, port) == IMAGE_PORT_OTHER ||

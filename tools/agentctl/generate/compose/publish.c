@@ -21,20 +21,13 @@ static bool is_published(const struct compose *c, const struct service *own, str
     return false;
 }
 
-/* The port that APP.local led to before is not among them: it was never published. */
-static bool has_deployed_further_page(struct compose *c, const struct service *s, uint16_t number)
-{
-    return compare_find_page(c, s, number) != NULL &&
-           strcmp(compare_find_page(c, s, number), c->input->app) != 0;
-}
-
 /* A page that has its Route keeps it, whoever makes the change. */
 static const char *find_objection(struct compose *c, const struct service *s,
                                   struct image_port port, bool needs_cover)
 {
     bool is_for_web = port.published == DESIRED_HTTP_PORT || port.published == DESIRED_HTTPS_PORT ||
                       port.published == DESIRED_NODE_PORT;
-    bool is_served = !port.udp && has_deployed_further_page(c, s, port.number);
+    bool was_opened = compare_was_opened(c, s, port);
     size_t count = json_array_size(json_object_get(s->spec, "ports")) +
                    json_array_size(json_object_get(s->spec, "publishedPorts"));
 
@@ -44,8 +37,8 @@ static const char *find_objection(struct compose *c, const struct service *s,
         return "that port or number is published already";
     if (count >= DESIRED_PORTS_MAX)
         return "the service has too many ports";
-    return is_served && needs_cover ? NULL
-                                    : c->input->refuse_port(c->input->context, port, is_served);
+    return was_opened && needs_cover ? NULL
+                                     : c->input->refuse_port(c->input->context, port, was_opened);
 }
 
 static const char *format_port(struct compose *c, struct image_port port)
@@ -86,6 +79,22 @@ static bool is_listed_earlier(const struct service *s, const struct service_port
     return false;
 }
 
+/* A command prints no notes, but must say that it closes a port, or that one stays closed although
+ * the password is gone. */
+static void report_objection(struct compose *c, const struct service_port *listed,
+                             const char *objection)
+{
+    bool loses_password = !c->has_password && pages_had_password(c);
+    bool is_news = loses_password || compare_publishes(c, c->current, listed->port);
+
+    if (c->input->occasion != COMPOSE_PUSH && is_news)
+        compose_warn(c, "%s of %s is not published, because %s", format_port(c, listed->port),
+                     c->current->name, objection);
+    else
+        compose_note(c, listed->entry, "%s is not published, because %s",
+                     format_port(c, listed->port), objection);
+}
+
 /* Returns whether the port is to be published. If not, it has said why. */
 static bool decide_port(struct compose *c, const struct service_port *listed)
 {
@@ -105,8 +114,7 @@ static bool decide_port(struct compose *c, const struct service_port *listed)
         return false;
     objection = find_objection(c, s, port, needs_cover);
     if (objection != NULL)
-        compose_note(c, listed->entry, "%s is not published, because %s", format_port(c, port),
-                     objection);
+        report_objection(c, listed, objection);
     /* The owner's own list replaces the file's, and what it leaves out stays closed. */
     else if (needs_cover && patch_is_empty(setting) && !is_listed_earlier(s, listed))
         pages_cover(c, port);
