@@ -37,6 +37,22 @@ const struct desired_route *route_edit_origin(const struct route_edit *edit,
     return route;
 }
 
+static int refuse_name(const struct desired *desired, const char *name, struct err *err)
+{
+    const struct desired_workload *w = desired_workload(desired, name);
+
+    if (w == NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "there is no app %s with a URL. The command apps lists them", name);
+    if (strcmp(w->app, name) != 0)
+        return err_set(err, ERR_NOTFOUND, "%s is a part of the app %s. Name that app", name,
+                       w->app);
+    return err_set(err, ERR_NOTFOUND,
+                   "%s has no URL, and so no names or password. To close its ports to the home "
+                   "network, run: settings %s set %s",
+                   name, name, w->image != NULL ? "publishedPorts=null" : "listen=cluster");
+}
+
 int route_edit_open(const struct context *context, const char *app, struct route_edit *edit,
                     struct err *err)
 {
@@ -45,9 +61,7 @@ int route_edit_open(const struct context *context, const char *app, struct route
     if (edit->desired == NULL)
         return err->code;
     edit->first = route_edit_next(edit, NULL);
-    if (edit->first == NULL)
-        return err_set(err, ERR_NOTFOUND, "there is no app %s with a URL. See agentctl apps", app);
-    return ERR_NONE;
+    return edit->first != NULL ? ERR_NONE : refuse_name(edit->desired, app, err);
 }
 
 void route_edit_close(struct route_edit *edit)

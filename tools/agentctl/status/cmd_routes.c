@@ -1,6 +1,7 @@
 /* agentctl routes: lists the host names and ports that the reverse proxy (HAProxy) serves. */
 #include <stdio.h>
 
+#include "agent/desired/policy/home.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
@@ -51,6 +52,13 @@ static void print_routes(const struct context *context, const json_t *document)
                         member_string(document, "problem"));
 }
 
+static bool is_public_url(const char *at)
+{
+    char host[256];
+
+    return sscanf(at, "%*[a-z]://%255[^/]", host) == 1 && home_is_public_name(host);
+}
+
 static void print_open(const struct context *context, const json_t *items)
 {
     static const char *const columns[] = {"FROM", "AT", "WORKLOAD", "NOTE", NULL};
@@ -64,16 +72,19 @@ static void print_open(const struct context *context, const json_t *items)
         if (tunnel[0] != '\0')
             table_cell(table, TABLE_BAD, "internet (%s)", tunnel);
         else
-            table_cell(table, TABLE_PLAIN, "LAN");
+            table_cell(table, TABLE_PLAIN,
+                       is_public_url(member_string(item, "at")) ? "LAN, internet" : "LAN");
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "at"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "workload"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "note"));
     }
     table_print(table);
     if (!context->quiet)
-        printf("\nCovey asks for no password here; a program may have a login of its own.\n"
-               "To protect a pushed app or an image, use the command: password APP set USER\n"
-               "In a manifest of your own, use spec.auth of a Route, or spec.listen: cluster.\n");
+        printf(
+            "\nCovey asks for no password here; a program may have a login of its own.\n"
+            "The internet reaches a public name or a published port if the router forwards to it.\n"
+            "To protect a pushed app or an image, use the command: password APP set USER\n"
+            "In a manifest of your own, use spec.auth of a Route, or spec.listen: cluster.\n");
 }
 
 static int show_open(const struct context *context)
