@@ -285,7 +285,8 @@ struct status_data {
     enum status_data_problem problem;
     char text[STATUS_DATA_TEXT_MAX]; /* the problem and what to do; "": none */
     struct problem details;
-    bool moves; /* it is to leave its drained node, or is on its way */
+    bool moves;           /* it is to leave its drained node, or is on its way */
+    bool may_be_replaced; /* it is on this node, and an absent node may have newer data */
     struct status_current current;
     struct debian system;         /* that has written it; unknown without spec.dataFormat */
     const char *upgraded_by;      /* the node that is upgrading it, or NULL */

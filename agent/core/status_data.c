@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/data/disks.h"
+#include "agent/core/data/replaced.h"
 #include "agent/core/data/systems.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/current/current.h"
@@ -318,6 +319,7 @@ int status_fill_data(const struct work *work, struct status *status)
         status->data_count++;
         out->claim = claim;
         out->kept = data_binds(data, claim, w);
+        out->may_be_replaced = out->kept && w != NULL && replaced_is_possible(data, claim);
         if (w != NULL && w->data_format != NULL)
             describe_system(data, out);
         describe_current(work, out);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/replaced.h"
 #include "agent/core/status_disk.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/pairs.h"
@@ -85,8 +86,8 @@ static void describe_settling(struct status_pair *out)
     problem_write(&out->details, out->text, sizeof out->text);
 }
 
-static void describe_waiting(const struct side *own, const struct peer *other, bool is_cut_off,
-                             struct status_pair *out)
+static void describe_waiting(const struct data *data, const struct side *own,
+                             const struct peer *other, bool is_cut_off, struct status_pair *out)
 {
     const char *name = own->peer->head.name;
     bool is_off = other != NULL && !flock_present(other);
@@ -109,7 +110,9 @@ static void describe_waiting(const struct side *own, const struct peer *other, b
                   other->head.name);
     advice_set(&problem->next, "%s: {}", is_off ? "Only if it is off for good, run" : "Run");
     /* The list has the folders that were set aside, which may be newer than any backup. */
-    if (own->value.filled)
+    if (own->value.filled && replaced_stops_other(data, out->name))
+        advice_add_command(&problem->next, REPLACED_COMMAND);
+    else if (own->value.filled)
         advice_add_command(&problem->next, "agentctl restore %s --accept-loss", out->name);
     else
         advice_add_command(&problem->next, "agentctl data list %s", out->name);
@@ -169,8 +172,8 @@ static void describe_alone(const struct status *status, const struct side *other
         snprintf(rest, size, ", until %s has become its standby", other->peer->head.name);
 }
 
-static void describe_pair(const struct status *status, const struct side *own,
-                          const struct side *other, struct status_pair *out)
+static void describe_pair(const struct data *data, const struct status *status,
+                          const struct side *own, const struct side *other, struct status_pair *out)
 {
     const char *detail = own->value.detail;
     const char *colon = detail[0] != '\0' ? ": " : "";
@@ -195,7 +198,7 @@ static void describe_pair(const struct status *status, const struct side *own,
                  out->name, out->primary, out->standby, colon, detail);
         break;
     case PAIR_WAITING:
-        describe_waiting(own, other->peer, is_any_defended(status), out);
+        describe_waiting(data, own, other->peer, is_any_defended(status), out);
         break;
     case PAIR_SPLIT:
         problem_describe(&out->details, "%s is stopped: two of its copies have run alone",
@@ -260,7 +263,7 @@ static void fill_pair(const struct work *work, const struct status *status, stru
     if (out->state == PAIR_WAITING && is_settling(work, status, &own, &other, out->name))
         describe_settling(out);
     else
-        describe_pair(status, &own, &other, out);
+        describe_pair(work->data, status, &own, &other, out);
     if (out->state == PAIR_STARTING && out->serves && other.peer != NULL &&
         out->standby[0] != '\0' &&
         pairs_has_other_address(work, own.peer->id, out->name) !=

@@ -105,7 +105,7 @@ static const struct access_row rows[] = {
     {"data", .verb = "new", .right = RIGHT_DATA, .options = "--node --force"},
     {"data", .verb = "cancel", .right = RIGHT_DATA},
     {"data", .verb = "switchover", .right = RIGHT_DATA},
-    {"data", .verb = "promote", .right = RIGHT_ADMIN, .options = "--node --force --accept-loss"},
+    {"data", .verb = "promote", .right = RIGHT_ADMIN, .options = "--all --node --force --accept-loss"},
     {"data", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes --points",
      .usage = "APP", .summary = "delete the data of a removed app"},
 

@@ -61,6 +61,9 @@ class LateMember(AppTest, Page):
         self.type(self.pi1, "agentctl backup later.backup")
         self.flock.power_off(self.pi1, self.pi2)
         self.flock.power_on(self.pi1)
+        eventually(lambda: "may have taken it over" in self.pi1.ctl("status").stdout,
+                   self.pi1.headline)
+        self.flock.must(self.pi1, "restore", "notes", "--accept-loss")
         eventually(lambda: self.pi1.instances().get("notes.0", {}).get("state") == "ready",
                    self.pi1.headline, 2 * flock.WAIT_S)
         self.assertNotIn("The copies of notes.0", str(self.pi1.status()))

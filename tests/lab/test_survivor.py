@@ -99,6 +99,8 @@ class TwoPis(AppTest, Page):
         self.pi1.state.rename(self.pi1.folder / "new-card")
         (self.pi1.folder / "old-card").rename(self.pi1.state)
         self.flock.power_on(self.pi1)
+        eventually(lambda: "may have taken it over" in str(self.pi1.app("kept")), self.pi1.headline)
+        self.flock.must(self.pi1, "restore", "kept", "--accept-loss")
         eventually(lambda: "kept.0" in dict(self.pi1.processes()), self.pi1.headline,
                    2 * flock.WAIT_S)
         self.flock.power_on(self.pi2)

@@ -124,30 +124,6 @@ int currents_drop(void *io, const char *instance, const struct value_current *co
     return data_change_folder(m, "", (struct sim_folder){0}, done, context, err);
 }
 
-static uint32_t read_stored_epoch(const struct machine *m, size_t i)
-{
-    struct node_config config;
-    const struct data_claim *claim;
-    struct claims claims;
-    uint32_t epoch;
-
-    card_load(m, &config, &claims);
-    claim = claims_find(&claims, card_instance(i));
-    epoch = claim != NULL ? claim->epoch : 0;
-    claims_free(&claims);
-    return epoch;
-}
-
-bool currents_is_outdated(const struct machine *m, size_t i)
-{
-    const struct cluster *c = m->cluster;
-
-    for (size_t k = 0; c->has_restored_current && k < c->options.nodes; k++)
-        if (read_stored_epoch(&c->machines[k], i) > data_epoch(m->node, card_instance(i)))
-            return true;
-    return false;
-}
-
 /* ---- for scenarios ---- */
 
 void cluster_set_idle(struct cluster *c, bool is_idle)
@@ -187,7 +163,6 @@ void cluster_restore_current(struct cluster *c, size_t node)
                                    (json_int_t)claim->epoch, "sourceNode", m->data.machine.name,
                                    "source", COPY_CURRENT_AREA "/db.0", "folder", folder)))
         cluster_break(c, "the restore from the current copy was refused");
-    c->has_restored_current = true;
 }
 
 void cluster_promote_folder(struct cluster *c, size_t node)

@@ -185,11 +185,6 @@ static void check_start(struct machine *m, size_t i, const struct effect_start *
     uint64_t *own = &c->contents[i % SIM_KEPT]; /* a renamed instance has the same data */
     uint64_t *restored = &c->restored[i % SIM_KEPT];
 
-    /* docs/design/data.md allows that to a node that has not heard of the newer claim. */
-    if (currents_is_outdated(m, i)) {
-        folder->content = ++c->serials;
-        return;
-    }
     if (*restored != 0 && folder->content == *restored)
         *restored = 0;
     else if (*own != 0 && folder->content != *own)

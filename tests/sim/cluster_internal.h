@@ -174,6 +174,7 @@ struct shop_copy {
     uint64_t history; /* a forced promotion begins a new one */
     uint64_t commits; /* it has the first so many of that history */
     bool has_tail;    /* and one that was never acknowledged */
+    bool is_sole;     /* the folder's mark, not the pair's */
     struct pair_mark mark;
 };
 
@@ -370,7 +371,6 @@ struct cluster {
     uint64_t contents[SIM_KEPT]; /* of each instance's own folder; 0: it has none yet */
     uint64_t restored[SIM_KEPT]; /* the content that the operator wants instead; or 0 */
     bool is_idle;                /* programs write only as they start */
-    bool has_restored_current;   /* by a command, of which the other node cannot know */
     bool blocks_rounds;          /* no current copy gets through */
     uint64_t claim_writes;
     struct {
@@ -476,8 +476,6 @@ int currents_drop(void *io, const char *instance, const struct value_current *co
 int currents_store(struct machine *m, const struct copy_request *request,
                    const struct sim_current *read, struct err *err);
 void currents_publish(struct machine *m, size_t i);
-/* Whether another card has a later claim for folder @i than @m knows, after a failover. */
-bool currents_is_outdated(const struct machine *m, size_t i);
 
 /* cluster_copies.c */
 int copies_start(void *io, node_id from, node_id to, const struct copy_request *request,

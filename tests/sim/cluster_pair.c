@@ -48,7 +48,10 @@ static struct data_folder read_folder(const struct machine *m)
 {
     const struct shop_copy *copy = &m->card.shop;
 
-    return (struct data_folder){SHOP_INSTANCE, copy->id, .exists = copy->id != 0,
+    return (struct data_folder){SHOP_INSTANCE,
+                                copy->id,
+                                .exists = copy->id != 0,
+                                .is_sole = copy->is_sole,
                                 .has_files = copy->commits != 0,
                                 .is_empty = copy->id != 0 && copy->commits == 0};
 }
@@ -169,6 +172,14 @@ static void write_mark(struct machine *m, const struct task *task)
     m->card.shop.mark = task->mark.mark;
 }
 
+static void change_folder(struct shop_copy *copy, const struct effect_folder *effect)
+{
+    if (effect->change == FOLDER_IDENTIFY)
+        copy->id = effect->id;
+    else if (effect->change != FOLDER_ALLOW_EMPTY)
+        copy->is_sole = effect->change == FOLDER_MARK_SOLE;
+}
+
 static void plan_write(struct machine *m, const struct effect *effect)
 {
     struct cluster *c = m->cluster;
@@ -282,7 +293,7 @@ void shop_task(struct machine *m, const struct task *task)
         break;
     case STEP_FOLDER:
         if (m->card.shop.id == task->folder.previous)
-            m->card.shop.id = task->folder.id;
+            change_folder(&m->card.shop, &task->folder);
         post_folder(m);
         break;
     default:

@@ -41,6 +41,18 @@ BUGS = {
         "if (replaced_is_possible(data, claim))",
         "if (replaced_is_possible(data, NULL))",
     ),
+    "lone-pi-serves-a-folder-that-was-restored-elsewhere": Bug(
+        "sim.current-rules",
+        "agent/core/data/replaced.c",
+        "return !folder->was_sure;",
+        "return false;",
+    ),
+    "lone-pi-serves-a-replaced-primary": Bug(
+        "sim.standby-rules",
+        "agent/core/machine/pair_primary.c",
+        "superseded || view->is_in_doubt;",
+        "superseded;",
+    ),
     "returning-pi-is-passed-over": Bug(
         "sim.data-return",
         "agent/core/work/placement.c",

@@ -154,6 +154,55 @@ static void play_stalled_move(struct cluster *c, int owner)
     cluster_run(c, 10 * QUIET_MS);
 }
 
+/* The other node has restored db.0, and @old is off. Ends with only the other node on. */
+static void play_boots_after_restore(struct cluster *c, size_t old)
+{
+    size_t heir = 1 - old;
+    int64_t backed_up = cluster_backup_time(c, old);
+
+    cluster_run(c, QUIET_MS);
+    cluster_power_cut(c, heir, CLUSTER_NEVER);
+    cluster_start(c, old);
+    expect_on(c, -1, 5 * QUIET_MS, "while only the replaced node is on");
+    cluster_kill(c, old, 1000);
+    expect_on(c, -1, QUIET_MS, "after the agent of the replaced node has restarted");
+    if (is_sound(c) && cluster_backup_time(c, old) != backed_up)
+        cluster_break(c, "the replaced node has made a backup of its old folder");
+    cluster_power_cut(c, old, CLUSTER_NEVER);
+    cluster_start(c, heir);
+    expect_on(c, (int)heir, QUIET_MS, "while only the node that has restored it is on");
+}
+
+/* Begins and ends with db.0 on @node, and both nodes on. */
+static void play_blackouts(struct cluster *c, size_t node)
+{
+    size_t other = 1 - node;
+
+    cluster_partition(c, 1, 0);
+    expect_on(c, (int)node, QUIET_MS, "while the router restarts");
+    cluster_kill(c, node, 1000);
+    expect_on(c, (int)node, QUIET_MS, "after its agent has restarted without the router");
+    cluster_heal(c);
+    cluster_run(c, QUIET_MS);
+
+    cluster_power_cut(c, other, 2 * QUIET_MS);
+    cluster_power_cut(c, node, 1000);
+    expect_on(c, -1, QUIET_MS, "before the second node has booted");
+    expect_on(c, (int)node, 2 * QUIET_MS, "after both nodes have booted");
+
+    cluster_power_cut(c, other, CLUSTER_NEVER);
+    expect_on(c, (int)node, 5 * QUIET_MS, "without the other node");
+    cluster_power_cut(c, node, 1000);
+    expect_on(c, -1, QUIET_MS, "after a boot without the other node");
+    if (is_sound(c))
+        cluster_promote_folder(c, node);
+    expect_on(c, (int)node, 10000, "after data promote");
+    cluster_power_cut(c, node, 1000);
+    expect_on(c, (int)node, QUIET_MS, "after data promote and another boot");
+    cluster_start(c, other);
+    cluster_run(c, 10 * QUIET_MS);
+}
+
 void play_current_rules(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
@@ -167,6 +216,7 @@ void play_current_rules(struct scenario_run *run)
     play_alone(c, (size_t)owner);
     play_moves(c, owner);
     play_stalled_move(c, owner);
+    play_blackouts(c, (size_t)owner);
     cluster_set_idle(c, is_idle);
     cluster_run(c, 2 * QUIET_MS);
     cluster_stop(c, (size_t)owner, 3 * QUIET_MS); /* db.0 runs on without its agent */
@@ -181,6 +231,7 @@ void play_current_rules(struct scenario_run *run)
                       (long long)silent_s);
     cluster_restore_current(c, (size_t)(1 - owner));
     expect_on(c, 1 - owner, 10000, "after data restore");
+    play_boots_after_restore(c, (size_t)owner);
     cluster_start(c, (size_t)owner);
     expect_folders(c, is_idle ? 1 : 2, "after the first node's return");
 }
@@ -207,13 +258,6 @@ static void play_lone_boots(struct cluster *c, size_t node)
     cluster_power_cut(c, node, CLUSTER_NEVER);
     cluster_start(c, other);
     expect_on(c, (int)other, QUIET_MS, "while only the node that took over is on");
-    cluster_start(c, node);
-    cluster_run(c, 3 * QUIET_MS);
-
-    cluster_power_cut(c, node, CLUSTER_NEVER);
-    cluster_run(c, 2 * QUIET_MS);
-    cluster_power_cut(c, other, 1000);
-    expect_on(c, (int)other, QUIET_MS, "after a reboot, long after the other node has died");
     cluster_start(c, node);
     cluster_run(c, 3 * QUIET_MS);
 

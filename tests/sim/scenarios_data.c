@@ -196,7 +196,9 @@ void play_data_rules(struct scenario_run *run)
     expect_running(c, "db.1", "with all members back");
     for (size_t i = 0; i < cluster_count(c); i++)
         cluster_power_cut(c, i, (int)i == holder ? 1000 : CLUSTER_NEVER);
-    expect_on(c, "db.0", holder, "after its node has booted alone");
+    expect_on(c, "db.0", -1, "after its node has booted alone");
+    cluster_start(c, holder == 0);
+    expect_on(c, "db.0", holder, "with a majority of the nodes");
     play_returning_card(c, holder);
 }
 

@@ -196,6 +196,19 @@ static void play_blackout(struct cluster *c, size_t primary, size_t first, bool 
     expect_primary(c, primary, "after a power cut");
 }
 
+/* Both copies are sole. Begins and ends with only @chosen on. */
+static void play_lone_boots(struct cluster *c, size_t replaced, size_t chosen)
+{
+    cluster_run(c, QUIET_MS);
+    cluster_power_cut(c, chosen, CLUSTER_NEVER);
+    cluster_start(c, replaced);
+    if (cluster_run(c, QUIET_MS) && cluster_shop_copy(c, replaced).state != PAIR_WAITING)
+        cluster_break(c, "the sole copy that was replaced has booted alone and does not wait");
+    cluster_power_cut(c, replaced, CLUSTER_NEVER);
+    cluster_start(c, chosen);
+    expect_commits(c, QUIET_MS, "after a forced promotion and another boot");
+}
+
 /* Returns the primary. */
 static size_t play_deaths(struct cluster *c, size_t primary)
 {
@@ -215,6 +228,8 @@ static size_t play_deaths(struct cluster *c, size_t primary)
     cluster_run(c, QUIET_MS);
     cluster_shop_promote(c, standby);
     expect_commits(c, QUIET_MS, "after a forced promotion");
+    if (cluster_count(c) == 2)
+        play_lone_boots(c, primary, standby);
     cluster_start(c, primary);
     expect_primary(c, standby, "after the other sole copy is back");
     return standby;

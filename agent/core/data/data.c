@@ -136,6 +136,8 @@ void data_offer(struct data *data, struct data_claim claim)
     if (data_find(data, claim.instance) != NULL ||
         claims_count_live(&data->claims) < CLAIMS_LIVE_MAX) {
         merge_claim(data, &claim);
+        if (claim.state == DATA_KEPT && data_is_own(data, &claim))
+            replaced_note_use(data, claim.instance);
     } else if (!data->limit_reported) {
         data->limit_reported = true;
         outbox_event(data->outbox, EFFECT_ERROR, "data",
@@ -185,11 +187,11 @@ void data_assign(struct data *data, const struct data_claim *wanted)
         memcpy(claim.node_name, peer->head.name, sizeof claim.node_name);
         claim.epoch = next_epoch(known);
         /* The owner's word must win over a takeover of which this node has not heard. */
-        if (replaced_is_possible(data, known))
+        if (peer->self && replaced_is_possible(data, known))
             claim.epoch = next_epoch(&claim);
         merge_claim(data, &claim);
-        if (peer->self && data_find_folder(data, claim.instance) != NULL)
-            data_find_folder(data, claim.instance)->is_assigned = true;
+        if (peer->self)
+            replaced_note_choice(data, claim.instance);
     } else if (node_id_none(wanted->node) && known != NULL && known->state != DATA_RELEASED) {
         data_release(data, known);
     } else if (name_valid(wanted->node_name) && data_find(data, wanted->instance) == NULL) {
@@ -256,8 +258,7 @@ struct local_folder *data_find_folder(const struct data *data, const char *insta
     return NULL;
 }
 
-/* NULL: no memory. */
-static struct local_folder *add_folder(struct data *data, const char *instance)
+struct local_folder *data_add_folder(struct data *data, const char *instance)
 {
     struct local_folder *folder = data_find_folder(data, instance);
 
@@ -288,7 +289,7 @@ struct data_folder data_folder_of(const struct data *data, const char *instance)
 
 void data_folder_seen(struct data *data, const struct data_folder *seen)
 {
-    struct local_folder *folder = add_folder(data, seen->instance);
+    struct local_folder *folder = data_add_folder(data, seen->instance);
 
     if (folder == NULL)
         return;
@@ -304,7 +305,7 @@ void data_folder_seen(struct data *data, const struct data_folder *seen)
 
 void data_hold(struct data *data, const struct node_event_hold *event)
 {
-    struct local_folder *folder = add_folder(data, event->instance);
+    struct local_folder *folder = data_add_folder(data, event->instance);
 
     if (folder == NULL || (!event->on && folder->holds == 0))
         return;
@@ -381,7 +382,7 @@ void data_update_folder(struct data *data, struct local_folder *folder, enum fol
 
 void data_identify(struct data *data, const char *instance, uint64_t id)
 {
-    data_update_folder(data, add_folder(data, instance), FOLDER_IDENTIFY, id);
+    data_update_folder(data, data_add_folder(data, instance), FOLDER_IDENTIFY, id);
 }
 
 uint64_t data_random_id(const struct data *data)

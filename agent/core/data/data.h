@@ -17,9 +17,9 @@ struct local_folder {
     mono_t retry_at;    /* no EFFECT_FOLDER before this; zero: none is under way or has failed */
     int64_t held_until; /* Unix seconds: when the last hold ended; 0: there was none */
     /* The rest is for replaced.h. */
-    mono_t sure_until;   /* no other node can have taken over before this */
-    mono_t leased_until; /* the end of its lease, if that was held without such a doubt */
-    bool is_assigned;    /* this node has claimed it anew, and has heard no other one since */
+    mono_t sure_until; /* no other node can have failed over before this */
+    bool was_sure;     /* since the boot, this node has known that the folder was not replaced */
+    bool is_assigned;  /* this node has claimed it anew, and has heard no other one since */
 };
 
 struct data {
@@ -95,6 +95,8 @@ void data_identify(struct data *data, const char *instance, uint64_t id);
 void data_update_folder(struct data *data, struct local_folder *folder, enum folder_change change,
                         uint64_t id);
 struct local_folder *data_find_folder(const struct data *data, const char *instance); /* or NULL */
+/* The same, but adds an entry if there is none. NULL: no memory. */
+struct local_folder *data_add_folder(struct data *data, const char *instance);
 uint64_t data_random_id(const struct data *data);
 
 /* ---- exchange.c: the records ---- */

@@ -130,7 +130,10 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
         text_join(why->what, sizeof why->what, "; ", "the newest copy is %s old, on %s", age,
                   peer->head.name);
     }
-    if (current.is_newest_data && has_other_waiting(data, claim)) {
+    if (current.is_newest_data && has_condition && replaced_stops_other(data, "")) {
+        advice_set(&why->next, "%s run: {}", condition);
+        advice_add_command(&why->next, REPLACED_COMMAND);
+    } else if (current.is_newest_data && has_other_waiting(data, claim)) {
         advice_set(&why->next, "%s%s: {}. For all apps: {}", condition,
                    has_condition ? " run" : "Run");
         advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
@@ -223,7 +226,7 @@ static void describe_doubt(const struct data *data, const struct data_claim *cla
     problem_describe(why, "waits for %s, which may have taken it over and have newer data",
                      absent->head.name);
     advice_set(&why->next, "Switch it on. If it is off for good: {}");
-    advice_add_command(&why->next, "agentctl restore %s --accept-loss", find_name(data, claim));
+    advice_add_command(&why->next, REPLACED_COMMAND);
 }
 
 /* Finds the disk with the folder of @claim, if that does not work. */

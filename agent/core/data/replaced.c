@@ -1,36 +1,27 @@
 #include "agent/core/data/replaced.h"
 
 #include <assert.h>
-
-#include "agent/core/data/current.h"
-
-/* After so long under this node's lease, no absent node has a copy that is new enough. */
-#define SOLE_AFTER_MS ((CURRENT_LOSS_MAX_S + CURRENT_DETECTION_MAX_S) * INT64_C(1000))
+#include <string.h>
 
 /* How long another node must hold the lease before it takes over; 0: none does so by itself. */
-static int64_t find_delay_ms(const struct data *data, const struct data_claim *claim)
+static int64_t find_delay_ms(const struct data *data, const char *instance)
 {
     uint32_t replica;
-    const struct desired_workload *w =
-        claim != NULL && claim->state == DATA_KEPT && data_is_own(data, claim)
-            ? data_workload(data, claim->instance, &replica)
-            : NULL;
+    const struct desired_workload *w = data_workload(data, instance, &replica);
 
     return w != NULL ? (int64_t)w->backup.failover_s * 1000 : 0;
 }
 
-/* Since when all other nodes that could have a copy are absent. MONO_NEVER: one is present. */
-static mono_t find_alone_since(const struct data *data)
+/* The other members that could run an instance, or those of them that are present. */
+static size_t count_other_workers(const struct data *data, bool must_be_present)
 {
-    mono_t since = MONO_ZERO;
+    const struct flock *flock = data->flock;
+    size_t count = 0;
 
-    for (size_t i = 0; i < data->flock->peer_count; i++) {
-        const struct peer *peer = &data->flock->peers[i];
-
+    for (const struct peer *peer = flock->peers; peer < flock->peers + flock->peer_count; peer++)
         if (!peer->self && peer->head.role != VALUE_ROLE_WITNESS)
-            since = mono_max(since, flock_present(peer) ? MONO_NEVER : peer->since);
-    }
-    return since;
+            count += !must_be_present || flock_present(peer);
+    return count;
 }
 
 /* When a majority was last known to have the same claims as this node; MONO_ZERO: it is not now.
@@ -55,14 +46,6 @@ static mono_t find_agreement(const struct data *data)
     return 2 * agreeing > flock->peer_count ? at : MONO_ZERO;
 }
 
-static bool has_other_worker(const struct data *data)
-{
-    for (size_t i = 0; i < data->flock->peer_count; i++)
-        if (!data->flock->peers[i].self && data->flock->peers[i].head.role != VALUE_ROLE_WITNESS)
-            return true;
-    return false;
-}
-
 static mono_t find_sure_until(const struct data *data, const struct local_folder *folder,
                               int64_t delay_ms)
 {
@@ -72,62 +55,110 @@ static mono_t find_sure_until(const struct data *data, const struct local_folder
                                 : mono_max(folder->sure_until, mono_add(agreed, delay_ms));
 }
 
+/* The rule. Without a delay only the owner replaces a folder, after switching its node off. So a
+ * node that was sure stays so until it boots, however long it hears nobody. */
+static bool is_in_doubt(const struct data *data, const struct local_folder *folder,
+                        int64_t delay_ms)
+{
+    bool is_chosen = folder->seen.is_sole || folder->is_assigned;
+
+    if (is_chosen || count_other_workers(data, false) == 0)
+        return false;
+    if (delay_ms == 0)
+        return !folder->was_sure;
+    return mono_reached(data->core->now, find_sure_until(data, folder, delay_ms));
+}
+
+bool replaced_doubts_folder(const struct data *data, const char *instance)
+{
+    const struct local_folder *folder = data_find_folder(data, instance);
+
+    return folder != NULL && is_in_doubt(data, folder, find_delay_ms(data, instance));
+}
+
+static bool is_kept_here(const struct data *data, const struct data_claim *claim)
+{
+    return claim != NULL && claim->state == DATA_KEPT && data_is_own(data, claim);
+}
+
 bool replaced_is_possible(const struct data *data, const struct data_claim *claim)
 {
-    int64_t delay_ms = find_delay_ms(data, claim);
-    const struct local_folder *folder =
-        delay_ms > 0 ? data_find_folder(data, claim->instance) : NULL;
+    return is_kept_here(data, claim) && replaced_doubts_folder(data, claim->instance);
+}
 
-    if (folder == NULL || folder->seen.is_sole || folder->is_assigned || !has_other_worker(data))
-        return false;
-    return mono_reached(data->core->now, find_sure_until(data, folder, delay_ms));
+bool replaced_stops_other(const struct data *data, const char *workload)
+{
+    for (size_t i = 0; i < data->claims.count; i++) {
+        const struct data_claim *claim = &data->claims.items[i];
+        uint32_t replica;
+        const struct desired_workload *w = data_workload(data, claim->instance, &replica);
+        bool is_wanted = w != NULL && replica < w->replicas && data_binds(data, claim, w);
+
+        if (is_wanted && strcmp(w->name, workload) != 0 && replaced_is_possible(data, claim))
+            return true;
+    }
+    return false;
+}
+
+void replaced_note_use(struct data *data, const char *instance)
+{
+    struct local_folder *folder =
+        data_find(data, instance) != NULL ? data_add_folder(data, instance) : NULL;
+
+    if (folder != NULL)
+        folder->was_sure = true;
+}
+
+void replaced_note_choice(struct data *data, const char *instance)
+{
+    struct local_folder *folder = data_find_folder(data, instance);
+
+    if (folder != NULL)
+        folder->is_assigned = true;
 }
 
 void replaced_note_lease(struct data *data, const char *instance, bool is_running, mono_t until)
 {
-    const struct data_claim *claim = data_find(data, instance);
-    int64_t delay_ms = find_delay_ms(data, claim);
-    struct local_folder *folder = delay_ms > 0 ? data_find_folder(data, instance) : NULL;
+    int64_t delay_ms = find_delay_ms(data, instance);
+    struct local_folder *folder = data_find_folder(data, instance);
 
+    if (delay_ms == 0 || folder == NULL || !is_kept_here(data, data_find(data, instance)))
+        return;
     /* A lease that was gained after a long gap says nothing about that gap. But a process that an
      * earlier agent has started has outlived none: its shim would have ended it. */
-    if (folder == NULL || (!is_running && replaced_is_possible(data, claim)))
-        return;
-    folder->leased_until = until;
-    folder->sure_until = mono_max(folder->sure_until, mono_add(until, delay_ms));
+    if (is_running || !is_in_doubt(data, folder, delay_ms))
+        folder->sure_until = mono_max(folder->sure_until, mono_add(until, delay_ms));
 }
 
-static void update_folder(struct data *data, struct local_folder *folder, mono_t alone_since)
+static void update_folder(struct data *data, struct local_folder *folder, bool is_alone)
 {
-    int64_t delay_ms = find_delay_ms(data, data_find(data, folder->seen.instance));
-    mono_t now = data->core->now;
-    bool is_alone = !mono_is_never(alone_since);
-    bool has_outrun_copies = is_alone && mono_before(now, folder->leased_until) &&
-                             mono_diff(now, alone_since) >= SOLE_AFTER_MS;
+    int64_t delay_ms = find_delay_ms(data, folder->seen.instance);
+    bool is_chosen = folder->seen.is_sole || folder->is_assigned;
+    bool is_sure = !is_in_doubt(data, folder, delay_ms) || !mono_is_zero(find_agreement(data));
 
+    assert(is_sure || !is_chosen);
+    data->changed = data->changed || (is_sure && !folder->was_sure);
+    folder->was_sure = is_sure;
     if (delay_ms > 0)
         folder->sure_until = find_sure_until(data, folder, delay_ms);
-    if (!is_alone && folder->is_assigned) {
-        folder->is_assigned = false;
-        folder->sure_until = mono_max(folder->sure_until, mono_add(now, delay_ms));
+    if (!is_chosen)
+        return;
+    if (is_alone) {
+        if (!folder->seen.is_sole)
+            data_update_folder(data, folder, FOLDER_MARK_SOLE, 0);
+        return;
     }
-    if (folder->seen.is_sole && !is_alone) {
-        /* No copy can become new enough before the mark is gone (current_choose_holder). */
-        folder->sure_until = mono_max(folder->sure_until, mono_add(now, delay_ms));
+    /* No copy can become new enough before the mark is gone (current_choose_holder). */
+    folder->sure_until = mono_max(folder->sure_until, mono_add(data->core->now, delay_ms));
+    folder->is_assigned = false;
+    if (folder->seen.is_sole)
         data_update_folder(data, folder, FOLDER_UNMARK_SOLE, 0);
-    } else if (!folder->seen.is_sole && delay_ms > 0 &&
-               (folder->is_assigned || has_outrun_copies)) {
-        assert(is_alone);
-        data_update_folder(data, folder, FOLDER_MARK_SOLE, 0);
-    }
 }
 
 void replaced_update(struct data *data)
 {
-    mono_t alone_since = find_alone_since(data);
+    bool is_alone = count_other_workers(data, false) > 0 && count_other_workers(data, true) == 0;
 
-    if (!has_other_worker(data))
-        return;
     for (size_t i = 0; i < data->folder_count; i++)
-        update_folder(data, &data->folders[i], alone_since);
+        update_folder(data, &data->folders[i], is_alone);
 }

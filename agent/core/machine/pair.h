@@ -46,6 +46,7 @@ struct pair_view {
         bool stored;
     } claim;
     bool folder_ok;    /* the folder is there, and is that of the mark, or else of the claim */
+    bool is_in_doubt;  /* the owner may have chosen another copy while this node was off */
     bool leaves;       /* this node is drained, or no longer fits the workload */
     bool cannot_store; /* this node's disk has failed */
     bool is_unwritten; /* no attempt to write pair.next has begun */

@@ -143,7 +143,7 @@ static void decide_sole(struct pair *m, struct pair_step *s)
     const struct pair_view *view = s->view;
     bool split = !pair_is_due(m, s, m->split_until);
     bool superseded = pair_is_superseded(m, s);
-    bool stops = split || superseded; /* R6 */
+    bool stops = split || superseded || view->is_in_doubt; /* R6, R13 */
     bool knows_claim = !node_id_none(view->claim.node);
     /* The standby tries a changed document first, and then takes over. */
     bool waits = !mono_is_zero(m->paired_at) && is_standby_present(m, s) &&

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/data/replaced.h"
 #include "agent/core/data/systems.h"
 #include "proto/base/quote.h"
 #include "proto/base/shorten.h"
@@ -174,6 +175,7 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
     view->folder_ok = id != 0 && data_folder_check(&folder, id) == DATA_FLAG_NONE;
     if (m->mark.role == PAIR_ROLE_NONE)
         return;
+    view->is_in_doubt = replaced_doubts_folder(work->data, copy->instance);
     view->leaves =
         flock_self(work->flock)->facts.draining || !work_may_run(work, w, work->core->config.self);
     if (m->mark.role == PAIR_ROLE_SOLE || m->storing)
@@ -449,8 +451,10 @@ static void promote_copy(struct work *work, const struct pair_copy *copy)
     /* Only an epoch above the term counts as the owner's choice. A damaged mark has no term. */
     if (mark->role != PAIR_ROLE_DAMAGED && mark->term > epoch)
         epoch = mark->term;
-    if (mark->filled && folder != 0)
-        data_claim_here(work->data, copy->instance, folder, epoch + 1);
+    if (!mark->filled || folder == 0)
+        return;
+    data_claim_here(work->data, copy->instance, folder, epoch + 1);
+    replaced_note_choice(work->data, copy->instance);
 }
 
 static void take_test(struct work *work, struct pair_copy *copy, int code)

@@ -116,6 +116,9 @@ void work_update(struct work *work)
     bool changed;
 
     singletons_apply_changes(work);
+    /* Until the first desired state arrives, the stored members may not be admitted yet. */
+    if (work->core->desired != NULL && !work->core->left)
+        replaced_update(data);
     changed = concern_is_pending(work) || work->place_dirty || data->changed;
     /* Also without a desired state: this node's folders count before it stores a proposal. */
     if (changed)
@@ -144,7 +147,6 @@ void work_update(struct work *work)
     }
     current_update_moves(work);
     failover_update(work);
-    replaced_update(data);
     shutdown_update(work);
     copy_before_update(work);
     if (changed)
@@ -171,6 +173,7 @@ void work_found(struct work *work, const struct node_event_instance *event)
     if (release_take_event(work, NODE_FOUND, event) || one_off_take_event(work, NODE_FOUND, event))
         return;
     (void)effect_base(event->instance, base);
+    replaced_note_use(work->data, base);
     instance = instance_find(work, base);
     if (process == NULL && instance != NULL && instance->next == NULL) {
         handover_found(work, instance, event);

@@ -447,6 +447,8 @@ static json_t *data_folders(const struct status *status)
         }
         if (d->moves)
             json_object_set_new(item, "moves", json_true());
+        if (d->may_be_replaced)
+            json_object_set_new(item, "mayBeReplaced", json_true());
         json_array_append_new(items, item);
     }
     return items;

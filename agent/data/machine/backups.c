@@ -287,7 +287,9 @@ static node_id choose_target(struct backup_task *b, const struct desired_backup 
 static void queue_if_due(struct backup_task *b, const struct desired_backup *settings)
 {
     bool waits = b->state != BACKUP_IDLE || alone_hand_over(b, choose_target(b, settings, false));
-    bool is_due = !waits && !node_id_none(choose_target(b, settings, true));
+    /* A copy of an outdated folder would count as the newest backup. */
+    bool may_be_outdated = node_may_be_replaced(b->machine->node, b->instance);
+    bool is_due = !waits && !may_be_outdated && !node_id_none(choose_target(b, settings, true));
     bool awaits_record = b->schedule.copied != 0 && !b->schedule.is_published;
     mono_t now = data_now(b->machine);
 

@@ -87,10 +87,15 @@ static json_t *confirm_folder(struct data_machine *machine, const char *instance
 json_t *data_verb_promote(struct data_machine *machine, const json_t *request, struct err *err)
 {
     const char *name = listing_text(request, "name");
+    const struct desired_workload *workload;
     char instance[DATA_INSTANCE_MAX];
+    bool is_pair;
 
-    snprintf(instance, sizeof instance, "%.*s.0", (int)strcspn(name, "."), name);
-    if (node_may_be_replaced(machine->node, instance))
+    snprintf(instance, sizeof instance, "%s%s", name, strchr(name, '.') == NULL ? ".0" : "");
+    workload = node_workload_of(machine->node, instance);
+    is_pair = workload != NULL && workload->pair != NULL &&
+              node_pair_copy(machine->node, workload->name).role != PAIR_ROLE_NONE;
+    if (!is_pair && node_may_be_replaced(machine->node, instance))
         return confirm_folder(machine, instance, err);
     return submit_request(machine, request, NODE_PAIR_PROMOTE, check_promote, err);
 }

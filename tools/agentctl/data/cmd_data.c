@@ -475,6 +475,9 @@ static int cmd_data(const struct context *context, int argc, char **argv)
         return data_list(context, argc == 2 ? argv[1] : NULL);
     if (context->watch)
         return usage("data", "can only watch its list: remove -w");
+    if (strcmp(argv[0], "promote") == 0 && option_given(context, "--all") &&
+        option_given(context, "--accept-loss"))
+        return data_restore_all(context, argc);
     if (strcmp(argv[0], "switchover") == 0 || strcmp(argv[0], "promote") == 0)
         return argc == 2 ? change_roles(context, argv[0], argv[1])
                          : usage("data", "%s needs the name of one pair", argv[0]);
@@ -522,6 +525,7 @@ static const struct command_option data_options[] = {
     {"--yes", .help = "delete without asking", .verb = "remove"},
     {"--accept-loss", .help = "confirm that the other copy's newer data may be lost",
      .verb = "promote"},
+    {"--all", .help = "start all that wait for a Pi that is off for good", .verb = "promote"},
     {"--node", "NODE", .help = "use the copy on this node", .verb = "promote"},
     {"--force",
      .help = "go on although a silent node is still running, or the\nother Pi cannot store what is "

@@ -158,7 +158,7 @@ static bool report_waiting_pairs(const struct listing *list)
 }
 
 /* All get their folders before any is waited for, because one may depend on another. For the
- * same reason, none is waited for after a failure, or while a pair waits. */
+ * same reason, none is waited for after a failure, or while a pair or a folder waits. */
 static int restore_waiting(const struct context *context)
 {
     json_t *operations = json_array(), *operation;
@@ -175,6 +175,7 @@ static int restore_waiting(const struct context *context)
     }
     status = install_all(context, &list, operations);
     waits = !report_waiting_pairs(&list);
+    waits = !data_report_doubts(context) && waits;
     json_array_foreach(operations, i, operation)
     {
         const struct listing_item item = listing_find(&list, member_string(operation, "name"));
@@ -189,7 +190,8 @@ static int restore_waiting(const struct context *context)
 
         print_json(context, document);
         json_decref(document);
-    } else if (waits && status == 0 && json_array_size(operations) == 0 && !context->quiet) {
+    } else if (waits && status == 0 && json_array_size(operations) == 0 && !context->quiet &&
+               !option_given(context, "--accept-loss")) {
         puts("No workload waits for its data.");
     }
     json_decref(operations);
@@ -199,7 +201,14 @@ static int restore_waiting(const struct context *context)
 
 int data_restore_all(const struct context *context, int argc)
 {
+    int promoted = 0, restored;
+
     if (argc > 1 || option_given(context, "--from"))
         return usage("data", "restore --all takes neither a name nor --from");
-    return confirm_node_is_gone(context) ? restore_waiting(context) : err_exit_status(ERR_CONFLICT);
+    if (!confirm_node_is_gone(context))
+        return err_exit_status(ERR_CONFLICT);
+    if (option_given(context, "--accept-loss"))
+        promoted = data_promote_waiting(context);
+    restored = restore_waiting(context);
+    return promoted != 0 ? promoted : restored;
 }

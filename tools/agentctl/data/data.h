@@ -172,6 +172,10 @@ bool data_pair_is_whole(const struct context *context,
                         const char *name); /* with a current standby */
 int data_switch_over(const struct context *context, const char *name, struct err *err);
 int data_promote(const struct context *context, const char *name); /* returns the exit status */
+/* The same for each folder and pair that waits because an absent Pi may have newer data. */
+int data_promote_waiting(const struct context *context);
+/* Says if such a folder waits, and returns whether one does. */
+bool data_report_doubts(const struct context *context);
 
 /* ---- k3s.c: for k3s' datastore and volumes ---- */
 

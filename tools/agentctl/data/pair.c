@@ -139,15 +139,15 @@ int data_switch_over(const struct context *context, const char *name, struct err
     return rc;
 }
 
-/* An app that fails over by itself waits like a pair, if the other Pi may have newer data. */
-static int promote_folder(const struct context *context, const char *name)
+/* An app with files waits like a pair, if the other Pi may have newer data. */
+static int promote_folder(const struct context *context, const char *name, const char *node)
 {
     json_t *answer = NULL;
     struct err err;
 
     if (client_post(context, "/v1/data/promote",
-                    json_pack("{s:s, s:s*}", "name", name, "node", option_value(context, "--node")),
-                    &answer, &err) != ERR_NONE)
+                    json_pack("{s:s, s:s*}", "name", name, "node", node), &answer,
+                    &err) != ERR_NONE)
         return fail(&err);
     if (context->json)
         print_member(context, "DataPair", "primary", member_string(answer, "node"));
@@ -158,12 +158,94 @@ static int promote_folder(const struct context *context, const char *name)
     return 0;
 }
 
+/* The node of the only copy that is present, or else of the primary. */
+static const char *find_leading_node(const json_t *pair)
+{
+    return member_string(pair, member_is(pair, "primary", "") ? "standby" : "primary");
+}
+
+static int promote_copy(const struct context *context, const json_t *pair, const char *node)
+{
+    json_t *body = json_pack("{s:s, s:s*}", "name", member_string(pair, "name"), "node",
+                             node[0] != '\0' ? node : NULL);
+    struct err err;
+    int rc = client_post(context, "/v1/data/promote", body, NULL, &err);
+
+    if (rc == ERR_NONE)
+        rc = await_primary(context, pair, node, &err);
+    return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+/* Whether the instance of the status's data @folder waits for an absent Pi, and is no pair. */
+static bool is_folder_in_doubt(const json_t *status, const json_t *folder)
+{
+    const char *instance = member_string(folder, "instance");
+    char workload[NODE_NAME_MAX + 1];
+
+    snprintf(workload, sizeof workload, "%.*s", (int)strcspn(instance, "."), instance);
+    return member_true(folder, "mayBeReplaced") &&
+           member_find(json_object_get(status, "pairs"), "name", workload) == NULL;
+}
+
+bool data_report_doubts(const struct context *context)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const json_t *folder;
+    bool is_found = false;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "data"), i, folder)
+    {
+        is_found = is_found || is_folder_in_doubt(status, folder);
+    }
+    if (is_found)
+        fputs("Apps that have their data on this Pi still wait, because another Pi may have newer "
+              "data. If that Pi is off for good: agentctl restore --all --accept-loss\n",
+              stderr);
+    json_decref(status);
+    return is_found;
+}
+
+int data_promote_waiting(const struct context *context)
+{
+    struct context each = *context; /* the caller prints the only JSON document */
+    json_t *status = NULL;
+    const json_t *item;
+    struct err err;
+    int result = 0, rc;
+    size_t i;
+
+    each.quiet = context->quiet || context->json;
+    each.json = false;
+    if (client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err) != ERR_NONE)
+        return fail(&err);
+    json_array_foreach(json_object_get(status, "data"), i, item)
+    {
+        rc = is_folder_in_doubt(status, item)
+                 ? promote_folder(&each, member_string(item, "instance"),
+                                  member_string(item, "node"))
+                 : 0;
+        result = rc != 0 ? rc : result;
+    }
+    json_array_foreach(json_object_get(status, "pairs"), i, item)
+    {
+        bool lacks_copy = member_is(item, "primary", "") || member_is(item, "standby", "");
+
+        rc = member_is(item, "state", "waiting") && lacks_copy
+                 ? promote_copy(&each, item, find_leading_node(item))
+                 : 0;
+        result = rc != 0 ? rc : result;
+    }
+    json_decref(status);
+    return result;
+}
+
 int data_promote(const struct context *context, const char *name)
 {
     const char *chosen = option_value(context, "--node");
     struct err err;
-    json_t *pair, *body;
-    int rc;
+    json_t *pair;
+    int status;
 
     if (!option_given(context, "--accept-loss"))
         return usage("data", "promote loses any writes that only the other copy has. If its node "
@@ -172,7 +254,7 @@ int data_promote(const struct context *context, const char *name)
         return err_exit_status(ERR_CONFLICT);
     pair = fetch_pair(context, name, &err);
     if (pair == NULL)
-        return err.code == ERR_NOTFOUND ? promote_folder(context, name) : fail(&err);
+        return err.code == ERR_NOTFOUND ? promote_folder(context, name, chosen) : fail(&err);
     if (chosen == NULL && member_is(pair, "state", "split")) {
         json_decref(pair);
         return usage("restore", "needs --node here, to say which copy is to be used");
@@ -188,12 +270,7 @@ int data_promote(const struct context *context, const char *name)
         json_decref(pair);
         return fail(&err);
     }
-    if (chosen == NULL)
-        chosen = member_string(pair, member_is(pair, "primary", "") ? "standby" : "primary");
-    body = json_pack("{s:s, s:s*}", "name", name, "node", chosen[0] != '\0' ? chosen : NULL);
-    rc = client_post(context, "/v1/data/promote", body, NULL, &err);
-    if (rc == ERR_NONE)
-        rc = await_primary(context, pair, chosen, &err);
+    status = promote_copy(context, pair, chosen != NULL ? chosen : find_leading_node(pair));
     json_decref(pair);
-    return rc == ERR_NONE ? 0 : fail(&err);
+    return status;
 }

@@ -379,8 +379,8 @@ static const struct command_option restore_options[] = {
     {"--force", .help = "go on although a silent node is still running"},
     {"--empty", .help = "give its data up, and start it on an empty folder"},
     {"--yes", .help = "confirm what a refusal has asked you to confirm"},
-    {"--accept-loss",
-     .help = "start a pair or an app that waits for newer data on a Pi\nthat is off for good"},
+    {"--accept-loss", .help = "start a pair or an app that waits for newer data on a Pi\nthat is "
+                              "off for good; with --all: everything that waits"},
     {"--verify", .help = "only check the newest copy, in a scratch folder"},
     {"--offsite", .help = "give all that have lost their data the newest snapshot"},
     {"--sheet", .help = "after a fire: all apps, by the recovery sheet on standard input"},
