@@ -64,7 +64,8 @@ services:
 
     def test_only_a_push_closes_what_is_open(self):
         self.plan_one('ports: ["80:80", "6379:6379"]')
-        bound, previous = 'ports: ["127.0.0.1:80:80", "10.8.0.1:6379:6379"]', self.answer["manifest"]
+        bound = 'ports: ["127.0.0.1:80:80", "10.8.0.1:6379:6379"]'
+        previous = self.answer["manifest"]
         spec = self.plan_one(bound, previous=previous, command=True)
         self.assertEqual((self.answer.get("password") or "", spec["publishedPorts"]),
                          ("", ["6379:6379"]))
@@ -107,8 +108,9 @@ workloads: {app-films: {publishedPorts: null}}""")
 
     def test_a_way_around_an_earlier_password_waits_for_the_push(self):
         self.plan(self.MEDIA)
-        previous, both = self.answer["manifest"], self.PASSWORD + "\ndeployedRoute: {auth: {secret: s}}"
-        for source, is_command, count in (both, True, 1), (both, False, 3), (self.PASSWORD, True, 3):
+        previous, new = self.answer["manifest"], self.PASSWORD
+        earlier = new + "\ndeployedRoute: {auth: {secret: s}}"
+        for source, is_command, count in (earlier, True, 1), (earlier, False, 3), (new, True, 3):
             self.plan(self.MEDIA, source=source, previous=previous, command=is_command)
             self.assertEqual(len(list_routes(self.answer)), count, (source, is_command))
 

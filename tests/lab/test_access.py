@@ -35,7 +35,7 @@ class Access(FrontTest):
                 ),
                 "apps/web/users.yaml": cls.users(),
                 "apps/web/programs.yaml": joined(mirror("shop", 5000), mirror("blog", 5001)),
-                "apps/tunnel/tunnel.yaml": tunnel("blog.lan", *(f"{host}.lan" for host in "abcdef")),
+                "apps/tunnel/tunnel.yaml": tunnel("blog.lan", *(f"{one}.lan" for one in "abcdef")),
                 "apps/web/routes.yaml": joined(
                     route("a", "a.lan", "shop", auth=AUTH),
                     route("a-public", "a.lan", "shop", path="/public"),

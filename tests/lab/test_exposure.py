@@ -129,7 +129,8 @@ class Exposure(ImageTest):
             answers = [self.visit(visitor, name, port=port) for port in (80, 443, 30683)]
             answers.append(self.visit(visitor, name, server_name=PUBLIC))
             texts += [text for status, text in answers if status == 200]
-        pages = {found[0] or found[1] or "status" for text in texts for found in PAGES.findall(text)}
+        pages = {page or blog or "status"
+                 for text in texts for page, blog, _ in PAGES.findall(text)}
         return pages, ports
 
     def expect_status(self, status: int, visitor: Visitor, *request: str, **where: object) -> None:

@@ -20,7 +20,8 @@ class Openings(upgrade_lab.UpgradeTest):
     release = "0.7"
 
     def push_ports(self, app: str, web: str, other: str) -> None:
-        services = {"web": {"build": ".", "ports": [web]}, "other": {"build": ".", "ports": [other]}}
+        services = {"web": {"build": ".", "ports": [web]},
+                    "other": {"build": ".", "ports": [other]}}
         own = Path(self.commit(app, {"Dockerfile": DOCKERFILE}))
         (own / "base.tar").write_bytes(images.base().archive)
         self.push(app, {"compose.yaml": json.dumps({"services": services})})

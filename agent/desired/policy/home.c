@@ -66,10 +66,10 @@ struct home home_make(const struct desired *desired, const struct addr *own, uns
 
         add_network(&home, (struct desired_allowed){addr_from_ipv4_number(first), (uint8_t)prefix});
     }
-    for (size_t i = 0; i < text_list_count(texts); i++) {
+    for (; texts != NULL && *texts != NULL; texts++) {
         struct desired_allowed listed;
 
-        if (!format_read_network(texts[i], &listed.address, &listed.prefix))
+        if (!format_read_network(*texts, &listed.address, &listed.prefix))
             continue;
         add_network(&home, listed);
         if (is_router(&home, &listed) || listed.prefix == 0)
