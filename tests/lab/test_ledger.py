@@ -94,6 +94,7 @@ class Ledger(LinkTest):
 
     def test_2_the_brokers_pi_dies_and_one_command_brings_it_back(self) -> None:
         home, other = self.await_both_ready()
+        self.publish(home)  # the flow of orders alone need not change the broker's files
         self.flock.power_off(home)
         eventually(lambda: "restore" in other.headline(), other.headline)
         self.assertIn("will come again", self.shell("restore", "--all", pi=other.name).stderr)
@@ -103,7 +104,8 @@ class Ledger(LinkTest):
         self.assertEqual(self.query(other, repeated), ["t"])
 
         self.flock.power_on(home)
-        eventually(lambda: home.has_event("rabbitmq.0", "has writes that the copy"), home.events)
+        eventually(lambda: home.has_event("rabbitmq.0", "has writes that the copy"),
+                   lambda: self.shell("data", "list", "rabbitmq", pi=home.name).stdout)
         self.assertIn(f"restore rabbitmq folder-on-{home.name}",
                       self.shell("restore", "rabbitmq", "--list", pi=home.name).stdout)
         point = json.loads(self.shell("points", "create", "rabbitmq", "-o", "json").stdout)["id"]
