@@ -2,6 +2,7 @@
 
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/offsite.h"
+#include "agent/desired/policy/precautions.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
 
@@ -252,6 +253,23 @@ static const struct schema_table system_updates_table = {
     .fields = system_updates_fields,
 };
 
+static const struct schema_field declined_fields[] = {
+    {.name = "alerts",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct precautions, alerts),
+     .help = "the status does not ask for a channel for alerts"},
+    {.name = "offsite",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct precautions, offsite),
+     .help = "the status does not ask for an off-site backup"},
+    {.name = NULL},
+};
+
+static const struct schema_table declined_table = {
+    .size = sizeof(struct precautions),
+    .fields = declined_fields,
+};
+
 static const struct schema_field cluster_spec_fields[] = {
     {.name = "pool",
      .type = SCHEMA_TEXT,
@@ -294,6 +312,12 @@ static const struct schema_field cluster_spec_fields[] = {
      .since = SCHEMA_0_3,
      .offset = offsetof(struct kind_cluster, offsite),
      .help = "regular encrypted backups outside the cluster, with restic"},
+    {.name = "declined",
+     .type = SCHEMA_OBJECT,
+     .table = &declined_table,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_cluster, declined),
+     .help = "what the owner does without; agentctl decline sets it"},
     {.name = "systemUpdates",
      .type = SCHEMA_OBJECT,
      .table = &system_updates_table,

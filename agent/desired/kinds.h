@@ -63,6 +63,7 @@ struct kind_cluster {
     const char *const *proxies, *const *private_networks;
     const struct desired_certificates *certificates;
     const struct kind_system_updates *system_updates;
+    const struct precautions *declined;
 };
 
 struct kind_env {

@@ -75,6 +75,8 @@ static const struct access_row rows[] = {
     {"disk", .verb = "add", .right = RIGHT_ADMIN, .options = "--name --no-wait",
      .usage = "LABEL", .summary = "use a USB disk of this Pi"},
     {"disk", .verb = "remove", .right = RIGHT_ADMIN, .options = "--no-wait"},
+    {"decline", .right = RIGHT_ADMIN, .options = "--no-wait",
+     .usage = "alerts|offsite", .summary = "do without alerts or an off-site backup"},
     {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
      .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
 

@@ -24,7 +24,7 @@ extern const struct command bootstrap_command, import_command, config_command, s
 
 extern const struct command one_off_command, domain_command, password_command, destroy_command;
 extern const struct command settings_command, stop_command, start_command, files_command,
-    files_work_command, image_command, disk_command;
+    files_work_command, image_command, disk_command, decline_command;
 
 #define GROUP_MAX 24
 
@@ -50,7 +50,7 @@ static const struct {
         &timeout_command, &dismiss_command}},
     {"Operate workloads and data", {
         &exec_command, &suspend_command, &resume_command, &points_command, &file_command, &offsite_command,
-        &disk_command}},
+        &disk_command, &decline_command}},
     {"Manage nodes", {
         &init_command, &token_command, &join_command, &node_command, &drain_command,
         &undrain_command, &upgrade_command, &system_command, &protect_command, &software_command,

@@ -6,6 +6,7 @@
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/web/status_json.h"
 #include "agent/desired/policy/policy.h"
+#include "agent/desired/policy/precautions.h"
 #include "agent/desired/policy/recommended.h"
 #include "agent/sys/os_clock.h"
 
@@ -57,6 +58,18 @@ static void add_protections(json_t *document, const struct desired *desired)
     json_object_set_new(document, "unconvertedApps", apps);
 }
 
+/* The cluster works without them, so they are no condition either. */
+static void add_precautions(json_t *document, const struct desired *desired)
+{
+    const struct precautions missing = precautions_missing(desired);
+    const char *message = precautions_describe(missing);
+
+    if (message != NULL)
+        json_object_set_new(document, "missingPrecautions",
+                            json_pack("{s:b, s:b, s:s}", "alerts", (int)missing.alerts, "offsite",
+                                      (int)missing.offsite, "message", message));
+}
+
 json_t *api_status(struct api *api)
 {
     struct status *status;
@@ -78,8 +91,10 @@ json_t *api_status(struct api *api)
         return NULL;
     document = status_json(status);
     json_object_set_new(document, "k3s", api_k3s(api, status));
-    if (status->desired != NULL)
+    if (status->desired != NULL) {
         add_protections(document, status->desired);
+        add_precautions(document, status->desired);
+    }
     status_free(status);
     json_object_set_new(document, "wire", wire_json(api));
     json_object_set_new(document, "machine", machine_json(api));

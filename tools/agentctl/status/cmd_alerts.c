@@ -2,11 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/policy/precautions.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/login/os_login.h"
 
-#define SENDER "alert-sender" /* the example's apps/alerts */
-#define MANAGER "alertmanager"
 #define TEST_S 150 /* long enough to send a message on every channel */
 
 static const json_t *find_item(const json_t *list, const char *name)
@@ -100,13 +99,13 @@ static void add_manager_alerts(const struct context *context, json_t *document)
     struct err err;
     size_t i;
 
-    if (find_server(context, MANAGER, address, sizeof address, &err) != ERR_NONE ||
+    if (find_server(context, ALERT_MANAGER, address, sizeof address, &err) != ERR_NONE ||
         address[0] == '\0')
         return;
     server.socket = address;
     others = client_get(&server, "/api/v2/alerts?active=true&silenced=false", &err);
     if (others == NULL)
-        fprintf(stderr, "agentctl: cannot list the alerts of " MANAGER ": %s\n", err.text);
+        fprintf(stderr, "agentctl: cannot list the alerts of " ALERT_MANAGER ": %s\n", err.text);
     json_array_foreach(others, i, alert)
     {
         const json_t *labels = json_object_get(alert, "labels");
@@ -162,8 +161,8 @@ static int test_manager(const struct context *server, struct err *err)
     if (client_post(server, "/api/v2/alerts", alerts, NULL, err) != ERR_NONE)
         return fail(err);
     if (!server->quiet)
-        puts(MANAGER ": a test alert was submitted; it should reach the configured receivers "
-                     "within a minute");
+        puts(ALERT_MANAGER ": a test alert was submitted; it should reach the configured receivers "
+                           "within a minute");
     return 0;
 }
 
@@ -174,13 +173,14 @@ static int send_test(const struct context *context)
     struct err err;
     int status = 0;
 
-    if (find_server(context, SENDER, sender_at, sizeof sender_at, &err) != ERR_NONE ||
-        find_server(context, MANAGER, manager_at, sizeof manager_at, &err) != ERR_NONE)
+    if (find_server(context, ALERT_SENDER, sender_at, sizeof sender_at, &err) != ERR_NONE ||
+        find_server(context, ALERT_MANAGER, manager_at, sizeof manager_at, &err) != ERR_NONE)
         return fail(&err);
     if (sender_at[0] == '\0' && manager_at[0] == '\0')
-        return fail_with(ERR_NOTFOUND, "alerts are not delivered: neither " SENDER " nor " MANAGER
-                                       " is ready. To enable notifications, see "
-                                       "apps/alerts/alerts.yaml in the example");
+        return fail_with(ERR_NOTFOUND,
+                         "alerts are not delivered: neither " ALERT_SENDER " nor " ALERT_MANAGER
+                         " is ready. To enable notifications, see "
+                         "apps/alerts/alerts.yaml in the example");
     sender.socket = sender_at;
     manager.socket = manager_at;
     if (sender_at[0] != '\0')

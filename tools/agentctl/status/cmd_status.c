@@ -286,6 +286,12 @@ static void print_protections(const json_t *document)
                 "its app.");
 }
 
+static void print_precautions(const json_t *missing)
+{
+    if (missing != NULL)
+        printf("\n%s\n", member_string(missing, "message"));
+}
+
 static void print_summary_line(const char *label, const char *text)
 {
     if (text[0] != '\0')
@@ -351,6 +357,7 @@ static void print_status(const struct context *context, const json_t *document)
     print_drift(json_object_get(document, "drift"));
     print_waiting(document);
     print_protections(document);
+    print_precautions(json_object_get(document, "missingPrecautions"));
 }
 
 /* The summary of the cluster has the cause and the next step, also for a problem of this app. */
