@@ -12,6 +12,29 @@
 #include "proto/base/disk_paths.h"
 #include "tools/agentctl/data/offsite/offsite.h"
 
+json_t *host_folders_list(const struct desired *desired)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+        const struct desired_storage storage = storage_of(w);
+
+        for (size_t k = 0; w->data_from == NULL && k < storage.granted_count; k++) {
+            const struct host_folder *folder = &storage.granted[k];
+
+            if (folder->is_backed_up &&
+                json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "path", folder->path,
+                                                      "disk", folder->disk, "app", w->app,
+                                                      "workload", w->name)) != 0) {
+                json_decref(list);
+                return NULL;
+            }
+        }
+    }
+    return list;
+}
+
 /* ---- backing up ---- */
 
 static bool is_mounted(const char *path)

@@ -32,6 +32,9 @@ struct offsite {
     char folder[PATH_MAX];  /* STATE/OFFSITE_FOLDER */
     char disk[PATH_MAX];    /* where this process has mounted a USB disk, or "" */
     int lock;
+    /* These two see the disks that are mounted after this process has got a mount namespace. */
+    FILE *outer_mounts;          /* NULL before that */
+    int outer_root;              /* is open with .outer_mounts */
     const char *snapshot, *node; /* that a restore is to use; borrowed, or NULL */
     bool may_ask;                /* for the password, because the user has given none */
 };
@@ -251,6 +254,22 @@ void host_folders_gather(const struct offsite *offsite, struct gathering *gather
 /* Writes @path, which is a host folder or in one, to the new name @to. Errors: ERR_EXISTS,
  * ERR_NOTFOUND, and those of restic_run. */
 int host_folders_get(struct offsite *offsite, const char *path, const char *to, struct err *err);
+
+/* Returns the folders of @desired that have ":offsite", as [{path, disk, app, workload}], or NULL
+ * without memory. */
+json_t *host_folders_list(const struct desired *desired);
+
+/* ---- os_host_folders_restore.c ---- */
+
+/* @folder is an item of that list. Errors: ERR_UNREACHABLE, with what the owner must do. */
+int host_folder_check_mounted(const struct offsite *offsite, const json_t *folder, struct err *err);
+
+/* Gives the mounted folder @path the files that it lacks, from @snapshot or the newest earlier one
+ * of @snapshots that has it. With @only_if_lost, a folder that has any of them is left as it is.
+ * Errors: ERR_NOSPACE, ERR_IO, and those of restic_run. */
+int host_folder_restore(const struct offsite *offsite, const json_t *snapshots,
+                        const json_t *snapshot, const char *path, bool only_if_lost,
+                        struct err *err);
 
 /* ---- locks.c ---- */
 

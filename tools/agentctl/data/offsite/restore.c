@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/data/os_offsite.h"
+#include "agent/desired/desired.h"
 #include "agent/k3s/k3s.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/offsite/offsite.h"
@@ -269,18 +270,56 @@ static size_t try_restore(const struct offsite *offsite, const struct listing *l
     return 1;
 }
 
+/* They come first, so that no app starts on an empty one. Adds each that is not back to the array
+ * @lacking, and returns how many there are in all. */
+static size_t restore_host_folders(const struct offsite *offsite, const json_t *snapshots,
+                                   json_t *lacking)
+{
+    const char *host = offsite->snapshot == NULL ? offsite->host : NULL;
+    const json_t *snapshot = snapshot_find(snapshots, offsite->snapshot, host, NULL);
+    struct desired *desired = fetch_desired(offsite->context, "/v1/files", NULL, NULL);
+    json_t *folders = desired != NULL ? host_folders_list(desired) : NULL, *folder;
+    size_t i, count = json_array_size(folders);
+    struct err err;
+
+    json_array_foreach(folders, i, folder)
+    {
+        const char *path = member_string(folder, "path");
+
+        if (!member_true(offsite->settings, "makesBackups")) { /* only that Pi has the folder */
+            offsite_say(offsite, "If %s is lost, run this on %s too", path,
+                        member_string(offsite->settings, "madeBy"));
+        } else if (host_folder_check_mounted(offsite, folder, &err) != ERR_NONE ||
+                   host_folder_restore(offsite, snapshots, snapshot, path, true, &err) !=
+                       ERR_NONE) {
+            (void)fail(&err);
+            json_array_append(lacking, folder);
+        }
+    }
+    json_decref(folders);
+    desired_free(desired);
+    return count;
+}
+
 /* k3s' data has no claim, so the newest snapshot says what there was. */
 static int restore_all(const struct offsite *offsite, const struct listing *list,
                        const json_t *snapshots, struct err *err)
 {
     const json_t *newest = snapshot_find(snapshots, NULL, offsite->host, NULL), *name;
-    size_t i, failures = 0, count = 0;
+    json_t *lacking = json_array();
+    size_t host_count = restore_host_folders(offsite, snapshots, lacking);
+    size_t i, failures = json_array_size(lacking), count = 0;
 
-    for (i = 0; i < list->count; i++)
-        if (list->items[i].state == LISTING_WAITING) {
-            failures += try_restore(offsite, list, &list->items[i], snapshots);
+    for (i = 0; i < list->count; i++) {
+        const struct listing_item *item = &list->items[i];
+        bool lacks_folder = member_find(lacking, "workload", item->workload) != NULL;
+
+        if (item->state == LISTING_WAITING && !lacks_folder) {
+            failures += try_restore(offsite, list, item, snapshots);
             count++;
         }
+    }
+    json_decref(lacking);
     json_array_foreach(json_object_get(newest, "data"), i, name)
     {
         struct listing_item item = listing_find(list, json_string_value(name));
@@ -292,10 +331,11 @@ static int restore_all(const struct offsite *offsite, const struct listing *list
     }
     if (failures > 0)
         return err_set(err, ERR_IO, "%zu of %zu data folders were not restored completely",
-                       failures, count);
+                       failures, count + host_count);
     if (!offsite->context->quiet && !offsite->context->json)
-        puts(count > 0 ? "The workloads are starting: agentctl --timeout 300 wait healthy"
-                       : "No workload waits for its data, so nothing was restored.");
+        puts(count > 0        ? "The workloads are starting: agentctl --timeout 300 wait healthy"
+             : host_count > 0 ? "No workload waits for a data folder."
+                              : "No workload waits for its data, so nothing was restored.");
     return ERR_NONE;
 }
 

@@ -15,6 +15,7 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "agent/sys/os_mounts.h"
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/data/offsite/offsite.h"
@@ -119,6 +120,19 @@ static int use_ssh_key(const struct offsite *offsite, const char *key, struct er
     return rc == ERR_NONE ? set_variable("PATH", path, strlen(path), err) : rc;
 }
 
+static int open_outer_view(struct offsite *offsite, struct err *err)
+{
+    offsite->outer_root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (offsite->outer_root < 0)
+        return err_errno(err, ERR_IO, errno, "open /");
+    offsite->outer_mounts = fopen(MOUNT_TABLE, "re");
+    if (offsite->outer_mounts != NULL)
+        return ERR_NONE;
+    err_errno(err, ERR_IO, errno, "open " MOUNT_TABLE);
+    close(offsite->outer_root);
+    return ERR_IO;
+}
+
 /* In a private mount namespace, a disk that is unmounted during the backup stays mounted, so restic
  * never writes into the folder below it. */
 static int begin_session(struct offsite *offsite, struct err *err)
@@ -127,6 +141,8 @@ static int begin_session(struct offsite *offsite, struct err *err)
                                            "RESTIC_PASSWORD_COMMAND"};
     int rc = os_folder_make(OFFSITE_MEMORY, 0700, 0755, err);
 
+    if (rc == ERR_NONE && offsite->outer_mounts == NULL)
+        rc = open_outer_view(offsite, err);
     if (rc != ERR_NONE)
         return rc;
     if (access(OFFSITE_RESTIC, X_OK) != 0)
@@ -355,5 +371,9 @@ void offsite_close(struct offsite *offsite)
     machine_unmount_disk(offsite);
     if (offsite->lock >= 0)
         close(offsite->lock);
+    if (offsite->outer_mounts != NULL) {
+        (void)fclose(offsite->outer_mounts);
+        close(offsite->outer_root);
+    }
     json_decref(offsite->settings);
 }

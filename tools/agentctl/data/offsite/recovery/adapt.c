@@ -1,20 +1,23 @@
 /* Rewrites the manifests of a lost cluster for the new one: the Pis' names, the keys of the
- * secrets, the pool, and the destination of the backups. */
+ * secrets, the pool, the disks, and the destination of the backups. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/cluster/persist/os_old_card.h"
+#include "agent/desired/hardware/storage.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/offsite.h"
+#include "proto/base/disk_paths.h"
 #include "tools/agentctl/data/offsite/recovery/recovery.h"
 #include "tools/agentctl/data/offsite/sheet.h"
+#include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/generate/yaml_replace.h"
 #include "tools/agentctl/repository/files/pool_text.h"
 #include "tools/agentctl/repository/files/secret_file.h"
 
 struct adaptation {
     const struct recovery *recovery;
-    const struct desired *lost;
+    const struct desired *lost, *current;
     const char *self;
     const json_t *keys; /* [{node, key}] of the new Pis */
     json_t *successors; /* the new name by each old one; null if there are too few Pis */
@@ -252,6 +255,34 @@ static void move_pool(const struct adaptation *a, const char *path, struct text 
     text_free(&notes);
 }
 
+/* ---- disks ---- */
+
+static bool has_uuid(const struct desired_map *disks, const char *uuid)
+{
+    for (size_t i = 0; i < disks->count; i++)
+        if (text_equals(disks->pairs[i].value, uuid))
+            return true;
+    return false;
+}
+
+/* A disk that the owner has added to the new cluster takes the place of the one with its name. */
+static int keep_new_disks(const struct adaptation *a, struct text *file, struct err *err)
+{
+    const struct desired_map old = storage_list_disks(a->lost);
+    const struct desired_map added = storage_list_disks(a->current);
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; rc == ERR_NONE && i < added.count; i++) {
+        const char *const keys[] = {"spec", "disks", added.pairs[i].name, NULL};
+        char quoted[DISK_UUID_MAX + 2];
+
+        snprintf(quoted, sizeof quoted, "'%s'", added.pairs[i].value);
+        if (!has_uuid(&old, added.pairs[i].value))
+            rc = settings_file_set_cluster(file, "cluster.yaml", keys, quoted, err);
+    }
+    return rc;
+}
+
 /* ---- all of it ---- */
 
 static int adapt_file(const struct adaptation *a, const char *path, struct text *file,
@@ -265,6 +296,8 @@ static int adapt_file(const struct adaptation *a, const char *path, struct text 
                                      a->recovery->offsite->repository, err);
     if (rc == ERR_NONE && old != NULL && old->node != NULL)
         rc = offsite_replace_setting(file, "node", old->node, a->self, err);
+    if (rc == ERR_NONE && text_equals(path, "cluster.yaml"))
+        rc = keep_new_disks(a, file, err);
     for (size_t i = 0; rc == ERR_NONE && i < a->lost->secret_count; i++)
         if (text_equals(a->lost->secrets[i].file, path))
             rc = reseal(a, &a->lost->secrets[i], file, err);
@@ -279,6 +312,7 @@ int recovery_adapt(const struct recovery *recovery, const struct desired *lost,
     json_t *keys = client_get(recovery->context, "/v1/secrets/keys", err), *text;
     struct adaptation a = {.recovery = recovery,
                            .lost = lost,
+                           .current = current,
                            .self = member_string(recovery->offsite->settings, "node"),
                            .keys = json_object_get(keys, "items"),
                            .successors = json_object()};

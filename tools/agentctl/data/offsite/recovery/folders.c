@@ -1,4 +1,5 @@
-/* Brings back the data folders of a recovery, each as soon as its app is applied. */
+/* Brings back the data folders of a recovery, each as soon as its app is applied and has its host
+ * folders. */
 #include <string.h>
 
 #include "agent/data/os_offsite.h"
@@ -7,6 +8,7 @@
 #include "tools/agentctl/data/offsite/recovery/recovery.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/repository/branch/branch.h"
 
 #define CLAIM_MS 60000     /* for all members to store a claim */
 #define START_MS 600000    /* for an app that has its data, and that another Pi checks */
@@ -14,18 +16,19 @@
 
 struct filling {
     const struct recovery *recovery;
-    json_t *folders;
+    json_t *folders, *host_folders;
     json_t *parts;    /* the set of the apps, and cluster.yaml, which has the backups' settings */
-    json_t *failures; /* by a folder's name: why this attempt has given it up */
+    json_t *failures; /* by a folder's name or path: why this attempt has given it up */
     json_t *shown;    /* by app: the state that was printed last */
     mono_t moved_at;  /* when something was last under way */
     mono_t ends_at;
 
     /* These are of one round. */
     json_t *status;
-    json_t *stuck;  /* by app: why its data does not come */
-    size_t missing; /* folders */
-    bool is_moving; /* something is under way that will end by itself */
+    json_t *stuck;   /* by app: why its data does not come */
+    json_t *lacking; /* the set of the apps that wait for a host folder */
+    size_t missing;  /* folders of both kinds */
+    bool is_moving;  /* something is under way that will end by itself */
     bool is_starting;
     bool is_open; /* an app has no verdict */
     bool has_failed;
@@ -175,7 +178,8 @@ static bool advance_folder(struct filling *f, json_t *folder, const struct listi
     }
     if (json_object_get(folder, "copy") == NULL) {
         rc = fetch_folder(f->recovery, folder, item, &err);
-    } else if (item->workload[0] == '\0') { /* its app is still at a gate */
+    } else if (item->workload[0] == '\0' || json_object_get(f->lacking, app) != NULL) {
+        /* Its app is still at a gate, or would start on an empty host folder. */
         return false;
     } else {
         node = choose_node(item, NULL, member_string(folder, "newNode"), &err);
@@ -187,6 +191,65 @@ static bool advance_folder(struct filling *f, json_t *folder, const struct listi
     }
     if (rc != ERR_NONE)
         json_object_set_new(f->failures, item->name, json_string_nocheck(err.text));
+    return true;
+}
+
+/* ---- host folders ---- */
+
+static int restore_host_folder(const struct recovery *recovery, const char *path, struct err *err)
+{
+    const json_t *snapshot =
+        snapshot_find(recovery->snapshots, member_string(recovery->plan, "snapshot"), NULL, NULL);
+    int rc =
+        host_folder_restore(recovery->offsite, recovery->snapshots, snapshot, path, false, err);
+    json_t *change = json_pack("{s:b, s:{s:b}}", "retries", true, "hostFolders", path, true);
+
+    if (rc == ERR_NONE && json_object_update_recursive(recovery->plan, change) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_decref(change);
+    return rc == ERR_NONE ? store_plan(recovery, err) : rc;
+}
+
+static bool is_back(const struct filling *f, const json_t *folder)
+{
+    const json_t *paths = json_object_get(f->recovery->plan, "hostFolders");
+
+    return json_object_get(paths, member_string(folder, "path")) != NULL;
+}
+
+static void note_host_folder(struct filling *f, const json_t *folder)
+{
+    if (is_back(f, folder))
+        return;
+    f->missing++;
+    json_object_set_new(f->lacking, member_string(folder, "app"), json_true());
+}
+
+/* As advance_folder. */
+static bool advance_host_folder(struct filling *f, const json_t *folder)
+{
+    const char *path = member_string(folder, "path"), *app = member_string(folder, "app");
+    const json_t *disk =
+        member_find(json_object_get(f->status, "disks"), "name", member_string(folder, "disk"));
+    json_t *failure = json_object_get(f->failures, path);
+    struct err err;
+
+    if (is_back(f, folder))
+        return false;
+    if (failure != NULL) {
+        json_object_set(f->stuck, app, failure);
+        return false;
+    }
+    if (host_folder_check_mounted(f->recovery->offsite, folder, &err) != ERR_NONE) {
+        json_object_set_new(f->stuck, app, json_string_nocheck(err.text));
+        f->is_moving = f->is_moving || member_is(disk, "state", "mounting");
+        return false;
+    }
+    if (restore_host_folder(f->recovery, path, &err) == ERR_NONE)
+        return true;
+    if (err.code == ERR_IO && json_is_false(json_object_get(disk, "canHoldData")))
+        err_wrap(&err, "exFAT and NTFS cannot hold every name, link and owner, so try ext4");
+    json_object_set_new(f->failures, path, json_string_nocheck(err.text));
     return true;
 }
 
@@ -247,6 +310,7 @@ static int run_round(struct filling *f, struct err *err)
     bool has_advanced = false;
     const char *app;
     json_t *value;
+    size_t i;
     int rc;
 
     json_decref(f->status);
@@ -256,9 +320,12 @@ static int run_round(struct filling *f, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     json_object_clear(f->stuck);
+    json_object_clear(f->lacking);
     f->missing = 0;
     f->is_moving = f->is_starting = f->is_open = f->has_failed = false;
-    for (size_t i = 0; i < json_array_size(f->folders) && !has_advanced; i++) {
+    /* A large host folder takes hours, so the apps without one get their data first. */
+    json_array_foreach(f->host_folders, i, value) note_host_folder(f, value);
+    for (i = 0; i < json_array_size(f->folders) && !has_advanced; i++) {
         json_t *folder = json_array_get(f->folders, i);
         struct listing_item item = listing_find(&list, member_string(folder, "name"));
 
@@ -267,6 +334,8 @@ static int run_round(struct filling *f, struct err *err)
         f->missing++;
         has_advanced = advance_folder(f, folder, &item);
     }
+    for (i = 0; i < json_array_size(f->host_folders) && !has_advanced; i++)
+        has_advanced = advance_host_folder(f, json_array_get(f->host_folders, i));
     listing_free(&list);
     json_object_foreach(f->parts, app, value) view_app(f, app);
     if (has_advanced) {
@@ -334,7 +403,21 @@ static int report_apps(const struct filling *f, struct err *err)
         return data_check_restored(f->recovery->context, NULL, err);
     return err_set(err, ERR_DEGRADED,
                    "not all apps run, and %zu of %zu data folders are missing: see agentctl status",
-                   f->missing, json_array_size(f->folders));
+                   f->missing, json_array_size(f->folders) + json_array_size(f->host_folders));
+}
+
+/* They are read from the branch, so the owner gives one up by taking :offsite from it. */
+static int list_host_folders(struct filling *f, struct err *err)
+{
+    json_t *files = NULL;
+    struct desired *desired = branch_read_for_change(f->recovery->context, &files, err);
+
+    json_decref(files);
+    if (desired == NULL)
+        return err->code;
+    f->host_folders = host_folders_list(desired);
+    desired_free(desired);
+    return f->host_folders != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 }
 
 int recovery_fill_folders(const struct recovery *recovery, struct err *err)
@@ -345,11 +428,15 @@ int recovery_fill_folders(const struct recovery *recovery, struct err *err)
                         .failures = json_object(),
                         .shown = json_object(),
                         .stuck = json_object(),
+                        .lacking = json_object(),
                         .ends_at = mono_add(os_clock_now(), ATTEMPT_MS)};
-    bool has_memory = f.failures != NULL && f.stuck != NULL &&
+    bool has_memory = f.failures != NULL && f.stuck != NULL && f.lacking != NULL &&
                       json_object_set_new(f.parts, "cluster.yaml", json_true()) == 0;
-    int rc = has_memory ? run_rounds(&f, err) : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    int rc = has_memory ? list_host_folders(&f, err)
+                        : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 
+    if (rc == ERR_NONE)
+        rc = run_rounds(&f, err);
     if (rc == ERR_NONE && f.missing == 0)
         rc = offsite_discard(recovery->offsite, OFFSITE_REQUEST, err);
     if (rc == ERR_NONE)
@@ -358,6 +445,8 @@ int recovery_fill_folders(const struct recovery *recovery, struct err *err)
     json_decref(f.failures);
     json_decref(f.shown);
     json_decref(f.stuck);
+    json_decref(f.lacking);
+    json_decref(f.host_folders);
     json_decref(f.status);
     return rc;
 }

@@ -7,6 +7,7 @@
  *   tree      the tree that replaces it
  *   history   the lost cluster's last commit; "" if its history is left out
  *   apps      the set of the apps that have workloads
+ *   hostFolders   the set of the paths that are back
  *   retries   data has arrived since the apps were last tried
  *   folders   each has its lost claim (name, node, nodeId, folder), what is to be done (app,
  * snapshot, dump, newNode), and the result of fetching it (copy, time, empty; or damaged) */
