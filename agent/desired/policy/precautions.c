@@ -20,7 +20,7 @@ static bool sends_alerts(const struct desired_workload *w)
 
 struct precautions precautions_declined(const struct desired *desired)
 {
-    const struct precautions *declined = desired->spec->declined;
+    const struct precautions *declined = desired->spec != NULL ? desired->spec->declined : NULL;
 
     return declined != NULL ? *declined : (struct precautions){0};
 }
