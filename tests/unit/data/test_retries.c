@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/core/data/current.h"
+#include "agent/core/data/replaced.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/node_troubles.h"
 #include "agent/data/machine/inside.h"
@@ -138,6 +139,7 @@ static void show_folder(uint64_t id)
 {
     data_folder_seen(&node->data,
                      &(struct data_folder){"notes.0", id, .exists = true, .has_files = true});
+    replaced_note_use(&node->data, "notes.0");
 }
 
 static void boot(void)
