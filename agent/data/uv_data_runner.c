@@ -219,6 +219,20 @@ static int copy(void *io, node_id from, node_id to, const struct copy_request *r
     return copier_start(runner->copier, from, to, &placed, watcher, job, err);
 }
 
+static int look(void *io, const char *instance, const struct look_watcher *watcher, struct err *err)
+{
+    const struct data_runner *runner = io;
+
+    return copier_look(runner->copier, instance, watcher, err);
+}
+
+static void end_looks(void *io, const char *instance)
+{
+    const struct data_runner *runner = io;
+
+    copier_end_looks(runner->copier, instance);
+}
+
 static int run_hook(void *io, enum copy_hook hook, const char *instance,
                     const struct copy_watcher *watcher, struct err *err)
 {
@@ -276,6 +290,8 @@ void data_runner_enter(struct data_runner *runner)
                                       .discard = discard,
                                       .find_own_copy = find_own_copy,
                                       .scan = data_scan_folder,
+                                      .look = look,
+                                      .end_looks = end_looks,
                                       .use_current = data_use_current,
                                       .keep_current = data_keep_current,
                                       .drop_current = data_drop_current,

@@ -29,6 +29,7 @@ struct data_call {
     data_done *done;
     data_answered *answered;
     data_scanned *scanned;
+    void (*changed)(void *context);
     data_found *found;
     struct sim_backup backup;    /* that it is told of */
     struct copy_watcher watcher; /* of a hook */
@@ -290,6 +291,28 @@ static int scan(void *io, const char *instance, data_scanned *done, void *contex
     return ERR_NONE;
 }
 
+/* A report of a change may follow a look, whether or not there is one. */
+static int look(void *io, const char *instance, const struct look_watcher *watcher, struct err *err)
+{
+    struct machine *m = io;
+    const struct data_call call = {.kind = CALL_SCAN,
+                                   .scanned = watcher->done,
+                                   .changed =
+                                       world_chance(m->cluster, 0.3) ? watcher->changed : NULL,
+                                   .context = watcher->context,
+                                   .index = card_find(instance)};
+
+    (void)err;
+    add_call(m, call, world_range(m->cluster, 1, 60));
+    return ERR_NONE;
+}
+
+static void end_looks(void *io, const char *instance)
+{
+    (void)io;
+    (void)instance;
+}
+
 /* ---- the hooks of spec.dataFormat ---- */
 
 static int run_hook(void *io, enum copy_hook hook, const char *instance,
@@ -340,6 +363,8 @@ static void finish_call(struct machine *m, const struct data_call *call)
         finish_search(call);
     } else if (call->kind == CALL_SCAN) { /* the content serves as the fingerprint */
         call->scanned(call->context, card_read(m, call->index));
+        if (call->changed != NULL)
+            call->changed(call->context);
     } else if (call->kind == CALL_ASSIGN && node_is_assigning(m->node)) {
         add_call(m, *call, RETRY_MS);
     } else {
@@ -414,6 +439,8 @@ void data_begin(struct machine *m)
                                       .discard = discard,
                                       .find_own_copy = find_own_copy,
                                       .scan = scan,
+                                      .look = look,
+                                      .end_looks = end_looks,
                                       .use_current = currents_use,
                                       .keep_current = currents_keep,
                                       .drop_current = currents_drop,

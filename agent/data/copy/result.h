@@ -32,6 +32,14 @@ struct copy_watcher {
     void *context;
 };
 
+/* For the looks at a data folder. Neither is called from within the function that starts one. */
+struct look_watcher {
+    void (*done)(void *context, uint64_t fingerprint); /* 0: the folder cannot be read */
+    /* At most once after that: it may have changed. Some changes show only in the next look. */
+    void (*changed)(void *context);
+    void *context;
+};
+
 /* The error that a hook's process has printed, or NULL. */
 const char *copy_find_quote(const struct node_event_instance *event);
 

@@ -481,6 +481,7 @@ void copier_close(struct copier *copier)
     copier->jobs = NULL;
     job_queue_end(&copier->background->queue, &copier->transfers);
     copier->instances = NULL;
+    watchers_free(copier);
     lost_dumps_free(copier);
     verifier_free(copier);
     restores_free(copier);

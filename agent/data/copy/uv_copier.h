@@ -28,6 +28,7 @@ struct copier {
     struct lost_dump *lost_dumps;
     struct verifier *verifier;
     struct restore *restores;
+    struct folder_watcher *watchers;
     mono_t publish_at;                  /* when the copies are listed again */
     unsigned listings;                  /* that have not ended yet */
     char relocating[NODE_NAME_MAX + 1]; /* a workload whose transfers are refused for now; or "" */
@@ -46,6 +47,12 @@ void copier_cancel(struct copy_job *job);
 /* Runs a job of agent-data that is not a transfer. Errors: ERR_BUSY, ERR_NOMEM. */
 int copier_run(struct copier *copier, const char *verb, const char *argument,
                const struct copy_watcher *watcher, struct err *err);
+
+/* Finds the fingerprint of the folder of @instance, and keeps watching it until copier_end_looks or
+ * copier_close. No callback follows those. Errors: ERR_BUSY, ERR_NOMEM, ERR_IO. */
+int copier_look(struct copier *copier, const char *instance, const struct look_watcher *user,
+                struct err *err);
+void copier_end_looks(struct copier *copier, const char *instance);
 
 bool copier_has_transfer(const struct copier *copier, const char *workload);
 bool copier_runs_hook(const struct copier *copier); /* or a verification */

@@ -11,6 +11,8 @@ bool copier_expects_copy(const struct copier *copier, const char *name);
 /* The applied workload that @instance belongs to, or NULL. Valid until the node's next step. */
 const struct desired_workload *copier_workload(const struct copier *copier, const char *instance);
 
+void watchers_free(struct copier *copier); /* uv_copier_watch.c */
+
 void lost_dumps_check(struct copier *copier);
 void lost_dumps_free(struct copier *copier);
 

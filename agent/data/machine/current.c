@@ -204,14 +204,16 @@ static void on_scanned(void *context, uint64_t fingerprint)
     struct current_task *task = context;
     struct data_machine *machine = task->machine;
     mono_t now = data_now(machine);
-    int64_t scan_ms = mono_diff(now, task->began), interval_ms = pace_scan_interval(scan_ms);
+    int64_t scan_ms = mono_diff(now, task->began);
+    int64_t interval_ms = pace_scan_interval(scan_ms, task->last_scan_ms);
     node_id holder;
     bool is_copied;
 
     task->work = CURRENT_IDLE;
+    task->last_scan_ms = scan_ms;
     if (*machine->stopping)
         return;
-    data_wake(machine, 0); /* for the next folder */
+    data_wake(machine, 0); /* for a move that has waited, or to plan the next look */
     if (task->epoch != data_epoch(machine->node, task->instance))
         return; /* the look may have been at a folder that was replaced */
     is_copied = has_copy(task, node_choose_holder(machine->node, task->instance), fingerprint);
@@ -234,34 +236,40 @@ static void on_scanned(void *context, uint64_t fingerprint)
     else
         task->scan_at = mono_add(now, DATA_CHECK_MS);
     if (task->work == CURRENT_IDLE) {
+        task->is_look_urgent = true;
         end_equality(&task->watch.backed_up_until, task);
         end_equality(&task->watch.copied_until, task);
         current_publish_watch(task);
     }
 }
 
-/* A look at a disk that hangs does not end, and must not delay those at the card. */
-static bool has_look_beside(const struct current_task *task)
+/* A folder that is known to differ from its copy needs no look before its next round. */
+static void on_folder_changed(void *context)
 {
-    for (const struct current_task *t = task->machine->currents; t != NULL; t = t->next)
-        if (t->work == CURRENT_SCANNING && t->is_on_disk == task->is_on_disk)
-            return true;
-    return false;
+    struct current_task *task = context;
+
+    if (task->watch.copied_until != VALUE_STILL)
+        return;
+    task->scan_at = mono_min(task->scan_at, mono_add(task->began, PACE_CHANGE_MS));
+    task->is_look_urgent = true;
+    data_wake(task->machine, 0);
 }
 
-/* One folder is looked at at a time, so that the time of a look is its own. */
 static void scan_if_due(struct current_task *task)
 {
     struct data_machine *machine = task->machine;
+    const struct look_watcher watcher = {on_scanned, on_folder_changed, task};
+    int64_t wait_ms = mono_diff(task->scan_at, data_now(machine));
     struct err err;
 
-    if (!mono_reached(data_now(machine), task->scan_at))
-        return;
-    task->is_on_disk = node_is_on_disk(machine->node, task->instance);
-    if (has_look_beside(task) || node_is_folder_busy(machine->node, task->instance))
+    /* Any other look waits for the machine's next check. */
+    if (wait_ms > 0 && wait_ms < DATA_CHECK_MS && task->is_look_urgent)
+        data_wake(machine, wait_ms);
+    if (wait_ms > 0 || node_is_folder_busy(machine->node, task->instance))
         return;
     task->began = data_now(machine);
-    if (machine->io->scan(machine->context, task->instance, on_scanned, task, &err) == ERR_NONE)
+    task->is_look_urgent = false;
+    if (machine->io->look(machine->context, task->instance, &watcher, &err) == ERR_NONE)
         task->work = CURRENT_SCANNING;
 }
 
@@ -298,6 +306,7 @@ void currents_note_backup(struct data_machine *machine, const char *instance, bo
 /* Begins to watch the folder anew, or with @is_own false ends that. */
 static void restart_watch(struct current_task *task, bool is_own)
 {
+    task->machine->io->end_looks(task->machine->context, task->instance);
     end_failures(task);
     current_end_report(task);
     task->lag = (struct current_lag){0};
@@ -305,6 +314,7 @@ static void restart_watch(struct current_task *task, bool is_own)
     task->watch = (struct value_folder){.watched_since = is_own ? data_wall(task->machine) : 0};
     task->move = (struct current_move){0};
     task->fingerprint = 0;
+    task->last_scan_ms = 0;
     hurry(task);
     task->has_compared = task->has_warned = task->is_stuck = false;
     current_publish_watch(task);

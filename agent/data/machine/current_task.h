@@ -44,9 +44,11 @@ struct current_task {
     uint64_t fingerprint; /* of the last look */
     int64_t scanned_at;   /* Unix seconds: when that began */
     int64_t changed_at;   /* likewise, when the first look with its result ended */
+    int64_t last_scan_ms;
     mono_t scan_at;
-    unsigned obstacles; /* node_obstacles at the start of the last round */
-    bool is_accepted;   /* the receiver of that round has found room, and has begun to write */
+    bool is_look_urgent; /* the folder may differ from its copy */
+    unsigned obstacles;  /* node_obstacles at the start of the last round */
+    bool is_accepted;    /* the receiver of that round has found room, and has begun to write */
     struct pace pace;
     struct current_lag lag;
     struct copy_job *transfer;
@@ -55,7 +57,6 @@ struct current_task {
     /* While it names another one. */
     mono_t change_at;  /* after a change has failed, or before its result is published */
     bool is_keeping;   /* this node's former folder is becoming the copy, beside any other work */
-    bool is_on_disk;   /* the folder was, at its last look */
     bool has_warned;   /* of a change that has failed */
     bool has_compared; /* this node's former folder with the copy that has replaced it */
     bool is_stuck;     /* that folder is on a read-only card, and .watch has only its fingerprint */

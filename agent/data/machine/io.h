@@ -50,6 +50,10 @@ struct data_io {
 
     /* As os_fingerprint_read, for the folder of @instance. */
     int (*scan)(void *io, const char *instance, data_scanned *done, void *context, struct err *err);
+    /* As copier_look and copier_end_looks, for a folder that is looked at again and again. */
+    int (*look)(void *io, const char *instance, const struct look_watcher *watcher,
+                struct err *err);
+    void (*end_looks)(void *io, const char *instance);
     /* These three change the current copy of @instance, and publish that. The first makes it the
      * data folder, if it is of the folder and the epoch of @copy. The second makes the data folder
      * the copy. The third removes the copy or sets it aside, if it is still @copy. */

@@ -2,7 +2,8 @@
 
 #include "proto/base/backoff.h"
 
-#define SCAN_IN_TIME_MS 30000 /* which leaves half a minute for the round */
+#define BEHIND_MS 25000 /* a round and the wait for it; of the 30 s that are the aim */
+#define SCAN_SHARE 10   /* looks take at most this part of the time */
 #define SCAN_MAX_MS 3600000
 #define FAILURES_TOLERATED 2
 #define OVERFLOWS_TOLERATED 1
@@ -22,7 +23,10 @@ void pace_end_round(struct pace *pace, mono_t now, mono_t began, enum round_end 
     int64_t retry_ms = backoff_after(PACE_RETRY_MS, pace->failures, PACE_RETRY_MAX_MS);
 
     if (end == ROUND_COPIED) {
-        *pace = (struct pace){.next_at = mono_add(began, PACE_ROUND_MS)};
+        int64_t rest_ms = BEHIND_MS - mono_diff(now, began);
+
+        *pace = (struct pace){
+            .next_at = mono_add(began, rest_ms < PACE_ROUND_MS ? rest_ms : PACE_ROUND_MS)};
         return;
     }
     pace->failures++;
@@ -32,17 +36,10 @@ void pace_end_round(struct pace *pace, mono_t now, mono_t began, enum round_end 
     pace->next_at = mono_add(now, retry_ms);
 }
 
-static int64_t round_up(int64_t ms)
+int64_t pace_scan_interval(int64_t scan_ms, int64_t previous_ms)
 {
-    return (ms / PACE_SCAN_MS + 1) * PACE_SCAN_MS;
-}
+    int64_t usual_ms = scan_ms < previous_ms ? scan_ms : previous_ms;
+    int64_t ms = (usual_ms * SCAN_SHARE / PACE_SCAN_MS + 1) * PACE_SCAN_MS;
 
-int64_t pace_scan_interval(int64_t scan_ms)
-{
-    int64_t thrifty_ms = round_up(scan_ms * 100), shortest_ms = round_up(scan_ms * 10);
-    int64_t ms = thrifty_ms < SCAN_IN_TIME_MS ? thrifty_ms : SCAN_IN_TIME_MS;
-
-    if (ms < shortest_ms)
-        ms = shortest_ms;
     return ms < SCAN_MAX_MS ? ms : SCAN_MAX_MS;
 }

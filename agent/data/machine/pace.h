@@ -5,8 +5,9 @@
 
 #include "proto/base/mono.h"
 
-#define PACE_ROUND_MS 20000 /* at least, between the beginnings of two rounds */
-#define PACE_SCAN_MS 10000  /* at least, between two looks at a folder */
+#define PACE_ROUND_MS 20000 /* between the beginnings of two rounds; less after a long one */
+#define PACE_SCAN_MS 10000  /* between two looks at a folder */
+#define PACE_CHANGE_MS 1000 /* instead, once the kernel has reported a change */
 #define PACE_RETRY_MS 5000  /* after a failure; it doubles with each further one */
 #define PACE_RETRY_MAX_MS 600000
 #define PACE_OVERFLOW_RETRY_MS 86400000 /* while the rounds overflow */
@@ -31,8 +32,8 @@ bool pace_is_overflowing(const struct pace *pace);
 
 bool pace_is_failing(const struct pace *pace); /* so often that the status must name the cause */
 
-/* The time until the next look at a folder that took @scan_ms; a multiple of PACE_SCAN_MS. Looks
- * take a hundredth of the time, or up to a tenth if the copy would otherwise fall behind. */
-int64_t pace_scan_interval(int64_t scan_ms);
+/* The time until the next look at a folder, after one of @scan_ms; a multiple of PACE_SCAN_MS. It
+ * is longer only for a large folder that cannot be watched, where each look is a scan. */
+int64_t pace_scan_interval(int64_t scan_ms, int64_t previous_ms);
 
 #endif

@@ -29,6 +29,7 @@ static void a_long_round_delays_no_other(void **state)
 {
     (void)state;
     assert_int_equal(count_rounds(ROUND_COPIED, 3000), DAY_MS / PACE_ROUND_MS);
+    assert_int_equal(count_rounds(ROUND_COPIED, 10000), DAY_MS / 15000);
     assert_int_equal(count_rounds(ROUND_COPIED, 600000), DAY_MS / 600000);
 }
 
@@ -46,13 +47,13 @@ static void a_round_that_fills_the_disk_is_repeated_once(void **state)
     assert_int_equal(count_rounds(ROUND_OVERFLOWED, 0), 2);
 }
 
-static void many_files_are_looked_at_in_time(void **state)
+static void only_scans_that_are_slow_each_time_become_rare(void **state)
 {
     (void)state;
-    assert_int_equal(pace_scan_interval(1), 10000);
-    assert_int_equal(pace_scan_interval(150), 20000);
-    assert_int_equal(pace_scan_interval(2900), 30000);
-    assert_int_equal(pace_scan_interval(9000), 100000);
+    assert_int_equal(pace_scan_interval(150, 150), 10000);
+    assert_int_equal(pace_scan_interval(9000, 1), 10000);
+    assert_int_equal(pace_scan_interval(2900, 2900), 30000);
+    assert_int_equal(pace_scan_interval(9000, 9000), 100000);
 }
 
 int main(void)
@@ -60,7 +61,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_long_round_delays_no_other),
         cmocka_unit_test(a_round_that_fills_the_disk_is_repeated_once),
-        cmocka_unit_test(many_files_are_looked_at_in_time),
+        cmocka_unit_test(only_scans_that_are_slow_each_time_become_rare),
         cmocka_unit_test(failures_are_repeated_ever_more_slowly),
     };
 

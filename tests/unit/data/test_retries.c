@@ -6,7 +6,7 @@
 #include "agent/core/data/replaced.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/node_troubles.h"
-#include "agent/data/machine/inside.h"
+#include "agent/data/machine/current_task.h"
 #include "tests/unit/desired_fixture.h"
 
 #define BACKUP "backup/notes.0"
@@ -23,8 +23,8 @@ static struct {
     struct data_machine machine;
     struct job_queue queue;
     struct copy_watcher copies[2]; /* those that run: a backup, and a round of the current copy */
-    data_scanned *scanned;
-    void *scan_context;
+    struct look_watcher look;
+    bool is_looking;
     unsigned attempts, commits;
     bool has_room;
     bool overflows; /* a round finds no room only after it has begun to write */
@@ -66,14 +66,20 @@ static void report(void *io, enum effect_severity severity, const char *subject,
     print_message("%s: %s\n", subject, text);
 }
 
-static int scan(void *io, const char *instance, data_scanned *done, void *context, struct err *err)
+static int look(void *io, const char *instance, const struct look_watcher *watcher, struct err *err)
 {
     (void)io;
     (void)instance;
     (void)err;
-    bench.scanned = done;
-    bench.scan_context = context;
+    bench.look = *watcher;
+    bench.is_looking = true;
     return ERR_NONE;
+}
+
+static void end_looks(void *io, const char *instance)
+{
+    (void)io;
+    (void)instance;
 }
 
 static int copy(void *io, node_id from, node_id to, const struct copy_request *request,
@@ -106,11 +112,11 @@ static void do_what_is_due(void)
         job = job_queue_next(&bench.queue, node->core.now, &deadline);
         if (job != NULL)
             data_machine_start_copy(&bench.machine, job);
-        if (bench.scanned != NULL) {
+        if (bench.is_looking) {
             node->core.now.ms += bench.scan_ms;
-            bench.scanned(bench.scan_context, 1);
+            bench.look.done(bench.look.context, 1);
         }
-        bench.scanned = NULL;
+        bench.is_looking = false;
         for (struct copy_watcher *one = bench.copies; one < bench.copies + 2; one++) {
             if (bench.is_round_stalled && one == &bench.copies[1])
                 continue;
@@ -184,7 +190,8 @@ static int set_up(void **state)
                                       .wake = wake,
                                       .report = report,
                                       .submit = submit,
-                                      .scan = scan,
+                                      .look = look,
+                                      .end_looks = end_looks,
                                       .copy = copy};
     static const bool stopping = false;
 
@@ -283,11 +290,28 @@ static void rare_looks_are_reported(void **state)
     pass_seconds(120);
     expect_no_trouble();
     bench.scan_ms = 9000;
-    pass_seconds(45);
+    pass_seconds(75);
     expect_cause("look through its files");
     bench.scan_ms = 0;
     pass_seconds(120);
     expect_no_trouble();
+}
+
+static void a_reported_change_ends_the_equality_before_the_next_check(void **state)
+{
+    struct current_task *task = current_track(&bench.machine, "notes.0");
+
+    (void)state;
+    use_disk(80);
+    task->watch.copied_until = VALUE_STILL;
+    node->core.now.ms += PACE_CHANGE_MS;
+    data_machine_tick(&bench.machine);
+    assert_false(bench.is_looking);
+    bench.look.changed(bench.look.context);
+    data_machine_tick(&bench.machine);
+    assert_true(bench.is_looking);
+    bench.look.done(bench.look.context, 3);
+    assert_true(current_read_folder(&node->data, pi1, "notes.0").copied_until != VALUE_STILL);
 }
 
 /* The same records count as up to date only if the looks are frequent. */
@@ -345,6 +369,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_long_round_is_reported_after_a_minute, set_up, tear_down),
         cmocka_unit_test_setup_teardown(rare_looks_are_reported, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_reported_change_ends_the_equality_before_the_next_check,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_old_look_shows_no_copy_to_be_up_to_date, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_changed_manifest_is_tried_at_once, set_up, tear_down),

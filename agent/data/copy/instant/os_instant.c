@@ -120,7 +120,7 @@ static bool may_lack_journal(const struct attempt *a)
 {
     for (size_t i = 0; i < a->look->count; i++)
         if (a->look->entries[i].role == LOOK_STAGED)
-            return !os_look_has_same_names(a->look, a->search->source);
+            return !os_look_has_same_names(a->look, a->search->source, MONO_ZERO);
     return false;
 }
 
@@ -155,7 +155,8 @@ static int stage_frozen(struct attempt *a, mono_t deadline, struct err *err)
     struct stage_refresh found;
     int rc = ERR_NONE;
 
-    a->has_looked_in_pause = a->must_look_in_pause || !os_look_has_same_names(a->look, source);
+    a->has_looked_in_pause =
+        a->must_look_in_pause || !os_look_has_same_names(a->look, source, deadline);
     if (a->has_looked_in_pause) {
         a->rule.deadline = deadline;
         rc = os_look_take(a->look, source, &a->rule, err);
@@ -220,7 +221,7 @@ static int try_instant(struct attempt *a, mono_t deadline, struct err *err)
                          backoff_after(DELAY_MS, a->number, DELAY_MAX_MS));
         if (can_freeze(search))
             rc = try_frozen(a, err);
-        else if (os_look_has_same_names(a->look, search->source))
+        else if (os_look_has_same_names(a->look, search->source, MONO_ZERO))
             rc = try_running(a, err);
         os_writers_release(search->writers);
     }
@@ -264,5 +265,8 @@ int os_instant_find(const struct instant_search *search, struct look_rule rule, 
         a.number++;
     if (rc != ERR_NONE)
         return rc;
-    return os_stage_build(search->stage, look, search->source, rule.first != NULL, err);
+    if (a.has_looked_in_pause)
+        os_look_clean_recent(look, search->source);
+    return os_stage_build(search->stage, look, search->source,
+                          rule.first != NULL || search->source->has_scope, err);
 }

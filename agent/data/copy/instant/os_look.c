@@ -14,6 +14,9 @@
 #include "proto/base/id.h"
 
 #define NS_PER_MS 1000000
+/* In a small scope, small files are staged even if they are not recent. That saves a session. */
+#define SMALL_SCOPE_BYTES 4096
+#define SMALL_FILE_BYTES (256 << 10)
 #define FUTURE_NS 1000000000 /* a later time is from before the clock was set back */
 
 const char *const look_log_suffixes[LOOK_LOGS] = {"-wal", "-journal"};
@@ -145,14 +148,28 @@ static void clean_pages(const struct tree_entry *entry)
     close(fd);
 }
 
+void os_look_clean_recent(const struct look *look, const struct look_source *source)
+{
+    for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++) {
+        bool is_read_in_place = e->role == LOOK_PLAIN || e->role == LOOK_LARGE;
+        int fd = e->is_recent && is_read_in_place ? os_tree_open(source->path, e->path) : -1;
+
+        if (fd < 0)
+            continue;
+        os_look_clean_pages(fd);
+        close(fd);
+    }
+}
+
 /* ---- taking a look ---- */
 
 struct walk {
     struct look *look;
     const struct look_source *source;
     const struct look_rule *rule;
-    bool is_repeated;     /* the pages were cleaned in an earlier look */
+    bool cleans_pages;    /* not in a pause, which must not wait for the disk */
     char moved[PATH_MAX]; /* the last directory that may have been renamed, with a slash; or "" */
+    uint64_t changed_at;  /* of the present entry, by the scope */
     size_t databases, staged_files;
     off_t staged_bytes;
 };
@@ -174,6 +191,14 @@ static void note_directory(struct walk *walk, const struct tree_entry *entry)
         (void)os_path_format(walk->moved, NULL, "%s/", entry->path);
 }
 
+static bool has_changed_at_path(const struct walk *walk, const struct tree_entry *entry,
+                                uint64_t stamp)
+{
+    bool is_in_moved = walk->moved[0] != '\0' && text_starts_with(entry->path, walk->moved);
+
+    return is_in_moved || walk->changed_at >= stamp || has_changed_since(&entry->stat, stamp);
+}
+
 static bool is_changed(struct walk *walk, const struct tree_entry *entry)
 {
     const struct look_rule *rule = walk->rule;
@@ -185,9 +210,9 @@ static bool is_changed(struct walk *walk, const struct tree_entry *entry)
         return !hashes_have(&rule->first->versions, hash_version(entry)) ||
                may_hide_change(st, rule->first->stamp);
     if (S_ISREG(st->st_mode) &&
-        (is_in_moved || (has_changed_since(st, rule->twin) && has_older_time)))
+        (is_in_moved || (has_changed_at_path(walk, entry, rule->twin) && has_older_time)))
         walk->look->twin_misleads = true;
-    return is_in_moved || has_changed_since(st, rule->known);
+    return walk->source->has_scope || has_changed_at_path(walk, entry, rule->known);
 }
 
 static enum look_role choose_database_role(const struct walk *walk, const struct tree_entry *entry)
@@ -228,6 +253,8 @@ static enum look_role choose_role(struct walk *walk, const struct tree_entry *en
                                   bool is_recent)
 {
     enum look_staging staging = walk->rule->staging;
+    bool is_small = walk->source->has_scope && walk->look->scope.paths.size <= SMALL_SCOPE_BYTES &&
+                    S_ISREG(entry->stat.st_mode) && entry->stat.st_size <= SMALL_FILE_BYTES;
 
     if (staging == LOOK_STAGES_NOTHING)
         return LOOK_PLAIN;
@@ -237,12 +264,16 @@ static enum look_role choose_role(struct walk *walk, const struct tree_entry *en
     }
     if (changed && walk->rule->first != NULL)
         return LOOK_STAGED;
-    return is_recent && staging == LOOK_STAGES_ALL ? choose_recent_role(walk, entry) : LOOK_PLAIN;
+    if (walk->rule->first != NULL || staging != LOOK_STAGES_ALL)
+        return LOOK_PLAIN;
+    return is_recent || is_small ? choose_recent_role(walk, entry) : LOOK_PLAIN;
 }
 
-static int add_entry(struct look *look, const struct tree_entry *entry, enum look_role role,
+static int add_entry(const struct walk *walk, const struct tree_entry *entry, enum look_role role,
                      bool is_recent, struct err *err)
 {
+    struct look *look = walk->look;
+    bool is_in_twin = !has_changed_at_path(walk, entry, walk->rule->twin);
     struct look_entry *entries =
         array_grow(look->entries, look->count, &look->capacity, sizeof *entries);
     char *path = entries != NULL ? strdup(entry->path) : NULL;
@@ -251,8 +282,11 @@ static int add_entry(struct look *look, const struct tree_entry *entry, enum loo
         look->entries = entries;
     if (path == NULL)
         return err_errno(err, ERR_NOMEM, ENOMEM, "list the folder");
-    entries[look->count++] = (struct look_entry){
-        .path = path, .role = role, .stat = entry->stat, .is_recent = is_recent};
+    entries[look->count++] = (struct look_entry){.path = path,
+                                                 .role = role,
+                                                 .stat = entry->stat,
+                                                 .is_recent = is_recent,
+                                                 .is_in_twin = is_in_twin};
     return ERR_NONE;
 }
 
@@ -266,7 +300,8 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
     enum look_role role = choose_role(walk, entry, changed, is_recent);
     bool is_read_in_place = role == LOOK_PLAIN || role == LOOK_LARGE;
     /* Without a stamp every file has changed, and the receiver needs no list of them. */
-    bool is_listed = is_recent || (is_changed_file && walk->rule->known != 0);
+    bool is_listed =
+        is_recent || (is_changed_file && walk->rule->known != 0) || walk->source->has_scope;
 
     if (walk->rule->first == NULL && walk->databases + walk->staged_files > LOOK_DATABASES_MAX)
         return err_set(err, ERR_LIMIT, "it has more than %d SQLite files: set backup.stop: true",
@@ -277,10 +312,9 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
         hashes_add(&look->apart, hash64_string(entry->path));
     if (changed && is_read_in_place)
         look->has_plain_changes = true;
-    if (is_changed_file && is_read_in_place && walk->rule->staging != LOOK_STAGES_NOTHING &&
-        !walk->is_repeated)
+    if (is_changed_file && (is_read_in_place || role == LOOK_STAGED) && walk->cleans_pages)
         clean_pages(entry);
-    return role != LOOK_PLAIN || is_listed ? add_entry(look, entry, role, is_recent, err)
+    return role != LOOK_PLAIN || is_listed ? add_entry(walk, entry, role, is_recent, err)
                                            : ERR_NONE;
 }
 
@@ -320,10 +354,11 @@ static int take_entry(void *context, const struct tree_entry *entry, struct err 
         return ERR_NONE;
     hashes_add(&look->names, look_hash_name(entry->path, st->st_mode));
     if (S_ISDIR(st->st_mode)) {
-        note_directory(walk, entry);
+        if (!walk->source->has_scope)
+            note_directory(walk, entry);
         hashes_add(&look->versions, hash_version(entry));
         look->has_plain_changes |= has_changed_since(st, walk->rule->known);
-        return add_entry(look, entry, LOOK_DIRECTORY, false, err);
+        return add_entry(walk, entry, LOOK_DIRECTORY, false, err);
     }
     if (first == NULL || !hashes_have(&first->finished, hash64_string(entry->path)))
         return add_file(walk, entry, err);
@@ -331,10 +366,36 @@ static int take_entry(void *context, const struct tree_entry *entry, struct err 
     return ERR_NONE;
 }
 
+static int take_change(void *context, const struct tree_entry *entry, uint64_t changed_at,
+                       struct err *err)
+{
+    struct walk *walk = context;
+
+    walk->changed_at = changed_at;
+    return take_entry(walk, entry, err);
+}
+
+static int take_scope(struct walk *walk, struct err *err)
+{
+    const struct look_source *source = walk->source;
+    struct look *look = walk->look;
+    int rc = os_scope_ask(source->watcher, source->known, walk->rule->deadline, &look->scope, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    look->stamp = look->scope.stamp;
+    look->fingerprint = look->scope.rest.fingerprint;
+    look->files = look->scope.rest.files;
+    look->disk_bytes = look->scope.rest.disk_bytes;
+    return os_scope_walk(source->top, &look->scope.paths, take_change, walk, err);
+}
+
 int os_look_take(struct look *look, const struct look_source *source, const struct look_rule *rule,
                  struct err *err)
 {
-    struct walk walk = {look, source, rule, .is_repeated = look->stamp != 0};
+    bool is_in_use = rule->staging != LOOK_STAGES_NOTHING;
+    struct walk walk = {look, source, rule,
+                        .cleans_pages = is_in_use && mono_is_zero(rule->deadline)};
     int rc;
 
     look_free(look);
@@ -343,7 +404,8 @@ int os_look_take(struct look *look, const struct look_source *source, const stru
     if (os_fstat(source->top, &look->top) != 0)
         return err_errno(err, ERR_IO, errno, "read %s", source->path);
     look->has_plain_changes = has_changed_since(&look->top, rule->known);
-    rc = os_folder_walk(source->top, 0, take_entry, &walk, err);
+    rc = source->has_scope ? take_scope(&walk, err)
+                           : os_folder_walk(source->top, 0, take_entry, &walk, err);
     if (rc == ERR_NONE && (look->names.failed || look->versions.failed || look->apart.failed))
         rc = err_errno(err, ERR_NOMEM, ENOMEM, "list the folder");
     hashes_sort(&look->names);
@@ -357,6 +419,7 @@ void look_free(struct look *look)
     for (size_t i = 0; i < look->count; i++)
         free(look->entries[i].path);
     free(look->entries);
+    text_free(&look->scope.paths);
     hashes_free(&look->names);
     hashes_free(&look->versions);
     hashes_free(&look->apart);
@@ -376,8 +439,21 @@ static bool is_same_directory(const struct look *look, int top, const char *path
            !may_hide_change(&now, look->stamp);
 }
 
-bool os_look_has_same_names(const struct look *look, const struct look_source *source)
+static bool has_same_namings(const struct look *look, const struct look_source *source,
+                             mono_t deadline)
 {
+    struct scope now;
+    int rc = os_scope_ask(source->watcher, source->known, deadline, &now, NULL);
+
+    text_free(&now.paths);
+    return rc == ERR_NONE && now.namings == look->scope.namings;
+}
+
+bool os_look_has_same_names(const struct look *look, const struct look_source *source,
+                            mono_t deadline)
+{
+    if (source->has_scope && !has_same_namings(look, source, deadline))
+        return false;
     for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++)
         if (e->role == LOOK_DIRECTORY && !is_same_directory(look, source->top, e->path, &e->stat))
             return false;
@@ -414,6 +490,27 @@ static int compare_entry(void *context, const struct tree_entry *entry, struct e
     return ERR_NONE;
 }
 
+static int compare_change(void *context, const struct tree_entry *entry, uint64_t changed_at,
+                          struct err *err)
+{
+    (void)changed_at;
+    return compare_entry(context, entry, err);
+}
+
+/* A scope only grows. So if the rest has as many entries as before, none of them has changed. */
+static int review_scope(struct comparison *c, struct err *err)
+{
+    const struct look_source *source = c->source;
+    struct scope now;
+    int rc = os_scope_ask(source->watcher, source->known, MONO_ZERO, &now, err);
+
+    c->review->holds = now.rest.entries == c->look->scope.rest.entries;
+    if (rc == ERR_NONE)
+        rc = os_scope_walk(source->top, &now.paths, compare_change, c, err);
+    text_free(&now.paths);
+    return rc;
+}
+
 int os_look_review(const struct look *look, const struct look_source *source,
                    struct look_review *review, struct err *err)
 {
@@ -421,7 +518,8 @@ int os_look_review(const struct look *look, const struct look_source *source,
     int rc;
 
     *review = (struct look_review){.holds = true};
-    rc = os_folder_walk(source->top, 0, compare_entry, &c, err);
+    rc = source->has_scope ? review_scope(&c, err)
+                           : os_folder_walk(source->top, 0, compare_entry, &c, err);
     review->holds = review->holds && c.unchanged == look->versions.count;
     return rc;
 }

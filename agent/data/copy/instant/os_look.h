@@ -1,6 +1,6 @@
-/* A look is one walk over a folder that is to be sent. From the status of the files alone, it tells
- * what has changed since the receiver's copy, and which files must be staged because their program
- * may write them again. These functions block.
+/* A look is one walk over a folder that is to be sent, or over its scope (os_scope.h). From the
+ * status of the files alone, it tells what has changed since the receiver's copy, and which files
+ * must be staged because their program may write them again. These functions block.
  *
  * A *stamp* is a time in nanoseconds by the clock from which the kernel takes the times of files.
  * No program can set the time of a file's last change of status, so a file has changed since a
@@ -9,6 +9,7 @@
 #define COVEY_DATA_COPY_INSTANT_OS_LOOK_H
 
 #include "agent/data/copy/instant/hashes.h"
+#include "agent/data/copy/instant/os_scope.h"
 #include "agent/data/copy/os_tree.h"
 #include "agent/supervisor/overlay/os_layer.h"
 #include "proto/base/mono.h"
@@ -27,6 +28,9 @@ struct look_source {
     struct layer_caches caches;
     bool is_copy;    /* its files are shared with other copies */
     bool has_layers; /* it is a data folder, so a directory in it may be under an overlay */
+    bool has_scope;  /* the receiver has all that has not changed since .known */
+    int watcher;     /* which tells that scope */
+    uint64_t known;
 };
 
 enum look_staging {
@@ -68,6 +72,7 @@ struct look_entry {
     struct stat stat;
     struct stat logs[LOOK_LOGS]; /* of a database; a mode of 0: there is none */
     bool is_recent;
+    bool is_in_twin;            /* the other side of the current copy has it as it is */
     bool is_open;               /* for writing, at the last os_writers_check */
     struct tree_digest content; /* of a large file, up to the size in .stat */
 };
@@ -81,6 +86,7 @@ struct look {       /* starts as {0} */
     bool has_holes;         /* a file is sparse */
     bool lacks_snapshot;    /* SQLite has rejected a database */
     struct stat top;
+    struct scope scope; /* if the source has one. All that follows is then only of its paths */
     struct look_entry *entries; /* the directories, and the files that have changed */
     size_t count, capacity;
     struct hashes names;    /* of all entries: look_hash_name */
@@ -99,13 +105,15 @@ static inline bool look_is_staged(const struct look_entry *entry)
 }
 
 /* Replaces @look, which the caller frees after an error too. Errors: ERR_LIMIT, ERR_NOMEM,
- * ERR_TIMEOUT, and those of os_folder_walk. */
+ * ERR_TIMEOUT, and those of os_folder_walk and os_scope_ask. */
 int os_look_take(struct look *look, const struct look_source *source, const struct look_rule *rule,
                  struct err *err);
 void look_free(struct look *look); /* leaves {0} */
 
-/* Whether no directory has gained or lost an entry since @look. It reads no directory. */
-bool os_look_has_same_names(const struct look *look, const struct look_source *source);
+/* Whether no directory has gained or lost an entry since @look. It reads no directory, and waits
+ * for the watcher until @deadline, which may be MONO_ZERO. */
+bool os_look_has_same_names(const struct look *look, const struct look_source *source,
+                            mono_t deadline);
 
 struct look_review {
     bool holds;                /* the directories and plain files are as in the look */
@@ -113,7 +121,7 @@ struct look_review {
     char changed[128];         /* unless it holds: the beginning of a path, or "" for a removal */
 };
 
-/* Errors: those of os_folder_walk. */
+/* Errors: those of os_folder_walk and os_scope_ask. */
 int os_look_review(const struct look *look, const struct look_source *source,
                    struct look_review *review, struct err *err);
 
@@ -124,5 +132,7 @@ bool os_look_review_large(struct look *look, const struct look_source *source);
 
 /* Makes the next write through a mapping of @fd change the times of that file. */
 void os_look_clean_pages(int fd);
+/* The same for the recent files that are not staged. A look with a deadline leaves that undone. */
+void os_look_clean_recent(const struct look *look, const struct look_source *source);
 
 #endif

@@ -51,17 +51,22 @@ struct writers {
 
 /* ---- leases ---- */
 
-/* Only the file's owner may take a lease without a further capability. Where there are no leases,
- * each file passes for closed. */
-static bool try_lease(int fd, uid_t owner)
+/* Only the file's owner may take a lease without a further capability. */
+int os_writers_lease(int fd, uid_t owner)
 {
     uid_t own = (uid_t)setfsuid(owner);
-    bool is_open;
+    int error;
 
     (void)fcntl(fd, F_SETSIG, SIGURG); /* which is ignored, unlike SIGIO */
-    is_open = fcntl(fd, F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN;
+    error = fcntl(fd, F_SETLEASE, F_RDLCK) == 0 ? 0 : errno;
     (void)setfsuid(own);
-    return !is_open;
+    return error;
+}
+
+/* Where there are no leases, each file passes for closed. */
+static bool try_lease(int fd, uid_t owner)
+{
+    return os_writers_lease(fd, owner) != EAGAIN;
 }
 
 /* ---- what is known of each file ---- */

@@ -22,6 +22,10 @@ enum writers_verdict { /* on an instant, from the best to the worst */
                        WRITERS_BAD,
 };
 
+/* Takes a read lease on @fd, until that is closed. Returns 0 or an errno; EAGAIN: the file is open
+ * for writing, or has a mapping that may be written. */
+int os_writers_lease(int fd, uid_t owner);
+
 struct writers;
 
 /* The file @notes, which may be missing, tells what earlier copies have found out. With

@@ -8,6 +8,7 @@
  *   agent-data verify-STEP STATE RUN      a step of a test restore (uv_copier_verify.c), when idle
  *   agent-data root-prepare|root-switch|root-sweep STATE RUN   see os_relocation.h
  *   agent-data sweep STATE RUN            removes what interrupted jobs have left
+ *   agent-data watch STATE RUN INSTANCE   see watch/os_watcher.h
  *   agent-data snapshot FROM NAME TO      copies a live SQLite file, for agent-software
  *
  * The first line of standard input is the order (request.h) or the instance to restore. A transfer
@@ -21,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -34,6 +36,7 @@
 #include "agent/data/copy/transfer/os_restore.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_transfer.h"
+#include "agent/data/copy/watch/os_watcher.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/shorten.h"
@@ -257,6 +260,16 @@ static int run_snapshot(const char *from, const char *name, const char *to)
     return made ? 0 : 1;
 }
 
+static int run_watcher(const char *state_dir, const char *run_dir, const char *instance)
+{
+    if (!data_instance_valid(instance))
+        return print_usage();
+    (void)prctl(PR_SET_NAME, "agent-watch"); /* so that ps tells it from a transfer */
+    lower_priority(false);
+    os_watcher_run(state_dir, run_dir, instance);
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     char line[COPY_LINE_MAX + 1], state_dir[PATH_MAX], run_dir[PATH_MAX];
@@ -266,6 +279,8 @@ int main(int argc, char **argv)
         return rsync_shell();
     if (argc == 5 && strcmp(argv[1], "snapshot") == 0)
         return run_snapshot(argv[2], argv[3], argv[4]);
+    if (argc == 5 && strcmp(argv[1], "watch") == 0)
+        return run_watcher(argv[2], argv[3], argv[4]);
     if (argc < 4 || fgets(line, sizeof line, stdin) == NULL)
         return print_usage();
     line[strcspn(line, "\n")] = '\0';

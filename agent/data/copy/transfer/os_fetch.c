@@ -11,8 +11,7 @@
 #include "agent/data/copy/transfer/os_holes.h"
 #include "agent/data/copy/transfer/os_receiver.h"
 #include "agent/data/copy/transfer/os_rsync.h"
-#include "proto/base/bytes.h"
-#include "proto/base/encoding.h"
+#include "agent/data/copy/transfer/os_twin.h"
 
 #define SESSIONS_MAX 8 /* for one pass over a folder whose files keep vanishing */
 
@@ -75,9 +74,10 @@ static bool has_version(const struct receiver *r, const char *at)
 
 int receiver_announce(struct receiver *r, uint64_t known, uint64_t twin, struct err *err)
 {
+    bool takes_scope = r->patches_files && !r->doubts_times;
     char text[48];
 
-    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " 1", known, twin);
+    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " 1 %d", known, twin, takes_scope);
     return relay_send(r->transfer->relay, RELAY_READY, text, err);
 }
 
@@ -91,16 +91,45 @@ static int take_staged(struct receiver *r, const char *path, struct err *err)
     return r->request->kind == COPY_CURRENT ? outdate(r, path, true, err) : ERR_NONE;
 }
 
+static int take_scope(struct receiver *r, const struct relay_message *message, struct err *err)
+{
+    if (!r->patches_files)
+        return relay_unexpected(message, err);
+    r->has_scope = true;
+    if (message->text[0] == '\0') {
+        text_truncate(&r->scope, 0);
+        hashes_free(&r->names);
+    } else if (!text_append(&r->scope, message->text, strlen(message->text) + 1)) {
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    return ERR_NONE;
+}
+
 static int take_path(struct receiver *r, const struct relay_message *message, struct err *err)
 {
+    bool has_twin_file = r->has_twin_file;
+
+    r->has_twin_file = false;
+    if (message->type == RELAY_SCOPE)
+        return take_scope(r, message, err);
+    if (message->type == RELAY_NAMES)
+        return receiver_take_names(r, message, err);
     if (message->type == RELAY_VERSION) {
         r->doubts_times = r->doubts_times || has_version(r, message->text);
         return ERR_NONE;
     }
     if (!copy_path_is_below(message->text))
         return relay_unexpected(message, err);
+    if (message->type == RELAY_TWIN && r->patches_files) {
+        r->has_twin_file = os_twin_patch(r->previous, r->target, message->text);
+        return ERR_NONE;
+    }
+    if (message->type == RELAY_CHANGED && r->has_scope) {
+        text_put(&r->plain_paths, "./"); /* else a name could be taken for a comment */
+        text_append(&r->plain_paths, message->text, strlen(message->text) + 1);
+    }
     if (message->type == RELAY_CHANGED)
-        return outdate(r, message->text, false, err);
+        return has_twin_file ? ERR_NONE : outdate(r, message->text, false, err);
     if (message->type == RELAY_STAGED && ++r->staged_count <= LOOK_DATABASES_MAX)
         return take_staged(r, message->text, err);
     return relay_unexpected(message, err);
@@ -146,7 +175,7 @@ int receiver_take_plan(struct receiver *r, struct err *err)
     if (!read_plan(r, message.text))
         return relay_unexpected(&message, err);
     rsync_exclude_others(&r->excludes, r->request->only);
-    return r->excludes.failed || r->staged_paths.failed
+    return r->excludes.failed || r->staged_paths.failed || r->plain_paths.failed
                ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
                : ERR_NONE;
 }
@@ -199,6 +228,8 @@ static int fetch_folder(struct receiver *r, const struct text *excludes, uint64_
     int rc = ERR_BUSY;
 
     fetch.excludes = excludes;
+    fetch.only = r->has_scope ? &r->plain_paths : NULL;
+    fetch.keeps_others = r->has_scope;
     /* A failed card may return another content for a file that has not changed. */
     fetch.by_checksum = r->doubts_times && (!r->is_rescue || r->reused);
     fetch.in_place = r->patches_files;
@@ -232,64 +263,6 @@ static int end_sessions(struct receiver *r, uint64_t bytes, struct err *err)
     return rc == ERR_NONE ? relay_send(r->transfer->relay, RELAY_SENT, "", err) : rc;
 }
 
-/* ---- the names of the instant ---- */
-
-static int take_names(struct receiver *r, const struct relay_message *message, struct err *err)
-{
-    uint8_t bytes[RELAY_NAMES_MAX * 8];
-    size_t size;
-
-    if (!base64_decode(BASE64_URL, message->text, strlen(message->text), bytes, sizeof bytes,
-                       &size) ||
-        size % 8 != 0)
-        return relay_unexpected(message, err);
-    for (size_t at = 0; at < size; at += 8)
-        hashes_add(&r->names, get_uint(bytes + at, 8));
-    r->has_names = true;
-    return r->names.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : ERR_NONE;
-}
-
-struct pruning {
-    const struct receiver *receiver;
-    size_t found;
-};
-
-static int prune_entry(void *context, const struct tree_entry *entry, struct err *err)
-{
-    struct pruning *pruning = context;
-    char path[PATH_MAX];
-    struct stat parent;
-    int rc;
-
-    if (hashes_have(&pruning->receiver->names, look_hash_name(entry->path, entry->stat.st_mode))) {
-        pruning->found++;
-        return ERR_NONE;
-    }
-    rc = os_path_format(path, err, "%s/%s", pruning->receiver->target, entry->path);
-    if (rc == ERR_NONE && os_fstat(entry->dir, &parent) != 0)
-        rc = err_errno(err, ERR_IO, errno, "remove %.200s", path);
-    if (rc == ERR_NONE && unlinkat(entry->dir, entry->name, 0) != 0)
-        rc = os_folder_remove(path, err); /* a directory */
-    if (rc != ERR_NONE)
-        return rc;
-    (void)futimens(entry->dir, (struct timespec[]){parent.st_atim, parent.st_mtim});
-    return WALK_SKIP;
-}
-
-/* Removes what the instant did not have, and checks that nothing of it is missing. */
-static int apply_names(struct receiver *r, struct err *err)
-{
-    struct pruning pruning = {r, 0};
-    int rc;
-
-    hashes_sort(&r->names);
-    rc = os_folder_walk_path(r->target, 0, prune_entry, &pruning, err);
-    if (rc == ERR_NONE && pruning.found < r->names.count && r->request->only[0] == '\0')
-        return err_set(err, ERR_TIMEOUT,
-                       "a directory was moved while it was copied. The last whole copy is kept");
-    return rc;
-}
-
 /* ---- all of it ---- */
 
 static int take_correction(struct receiver *r, const struct relay_message *message, uint64_t *bytes,
@@ -299,9 +272,9 @@ static int take_correction(struct receiver *r, const struct relay_message *messa
 
     switch (message->type) {
     case RELAY_CHANGED:
-        return take_path(r, message, err);
     case RELAY_NAMES:
-        return take_names(r, message, err);
+    case RELAY_SCOPE:
+        return take_path(r, message, err);
     case RELAY_AGAIN:
         rc = fetch_folder(r, &r->excludes, bytes, err);
         break;
@@ -332,24 +305,43 @@ static int keep_holes(const struct receiver *r, struct err *err)
 }
 
 /* The second session gives the directories of the staged files their right owners. */
+static int fetch_all(struct receiver *r, uint64_t *bytes, struct err *err)
+{
+    int rc = keep_holes(r, err);
+
+    if (rc == ERR_NONE && r->staged_count > 0)
+        rc = fetch_stage(r, bytes, err);
+    if (rc != ERR_NONE)
+        return rc;
+    return r->has_other_files ? fetch_parents(r, bytes, err)
+                              : fetch_folder(r, &r->excludes, bytes, err);
+}
+
+/* What has gone makes room first. The stage has all directories of the scope, so it comes last. */
+static int fetch_scope(struct receiver *r, uint64_t *bytes, struct err *err)
+{
+    int rc = receiver_apply_names(r, false, err);
+
+    if (rc == ERR_NONE)
+        rc = keep_holes(r, err);
+    if (rc == ERR_NONE && r->plain_paths.size > 0)
+        rc = fetch_folder(r, NULL, bytes, err);
+    return rc == ERR_NONE ? fetch_stage(r, bytes, err) : rc;
+}
+
 int receiver_fetch(struct receiver *r, struct err *err)
 {
     struct relay_message message;
     uint64_t bytes = 0;
-    int rc = keep_holes(r, err);
+    int rc = r->has_scope ? fetch_scope(r, &bytes, err) : fetch_all(r, &bytes, err);
 
-    if (rc == ERR_NONE && r->staged_count > 0)
-        rc = fetch_stage(r, &bytes, err);
-    if (rc == ERR_NONE)
-        rc = r->has_other_files ? fetch_parents(r, &bytes, err)
-                                : fetch_folder(r, &r->excludes, &bytes, err);
     if (rc == ERR_NONE)
         rc = end_sessions(r, bytes, err);
     while (rc == ERR_NONE && (rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
            message.type != RELAY_SENT)
         rc = take_correction(r, &message, &bytes, err);
     if (rc == ERR_NONE && r->has_names)
-        rc = apply_names(r, err);
+        rc = receiver_apply_names(r, r->request->only[0] == '\0', err);
     if (rc == ERR_NONE)
         r->transfer->report("sent", "");
     return rc;

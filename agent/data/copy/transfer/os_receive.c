@@ -264,6 +264,8 @@ int transfer_receive(const struct transfer *transfer, struct err *err)
     free(r.copies);
     text_free(&r.excludes);
     text_free(&r.staged_paths);
+    text_free(&r.scope);
+    text_free(&r.plain_paths);
     hashes_free(&r.names);
     if (rc != ERR_NONE)
         return rc;

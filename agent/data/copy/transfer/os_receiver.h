@@ -38,6 +38,10 @@ struct receiver {
     uint64_t fingerprint, stamp;       /* 0 if the sender has not said */
     struct hashes names;               /* that the target is to have */
     bool has_names;
+    bool has_scope;            /* those names, and all work, are limited to its paths */
+    struct text scope;         /* as in os_scope.h */
+    struct text plain_paths;   /* of a scope: what rsync is to fetch from the folder */
+    bool has_twin_file;        /* the file of the next path was just taken from the twin */
     char release[COMMIT_TEXT]; /* of a source that is a copy; "": not known */
 };
 
@@ -47,6 +51,13 @@ struct receiver {
 int receiver_announce(struct receiver *r, uint64_t known, uint64_t twin, struct err *err);
 int receiver_take_plan(struct receiver *r, struct err *err); /* after RELAY_READY */
 int receiver_fetch(struct receiver *r, struct err *err);     /* makes .target equal to the source */
+
+/* ---- os_names.c ---- */
+
+int receiver_take_names(struct receiver *r, const struct relay_message *message, struct err *err);
+
+/* Removes what the instant did not have. With @is_complete, checks that the target has the rest. */
+int receiver_apply_names(struct receiver *r, bool is_complete, struct err *err);
 
 /* ---- os_patch.c ---- */
 int receiver_patch_current(struct receiver *r, char result[RECEIVER_RESULT_MAX], struct err *err);

@@ -13,8 +13,13 @@
 /* The first byte of each frame, in the order of a transfer. R is the receiver, S the sender. */
 enum relay_type {
     /* R: the target is locked. "STAMP TWIN" (os_look.h), and after release 0.6 " 1", which says
-     * that R knows RELAY_VERSION, RELAY_UPDATE and RELAY_NAMES. */
+     * that R knows RELAY_VERSION, RELAY_UPDATE and RELAY_NAMES. After release 0.7, " 1" says that
+     * it knows RELAY_TWIN and RELAY_SCOPE, and trusts both stamps. */
     RELAY_READY = 'A',
+    /* S: "" and then each path of a scope (os_scope.h), followed by RELAY_NAMES for those alone. R
+     * touches no other path. A second instant has a scope of its own. */
+    RELAY_SCOPE = 'O',
+    RELAY_TWIN = 'T', /* S, before RELAY_CHANGED or RELAY_STAGED: the twin has that file as it is */
     RELAY_CHANGED = 'C', /* S: the path of a file that has changed since that stamp */
     RELAY_VERSION = 'V', /* S: the same for a backup, as "SIZE TIME PATH" */
     RELAY_STAGED = 'X',  /* S: the path of a file that comes from the stage, and not the folder */

@@ -18,7 +18,7 @@
 
 #define EXTRA_FD 3 /* of rsync's client: the socket for rsync_shell */
 #define FDS 4
-#define ARGS_MAX 32
+#define ARGS_MAX 36
 #define EXIT_NO_RSYNC 127
 #define EXIT_PARTIAL 23
 #define EXIT_VANISHED 24
@@ -293,14 +293,19 @@ static void build_arguments(struct client *c)
                                         "--timeout=900",
                                         "--info=progress2",
                                         "--no-human-readable",
-                                        "--from0",
-                                        "--exclude-from=-"};
+                                        "--from0"};
     const struct rsync_fetch *fetch = c->fetch;
     size_t n = sizeof fixed / sizeof fixed[0];
 
     memcpy(c->argv, fixed, sizeof fixed);
     snprintf(c->shell, sizeof c->shell, "--rsh=/proc/%ld/exe rsh", (long)getpid());
     c->argv[n++] = c->shell;
+    c->argv[n++] = fetch->only != NULL ? "--files-from=-" : "--exclude-from=-";
+    if (fetch->only != NULL) {
+        c->argv[n++] = "--ignore-missing-args";
+        /* Else rsync compares each name with each of the list. Without one, it takes any name. */
+        c->argv[n++] = "--trust-sender";
+    }
     if (fetch->previous != NULL) {
         snprintf(c->link, sizeof c->link, "--link-dest=%s", fetch->previous);
         c->argv[n++] = c->link;
@@ -410,8 +415,8 @@ int rsync_fetch(struct relay *relay, const struct rsync_fetch *fetch, uint64_t *
                 struct err *err)
 {
     struct client c = {.fetch = fetch, .before = *bytes};
-    const struct text *excludes = fetch->excludes != NULL ? fetch->excludes : &(struct text){0};
-    int input = memory_file(excludes->data, excludes->size);
+    const struct text *list = fetch->only != NULL ? fetch->only : fetch->excludes;
+    int input = list != NULL ? memory_file(list->data, list->size) : memory_file("", 0);
     int errors = memory_file("", 0);
     int output[2] = {-1, -1}, shell[2] = {-1, -1};
     pid_t pid = -1;

@@ -27,6 +27,7 @@ struct rsync_fetch {
     const char *previous;        /* unchanged files are hard links to it; may be NULL */
     const char *twin;            /* new files are copied from it if it has them; may be NULL */
     const struct text *excludes; /* from rsync_exclude; may be NULL */
+    const struct text *only;     /* instead of those: the paths to fetch, each with its zero */
     bool is_copy;                /* munge the symbolic links */
     bool by_checksum;            /* compare with the target's files by content, not by time */
     bool in_place;               /* write only the changed blocks, into the target's own files */

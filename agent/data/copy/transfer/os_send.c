@@ -24,12 +24,14 @@
 #define STAGE_MEMORY_MIB 256 /* for one folder; more goes to the card */
 #define MEMORY_SHARE 8       /* and at most this part of the memory */
 #define PAUSE_MS 10000       /* the longest for which the programs are frozen */
-#define ROUND_PAUSE_MS 2000  /* the same for a current copy, which can wait for a quieter minute */
+#define TWIN_MIN_BYTES (1 << 20)
+#define ROUND_PAUSE_MS 2000 /* the same for a current copy, which can wait for a quieter minute */
 
 struct sender {
     const struct transfer *transfer;
     const struct copy_request *request;
     bool takes_updates;   /* the receiver knows RELAY_UPDATE */
+    bool takes_scope;     /* and RELAY_SCOPE */
     bool has_lost_stamp;  /* the receiver's is later than this node's clock */
     bool has_failed_disk; /* that of the state directory */
     bool is_rescue;       /* the source is a folder on that disk */
@@ -229,12 +231,25 @@ static int find_instant(struct sender *s, struct look *look, struct err *err)
     return rc;
 }
 
+/* The last round of a move has no scope, so that a move relies on no report of the kernel. */
+static void ask_watcher(struct sender *s)
+{
+    struct look_source *source = &s->source;
+
+    source->known = s->rule.known;
+    source->watcher = os_scope_open(s->transfer->run_dir, copy_source_instance(s->request->source),
+                                    source->known, &source->has_scope);
+    source->has_scope = source->has_scope && s->takes_scope && s->rule.staging == LOOK_STAGES_ALL;
+}
+
 static int take_first_look(struct sender *s, struct err *err)
 {
     char notes[PATH_MAX];
     int rc;
 
     s->rule.staging = choose_staging(s);
+    if (s->request->kind == COPY_CURRENT && copy_source_instance(s->request->source) != NULL)
+        ask_watcher(s);
     if (s->rule.staging == LOOK_STAGES_NOTHING)
         return os_look_take(&s->look, &s->source, &s->rule, err);
     rc = os_path_format(notes, err, "%s/data/writers/%s", s->transfer->run_dir,
@@ -248,6 +263,41 @@ static int take_first_look(struct sender *s, struct err *err)
 }
 
 /* ---- the plan ---- */
+
+static int send_names(const struct sender *s, const struct hashes *names, struct err *err)
+{
+    uint8_t bytes[RELAY_NAMES_MAX * 8];
+    char text[BASE64_TEXT(sizeof bytes)];
+    size_t sent = 0;
+    int rc;
+
+    do {
+        uint8_t *at = bytes;
+
+        while (sent < names->count && at < bytes + sizeof bytes)
+            at = put_uint(at, names->items[sent++], 8);
+        base64_encode(BASE64_URL, bytes, (size_t)(at - bytes), text);
+        rc = relay_send(s->transfer->relay, RELAY_NAMES, text, err);
+    } while (rc == ERR_NONE && sent < names->count);
+    return rc;
+}
+
+static int send_scope(const struct sender *s, const struct look *look, struct err *err)
+{
+    const struct text *paths = &look->scope.paths;
+    int rc = relay_send(s->transfer->relay, RELAY_SCOPE, "", err);
+
+    for (size_t at = 0; rc == ERR_NONE && at < paths->size; at += strlen(paths->data + at) + 1)
+        rc = relay_send(s->transfer->relay, RELAY_SCOPE, paths->data + at, err);
+    return rc == ERR_NONE ? send_names(s, &look->names, err) : rc;
+}
+
+/* The file then crosses the network once, and not once for each side. */
+static bool comes_from_twin(const struct sender *s, const struct look_entry *entry)
+{
+    return s->takes_scope && entry->is_in_twin && S_ISREG(entry->stat.st_mode) &&
+           entry->stat.st_size >= TWIN_MIN_BYTES && entry->stat.st_nlink == 1;
+}
 
 static bool comes_from_stage(const struct look_entry *entry)
 {
@@ -271,12 +321,16 @@ static int send_plan(struct sender *s, struct err *err)
     const struct look *look = &s->look;
     bool has_staged = false;
     char text[200];
-    int rc = ERR_NONE;
+    int rc = s->source.has_scope ? send_scope(s, look, err) : ERR_NONE;
 
     for (size_t i = 0; rc == ERR_NONE && i < look->count; i++) {
         const struct look_entry *entry = &look->entries[i];
 
         has_staged = has_staged || comes_from_stage(entry);
+        if (comes_from_twin(s, entry))
+            rc = relay_send(s->transfer->relay, RELAY_TWIN, entry->path, err);
+        if (rc != ERR_NONE)
+            break;
         if (comes_from_stage(entry))
             rc = relay_send(s->transfer->relay, RELAY_STAGED, entry->path, err);
         else if (entry->role != LOOK_DIRECTORY && s->rule.known != 0)
@@ -294,7 +348,7 @@ static int await_receiver(struct sender *s, struct err *err)
 {
     struct relay_message message;
     const char *at = message.text;
-    uint64_t takes_updates;
+    uint64_t takes_updates, takes_scope;
     int rc = relay_expect(s->transfer->relay, RELAY_READY, &message, err);
 
     if (rc != ERR_NONE || !copy_read_number(&at, &s->rule.known) ||
@@ -305,6 +359,8 @@ static int await_receiver(struct sender *s, struct err *err)
     s->has_lost_stamp = s->rule.known > os_look_stamp();
     if (s->has_lost_stamp)
         s->rule.known = 0;
+    s->takes_scope = copy_read_number(&at, &takes_scope) && takes_scope != 0 &&
+                     !s->has_lost_stamp && s->rule.twin <= os_look_stamp();
     return ERR_NONE;
 }
 
@@ -346,24 +402,6 @@ static int serve_sessions(struct sender *s, struct err *err)
     return rc == ERR_NONE ? check_same_source(s, err) : rc;
 }
 
-static int send_names(const struct sender *s, const struct hashes *names, struct err *err)
-{
-    uint8_t bytes[RELAY_NAMES_MAX * 8];
-    char text[BASE64_TEXT(sizeof bytes)];
-    size_t sent = 0;
-    int rc;
-
-    do {
-        uint8_t *at = bytes;
-
-        while (sent < names->count && at < bytes + sizeof bytes)
-            at = put_uint(at, names->items[sent++], 8);
-        base64_encode(BASE64_URL, bytes, (size_t)(at - bytes), text);
-        rc = relay_send(s->transfer->relay, RELAY_NAMES, text, err);
-    } while (rc == ERR_NONE && sent < names->count);
-    return rc;
-}
-
 /* Everything that differs from the first look is staged now, so nothing can change under rsync. */
 static int send_second_instant(struct sender *s, struct err *err)
 {
@@ -372,6 +410,8 @@ static int send_second_instant(struct sender *s, struct err *err)
 
     s->rule.first = &s->look;
     rc = find_instant(s, &s->second, err);
+    if (rc == ERR_NONE && s->source.has_scope)
+        rc = send_scope(s, look, err);
     for (size_t i = 0; rc == ERR_NONE && i < look->count; i++)
         if (look_is_staged(&look->entries[i]))
             rc = relay_send(s->transfer->relay, RELAY_CHANGED, look->entries[i].path, err);
@@ -379,7 +419,7 @@ static int send_second_instant(struct sender *s, struct err *err)
         rc = relay_send(s->transfer->relay, RELAY_UPDATE, "", err);
     if (rc == ERR_NONE)
         rc = serve_sessions(s, err);
-    return rc == ERR_NONE ? send_names(s, &look->names, err) : rc;
+    return rc == ERR_NONE && !s->source.has_scope ? send_names(s, &look->names, err) : rc;
 }
 
 /* A receiver of release 0.6 takes no second instant. A round can be repeated soon, and a backup is
@@ -410,8 +450,9 @@ static int complete_instant(struct sender *s, struct err *err)
     if (!review.holds || !are_large_whole || s->look.lacks_snapshot)
         return send_second_instant(s, err);
     /* rsync may have seen a file that has come and gone, or have missed one that was away. */
-    return os_look_has_same_names(&s->look, &s->source) ? ERR_NONE
-                                                        : send_names(s, &s->look.names, err);
+    if (s->source.has_scope || os_look_has_same_names(&s->look, &s->source, MONO_ZERO))
+        return ERR_NONE;
+    return send_names(s, &s->look.names, err);
 }
 
 static int send_files(struct sender *s, struct err *err)
@@ -437,7 +478,7 @@ int transfer_send(const struct transfer *transfer, struct err *err)
 {
     struct sender s = {.transfer = transfer,
                        .request = &transfer->order->request,
-                       .source.top = -1,
+                       .source = {.top = -1, .watcher = -1},
                        .lock = -1,
                        .current.lock = -1};
     struct relay_message message;
@@ -459,6 +500,8 @@ int transfer_send(const struct transfer *transfer, struct err *err)
     os_current_close(&s.current);
     if (s.source.top >= 0)
         close(s.source.top);
+    if (s.source.watcher >= 0)
+        close(s.source.watcher);
     if (rc != ERR_NONE)
         return rc;
     transfer->report("sent", "");
