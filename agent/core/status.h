@@ -259,7 +259,6 @@ enum status_data_problem {
     STATUS_DATA_MISPLACED, /* it is kept on a node that its document excludes */
     STATUS_DATA_SAME_CARD, /* it is kept, and all its copies are on its own node */
     STATUS_DATA_ONE_DISK,  /* it is kept on a disk, and nothing else has a copy of it */
-    STATUS_DATA_NO_BACKUP, /* it is kept, and its manifest neither has nor declines a backup */
     STATUS_DATA_LEFT_BEHIND, /* it has no data setting and runs without files that it wrote */
     STATUS_DATA_UNSET,       /* it has files and no data setting */
     STATUS_DATA_ORPHAN,      /* its workload was removed */
@@ -276,6 +275,7 @@ struct status_current { /* the current copy of a data folder */
     int64_t behind_s;      /* the most that it lacks; 0: nothing */
     bool is_newest_data;   /* the folder itself is out of reach, and no backup is newer */
     bool is_restored;      /* the folder has just been restored from such a copy */
+    bool stays;            /* no drain moves the workload to it */
 };
 
 /* The data folder of an instance. */
@@ -287,6 +287,7 @@ struct status_data {
     struct problem details;
     bool moves;           /* it is to leave its drained node, or is on its way */
     bool may_be_replaced; /* it is on this node, and an absent node may have newer data */
+    bool has_backups;     /* its node makes them */
     struct status_current current;
     struct debian system;         /* that has written it; unknown without spec.dataFormat */
     const char *upgraded_by;      /* the node that is upgrading it, or NULL */

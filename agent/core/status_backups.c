@@ -135,7 +135,8 @@ void status_fill_backups(const struct work *work, struct status *status)
              r++) {
             const struct data_claim *claim = kept_binding(work, w, r);
 
-            if (claim != NULL && claim->state == DATA_KEPT)
+            if (claim != NULL && claim->state == DATA_KEPT &&
+                current_makes_backups(work->data, claim, w))
                 judge_copies(work->data, claim,
                              status_backup_plan(work, w->backup.schedule, w->backup.time_zone),
                              &status->apps[i], status->now);

@@ -58,13 +58,6 @@ static bool has_only_local_copies(const struct data *data, const struct data_cla
     return data_newest_copy(data, claim->node, claim->folder) > 0;
 }
 
-/* A pair's standby is a second copy, and off-site backups include every kept folder. */
-static bool lacks_backup(const struct data *data, const struct desired_workload *w)
-{
-    return w->backup.schedule == NULL && !w->backup.suspend && w->pair == NULL &&
-           data->core->desired->offsite == NULL;
-}
-
 /* What is known of the folder on @unused, as a clause or "". */
 static const char *compare_unused(const struct data *data, const struct data_claim *claim,
                                   const struct peer *unused)
@@ -180,13 +173,6 @@ static void describe_kept(const struct data *data, const struct status *status,
         advice_set(&out->details.next, "Keep one elsewhere: {}");
         advice_add_command(&out->details.next, "sudo agentctl data export %s --to data.tar.gz",
                            claim->instance);
-    } else if (lacks_backup(data, w)) {
-        out->problem = STATUS_DATA_NO_BACKUP;
-        problem_describe(&out->details,
-                         "%s has no backup, so its data would be lost with the SD card of %s",
-                         claim->instance, claim->node_name);
-        advice_set(&out->details.next, "To add one, run: {}");
-        advice_add_command(&out->details.next, "agentctl protect");
     }
 }
 
@@ -243,9 +229,10 @@ static void update_app(struct status *status, const struct desired_workload *w,
 
 static void describe_current(const struct work *work, struct status_data *out)
 {
+    const struct desired_workload *w = current_workload(work, out->claim);
     struct current_copy copy;
 
-    if (current_workload(work, out->claim) == NULL)
+    if (w == NULL)
         return;
     copy = current_find(work->data, out->claim);
     out->moves = current_is_moving(work, out->claim);
@@ -255,7 +242,8 @@ static void describe_current(const struct work *work, struct status_data *out)
                                 .time = copy.complete_at,
                                 .behind_s = copy.behind_s,
                                 .is_newest_data = copy.is_newest_data,
-                                .is_restored = current_is_restored(work->data, out->claim)};
+                                .is_restored = current_is_restored(work->data, out->claim),
+                                .stays = w->backup.stays};
 }
 
 static void describe_system(const struct data *data, struct status_data *out)
@@ -319,6 +307,7 @@ int status_fill_data(const struct work *work, struct status *status)
         status->data_count++;
         out->claim = claim;
         out->kept = data_binds(data, claim, w);
+        out->has_backups = out->kept && w != NULL && current_makes_backups(data, claim, w);
         out->may_be_replaced = out->kept && w != NULL && replaced_is_possible(data, claim);
         if (w != NULL && w->data_format != NULL)
             describe_system(data, out);

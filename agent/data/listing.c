@@ -271,8 +271,7 @@ static json_t *note_in_use(const struct listing_item *item, bool is_complete)
     if (listing_newest_copy(item, NULL) != NULL)
         return json_sprintf("its copies are only on %s, the same Pi as the data", item->node);
     if (item->kind == LISTING_WORKLOAD && item->backup == LISTING_BACKUP_NONE)
-        return json_string(item->offsite ? "it has no copy on a Pi: see docs/reference/data.md"
-                                         : "it has no copy: agentctl protect adds a backup");
+        return json_string("it gets copies when its Pi is upgraded");
     if (item->kind == LISTING_VOLUME && newest == NULL)
         return json_string(
             "it has no copy: annotate its claim with covey.dev/backup=stop (a database) or =files");

@@ -78,7 +78,7 @@ struct listing_current { /* the current copy of a folder, as struct status_curre
     bool is_wanted;
     const char *node; /* NULL: no node that answers has one */
     int64_t time, behind_s;
-    bool is_newest_data, is_restored;
+    bool is_newest_data, is_restored, stays;
 };
 
 /* All that is known of one instance, or of one name of k3s. */

@@ -95,6 +95,7 @@ struct listing_current listing_read_current(const json_t *json)
         .behind_s = json_integer_value(json_object_get(json, "behindSeconds")),
         .is_newest_data = get_flag(json, "newestData"),
         .is_restored = get_flag(json, "restored"),
+        .stays = get_flag(json, "stays"),
     };
 }
 
@@ -338,9 +339,10 @@ json_t *listing_current_json(const struct listing_current *current)
 {
     if (current->node == NULL)
         return json_pack("{s:n, s:b}", "node", "restored", current->is_restored);
-    return json_pack("{s:s, s:o, s:I, s:b}", "node", current->node, "time",
+    return json_pack("{s:s, s:o, s:I, s:b, s:o*}", "node", current->node, "time",
                      listing_time(current->time), "behindSeconds", (json_int_t)current->behind_s,
-                     "newestData", current->is_newest_data);
+                     "newestData", current->is_newest_data, "stays",
+                     current->stays ? json_true() : NULL);
 }
 
 json_t *listing_copy_entry(const struct listing_copy *copy)

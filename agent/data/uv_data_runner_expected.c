@@ -115,6 +115,15 @@ static void add_awaiting(struct listing_item *item, const struct self *self,
     }
 }
 
+/* The default copies only what is kept, or will be once it has files. */
+static bool has_backups(const struct status *status, const struct listing_item *item)
+{
+    for (size_t i = 0; item->claim.exists && i < status->data_count; i++)
+        if (strcmp(status->data[i].claim->instance, item->name) == 0)
+            return status->data[i].has_backups;
+    return item->data == LISTING_KEEP;
+}
+
 static void add_backup(struct listing_item *item, const struct self *self,
                        const struct status *status, const struct desired_workload *workload)
 {
@@ -143,7 +152,9 @@ static void add_workload(struct listing_item *item, const struct self *self,
     item->kind = workload->cron ? LISTING_CRON_WORKLOAD : LISTING_WORKLOAD;
     item->kind_name = listing_kind_names[item->kind];
     item->data = item->claim.exists ? LISTING_KEEP : data_of(workload);
-    item->backup = backup_of(&workload->backup);
+    item->backup = workload->backup.is_default && !has_backups(status, item)
+                       ? LISTING_BACKUP_NONE
+                       : backup_of(&workload->backup);
     item->off = workload->replicas == 0;
     item->offsite = item->claim.exists && node_desired(self->node)->offsite != NULL;
     for (size_t i = 0; i < status->pair_count; i++)
@@ -157,11 +168,11 @@ static void add_workload(struct listing_item *item, const struct self *self,
         const struct status_current *current = &status->data[i].current;
 
         if (strcmp(status->data[i].claim->instance, item->name) == 0)
-            item->current = (struct listing_current){current->is_wanted,      current->node_name,
-                                                     current->time,           current->behind_s,
-                                                     current->is_newest_data, current->is_restored};
+            item->current = (struct listing_current){
+                current->is_wanted,      current->node_name,   current->time, current->behind_s,
+                current->is_newest_data, current->is_restored, current->stays};
     }
-    if (workload->backup.schedule != NULL)
+    if (item->backup != LISTING_BACKUP_NONE)
         add_backup(item, self, status, workload);
 }
 

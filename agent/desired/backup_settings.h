@@ -10,13 +10,14 @@
 #define DESIRED_VERIFY_SCHEDULE "30 4 * * 0" /* the default of backup.verify.schedule */
 
 enum desired_current_copy {
+    DESIRED_CURRENT_UNSET, /* means auto */
     DESIRED_CURRENT_NEVER,
     DESIRED_CURRENT_AUTO,
     DESIRED_CURRENT_ALWAYS,
 };
 
 struct desired_backup {
-    const char *schedule;  /* NULL: the workload has no spec.backup */
+    const char *schedule;  /* NULL: it declines backups, or its folder is scratch */
     const char *time_zone; /* NULL: UTC */
     bool folder;        /* the data folder is copied; else the CronWorkload NAME-backup dumps it */
     bool stop;          /* the instance is stopped while its folder is copied */
@@ -33,6 +34,9 @@ struct desired_backup {
     bool starts_from_any_moment;      /* currentCopy: always promises that of the program */
     uint32_t failover_s; /* that node starts it after this time without its own; 0: it never does */
     bool suspend;        /* the manifest declines backups; all else is then zero */
+    bool stays;          /* it has files outside its folder too, so no drain moves it to its copy */
+    /* Covey 0.7 makes no backups for this manifest, or keeps no current copy for it. */
+    bool is_default, is_current_default;
 };
 
 #endif

@@ -150,15 +150,16 @@ static const struct schema_field backup_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_backup, backup.suspend),
      .since = SCHEMA_0_5,
-     .help = "make no backups, and do not report that the data has none"},
+     .help = "decline the backups and the current copy that all kept data has"},
     {.name = "currentCopy",
      .type = SCHEMA_CHOICE,
      .choices = current_copy_choices,
+     .low = DESIRED_CURRENT_NEVER,
      .offset = offsetof(struct kind_backup, current_copy),
      .since = SCHEMA_0_6,
-     .help = "also keep a copy of the folder on another node that is at most a minute behind, and "
-             "move the workload there for a reboot or a drain. auto: unless stop or exec says that "
-             "the files of the running program cannot be copied"},
+     .help = "the copy on another node that is at most a minute behind, to which the workload "
+             "moves for a reboot or a drain. auto, the default, waits for files that are being "
+             "saved; always does not wait; never declines this copy"},
     {.name = "failoverAfterSeconds",
      .type = SCHEMA_INTEGER,
      .high = FAILOVER_MAX_S,

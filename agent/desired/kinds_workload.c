@@ -321,7 +321,8 @@ static const struct schema_field workload_spec_fields[] = {
      .no_restart = true,
      .offset = offsetof(struct kind_workload, backup),
      .since = SCHEMA_0_1,
-     .help = "regular copies of the workload's data on another node"},
+     .help = "changes or declines the copies on another node; without it, kept data has hourly "
+             "backups and a current copy"},
     {.name = "dataFormat",
      .type = SCHEMA_OBJECT,
      .table = &kind_data_format_table,

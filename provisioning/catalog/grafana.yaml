@@ -32,7 +32,3 @@ variants:
   - when: with-loki
     spec:
       env: [{name: LOKI, value: "${service:loki/http}"}]
-  - when: release-0.6
-    spec:
-      workloads:
-        grafana: {backup: {currentCopy: auto}}

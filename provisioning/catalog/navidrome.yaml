@@ -7,8 +7,3 @@ spec:
     navidrome: {tls: {issuer: cluster}}
 notes: |
   open navidrome now: its first visitor creates the administrator
-variants:
-  - when: release-0.6
-    spec:
-      workloads:
-        navidrome: {backup: {currentCopy: auto}}

@@ -7,9 +7,10 @@ spec:
   workloads:
     order-generator:
       replicas: 1
-      backup: {suspend: true} # no restore points, because an earlier ledger would ship orders again
       ports: [{name: http, port: 8004}] # metrics-app has 8000
-    payment-service: {replicas: 2}
+    payment-service:
+      replicas: 2
+      backup: {suspend: true} # the app gets no restore points, because an earlier ledger would ship orders again
     fulfillment-service: {replicas: 1}
     notification-service: {replicas: 1}
 notes: |

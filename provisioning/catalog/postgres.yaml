@@ -14,7 +14,7 @@ spec:
 variants:
   - when: several-pis
     notesOtherwise: |
-      postgres and its log archive are on one card. If that dies, only the dumps remain. With two Pis, run: add postgres --update --pair
+      postgres has no standby, so it does not fail over, and a dead card loses its last writes. With two Pis, run: add postgres --update --pair
     secrets:
       - {name: postgres-replication, key: password}
     spec:

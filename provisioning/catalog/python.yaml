@@ -5,8 +5,3 @@ spec:
     python: {tls: {issuer: cluster}}
 notes: |
   the code of the Flask app is in apps/python/src of flock.git
-variants:
-  - when: release-0.6
-    spec:
-      workloads:
-        python: {backup: {currentCopy: auto}}

@@ -20,9 +20,6 @@ variants:
     spec:
       workloads:
         rabbitmq:
-          # It syncs a message before it confirms it, so its folder is consistent at any instant.
-          # Old backups serve only its users and queues, so it keeps few.
-          backup: {suspend: null, currentCopy: always, schedule: "30 2 * * *", keep: 2}
           writeProbe:
             exec: {command: [/bin/sh, "${file:rabbitmq.sh}", writable]}
             periodSeconds: 20

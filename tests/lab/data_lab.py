@@ -4,7 +4,9 @@ import json
 import re
 import shlex
 import subprocess
+import time
 import uuid
+from datetime import datetime
 
 import flock
 from flock import ROOT, eventually
@@ -80,6 +82,16 @@ class DataTest(flock.FlockTest):
 
         return eventually(home, lambda: f"{self.item(name)} {self.alive().headline()}", 90)
 
+    def await_current_copy(self, name: str) -> None:
+        """Until the current copy has all that was written before this call."""
+        called = time.time()
+
+        def is_copied() -> bool:
+            until = self.item(name).get("currentCopy", {}).get("time")
+            return until is not None and datetime.fromisoformat(until).timestamp() > called
+
+        eventually(is_copied, lambda: self.item(name), 180)
+
     def waits(self, name: str, words: str) -> None:
         eventually(lambda: self.item(name).get("state") == "waiting"
                    and words in self.alive().headline(), lambda: self.alive().headline())
@@ -109,11 +121,11 @@ class ShopTest(DataTest):
         shrink_shop(cls.flock)
         cls.flock.push({"cluster.yaml": cluster(*cls.labelled), "apps/web/vip.yaml": flock.VIP})
 
-    def schedule(self, schedule: str) -> None:
+    def dump_only(self, schedule: str) -> None:
+        """Declines the current copy, so that a restore always takes a dump."""
         path = "apps/postgres/postgres.yaml"
-        lines = (self.flock.desired / path).read_text().splitlines(keepends=True)
-        text = "".join(line for line in lines if not line.startswith("    schedule:"))
-        text = text.replace("  backup:\n", f"  backup:\n    schedule: '{schedule}'\n")
+        fields = f"  backup:\n    currentCopy: never\n    schedule: '{schedule}'\n"
+        text = (self.flock.desired / path).read_text().replace("  backup:\n", fields)
         self.flock.push({path: text}, to=self.alive())
 
     def ask(self, path: str, body: dict | None = None, key: str = "") -> tuple[int, dict]:

@@ -19,7 +19,8 @@ class Backup(CopyTest):
         self.flock.apply(
             {
                 "apps/a/notes.yaml": fixture(
-                    "notes", PROGRAM, **ON_PI1, backup={"schedule": "@every 1s", "keep": 2}
+                    "notes", PROGRAM, **ON_PI1,  # with a current copy, an idle folder is skipped
+                    backup={"schedule": "@every 1s", "keep": 2, "currentCopy": "never"},
                 )
             }
         )
@@ -81,7 +82,8 @@ class Backup(CopyTest):
             }
         )
         self.copy_with("cold", "state", "stopped\n")
-        self.flock.apply({"apps/a/cold.yaml": fixture("cold", PROGRAM, **ON_PI1, data="keep")})
+        self.flock.apply({"apps/a/cold.yaml": fixture(
+            "cold", PROGRAM, **ON_PI1, data="keep", backup={"suspend": True})})
         self.assertEqual(
             {(c / "files/state").read_text() for c in self.copies("cold")}, {"stopped\n"}
         )

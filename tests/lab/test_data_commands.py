@@ -13,8 +13,8 @@ from flock import eventually
 
 NOTES = block("Make copies")
 # Which copy is the newest must not depend on a full hour. With "stop", a folder that has no copy on
-# another Pi is not copied at once either.
-UNSCHEDULED = NOTES.replace("backup: {}", "backup: {schedule: '0 0 29 2 *'}")
+# another Pi is not copied at once either. Without a current copy, a move sets the old folder aside.
+UNSCHEDULED = NOTES + "  backup: {schedule: '0 0 29 2 *', currentCopy: never}\n"
 ONLY_BY_HAND = UNSCHEDULED.replace("backup: {", "backup: {stop: true, ")
 PATH = "apps/notes/notes.yaml"
 
@@ -36,7 +36,7 @@ class Commands(data_lab.DataTest):
                             .partition("```")[0])
         self.assertRegex(printed, r"notes\.0 +pi2 +\d+ KiB +keep +in use +\d +\d+s ago on pi1 ")
         page = self.flock.inside("client", "curl", "-s", f"http://{self.pi1.address}:8800/data")
-        self.assertRegex(page.stdout, r"notes\.0</th>.*pi2.* on pi1</span>.*in use")
+        self.assertRegex(page.stdout, r"notes\.0</th>.*pi2.* on pi1<.*in use")
 
     def test_1_revoke_leaves_time_to_move_the_data(self):
         refused = self.pi1.ctl("node", "revoke", "pi2")
@@ -192,13 +192,14 @@ class Commands(data_lab.DataTest):
                             "date >> $HOME/days; exec sleep infinity").stdout
         self.assertIn("data: auto", printed)
         self.assertIs(self.kept("diary"), self.pi2)
+        self.await_current_copy("diary")
         upgrade = self.pi1.ctl("system", "update")
         self.assertIn("does not run as agentd.service", upgrade.stderr)
         self.must("system", "cancel")
         self.assertIn("diary.0 stays with its data on pi2", upgrade.stdout)
         for verb in ("revoke", "replace"):
             self.assertEqual(self.pi1.ctl("node", verb, "pi2").status, 6)
-        self.assertIn("diary.0: its data on pi2 has no copy on another node",
+        self.assertIn("diary.0: its data is on pi2. Its current copy, on pi1",
                       self.must("node", "revoke", "pi2", "--force").stderr)
 
 

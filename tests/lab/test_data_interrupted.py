@@ -33,7 +33,7 @@ class Interrupted(data_lab.DataTest):
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": data_lab.cluster(), "apps/rows/rows.yaml": fixture(
             "rows", ["python3", "-c", PROGRAM], terminationGracePeriodSeconds=120,
-            backup={"maxRate": "1Mi", "schedule": "0 0 29 2 *"})})
+            backup={"maxRate": "1Mi", "schedule": "0 0 29 2 *", "currentCopy": "never"})})
 
     def setUp(self):
         self.see_each_other()

@@ -15,8 +15,9 @@ WITH_DEFAULT = CLUSTER + "  defaults: {data: keep}\n"
 
 
 def writer(name: str, **spec: Any) -> str:
-    """Adds a line to a file at each start."""
-    return workload(name, ["sh", "-c", "echo $NODE_NAME >>starts; exec sleep 1d"], **spec)
+    """Adds a line to a file at each start. With a current copy, a drain would move its folder."""
+    return workload(name, ["sh", "-c", "echo $NODE_NAME >>starts; exec sleep 1d"],
+                    backup={"suspend": True}, **spec)
 
 
 class DataTest(flock.FlockTest):

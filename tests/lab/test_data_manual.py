@@ -14,7 +14,7 @@ class DeadCard(data_lab.ShopTest):
 
     def test_1_it_waits_for_the_restore(self):
         self.order(10)
-        self.schedule("@every 3s")  # a night
+        self.dump_only("@every 3s")  # a night
         eventually(self.dumps, lambda: self.pi1.ctl("logs", "postgres-backup").stdout, 60)
 
         self.power_off(self.pi2)

@@ -10,6 +10,7 @@ from data_lab import DataTest, cluster
 from flock import eventually, workload
 from test_full_card_data import DATABASES, read_rows
 
+STAYS = {"currentCopy": "never"}  # with that copy, a workload leaves such a card by itself
 SAVES = ["/usr/bin/python3", "-c", f"""{DATABASES}import signal
 with open(os.path.expanduser("~/photo"), "w") as photo:
     photo.write("x" * 9000)
@@ -46,7 +47,7 @@ class ReadOnly(DataTest):
     def test_the_steps_of_the_status_end_with_a_new_card(self):
         names = ("good", *DAMAGE)
         self.flock.apply({"cluster.yaml": cluster("pi2")} | {
-            f"apps/{name}/app.yaml": workload(name, SAVES, data="keep", backup={},
+            f"apps/{name}/app.yaml": workload(name, SAVES, data="keep", backup=STAYS,
                                               nodeSelector={"data": "true"}) for name in names})
         self.flock.apply({"cluster.yaml": cluster("pi1", "pi2")})
         rows = {}
@@ -103,7 +104,7 @@ class Changes(DataTest):
         return self.flock.git("push", self.pi1.repository, "HEAD:main", check=False).stderr
 
     def test_pushes_and_restarts_go_on_without_the_card(self):
-        kept = {"data": "keep", "backup": {}, "nodeSelector": {"data": "true"}}
+        kept = {"data": "keep", "backup": STAYS, "nodeSelector": {"data": "true"}}
         self.flock.apply({"cluster.yaml": cluster("pi2")} | built("notes", "1", **kept) | built(
             "bound", "1", data="scratch", nodeSelector={"covey.dev/node": "pi2"}))
         on_pi1 = kept | {"nodeSelector": {"covey.dev/node": "pi1"}}
@@ -128,7 +129,7 @@ class Errors(DataTest):
 
     def test_a_failed_move_names_the_card(self):
         self.flock.apply({"cluster.yaml": cluster("pi2"), "apps/notes/app.yaml": workload(
-            "notes", SAVES, data="keep", nodeSelector={"data": "true"})})
+            "notes", SAVES, data="keep", backup=STAYS, nodeSelector={"data": "true"})})
         self.flock.apply({"cluster.yaml": cluster("pi1", "pi2")})
         card_lab.give_errors(self.pi2)
         eventually(lambda: "I/O errors" in self.pi1.headline(), self.pi1.headline)

@@ -10,8 +10,7 @@ from pair_lab import PairTest, ledger
 
 COMMAND = "restore --all --accept-loss"
 WRITER = ["sh", "-c", "echo $NODE_NAME >>starts; exec sleep 1d"]
-APPS = {f"apps/{name}/{name}.yaml": workload(name, WRITER, data="keep",
-                                             backup={"currentCopy": "auto"})
+APPS = {f"apps/{name}/{name}.yaml": workload(name, WRITER, data="keep")
         for name in ("near", "far")}
 WORKER = {"apps/near/worker.yaml": workload("worker", ["sleep", "1d"], dataFrom="near")}
 INSTANCES = {"near.0", "far.0", "worker.0", "ledger.0"}

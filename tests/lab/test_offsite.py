@@ -231,7 +231,7 @@ class Offsite(offsite_lab.OffsiteTest):
         self.flock.push({"apps/far/secret.yaml": secret.stdout})
         self.says("cannot open the secret own")
         self.flock.push({"cluster.yaml": CLUSTER})
-        self.says("but the data of books.0 and of 2 more has no backup")
+        self.says("All good")
 
 
 if __name__ == "__main__":

@@ -205,6 +205,23 @@ class Recipes(data_lab.DataTest):
         self.must("data", "restore", "wordpress")
         self.answers("<title>Our bakery", *self.curl("blog.local", "/"))
 
+        # No backup has this comment, and MariaDB must start from files that it had open.
+        self.answers("(?i)302 Found|Duplicate comment", *self.curl(
+            "blog.local", "/wp-comments-post.php", "-i", "-d",
+            "comment_post_ID=1&author=bob&email=bob@example.org&comment=Fresh+rolls"))
+        home = self.kept("wordpress")
+        self.await_current_copy("wordpress")
+        self.power_off(home)
+        self.waits("wordpress", "lacks at most")
+        self.must("restore", "wordpress")
+        self.answers("<title>Our bakery", *self.curl("blog.local", "/"))
+        socket = self.alive().state / "instances/wordpress.0/mariadb.sock"
+        self.assertIn("Fresh rolls", self.must(
+            "one-off", "wordpress", "--", "mariadb", "--no-defaults", f"--socket={socket}",
+            "--user=wordpress", "--execute=SELECT comment_content FROM wp_comments",
+            "wordpress").stdout)
+        self.power_on(home)
+
 
 if __name__ == "__main__":
     names = run(ROOT / "provisioning/packages.sh", "--list", "recipes").stdout.split()

@@ -71,17 +71,7 @@ class Recreate(SafeTest):
         self.push("log", {"version": "2"})
         self.assertTrue(home.has_event("log.0 is backed up", f"on {home.name}"))
 
-    def test_4_data_without_a_backup_is_named_unless_it_is_declined(self) -> None:
-        self.pull()
-        for spec, is_named in (({}, True), ({"backup": {"suspend": True}}, False)):
-            self.flock.apply({"apps/bare/bare.yaml": flock.fixture(
-                "bare", ["sleep", "1d"], data="keep", **spec)})
-            status = self.pi1.ctl("status")
-            self.assertEqual(status.status, 0)
-            self.assertEqual("bare.0 has no backup" in status.stdout, is_named)
-            self.assertEqual("bare.0 has no backup" in self.pi1.ctl("doctor").stdout, is_named)
-
-    def test_5_one_pi_is_enough(self) -> None:
+    def test_4_one_pi_is_enough(self) -> None:
         home = self.deploy("api", {"Procfile": "web: python3 serve\nworker: sleep 1d\n"})
         other = self.flock.other(home)
         self.flock.await_votes()

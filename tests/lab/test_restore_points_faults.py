@@ -41,10 +41,11 @@ class Faults(PointsTest):
         eventually(lambda: self.ask(SLEEPERS) == "1", "the load does not begin", 180)
         return ssh
 
-    def test_1_a_single_server_says_what_its_card_takes_with_it(self) -> None:
+    def test_1_a_single_server_has_its_archive_on_two_cards(self) -> None:
         self.assertIn("--update --pair", self.added.stdout + self.added.stderr)
         eventually(lambda: "any time" in self.points("list", "shop"), "there is no archive", 120)
-        self.assertIn("only on the card of pi1", self.points("list", "shop"))
+        eventually(lambda: "only on the card" not in self.points("list", "shop"),
+                   "the server gets no current copy", 120)
 
     def test_2_with_signed_commits(self) -> None:
         key = self.flock.folder / "signer"

@@ -340,7 +340,8 @@ touch used; sleep infinity & wait"""
 def add_notes(lab: Lab) -> None:
     make_two_pis(lab)
     lab.flock.apply({"cluster.yaml": CLUSTER, "apps/notes/app.yaml": fixture(
-        "notes", ["sh", "-c", NOTES], data="keep", backup={"schedule": NEVER},
+        "notes", ["sh", "-c", NOTES], data="keep",
+        backup={"schedule": NEVER, "currentCopy": "never"},
         terminationGracePeriodSeconds=LONG_S)})
     eventually(lambda: "claim" in find_item(lab), lab.pi1.headline)
     lab.rest()

@@ -124,7 +124,7 @@ def observe_note(lab: Lab) -> tuple[str, str]:
 def kept_workload(name: str) -> dict[str, str | None]:
     return {f"apps/{name}/app.yaml": fixture(
         name, ["sh", "-c", 'touch "$HOME/used"; exec sleep infinity'], data="keep",
-        backup={"schedule": NEVER})}
+        backup={"schedule": NEVER, "currentCopy": "never"})}
 
 
 def add_notes(lab: Lab) -> None:

@@ -8,8 +8,7 @@
 #define BEHIND_MAX_S 60
 #define STALL_MS 40000 /* longer than DATA_HOLD_MS */
 #define DELAY_MS 30000
-#define CURRENT "{currentCopy: auto}"
-#define FAILOVER "{currentCopy: auto, failoverAfterSeconds: 30}"
+#define FAILOVER "{failoverAfterSeconds: 30}"
 
 static bool is_sound(const struct cluster *c)
 {
@@ -41,7 +40,7 @@ static void expect_folders(struct cluster *c, unsigned count, const char *when)
                       cluster_count_folders(c, "db.0"), count);
 }
 
-/* Returns the node of db.0 once it has its copy, or -1. */
+/* Returns the node of db.0 once it has its copy, or -1. @backup may be NULL. */
 static int begin(struct cluster *c, const char *backup)
 {
     struct cluster_spec spec = spec_default(c);
@@ -206,7 +205,7 @@ static void play_blackouts(struct cluster *c, size_t node)
 void play_current_rules(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
-    int owner = begin(c, CURRENT);
+    int owner = begin(c, NULL);
     bool is_idle = rng_below(cluster_rng(c), 2) == 0;
     int64_t silent_s = 7 * QUIET_MS / 1000, behind_s;
 
@@ -377,7 +376,7 @@ static void play_faults(struct scenario_run *run, const char *backup)
 
 void play_current_faults(struct scenario_run *run)
 {
-    play_faults(run, CURRENT);
+    play_faults(run, NULL);
 }
 
 void play_failover_faults(struct scenario_run *run)

@@ -5,6 +5,7 @@
 #define START_MS 480000 /* a workload may have reached its start limit */
 #define QUIET_MS 60000  /* longer than the hold-down and the time that a node gets to settle */
 #define PUSHES_MAX 100
+#define NO_COPIES "{suspend: true}" /* with a current copy, a drain would move the folder */
 
 static const char *const kept[] = {"db.0", "db.1", "notes.0"};
 
@@ -171,8 +172,8 @@ void play_data_rules(struct scenario_run *run)
     uint64_t content;
     int holder;
 
-    spec.data =
-        (struct cluster_data){.replicas = 1, .singleton = rng_below(cluster_rng(c), 2) == 0};
+    spec.data = (struct cluster_data){
+        .replicas = 1, .singleton = rng_below(cluster_rng(c), 2) == 0, .backup = NO_COPIES};
     cluster_run(c, QUIET_MS);
     holder = play_adoption(c, &spec);
     if (holder < 0 || cluster_broken(c)[0] != '\0')
@@ -188,7 +189,7 @@ void play_data_rules(struct scenario_run *run)
         cluster_break(c, "a drain has restarted a kept instance");
     cluster_power_cut(c, (size_t)holder, CLUSTER_NEVER);
     expect_on(c, "db.0", -1, "without its node");
-    spec.data = (struct cluster_data){.replicas = 2, .keep = true};
+    spec.data = (struct cluster_data){.replicas = 2, .keep = true, .backup = NO_COPIES};
     cluster_push(c, holder == 0, &spec);
     expect_on(c, "db.1", -1, "while a member may have a folder of it");
     faults_end(c);
@@ -282,8 +283,11 @@ void play_data_unsaved(struct scenario_run *run)
     struct cluster_spec spec = {.hold_down_s = 5, .health_s = 90, .order = "StartFirst"};
     int holder;
 
-    spec.data = (struct cluster_data){
-        .replicas = 1, .by_default = true, .saves = true, .singleton = rng_below(rng, 4) == 0};
+    spec.data = (struct cluster_data){.replicas = 1,
+                                      .by_default = true,
+                                      .saves = true,
+                                      .singleton = rng_below(rng, 4) == 0,
+                                      .backup = NO_COPIES};
     spec.canary = rng_below(rng, 3) == 0;
     cluster_run(c, QUIET_MS);
     cluster_push(c, 0, &spec);
@@ -312,7 +316,8 @@ void play_data_router(struct scenario_run *run)
     int holder;
 
     spec.hold_down_s = 0;
-    spec.data = (struct cluster_data){.replicas = 1, .by_default = true, .saves = true};
+    spec.data = (struct cluster_data){
+        .replicas = 1, .by_default = true, .saves = true, .backup = NO_COPIES};
     cluster_run(c, QUIET_MS);
     cluster_push(c, 0, &spec);
     cluster_run(c, QUIET_MS);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/core/data/disks.h"
+#include "agent/desired/versions.h"
 
 /* ---- the records ---- */
 
@@ -101,6 +102,19 @@ static void measure(const struct data *data, const struct data_claim *claim,
         copy->behind_s = 0;
     else
         copy->behind_s = now > copy->complete_at ? now - copy->complete_at : 1;
+}
+
+bool current_knows_defaults(const struct peer *member)
+{
+    return member == NULL || member->head.version[0] == '\0' ||
+           versions_schema(member->head.version) >= SCHEMA_0_8;
+}
+
+bool current_makes_backups(const struct data *data, const struct data_claim *claim,
+                           const struct desired_workload *w)
+{
+    return w->backup.schedule != NULL &&
+           (!w->backup.is_default || current_knows_defaults(flock_find(data->flock, claim->node)));
 }
 
 static bool is_of_claim(const struct value_current *copy, const struct data_claim *claim)

@@ -35,6 +35,13 @@ struct value_current current_read_copy(const struct data *data, node_id member,
 struct value_folder current_read_folder(const struct data *data, node_id member,
                                         const char *instance);
 
+/* Whether @member copies a folder whose manifest does not ask for it. Covey 0.7 does not, and it
+ * removes such a current copy. True if @member is NULL, or has not told its version. */
+bool current_knows_defaults(const struct peer *member);
+/* Whether the node of @claim makes the backups of @w, its workload. */
+bool current_makes_backups(const struct data *data, const struct data_claim *claim,
+                           const struct desired_workload *w);
+
 /* The newest current copy of the folder of @claim. */
 struct current_copy current_find(const struct data *data, const struct data_claim *claim);
 

@@ -426,8 +426,6 @@ static const struct condition conditions[] = {
     {"SystemsDiffer", "", {"Run {} to see the next step.", {"agentctl status"}},
      CONDITION_CLUSTER, check_systems_differ, .delay_s = 1800, .is_note = true,
      .has_remedy = true},
-    {"DataHasNoBackup", "", {"To add backups, run: {}", {"agentctl protect"}},
-     CONDITION_CLUSTER, check_no_backup, .delay_s = 1800, .is_note = true},
     {"NoRestorePoint", "", {"Run {} to see why.", {"agentctl events"}},
      CONDITION_CLUSTER, check_no_point, .delay_s = 1800, .is_note = true},
 };

@@ -28,25 +28,6 @@ bool check_data(const struct status *status, size_t i, struct finding *out)
     return true;
 }
 
-/* One finding for all folders, in the last scope, so that it hides no more urgent note. */
-bool check_no_backup(const struct status *status, size_t i, struct finding *out)
-{
-    const char *first = NULL;
-    size_t count = 0;
-
-    (void)i;
-    for (size_t k = 0; k < status->data_count; k++)
-        if (status->data[k].problem == STATUS_DATA_NO_BACKUP && count++ == 0)
-            first = status->data[k].claim->instance;
-    if (count == 0)
-        return false;
-    out->health = STATUS_OK;
-    if (count == 1)
-        return describe_finding(out, "", "the data of %s has no backup", first);
-    return describe_finding(out, "", "the data of %s and of %zu more has no backup", first,
-                            count - 1);
-}
-
 /* A restore makes nothing worse by itself, but it is why its app is down. */
 bool check_restore(const struct status *status, size_t i, struct finding *out)
 {

@@ -76,7 +76,9 @@ static void put_with_copy(struct html *html, const struct desired_workload *w,
     begin_entry(html, name, w->backup.failover_s > 0 ? &fails_over : &waits);
     html_put(html, "Its files are on %s, and their copy on %s is <span data-calm>%s</span>. ",
              item->node, survivor, listing_describe_current(&item->current, behind));
-    if (listing_has_name(item->nodes, item->node))
+    if (listing_has_name(item->nodes, item->node) && w->backup.stays)
+        html_raw(html, "It has files outside its folder, so for a reboot or a power cut");
+    else if (listing_has_name(item->nodes, item->node))
         html_put(html, "For a reboot it moves to %s, and loses nothing. After a power cut",
                  survivor);
     else

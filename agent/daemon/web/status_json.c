@@ -412,20 +412,23 @@ static json_t *drifts(const struct status *status)
 
 static json_t *current_copy(const struct status_current *copy)
 {
-    return listing_current_json(&(struct listing_current){copy->is_wanted, copy->node_name,
-                                                          copy->time, copy->behind_s,
-                                                          copy->is_newest_data, copy->is_restored});
+    return listing_current_json(
+        &(struct listing_current){copy->is_wanted, copy->node_name, copy->time, copy->behind_s,
+                                  copy->is_newest_data, copy->is_restored, copy->stays});
 }
 
 static json_t *data_folders(const struct status *status)
 {
-    static const char *const problems[] = {
-        [STATUS_DATA_WAITS] = "waits",         [STATUS_DATA_HELD] = "held",
-        [STATUS_DATA_GONE] = "gone",           [STATUS_DATA_UNUSED] = "unusedFolder",
-        [STATUS_DATA_MISPLACED] = "misplaced", [STATUS_DATA_SAME_CARD] = "copiesOnSameCard",
-        [STATUS_DATA_NO_BACKUP] = "noBackup",  [STATUS_DATA_LEFT_BEHIND] = "leftBehind",
-        [STATUS_DATA_UNSET] = "noSetting",     [STATUS_DATA_ORPHAN] = "orphan",
-        [STATUS_DATA_ONE_DISK] = "oneDisk"};
+    static const char *const problems[] = {[STATUS_DATA_WAITS] = "waits",
+                                           [STATUS_DATA_HELD] = "held",
+                                           [STATUS_DATA_GONE] = "gone",
+                                           [STATUS_DATA_UNUSED] = "unusedFolder",
+                                           [STATUS_DATA_MISPLACED] = "misplaced",
+                                           [STATUS_DATA_SAME_CARD] = "copiesOnSameCard",
+                                           [STATUS_DATA_LEFT_BEHIND] = "leftBehind",
+                                           [STATUS_DATA_UNSET] = "noSetting",
+                                           [STATUS_DATA_ORPHAN] = "orphan",
+                                           [STATUS_DATA_ONE_DISK] = "oneDisk"};
     json_t *items = json_array();
 
     for (size_t i = 0; items != NULL && i < status->data_count; i++) {

@@ -299,7 +299,8 @@ static void queue_if_due(struct backup_task *b, const struct desired_backup *set
         data_wake(b->machine, STOP_POLL_MS);
 }
 
-/* A workload that is switched off never becomes ready, so its failed backup would stay so. */
+/* A workload that is switched off never becomes ready, so it would never get its first backup, and
+ * a failed one would stay so. */
 static bool may_copy(const struct backup_task *b)
 {
     bool is_off = node_workload_of(b->machine->node, b->instance)->replicas == 0;
@@ -307,7 +308,7 @@ static bool may_copy(const struct backup_task *b)
 
     if (data_folder_check(&folder, b->folder) == DATA_FLAG_EMPTIED)
         return false;
-    return (is_off && b->schedule.failures > 0) ||
+    return (is_off && (b->schedule.failures > 0 || !b->schedule.had_copy)) ||
            data_is_ready(b->machine, b->instance, b->machine->id);
 }
 
@@ -385,7 +386,7 @@ int backups_start(struct data_machine *machine, const char *instance, enum backu
 
     if (w == NULL || w->backup.schedule == NULL)
         return err_set(err, ERR_NOTFOUND,
-                       "%.100s has no backup. See agentctl protect, or docs/reference/data.md",
+                       "%.100s has no backups, because it has backup.suspend or keeps no data",
                        instance);
     return w->backup.folder ? request_copy(machine, w, instance, purpose, watcher, err)
                             : dumps_request(machine, w, watcher, err);

@@ -144,6 +144,9 @@ int workload_read_backup(const struct object *object, const struct kind_workload
                          struct workload_item *item);
 int workload_read_data_format(const struct object *object, const struct kind_workload *spec,
                               struct workload_item *item);
+/* Gives @w the backups and the current copy that it has neither set nor declined. Call it when
+ * w->data is final: these copies follow a claim, and never make a folder kept. */
+void workload_add_default_copies(struct desired_workload *w);
 int workload_check_failover(struct build *build, const struct desired_workload *w); /* at the end */
 /* Adds the CronWorkload of backup.exec. */
 int workload_backup(const struct object *object, const struct desired_backup *backup);

@@ -426,6 +426,7 @@ int workloads_finish(struct build *build)
         if (workload_secrets(build, item) == 0 && item->workload.release.hook.command != NULL)
             read_earlier_steps(build, &item->workload);
         apply_default_data(build->desired, &item->workload);
+        workload_add_default_copies(&item->workload);
         workload_check_failover(build, &item->workload);
         workload_check_devices(build, &item->workload);
         workloads[count++] = item->workload;

@@ -1,10 +1,12 @@
-/* A workload's spec.backup. With exec it becomes the CronWorkload NAME-backup, which runs on
- * another node if there is one. That job has the workload's environment, files and limits, but a
- * user of its own, because the workload's user may not exist there. */
+/* A workload's spec.backup, and the copies that it gets without one. With exec it becomes the
+ * CronWorkload NAME-backup, which runs on another node if there is one. That job has the workload's
+ * environment, files and limits, but a user of its own, because the workload's may not exist there.
+ */
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
 
 #define SUFFIX "-backup"
@@ -15,6 +17,24 @@
 #define HOURLY_KEEP 24
 #define DAILY_KEEP 14
 #define WEEKLY_KEEP 8
+
+static bool is_nightly(const struct desired_backup *backup)
+{
+    return !backup->folder || backup->stop;
+}
+
+static void fill_defaults(struct desired_backup *backup)
+{
+    if (backup->schedule == NULL)
+        backup->schedule = is_nightly(backup) ? NIGHTLY : HOURLY;
+    if (backup->keep == 0 && backup->keep_daily == 0)
+        backup->keep_daily = DAILY_KEEP;
+    if (backup->keep == 0 && backup->keep_weekly == 0)
+        backup->keep_weekly = WEEKLY_KEEP;
+    if (backup->keep == 0)
+        backup->keep = is_nightly(backup) ? NIGHTLY_KEEP : HOURLY_KEEP;
+    backup->verify_schedule = DESIRED_VERIFY_SCHEDULE;
+}
 
 /* Reads the command of spec.@field. */
 static int read_hook(const struct object *object, const struct kind_workload *spec,
@@ -46,7 +66,6 @@ static int read_verify(const struct object *object, const struct kind_workload *
     const struct desired_security *security = &item->workload.security;
     struct desired_backup *backup = &item->workload.backup;
 
-    backup->verify_schedule = DESIRED_VERIFY_SCHEDULE;
     backup->verify_restores =
         spec->backup->restore != NULL &&
         (verify != NULL || (!security->writable_root && (security->writable_paths == NULL ||
@@ -64,27 +83,34 @@ static int read_verify(const struct object *object, const struct kind_workload *
                : 0;
 }
 
-/* Only a lease shows that a silent node has stopped the workload, so failover makes a singleton. */
+/* Reads what the manifest itself asks for. workload_add_default_copies adds the rest. */
 static int read_current_copy(const struct object *object, const struct kind_workload *spec,
-                             struct desired_workload *w)
+                             struct desired_backup *backup)
 {
-    static const char field[] = "spec.backup.failoverAfterSeconds";
     enum desired_current_copy choice = spec->backup->current_copy;
-    bool copies_live_files = w->backup.folder && !w->backup.stop;
 
-    w->backup.starts_from_any_moment = choice == DESIRED_CURRENT_ALWAYS;
-    w->backup.current =
-        choice == DESIRED_CURRENT_ALWAYS || (choice == DESIRED_CURRENT_AUTO && copies_live_files);
-    if (w->backup.current && spec->pair != NULL)
+    backup->starts_from_any_moment = choice == DESIRED_CURRENT_ALWAYS;
+    backup->current =
+        choice == DESIRED_CURRENT_ALWAYS || (choice == DESIRED_CURRENT_AUTO && !is_nightly(backup));
+    if (backup->current && spec->pair != NULL)
         return object_error(object, "spec.backup.currentCopy",
                             "a pair has its standby instead: remove this line");
+    return 0;
+}
+
+/* Only a lease shows that a silent node has stopped the workload, so failover makes a singleton. */
+static int read_failover(const struct object *object, const struct kind_workload *spec,
+                         struct desired_workload *w)
+{
+    static const char field[] = "spec.backup.failoverAfterSeconds";
+
     if (w->backup.failover_s == 0)
         return 0;
-    if (!w->backup.current)
-        return object_error(object, field, "it needs a current copy to start from: %s",
-                            copies_live_files ? "add currentCopy: auto"
-                                              : "add currentCopy: always, if the program can start "
-                                                "from its files as they are at any moment");
+    if (spec->pair != NULL)
+        return object_error(object, field, "a pair fails over to its standby: remove this line");
+    if (spec->backup->current_copy == DESIRED_CURRENT_NEVER)
+        return object_error(object, field,
+                            "it needs a current copy to start from: remove currentCopy: never");
     if (w->replicas > 1)
         return object_error(object, field, "only a workload with one replica can have this");
     if (w->hand_over || w->order == DESIRED_ORDER_START_FIRST)
@@ -92,7 +118,37 @@ static int read_current_copy(const struct object *object, const struct kind_work
                             "it allows only one process at a time: set updateStrategy to {order: "
                             "Recreate}");
     w->singleton = true;
-    return 0;
+    if (w->backup.current)
+        return 0;
+    w->backup.current = true;
+    return object_uses(object, field, SCHEMA_0_8); /* earlier releases want currentCopy with it */
+}
+
+/* A move would leave such files behind. What an image writes is in its data folder. */
+static bool keeps_files_elsewhere(const struct desired_workload *w)
+{
+    return w->image == NULL &&
+           (w->security.writable_root || text_list_count(w->security.writable_paths) > 0);
+}
+
+void workload_add_default_copies(struct desired_workload *w)
+{
+    const struct kind_backup *written = w->spec->backup;
+    struct desired_backup *backup = &w->backup;
+    enum desired_current_copy choice =
+        written != NULL ? written->current_copy : DESIRED_CURRENT_UNSET;
+
+    /* A workload without a data setting counts too, because an earlier claim still binds it. */
+    if (w->data == DESIRED_DATA_SCRATCH || backup->suspend)
+        return;
+    if (written == NULL) {
+        backup->folder = backup->is_default = true;
+        fill_defaults(backup);
+    }
+    if (backup->current || choice == DESIRED_CURRENT_NEVER || w->pair != NULL)
+        return;
+    backup->current = backup->is_current_default = true;
+    backup->stays = choice == DESIRED_CURRENT_UNSET && keeps_files_elsewhere(w);
 }
 
 int workload_check_failover(struct build *build, const struct desired_workload *w)
@@ -110,7 +166,7 @@ int workload_read_backup(const struct object *object, const struct kind_workload
 {
     const struct kind_backup *written = spec->backup;
     struct desired_backup *backup = &item->workload.backup;
-    bool nightly, has_copies;
+    bool has_copies;
     int rc;
 
     if (written == NULL)
@@ -123,15 +179,7 @@ int workload_read_backup(const struct object *object, const struct kind_workload
         return 0;
     *backup = written->backup;
     backup->folder = written->exec == NULL;
-    nightly = !backup->folder || backup->stop;
-    if (backup->schedule == NULL)
-        backup->schedule = nightly ? NIGHTLY : HOURLY;
-    if (backup->keep == 0 && backup->keep_daily == 0)
-        backup->keep_daily = DAILY_KEEP;
-    if (backup->keep == 0 && backup->keep_weekly == 0)
-        backup->keep_weekly = WEEKLY_KEEP;
-    if (backup->keep == 0)
-        backup->keep = nightly ? NIGHTLY_KEEP : HOURLY_KEEP;
+    fill_defaults(backup);
     backup->max_bytes = schema_value(&format_memory, written->max_size);
     backup->max_rate = schema_value(&format_memory, written->max_rate);
     if (object_check_schedule(object, "spec.backup.schedule", backup->schedule) != 0)
@@ -145,7 +193,8 @@ int workload_read_backup(const struct object *object, const struct kind_workload
     if (backup->before_update && !backup->folder && written->restore == NULL)
         return object_error(object, "spec.backup.beforeUpdate",
                             "a dump cannot be restored without backup.restore: add that");
-    if (read_current_copy(object, spec, &item->workload) != 0)
+    if (read_current_copy(object, spec, backup) != 0 ||
+        read_failover(object, spec, &item->workload) != 0)
         return ERR_INVALID;
     has_copies = backup->folder || written->restore != NULL || backup->current;
     if (has_copies && spec->data == DESIRED_DATA_SCRATCH)
@@ -153,7 +202,7 @@ int workload_read_backup(const struct object *object, const struct kind_workload
                             "a scratch folder has no backups: remove this line or spec.backup");
     /* Copies belong to a kept folder. With data: onceWritten they begin with its first file, unless
      * it takes a stop or a dump to get any. */
-    if (has_copies && (nightly || spec->data != DESIRED_DATA_ONCE_WRITTEN))
+    if (has_copies && (is_nightly(backup) || spec->data != DESIRED_DATA_ONCE_WRITTEN))
         item->workload.data = DESIRED_DATA_KEEP;
     rc = read_verify(object, spec, item);
     return rc == 0 && written->restore != NULL

@@ -150,23 +150,7 @@ static void choices_stay(void **state)
                 "    diskReserve: 2Gi}\n  sync: {compareRequests: false}\n";
 
     (void)state;
-    expect_left_out((struct scene){chosen, .wiki = WIKI "  data: keep\n  backup: {suspend: true}"},
-                    NULL);
-}
-
-static void a_backup_never_edits_a_generated_manifest(void **state)
-{
-    struct scene scene = {CLUSTER, WIKI "  data: keep\n", .only = "wiki"};
-    struct text generated = {0};
-
-    (void)state;
-    expect_file(scene, WIKI_FILE, "spec:\n  backup: {}\n  command");
-    generated_write(scene.wiki, &generated);
-    scene.wiki = generated.data;
-    expect_file(scene, "apps/wiki/settings.yaml", "    wiki:\n      backup: {}\n");
-    scene.wiki = WIKI "---\n" WORKLOAD_HEAD("db") "  command: [mariadbd]\n  data: keep\n";
-    expect_file(scene, WIKI_FILE, "{name: db}\nspec:\n  backup: {stop: true}\n");
-    text_free(&generated);
+    expect_left_out((struct scene){chosen, .wiki = WIKI "  data: keep\n"}, NULL);
 }
 
 static void what_would_do_harm_is_left_out(void **state)
@@ -175,12 +159,10 @@ static void what_would_do_harm_is_left_out(void **state)
         {"networkPolicy", "bot can no longer connect to wiki"},
         {"memoryLimit", "wiki.0 uses 572 MiB"},
         {"diskReserve", "pi1 has only 95 MiB free"},
-        {"wiki", "the last change of wiki has not passed"},
     };
     struct scene scene = {
         CLUSTER, WIKI "  data: keep\n", WORKLOAD_HEAD("bot") "  command: [curl, 'pi1:9510']\n",
         .answers = "{\"nodes\": [{\"name\": \"pi1\"}],"
-                   " \"revisions\": [{\"app\": \"wiki\", \"candidate\": {\"state\": \"failed\"}}],"
                    " \"items\": [{\"name\": \"pi1\", \"memoryBytes\": 1e9, \"diskBytes\": 3e10,"
                    " \"diskFreeBytes\": 1e8,"
                    " \"instances\": [{\"name\": \"wiki.0\", \"memoryBytes\": 6e8}]}]}"};
@@ -190,6 +172,9 @@ static void what_would_do_harm_is_left_out(void **state)
         scene.only = cases[i][0];
         expect_left_out(scene, cases[i][1]);
     }
+    scene.answers =
+        "{\"revisions\": [{\"app\": \"cluster.yaml\", \"candidate\": {\"state\": \"failed\"}}]}";
+    expect_left_out(scene, "the last change of cluster.yaml has not passed");
     expect_left_out((struct scene){CLUSTER, .only = "memoryLimit", .has_old_pi = true}, "pi2");
 }
 
@@ -238,7 +223,6 @@ int main(void)
         cmocka_unit_test(an_opening_is_closed_in_a_settled_app),
         cmocka_unit_test(only_text_is_inserted),
         cmocka_unit_test(choices_stay),
-        cmocka_unit_test(a_backup_never_edits_a_generated_manifest),
         cmocka_unit_test(what_would_do_harm_is_left_out),
         cmocka_unit_test(a_sealed_address_needs_the_owners_word),
         cmocka_unit_test(an_outdated_entry_is_found),

@@ -75,7 +75,6 @@ static const struct example examples[] = {
     {"DataLeftBehind", STATUS_OK,
      .data = {&claim, false, STATUS_DATA_LEFT_BEHIND, .text = "has moved"}},
     {"DataFolderUnused", STATUS_OK, .data = {&claim, true, STATUS_DATA_UNUSED, .text = "has two"}},
-    {"DataHasNoBackup", STATUS_OK, .data = {&claim, true, STATUS_DATA_NO_BACKUP, .text = "none"}},
     {"SystemsDiffer", STATUS_OK, .node.system = {13, 64}},
     {"DataUpgradeSlow", STATUS_DEGRADED, .node.system = {12, 64},
      .data = {&claim_on_pi2, true, .system = {12, 32}, .upgraded_by = "pi2"}},

@@ -159,8 +159,10 @@ static int run_backup(const struct call *call, struct err *err)
 
     if (call->item->backup == LISTING_BACKUP_NONE)
         return err_set(err, ERR_CONFLICT,
-                       "%s has no backup. See agentctl protect, or docs/reference/data.md",
-                       call->name);
+                       "%s has no backup, because %s. See docs/reference/data.md", call->name,
+                       call->item->backup_suspended       ? "its manifest has backup.suspend"
+                       : call->item->data != LISTING_KEEP ? "its data is not kept"
+                                                          : "its Pi is not upgraded yet");
     if (listing_lacks(call->list, call->item->node))
         return err_set(err, ERR_CONFLICT,
                        "the folder of %s is on %s, which does not answer. See: agentctl status",

@@ -313,7 +313,8 @@ void data_warn_downtime(const struct context *context)
         if (item->workload[0] == '\0' || item->kind != LISTING_WORKLOAD || item->off ||
             node[0] == '\0' || (item->standby != NULL && item->standby[0] != '\0'))
             continue;
-        if (item->current.node != NULL && listing_has_name(item->nodes, item->current.node))
+        if (item->current.node != NULL && !item->current.stays &&
+            listing_has_name(item->nodes, item->current.node))
             continue;
         if (item->claim.exists)
             printf("%s stays with its data on %s. If %s must restart, it will be down meanwhile, "

@@ -134,11 +134,13 @@ void image_add_probes(json_t *spec, json_t *probe, const char *web, const char *
 
 /* ---- the manifest ---- */
 
-void image_put_data_fields(struct text *out)
+void image_put_data_fields(struct text *out, bool has_0_7)
 {
-    text_put(out, "  data: onceWritten # what it writes is kept\n"
-                  "  backup: {beforeUpdate: true, currentCopy: auto} # and copied to another Pi\n"
-                  "  updateStrategy: {order: Recreate} # two versions never share their files\n");
+    text_put(out,
+             "  data: onceWritten # what it writes is kept\n"
+             "  backup: {beforeUpdate: true%s} # and copied to another Pi\n"
+             "  updateStrategy: {order: Recreate} # two versions never share their files\n",
+             has_0_7 ? ", currentCopy: auto" : "");
 }
 
 void image_put_route(struct text *out, const char *name, const char *workload, const char *port)

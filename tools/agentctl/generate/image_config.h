@@ -27,7 +27,7 @@ json_t *image_make_probe(const json_t *check);
 void image_add_probes(json_t *spec, json_t *probe, const char *web, const char *other);
 
 /* Each appends lines of the manifest of @app. */
-void image_put_data_fields(struct text *out);
+void image_put_data_fields(struct text *out, bool has_0_7); /* as in struct recipe_platform */
 void image_put_route(struct text *out, const char *name, const char *workload, const char *port);
 
 #endif

@@ -195,8 +195,7 @@ const struct command protect_command = {
     .arguments = "[APP|SETTING...] [--yes]",
     .summary = "add the protections that an older cluster lacks",
     .help = "Lists what a new cluster has and this one lacks: the defaults in cluster.yaml,\n"
-            "backups of kept data, and today's manifests for apps that have an opening or\n"
-            "that Covey 0.4 deployed.\n"
+            "and today's manifests for apps that have an opening or that Covey 0.4 deployed.\n"
             "It shows the difference, and makes one commit if you agree. Your comments and\n"
             "the values that you have set stay. What would break a workload is left out,\n"
             "with the reason. Name apps or settings to add only those.\n",

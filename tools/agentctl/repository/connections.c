@@ -25,7 +25,9 @@ struct search {
     enum host lone_host; /* one that it names without a port, as in DB_HOST=pi1 DB_PORT=5432 */
 };
 
-const char *connections_text_at(const struct desired_workload *w, size_t index)
+/* The texts in which @w may name an address, by index: its commands, variables and files. NULL
+ * after the last one. */
+static const char *text_at(const struct desired_workload *w, size_t index)
 {
     const char *const *const commands[] = {
         w->command,           w->release.hook.command, w->pre_start.command,
@@ -312,9 +314,9 @@ void connections_list_refused(const struct desired *desired, const json_t *statu
 
     if (!is_judged(caller))
         return;
-    for (size_t i = 0; (text = connections_text_at(caller, i)) != NULL; i++)
+    for (size_t i = 0; (text = text_at(caller, i)) != NULL; i++)
         read_hosts(&search, text);
-    for (size_t i = 0; (text = connections_text_at(caller, i)) != NULL; i++) {
+    for (size_t i = 0; (text = text_at(caller, i)) != NULL; i++) {
         read_references(&search, text);
         read_ports(&search, text);
     }

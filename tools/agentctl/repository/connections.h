@@ -8,10 +8,6 @@
 #include "agent/desired/desired.h"
 #include "proto/base/text.h"
 
-/* The texts in which @w may name an address or a program, by index: its commands, variables and
- * files. NULL after the last one. */
-const char *connections_text_at(const struct desired_workload *w, size_t index);
-
 /* Appends a line for each connection of @caller that is refused under @desired, with its remedy.
  * @status, the answer to GET /v1/status or NULL, has the addresses and the assigned ports. */
 void connections_list_refused(const struct desired *desired, const json_t *status,

@@ -5,7 +5,6 @@
 
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/policy/recommended.h"
-#include "agent/desired/settings/settings.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/generate/yaml_add.h"
@@ -221,8 +220,8 @@ static void plan_conversion(struct protections *plan, const char *app)
         plan->convert(plan->context, plan->before, app, attempt.files, &attempt.err) == ERR_NONE)
         attempt.err.code = ERR_NONE;
     end_attempt(plan, &attempt, app, json_sprintf("%s: convert its manifest of Covey 0.4", app),
-                "its data gets backups and is never shared by two versions, and your edits move to "
-                "settings.yaml. The app restarts, and may be built again");
+                "its data is backed up before each update and never shared by two versions, and "
+                "your edits move to settings.yaml. The app restarts, and may be built again");
 }
 
 static bool changes_any(const struct protections *plan, json_t *files)
@@ -282,63 +281,6 @@ static void plan_setting(struct protections *plan, const struct recommended_sett
     }
     end_attempt(plan, &attempt, setting->key, json_sprintf("%s: %s", setting->key, setting->value),
                 setting->effect);
-}
-
-/* A copy of such a server's files that is made while it runs may not be consistent. */
-static bool is_database_server(const struct desired_workload *w)
-{
-    static const char *const programs[] = {"bin/postgres", "initdb",  "pg_ctl",         "mysqld",
-                                           "mariadbd",     "influxd", "rabbitmq-server"};
-    const char *text;
-
-    for (size_t i = 0; (text = connections_text_at(w, i)) != NULL; i++)
-        for (size_t k = 0; k < sizeof programs / sizeof programs[0]; k++)
-            if (strstr(text, programs[k]) != NULL)
-                return true;
-    return text_ends_with(w->command[0], "postgres") || text_ends_with(w->command[0], "mongod");
-}
-
-static void add_backup(const struct protections *plan, struct attempt *attempt,
-                       const struct desired_workload *w, const char *value)
-{
-    char manifest[DESIRED_PATH_MAX], settings[DESIRED_PATH_MAX];
-    struct yaml_field field = {w->file, "Workload", w->name, {"spec", "backup"}, value};
-    const char *generated;
-    struct text file = {0};
-    bool is_generated;
-
-    generated_path(w->app, manifest);
-    settings_path(w->app, settings);
-    if (w->links->is_of_0_4 && strcmp(w->file, manifest) == 0) {
-        err_set(&attempt->err, ERR_CONFLICT, "it comes with the conversion of %s", w->app);
-        return;
-    }
-    generated = read_file(plan, manifest);
-    is_generated = generated_has_checksum(generated, strlen(generated)) &&
-                   (strcmp(w->file, manifest) == 0 || strcmp(w->file, settings) == 0);
-    if (is_generated)
-        field = (struct yaml_field){
-            settings, SETTINGS_KIND, NULL, {"spec", "workloads", w->name, "backup"}, value};
-    text_put(&file, "%s", read_file(plan, field.path));
-    if (is_generated)
-        (void)apps_prepare_settings(plan->before, w->app, generated, &file, &attempt->err);
-    add_field(plan, attempt, &file, &field);
-}
-
-static void plan_backup(struct protections *plan, const struct desired_workload *w)
-{
-    bool must_stop = is_database_server(w);
-    const char *value = must_stop ? "{stop: true}" : "{}";
-    struct attempt attempt;
-
-    if (begin_attempt(plan, w->app, &attempt))
-        add_backup(plan, &attempt, w, value);
-    end_attempt(plan, &attempt, w->app, json_sprintf("%s: backup: %s", w->name, value),
-                must_stop ? "this database is stopped each night while its folder is copied. For a "
-                            "dump instead, or for no backup, see docs/reference/data.md"
-                          : "its folder is copied each hour while it runs, which suits plain files "
-                            "and SQLite. For another database, or for no backup, see "
-                            "docs/reference/data.md");
 }
 
 /* ---- the plan ---- */
@@ -402,41 +344,6 @@ static void plan_closings(struct protections *plan)
     desired_free(desired);
 }
 
-/* Whether a data folder of @w has files that are kept, and nothing copies them. */
-static bool lacks_backup(const struct desired *desired, const json_t *status,
-                         const struct desired_workload *w)
-{
-    bool has_copies = w->backup.schedule != NULL || w->pair != NULL || desired->offsite != NULL;
-    const json_t *folder;
-    size_t i;
-
-    if (has_copies || w->backup.suspend || w->data_from != NULL || w->replicas == 0)
-        return false;
-    if (w->data != DESIRED_DATA_ONCE_WRITTEN)
-        return w->data == DESIRED_DATA_KEEP;
-    json_array_foreach(json_object_get(status, "data"), i, folder)
-    {
-        const char *instance = member_string(folder, "instance");
-
-        if (text_starts_with(instance, w->name) && instance[strlen(w->name)] == '.')
-            return true;
-    }
-    return false;
-}
-
-static void plan_backups(struct protections *plan)
-{
-    struct desired *desired = desired_share(plan->desired);
-
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        const struct desired_workload *w = &desired->workloads[i];
-
-        if (lacks_backup(desired, plan->status, w) && is_wanted(plan, w->app))
-            plan_backup(plan, w);
-    }
-    desired_free(desired);
-}
-
 int protections_plan(struct protections *plan, struct err *err)
 {
     const struct recommended_setting *setting;
@@ -455,7 +362,6 @@ int protections_plan(struct protections *plan, struct err *err)
     for (size_t i = 0; (setting = recommended_at(i)) != NULL; i++)
         if (recommended_is_missing(plan->desired, setting) && is_wanted(plan, setting->key))
             plan_setting(plan, setting);
-    plan_backups(plan); /* last, because the others decide which data is kept and copied */
     return ERR_NONE;
 }
 

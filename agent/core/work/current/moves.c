@@ -17,6 +17,9 @@ const struct desired_workload *current_workload(const struct work *work,
 
     if (!is_kept || !w->backup.current)
         return NULL;
+    if (w->backup.is_current_default &&
+        !current_knows_defaults(flock_find(work->flock, claim->node)))
+        return NULL;
     /* A workload that is switched off keeps its copies. */
     return replica < w->replicas || w->replicas == 0 ? w : NULL;
 }
@@ -24,10 +27,11 @@ const struct desired_workload *current_workload(const struct work *work,
 /* ---- the other node ---- */
 
 static bool can_store(const struct work *work, const struct peer *peer,
-                      const struct data_claim *claim)
+                      const struct data_claim *claim, const struct desired_workload *w)
 {
     bool is_member = peer->head.role != VALUE_ROLE_WITNESS && !peer->quarantined;
-    bool knows_rounds = versions_schema(peer->head.version) >= SCHEMA_0_6;
+    bool knows_rounds = versions_schema(peer->head.version) >=
+                        (w->backup.is_current_default ? SCHEMA_0_8 : SCHEMA_0_6);
 
     if (node_id_equal(peer->id, claim->node) || !is_member || !knows_rounds)
         return false;
@@ -77,7 +81,7 @@ static const struct peer *choose(const struct work *work, const struct data_clai
             !at_once && has_copy && mono_diff(work->core->now, peer->since) < HOLDER_WAIT_MS;
         struct standing_as_holder standing;
 
-        if (!can_store(work, peer, claim) || !disks_can_store(work->flock, peer->id, w))
+        if (!can_store(work, peer, claim, w) || !disks_can_store(work->flock, peer->id, w))
             continue;
         if (!flock_present(peer) && !is_awaited)
             continue;
@@ -125,7 +129,7 @@ const struct peer *current_find_heir(const struct work *work, const struct data_
     if (owner == NULL || !owner->facts.draining || !flock_present(owner))
         return NULL;
     w = current_workload(work, claim);
-    if (w == NULL || w->replicas == 0)
+    if (w == NULL || w->replicas == 0 || w->backup.stays)
         return NULL;
     if (!work->data->caught_up || work->data->holds_all)
         return NULL;

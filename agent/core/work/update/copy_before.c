@@ -143,9 +143,12 @@ static void note_late_copy(struct work *work, struct instance *owner)
 static bool needs_record(const struct work *work, const struct instance *instance)
 {
     const struct desired_workload *w = instance->workload;
+    bool asks_for_backups;
 
-    return placement_is_here(instance->placement) && data_is_managed(w) &&
-           (w->backup.schedule != NULL || data_find(work->data, instance->name) != NULL);
+    if (!placement_is_here(instance->placement) || !data_is_managed(w))
+        return false;
+    asks_for_backups = w->backup.schedule != NULL && !w->backup.is_default;
+    return asks_for_backups || data_find(work->data, instance->name) != NULL;
 }
 
 static bool has_passed(const struct work *work, const struct instance *instance)

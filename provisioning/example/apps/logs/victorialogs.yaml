@@ -9,10 +9,9 @@ metadata:
   labels: {tier: monitoring}
 spec:
   replicas: 0 # on: 1
-  # It stays with its logs. There is no copy: they are kept for days only, and each Pi has its own recent
-  # ones. For a copy use "backup: {stop: true}". After a dead card: agentctl data new victorialogs
+  # It stays with its logs. They expire within days, so it keeps few backups. After a dead card: agentctl restore victorialogs
   data: keep
-  backup: {suspend: true}
+  backup: {schedule: "30 2 * * *", keep: 2}
   nodeSelector: {data: "true"}
   command:
     - /bin/sh

@@ -26,7 +26,7 @@ spec:
     - {name: GOMEMLIMIT, value: 200MiB}
   ports:
     - {name: http, port: 9090}
-  # A copy each night on another Pi. Prometheus is stopped meanwhile, because it rewrites its files.
+  # Besides the current copy, a backup each night. Prometheus is stopped meanwhile, because it rewrites its files.
   backup:
     stop: true
     keep: 2

@@ -9,10 +9,11 @@ metadata:
   labels: {tier: data}
 spec:
   replicas: 0 # on: 1
-  # Queued messages wait for their Pi and are lost with its card: agentctl restore rabbitmq --empty.
-  # The broker of "agentctl add rabbitmq" has a copy on the other Pi.
+  # After a dead card: agentctl restore rabbitmq
   data: keep
-  backup: {suspend: true}
+  # It syncs a message before it confirms it, so its folder is consistent at any instant.
+  # Old backups serve only its users and queues, so it keeps few.
+  backup: {currentCopy: always, schedule: "30 2 * * *", keep: 2}
   nodeSelector: {data: "true"}
   packages: [rabbitmq-server]
   user: rabbitmq

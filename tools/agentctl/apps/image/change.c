@@ -171,6 +171,7 @@ static int edit_files(void *editor, json_t *base, struct err *err)
         rc = err_set(err, ERR_CONFLICT, "%s has just been added, so nothing was changed", r->app);
     if (rc != ERR_NONE)
         return rc;
+    r->release.has_0_7 = !cluster_knows(r->context, SCHEMA_0_8);
     image_release_write(&r->release, r->app, &manifest);
     rc = manifest.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
                          : write_release(r, manifest.data, err);

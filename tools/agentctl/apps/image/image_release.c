@@ -121,7 +121,7 @@ void image_release_write(const struct image_release *release, const char *app, s
     put_ports(release, &body);
     put_probes(release, &body);
     text_put(&body, "  terminationGracePeriodSeconds: 10 # as with Docker\n");
-    image_put_data_fields(&body);
+    image_put_data_fields(&body, release->has_0_7);
     if (release->web_port != 0)
         image_put_route(&body, app, app, IMAGE_WEB_PORT);
     if (body.failed)

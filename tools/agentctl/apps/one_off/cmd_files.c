@@ -126,7 +126,7 @@ static void advise_if_read_only(void)
         fprintf(stderr,
                 "The app's folder is read-only. If it is a static site, let it keep files, which "
                 "ties it to one Pi: settings %.*s set replicas=1 data=onceWritten "
-                "backup.currentCopy=auto \"build.writable={}\"\n",
+                "\"build.writable={}\"\n",
                 (int)strcspn(instance, "."), instance);
 }
 

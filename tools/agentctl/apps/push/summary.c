@@ -8,13 +8,19 @@ static bool can_move(const struct listing_item *item)
     return json_array_size(item->nodes) > (listing_has_name(item->nodes, item->node) ? 1U : 0U);
 }
 
+static bool moves_with_data(const struct desired_workload *w, const struct listing_item *item)
+{
+    return w->backup.current && !w->backup.stays && can_move(item);
+}
+
 static void describe_copy(const struct desired_workload *w, const struct listing *list,
                           const struct listing_item *item, struct text *out)
 {
     const struct listing_entry *copy = listing_newest_copy(item, item->node);
 
     if (item->backup == LISTING_BACKUP_NONE)
-        text_put(out, "it has no backup: see backup in %s\n", w->file);
+        text_put(out, "it has no backup%s\n",
+                 w->backup.suspend ? ", because of backup.suspend" : " until that Pi is upgraded");
     else if (copy != NULL)
         text_put(out, "its last copy is on %s, from %s\n", copy->node, copy->time);
     else if (list->problems != NULL)
@@ -57,7 +63,7 @@ static void describe_unwritten(const struct desired_workload *w, const struct li
     text_put(out, "%s has written no files yet; what it writes is kept on %s, %s\n", name,
              item->node, is_copied ? "with a copy on another Pi" : "without a copy on another Pi");
     describe_failover(item, name, out);
-    if (!w->backup.current || !can_move(item)) {
+    if (!moves_with_data(w, item)) {
         text_put(out, "; once it has data, it waits for its Pi\n");
         return;
     }
@@ -68,7 +74,7 @@ static void describe_unwritten(const struct desired_workload *w, const struct li
 static void describe_wait(const struct desired_workload *w, const struct listing_item *item,
                           const char *name, struct text *out)
 {
-    if (w->backup.current && can_move(item)) {
+    if (moves_with_data(w, item)) {
         text_put(out, "%s moves to another Pi for a reboot of %s; ", name, item->node);
         describe_choice(w, name, out);
     } else {

@@ -166,7 +166,7 @@ static void print_spans(const struct timeline *timeline, const struct part *part
             printf("%s also goes back to any time from %s to %s.\n", part->name,
                    point_time_format(first, from), point_time_format(part->spans[i].to, to));
     }
-    if (part->span_count > 0 && part->item.standby == NULL)
+    if (part->span_count > 0 && part->item.standby == NULL && part->item.current.node == NULL)
         printf("Those times are only on the card of %s. To keep them on a second Pi too: agentctl "
                "add %s --update --pair\n",
                part->item.node, part->name);

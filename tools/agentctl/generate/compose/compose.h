@@ -31,6 +31,7 @@ struct compose_input {
     json_t *variables;   /* of its config; a sealed one is a reference */
     bool reads_env_file; /* a pushed .env has the variables that those lack */
     bool is_worker;      /* its source opens no port, as far as the recipes can tell */
+    bool has_0_7;        /* as in struct recipe_platform */
 
     enum compose_occasion occasion;
     const char *release; /* for a rollback, the manifest that these files had */

@@ -61,7 +61,7 @@ static void put_workload(const struct compose *c, const struct service *s, struc
     text_put(body, HEAD "Workload\nmetadata: {name: %s}\nspec:\n", s->workload);
     yaml_put_members(body, 2, spec);
     if (s == c->main)
-        image_put_data_fields(body);
+        image_put_data_fields(body, c->input->has_0_7);
     else
         text_put(body, "  dataFrom: %s # all services are copied, moved and restored together\n",
                  c->main->workload);

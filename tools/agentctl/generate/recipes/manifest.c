@@ -177,7 +177,7 @@ static void put_first(struct text *out, const char *app, const struct recipe_pla
                  "  data: onceWritten # what it writes is kept\n"
                  "  backup: {beforeUpdate: true%s} # and copied to another Pi\n"
                  "  updateStrategy: {order: Recreate} # two versions never share $HOME\n",
-                 plan->has_0_5 ? "" : ", currentCopy: auto");
+                 plan->has_0_7 && !plan->has_0_5 ? ", currentCopy: auto" : "");
     else
         text_put(out, "  data: %s # what it writes to $HOME is kept. For backups, add backup: {}\n",
                  json_object_size(plan->workers) > (plan->web.size == 0) ? "keep" : "auto");

@@ -378,8 +378,10 @@ int recipe_plan_folder(json_t *files, const struct recipe_platform *platform, bo
     struct text sought = {0};
     int rc;
 
-    *plan = (struct recipe_plan){
-        .edition = platform->edition, .has_0_5 = platform->has_0_5, .workers = json_object()};
+    *plan = (struct recipe_plan){.edition = platform->edition,
+                                 .has_0_5 = platform->has_0_5,
+                                 .has_0_7 = platform->has_0_7,
+                                 .workers = json_object()};
     rc = prepare_app(&app, err);
     if (rc == ERR_NONE)
         rc = recipe_read_processes(&app, err);

@@ -30,6 +30,7 @@ struct recipe_platform {
     const json_t *architectures; /* Debian's name for that of each Pi, or NULL */
     enum recipe_edition edition;
     bool has_0_5;               /* a Pi runs that release, which knows no current copies */
+    bool has_0_7;               /* a Pi may keep a current copy only if the manifest asks for it */
     char host[RECIPE_HOST_MAX]; /* of a Pi, for suggested commands; "": none is known */
     const struct tree_node *processes, *source; /* those sections of the app's settings, or NULL */
     bool has_python_modules; /* the settings name Debian packages with such modules */
@@ -38,7 +39,7 @@ struct recipe_platform {
 
 struct recipe_plan {
     enum recipe_edition edition;
-    bool has_0_5;
+    bool has_0_5, has_0_7;
     const char *language;
     const char *toolchain;    /* entries for spec.downloads; NULL: Debian's is used */
     const char *spec;         /* more lines for the spec of the web process, or NULL */

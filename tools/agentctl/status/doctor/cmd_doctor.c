@@ -112,7 +112,6 @@ static const struct named_check {
     {"PiAway", "members", .result = DOCTOR_BAD},
     {"RouterNotTieBreaker", "router", .result = DOCTOR_WARNING},
     {"PoolOutsideNetwork", "pool", DOCTOR_BAD, true, "connect all Pis to the same network"},
-    {"DataHasNoBackup", "data-copies", .result = DOCTOR_WARNING},
 };
 
 static struct named_check find_check(const json_t *finding)

@@ -204,9 +204,7 @@ static int add_parts(const struct job *job, json_t *label, struct err *err)
         else if (copy != NULL)
             make_note_files(label, part, copy->id, copy->time_us / RFC3339_SECOND);
         else
-            job_say("The files of %s are left out, because they have no backup. See: agentctl "
-                    "protect",
-                    part->name);
+            job_say("The files of %s are left out, because they have no backup", part->name);
     }
     return rc;
 }
