@@ -273,6 +273,7 @@ struct status_current { /* the current copy of a data folder */
     const char *node_name; /* NULL: no present node has one */
     int64_t time;          /* Unix seconds: it lacks nothing that was written before */
     int64_t behind_s;      /* the most that it lacks; 0: nothing */
+    bool is_late;          /* another node can have it, and may lack more than is promised */
     bool is_newest_data;   /* the folder itself is out of reach, and no backup is newer */
     bool is_restored;      /* the folder has just been restored from such a copy */
     bool stays;            /* no drain moves the workload to it */

@@ -241,6 +241,7 @@ static void describe_current(const struct work *work, struct status_data *out)
                                 .node_name = copy.holder != NULL ? copy.holder->head.name : NULL,
                                 .time = copy.complete_at,
                                 .behind_s = copy.behind_s,
+                                .is_late = current_is_late(work, out->claim, &copy),
                                 .is_newest_data = copy.is_newest_data,
                                 .is_restored = current_is_restored(work->data, out->claim),
                                 .stays = w->backup.stays};

@@ -428,6 +428,8 @@ static const struct condition conditions[] = {
      .has_remedy = true},
     {"NoRestorePoint", "", {"Run {} to see why.", {"agentctl events"}},
      CONDITION_CLUSTER, check_no_point, .delay_s = 1800, .is_note = true},
+    {"CurrentCopyNotReady", "", {"Covey copies it by itself. If this stays, run: {}", {"agentctl data"}},
+     CONDITION_CLUSTER, check_late_copy, .delay_s = 1800, .is_note = true},
 };
 /* clang-format on */
 

@@ -66,6 +66,36 @@ bool check_no_point(const struct status *status, size_t i, struct finding *out)
     return false;
 }
 
+static bool has_copy_trouble(const struct status *status, const char *instance)
+{
+    char subject[RECORD_KEY_MAX];
+
+    snprintf(subject, sizeof subject, "backup/current/%.100s", instance);
+    for (size_t i = 0; i < status->trouble_count; i++)
+        if (strcmp(status->troubles[i].subject, subject) == 0)
+            return true;
+    return false;
+}
+
+/* One finding, likewise. The folder's node names a cause only after it has had time to copy. So
+ * this covers the time after a boot, a restore or the return of a node. */
+bool check_late_copy(const struct status *status, size_t i, struct finding *out)
+{
+    (void)i;
+    for (const struct status_data *d = status->data; d < status->data + status->data_count; d++) {
+        const char *instance = d->claim->instance;
+
+        if (!d->current.is_late || d->problem != STATUS_DATA_OK ||
+            has_copy_trouble(status, instance))
+            continue;
+        out->health = STATUS_OK;
+        if (d->current.node_name == NULL)
+            return describe_finding(out, "", "%s has no current copy yet", instance);
+        return describe_finding(out, "", "the current copy of %s has not caught up yet", instance);
+    }
+    return false;
+}
+
 bool check_backup_age(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_app *a = &status->apps[i];

@@ -61,6 +61,7 @@ bool check_data(const struct status *status, size_t i, struct finding *out);
 bool check_restore(const struct status *status, size_t i, struct finding *out);
 bool check_recovery(const struct status *status, size_t i, struct finding *out);
 bool check_no_point(const struct status *status, size_t i, struct finding *out);
+bool check_late_copy(const struct status *status, size_t i, struct finding *out);
 bool check_backup_age(const struct status *status, size_t i, struct finding *out);
 bool check_backup_overdue(const struct status *status, size_t i, struct finding *out);
 

@@ -83,6 +83,7 @@ static const struct example examples[] = {
      .instance = {.name = "db.0", .value.state = VALUE_FAILED}},
     {"NoRestorePoint", STATUS_OK,
      .app = {.app = "shop", .desired = 1, .ready = 1, .lacks_point = true}},
+    {"CurrentCopyNotReady", STATUS_OK, .data = {&claim, true, .current.is_late = true}},
     {"RestoreUnfinished", STATUS_OK,
      .trouble = {"restore/shop", "pi2", .value.what = "is stopped"}},
     {"BackupOnSameCard", STATUS_OK,

@@ -337,6 +337,39 @@ static void a_changed_manifest_is_tried_at_once(void **state)
     expect_no_trouble();
 }
 
+static bool is_late(void)
+{
+    struct status *status = data_status(&bench.machine);
+    bool result = status->data[0].current.is_late;
+
+    status_free(status);
+    return result;
+}
+
+/* No round runs, as in the first seconds after a boot, a restore or the return of a node. */
+static void a_missing_or_old_copy_is_late_before_any_round(void **state)
+{
+    struct data_claim *claim = (struct data_claim *)node_claim(node, "notes.0");
+    struct value_current copy = {claim->folder, .origin = pi1, .epoch = 1, .fingerprint = 2};
+
+    (void)state;
+    claim->since = node->core.wall - 60;
+    assert_false(is_late()); /* a new folder has no older write */
+    claim->since--;
+    assert_true(is_late());
+    claim->epoch = copy.epoch;
+    claim->since = node->core.wall;
+    assert_true(is_late());
+    for (int behind_s = 61; behind_s >= 60; behind_s--) {
+        copy.time = node->core.wall - behind_s;
+        current_publish_copy(&node->data, claim->instance, &copy);
+        assert_int_equal(is_late(), behind_s > 60);
+    }
+    current_publish_copy(&node->data, claim->instance, &(struct value_current){0});
+    submit(NULL, &(struct node_event){.type = NODE_REVOKE, .peer.id = pi2});
+    assert_false(is_late()); /* no node could have it */
+}
+
 static void a_manual_backup_ends_both_failures(void **state)
 {
     (void)state;
@@ -377,6 +410,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_manual_backup_ends_both_failures, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_failures_end_with_a_revoked_holder, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_restored_folder_is_tried_at_once, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_missing_or_old_copy_is_late_before_any_round, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

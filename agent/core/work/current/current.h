@@ -14,6 +14,10 @@ const struct desired_workload *current_workload(const struct work *work,
                                                 const struct data_claim *claim);
 /* The node that is to get the next changes of this node's folder of @claim; NULL: none does now. */
 const struct peer *current_choose_holder(const struct work *work, const struct data_claim *claim);
+/* Whether @copy, the result of current_find, may lack older writes than the manual promises,
+ * although the folder's node and a node for the copy are present. */
+bool current_is_late(const struct work *work, const struct data_claim *claim,
+                     const struct current_copy *copy);
 /* The node to which the folder of @claim is to move, because its own node drains; or NULL. */
 const struct peer *current_find_heir(const struct work *work, const struct data_claim *claim);
 /* Whether that move is still to come or under way. */
