@@ -37,6 +37,7 @@ class Joins(unittest.TestCase):
     def expect_on_pi2(self, commit: str) -> None:
         eventually(lambda: (self.pi2.commit().get("commit"), self.pi2.commit().get("health"))
                    in ((commit, "good"), (commit, "rolled back")), self.pi2.commit)
+        eventually(lambda: "commit" not in dict(self.pi2.pending()), self.pi2.pending)
 
     def test_after_the_canary_has_rolled_back(self) -> None:
         good = self.push_good_and_bad(", canary: pi1")

@@ -283,5 +283,8 @@ bool exchange_is_behind(const struct commits *commits, const struct peer *peer,
         if (candidate_is_open(c->state) && (has_failed_here || c->revision_place <= place))
             return true;
     }
-    return peer->revisions.passed_place < place;
+    /* A new node takes the head for the good revision of a part of which no peer has a record,
+     * also if that commit has failed. No peer will pass it. */
+    return peer->revisions.passed_place < place &&
+           peer->revisions.passed_place < commits->revisions.summary.passed_place;
 }
