@@ -208,7 +208,18 @@ static void describe_unset(const struct data *data, const struct status *status,
     }
 }
 
-/* Marks the instance as kept, and gives its workload the present reason for a wait. */
+/* Whether @app runs nowhere, and has the folder of @w by dataFrom. */
+static bool waits_with(const struct status *status, const struct status_app *app,
+                       const struct desired_workload *w)
+{
+    const struct desired_workload *own = desired_workload(status->desired, app->name);
+
+    return app->pending != NULL && own != NULL && own->data_from != NULL &&
+           strcmp(own->data_from, w->name) == 0;
+}
+
+/* Marks the instance as kept, and gives the users of its folder the present reason for a wait. The
+ * reason of the last placement has the age that the copy had then. */
 static void update_app(struct status *status, const struct desired_workload *w,
                        const struct status_data *item)
 {
@@ -223,7 +234,7 @@ static void update_app(struct status *status, const struct desired_workload *w,
         instance->moves = item->moves;
     }
     for (size_t i = 0; is_down && i < status->app_count; i++)
-        if (strcmp(status->apps[i].name, w->name) == 0)
+        if (strcmp(status->apps[i].name, w->name) == 0 || waits_with(status, &status->apps[i], w))
             status->apps[i].pending = item->text;
 }
 

@@ -130,7 +130,8 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
         text_join(why->what, sizeof why->what, "; ", "the newest copy is %s old, on %s", age,
                   peer->head.name);
     }
-    if (current.is_newest_data && has_condition && replaced_stops_other(data, "")) {
+    /* That command takes a backup instead of the current copy, if the backup is newer. */
+    if (current.holder != NULL && has_condition && replaced_stops_other(data, "")) {
         advice_set(&why->next, "%s run: {}", condition);
         advice_add_command(&why->next, REPLACED_COMMAND);
     } else if (current.is_newest_data && has_other_waiting(data, claim)) {
