@@ -99,8 +99,6 @@ covey_simulation(data-trio 4 100 covey-sim --scenario data --nodes 3)
 covey_scenario(data-rules 4 40)
 covey_scenario(current-rules 2 10 --loss 0)
 covey_scenario(current 4 100)
-# The agent that receives a move's last round stalls until the app has started again.
-covey_found_seed(current-stalled-move covey-sim --scenario current --seed 498177195)
 covey_simulation(current-trio 2 50 covey-sim --scenario current --nodes 3)
 covey_scenario(copy-failover-rules 2 20 --loss 0)
 covey_scenario(copy-failover 4 100)

@@ -78,7 +78,7 @@ BUGS = {
         "is_stored",
     ),
     "last-round-reads-a-running-app": Bug(
-        "sim.current-stalled-move",
+        "sim.current-rules",
         "agent/data/copy/request.c",
         "!copy_is_last_round(request) || is_stopped",
         "true",

@@ -7,6 +7,7 @@
 #define START_MS 480000 /* a workload may have reached its start limit */
 #define BEHIND_MAX_S 60
 #define STALL_MS 40000 /* longer than DATA_HOLD_MS */
+#define STALL_STEP_MS 2
 #define DELAY_MS 30000
 #define FAILOVER "{failoverAfterSeconds: 30}"
 
@@ -153,6 +154,29 @@ static void play_stalled_move(struct cluster *c, int owner)
     cluster_run(c, 10 * QUIET_MS);
 }
 
+/* The receiver stalls at each moment between the stop of db.0 and the last round. At one of them
+ * it has yet to read that db.0 has stopped, which is no longer true when it wakes. */
+static void play_stalls_before_last_round(struct cluster *c, int owner)
+{
+    size_t other = (size_t)(1 - owner);
+    bool has_begun = false;
+
+    for (int64_t delay_ms = 0; !has_begun && is_sound(c); delay_ms += STALL_STEP_MS) {
+        int64_t end = cluster_now(c) + QUIET_MS;
+
+        cluster_drain(c, (size_t)owner, true);
+        while (cluster_run(c, 1) && cluster_runs_on(c, "db.0") == owner)
+            if (cluster_now(c) > end)
+                cluster_break(c, "a drain does not stop db.0");
+        for (end = cluster_now(c) + delay_ms; !has_begun && cluster_now(c) < end && is_sound(c);)
+            has_begun = cluster_run(c, 1) && cluster_receives_last_round(c, other);
+        cluster_stop(c, other, STALL_MS);
+        cluster_drain(c, (size_t)owner, false);
+        expect_on(c, owner, STALL_MS, "while its move stalls");
+        cluster_run(c, 2 * QUIET_MS);
+    }
+}
+
 /* The other node has restored db.0, and @old is off. Ends with only the other node on. */
 static void play_boots_after_restore(struct cluster *c, size_t old)
 {
@@ -215,6 +239,7 @@ void play_current_rules(struct scenario_run *run)
     play_alone(c, (size_t)owner);
     play_moves(c, owner);
     play_stalled_move(c, owner);
+    play_stalls_before_last_round(c, owner);
     play_blackouts(c, (size_t)owner);
     cluster_set_idle(c, is_idle);
     cluster_run(c, 2 * QUIET_MS);
