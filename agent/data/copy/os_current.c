@@ -15,6 +15,7 @@
 #include "agent/sys/os_data_root.h"
 
 #define INFO_MAX 320
+#define SPARE "info.spare" /* the previous info, which the next one overwrites */
 
 /* ---- reading ---- */
 
@@ -124,12 +125,44 @@ int os_current_list(const char *state_dir, struct current_entry **list, size_t *
 
 /* ---- writing ---- */
 
+static int write_spare(int dir, const char *text, struct err *err)
+{
+    int fd = openat(dir, SPARE, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    bool is_written =
+        fd >= 0 && os_write_all(fd, text, strlen(text)) && ftruncate(fd, (off_t)strlen(text)) == 0;
+    int rc = is_written ? ERR_NONE : err_errno(err, ERR_IO, errno, "describe the current copy");
+
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+/* A new file for each round would write more of the card's tables than most rounds have data. The
+ * first info has nothing to be exchanged with, and not each file system can do that. */
+static int replace_info(const char *path, const char *text, struct err *err)
+{
+    int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc;
+
+    if (dir < 0)
+        return err_errno(err, ERR_IO, errno, "open %s", path);
+    rc = write_spare(dir, text, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_sync(path, err);
+    if (rc == ERR_NONE && renameat2(dir, SPARE, dir, "info", RENAME_EXCHANGE) != 0 &&
+        renameat(dir, SPARE, dir, "info") != 0)
+        rc = err_errno(err, ERR_IO, errno, "replace %s/info", path);
+    if (rc == ERR_NONE && fsync(dir) != 0)
+        rc = err_errno(err, ERR_IO, errno, "sync %s", path);
+    close(dir);
+    return rc;
+}
+
 int os_current_commit(const struct current_dir *dir, const struct current_info *info,
                       struct err *err)
 {
     const struct value_current *copy = &info->copy;
-    char path[PATH_MAX], text[INFO_MAX];
-    int rc = os_path_format(path, err, "%s/info", dir->path);
+    char text[INFO_MAX];
 
     snprintf(text, sizeof text,
              "1 %016" PRIx64 " %016" PRIx64 " %" PRIu32 " %" PRId64 " %" PRIu64 " %" PRIu64
@@ -137,11 +170,7 @@ int os_current_commit(const struct current_dir *dir, const struct current_info *
              copy->folder, copy->origin.v, copy->epoch, copy->time, copy->fingerprint, info->files,
              info->whole, info->sides[0].stamp, info->sides[0].bytes, info->sides[1].stamp,
              info->sides[1].bytes);
-    if (rc == ERR_NONE)
-        rc = os_folder_sync(dir->path, err);
-    return rc == ERR_NONE
-               ? os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_DURABLE, err)
-               : rc;
+    return replace_info(dir->path, text, err);
 }
 
 /* The info goes first, so that a power cut cannot leave half of a side as the whole one. */
@@ -154,6 +183,8 @@ int os_current_remove(const struct current_dir *dir, bool keeps_info, struct err
         rc = os_file_sync_parent(AT_FDCWD, path, err);
     else if (rc == ERR_NONE && !keeps_info && errno != ENOENT)
         rc = err_errno(err, ERR_IO, errno, "remove %s", path);
+    if (rc == ERR_NONE && os_path_format(path, NULL, "%s/" SPARE, dir->path) == ERR_NONE)
+        (void)unlink(path);
     for (unsigned side = 0; rc == ERR_NONE && side < CURRENT_SIDES; side++) {
         rc = os_current_side(dir, side, path, err);
         if (rc == ERR_NONE)

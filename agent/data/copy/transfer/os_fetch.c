@@ -14,6 +14,9 @@
 #include "agent/data/copy/transfer/os_twin.h"
 
 #define SESSIONS_MAX 8 /* for one pass over a folder whose files keep vanishing */
+#define BLOCK_MIN 4096 /* bytes: a page of the card's file system, and of most databases */
+#define BLOCK_MAX 131072
+#define BLOCKS_MAX (1 << 19) /* rsync sends a checksum for each, and keeps it in memory */
 
 /* ---- files that have changed ---- */
 
@@ -194,6 +197,16 @@ static int on_tick(void *context, uint64_t bytes, struct err *err)
     return rc == ERR_NONE && usable == 0 ? err_set(err, ERR_NOSPACE, "the disk is full") : rc;
 }
 
+/* rsync's own blocks are larger than pages and straddle them, so it would write several for one. */
+static uint32_t choose_block(const struct receiver *r)
+{
+    uint32_t bytes = BLOCK_MIN;
+
+    while (bytes < BLOCK_MAX && r->bytes / bytes > BLOCKS_MAX)
+        bytes *= 2;
+    return r->has_scope ? bytes : 0;
+}
+
 static struct rsync_fetch describe_session(struct receiver *r)
 {
     bool is_current = r->request->kind == COPY_CURRENT;
@@ -204,6 +217,7 @@ static struct rsync_fetch describe_session(struct receiver *r)
                                 .twin = is_current ? previous : NULL,
                                 .is_copy = !r->staged && !is_current,
                                 .has_holes = r->has_holes,
+                                .block_bytes = choose_block(r),
                                 .max_rate = r->request->max_rate,
                                 .tick = on_tick,
                                 .context = r};

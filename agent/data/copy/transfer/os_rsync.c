@@ -269,7 +269,7 @@ struct client {
     int output;      /* rsync's standard output */
     uint64_t before; /* bytes of earlier sessions */
     uint64_t bytes;
-    char shell[48], link[PATH_MAX + 16], rate[48];
+    char shell[48], link[PATH_MAX + 16], rate[48], block[32];
     const char *argv[ARGS_MAX];
 };
 
@@ -320,6 +320,10 @@ static void build_arguments(struct client *c)
     /* In place, rsync punches a hole for each run of zeros, which rewrites most pages of SQLite. */
     if (!fetch->in_place || fetch->has_holes)
         c->argv[n++] = "--sparse";
+    if (fetch->block_bytes > 0) {
+        snprintf(c->block, sizeof c->block, "--block-size=%" PRIu32, fetch->block_bytes);
+        c->argv[n++] = c->block;
+    }
     if (fetch->max_rate > 0) {
         snprintf(c->rate, sizeof c->rate, "--bwlimit=%" PRIu64, (fetch->max_rate + 1023) / 1024);
         c->argv[n++] = c->rate;

@@ -34,6 +34,7 @@ struct rsync_fetch {
     bool has_holes;              /* the source has sparse files */
     bool keeps_others;           /* delete only what is in the way of a new file */
     bool may_vanish;             /* files that vanish from the source are no error */
+    uint32_t block_bytes;        /* by which it compares files; 0: rsync's choice */
     uint64_t max_rate;           /* bytes a second; 0: no limit */
     /* Called ten times a second. An error ends the session. */
     int (*tick)(void *context, uint64_t bytes, struct err *err);
