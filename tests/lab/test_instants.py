@@ -9,8 +9,8 @@ from pathlib import Path
 
 import flock
 import formats
-from test_current_transfer import RoundTest
 from test_data_transfer import MIB, describe
+from test_watcher import WatcherTest
 
 
 def find_unified() -> Path:
@@ -18,7 +18,7 @@ def find_unified() -> Path:
     return next(Path(mount[1]) for mount in mounts if mount[2] == "cgroup2")
 
 
-class InstantTest(RoundTest):
+class InstantTest(WatcherTest):
     def setUp(self):
         super().setUp()
         self.group = find_unified() / f"covey-test-{os.getpid()}"
@@ -37,7 +37,8 @@ class InstantTest(RoundTest):
         return program
 
     def check_copies(self, kinds, count):
-        """Every fourth copy is a backup, and the others are rounds."""
+        """Every fourth copy is a backup, and the others are rounds with a scope."""
+        self.watch()
         programs = [self.run_program(formats.__file__, kind) for kind in kinds]
         states = []
         for number in range(count):

@@ -412,6 +412,57 @@ class Cases(WatcherTest):
         flock.eventually(lambda: self.try_round().startswith("done"), "the copy stays locked")
         self.expect_equal()
 
+    def round_with_change(self, change: Callable[[], object]) -> None:
+        """The change comes while rsync reads a file that is not staged."""
+        other = self.whole().with_name("ab".replace(self.whole().name, ""))
+        name = f"bulk{time.monotonic()}"
+        (self.home / name).write_bytes(os.urandom(2 * MIB))
+        (self.home / f"{name}.link").hardlink_to(self.home / name)
+        process = self.start("local", self.order_round(rate=MIB))
+        flock.eventually(lambda: any(other.glob(f"{name}*")), "no patch")
+        process.send_signal(signal.SIGSTOP)
+        change()
+        process.send_signal(signal.SIGCONT)
+        self.assertRegex(self.result(process), "^done ")
+
+    def test_a_second_instant_has_what_was_outside_of_the_first_scope(self) -> None:
+        for name in ("a/gone", "b/written"):
+            (self.home / name).parent.mkdir()
+            (self.home / name).write_text("first")
+        self.watch()
+        for change in ((self.home / "a/gone").unlink, lambda: (self.home / "b/written").touch()):
+            self.round_with_change(change)
+            self.expect_equal()
+
+    def test_a_file_that_only_the_second_instant_had_is_removed(self) -> None:
+        self.watch()
+        self.round_with_change((self.home / "job").touch)
+        (self.home / "job").unlink()
+        self.expect_copied()
+
+    def test_a_large_file_that_is_overwritten_is_staged_at_once_the_next_time(self) -> None:
+        self.mount(self.top / "data/snapshots", "1m")
+        (self.home / "large").write_bytes(b"page" * (17 * MIB))
+        self.watch()
+
+        def overwrite() -> None:
+            with (self.home / "large").open("r+b") as file:
+                file.write(os.urandom(9))
+
+        self.round_with_change(overwrite)
+        overwrite()
+        self.expect_copied()
+        base = self.state / "data/snapshots/app.0/current/bases/large"
+        self.assertTrue(base.read_bytes() == (self.home / "large").read_bytes())
+
+    def test_no_open_file_of_postgresql_is_waited_for(self) -> None:
+        (self.home / "pgdata/global").mkdir(parents=True)
+        (self.home / "pgdata/global/pg_control").touch()
+        with (self.home / "pgdata/global/1260").open("w"):
+            self.round()
+        lasting = (self.top / "data/writers/app.0").read_text().split()[3::4]
+        self.assertEqual(set(lasting), {"0"})
+
     def test_a_replaced_file_is_sent_for_one_side_only(self) -> None:
         file = self.home / "file"
         file.write_bytes(os.urandom(4 * MIB))

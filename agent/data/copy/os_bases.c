@@ -36,6 +36,16 @@ bool os_bases_link(const char *bases, const char *path, const struct stat *st, i
     return is_linked;
 }
 
+bool os_bases_have(const char *state_dir, const char *instance, const char *path, off_t size)
+{
+    char root[PATH_MAX], base[PATH_MAX];
+    struct stat st;
+
+    return os_data_root(root, NULL, state_dir, instance) == ERR_NONE &&
+           os_path_format(base, NULL, "%s/" BASES_PATH "/%s", root, instance, path) == ERR_NONE &&
+           os_stat(base, &st) == 0 && st.st_size == size;
+}
+
 struct pruning {
     char bases[PATH_MAX], folder[PATH_MAX];
 };

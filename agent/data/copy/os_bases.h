@@ -17,6 +17,9 @@
 bool os_bases_link(const char *bases, const char *path, const struct stat *st, int dir,
                    const char *name);
 
+/* Whether the file @path in the folder of @instance has a base of @size bytes. */
+bool os_bases_have(const char *state_dir, const char *instance, const char *path, off_t size);
+
 /* Removes the bases of the files that the folder of @instance no longer has. */
 void os_bases_prune(const char *state_dir, const char *instance);
 void os_bases_sweep(const char *state_dir); /* the same for all instances */

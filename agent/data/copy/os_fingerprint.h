@@ -12,6 +12,12 @@ bool fingerprint_ignores(const struct tree_entry *entry);
 /* Adds @entry to a fingerprint. The order of the entries does not matter. */
 uint64_t fingerprint_add(uint64_t fingerprint, const struct tree_entry *entry);
 
+/* Another valid fingerprint, which no folder is likely to have. */
+static inline uint64_t fingerprint_spoil(uint64_t fingerprint)
+{
+    return fingerprint ^ 2;
+}
+
 /* The fingerprint of all that a copy of the data folder @path has. Errors: ERR_IO, ERR_LIMIT. */
 int os_fingerprint_read(const char *path, uint64_t *fingerprint, struct err *err);
 

@@ -234,18 +234,20 @@ static enum look_role choose_database_role(const struct walk *walk, const struct
 static enum look_role choose_recent_role(struct walk *walk, const struct tree_entry *entry)
 {
     const struct stat *st = &entry->stat;
+    const struct look_rule *rule = walk->rule;
+    bool is_large = st->st_size > LOOK_LARGE_BYTES;
     bool fits = walk->staged_files < LOOK_FILES_MAX &&
                 walk->staged_files + walk->databases < LOOK_DATABASES_MAX &&
-                walk->staged_bytes + st->st_size <= LOOK_LARGE_BYTES;
+                (is_large || walk->staged_bytes + st->st_size <= LOOK_LARGE_BYTES);
 
-    if (st->st_size > LOOK_LARGE_BYTES)
+    if (is_large && (rule->was_staged == NULL || !rule->was_staged(rule->context, entry)))
         return LOOK_LARGE;
     /* Hard links must stay in one session of rsync. And the receiver takes each staged file for a
      * database, and so would leave out the files that are named like its logs. */
     if (!fits || st->st_nlink > 1 || has_companion(entry))
-        return LOOK_PLAIN;
+        return is_large ? LOOK_LARGE : LOOK_PLAIN;
     walk->staged_files++;
-    walk->staged_bytes += st->st_size;
+    walk->staged_bytes += is_large ? 0 : st->st_size;
     return LOOK_STAGED;
 }
 

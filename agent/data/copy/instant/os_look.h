@@ -52,6 +52,10 @@ struct look_rule {
     uint64_t twin;  /* likewise the other side of a current copy, from which it takes new files */
     enum look_staging staging;
     enum look_snapshots snapshots;
+    /* Whether an earlier copy had to stage that large file with the same size. Its program
+     * then overwrites it, so rsync would read it in vain. May be NULL. */
+    bool (*was_staged)(const void *context, const struct tree_entry *entry);
+    const void *context;
     /* For the second instant: the look of the first. All that differs from it is staged. */
     const struct look *first;
     mono_t deadline; /* MONO_ZERO: none */

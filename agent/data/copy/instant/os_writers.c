@@ -183,10 +183,27 @@ static void note_size(struct file *file, const struct stat *st)
     file->size = (uint64_t)st->st_size;
 }
 
+/* PostgreSQL recovers from any instant. Its many processes keep closing its files, so each copy
+ * would wait for them anew. */
+static bool is_of_postgres(const struct look_source *source, const char *path)
+{
+    char control[PATH_MAX];
+    struct stat st;
+
+    for (const char *name = path; name != NULL; name = strchr(name + 1, '/')) {
+        int length = (int)(name - path) + (name != path);
+
+        if (os_path_format(control, NULL, "%.*sglobal/pg_control", length, path) == ERR_NONE &&
+            os_tree_stat(source->path, control, &st))
+            return true;
+    }
+    return false;
+}
+
 static enum writers_verdict judge_open(struct writers *w, struct file *file, int fd,
                                        const struct look_entry *entry)
 {
-    if (w->takes_any_moment)
+    if (w->takes_any_moment || is_of_postgres(w->source, entry->path))
         return WRITERS_GOOD;
     /* A new file replaces nothing, and uploads may follow each other without a pause. */
     if (!hashes_have(&w->first_names, look_hash_name(entry->path, S_IFREG)))

@@ -295,6 +295,9 @@ static int take_correction(struct receiver *r, const struct relay_message *messa
     case RELAY_UPDATE:
         if (r->request->kind == COPY_CURRENT)
             r->previous[0] = '\0'; /* the plan has not said whether the twin misleads about these */
+        /* The folder may return to the plan's fingerprint, and the copy is then not equal to it. */
+        if (message->text[0] != '\0')
+            r->fingerprint = fingerprint_spoil(r->fingerprint);
         rc = fetch_stage(r, bytes, err);
         break;
     default:

@@ -32,7 +32,9 @@ enum relay_type {
     RELAY_END = 'E',      /* both: its rsync has closed the connection, with these errors */
     RELAY_SENT = 'S',     /* R: it has everything. S: the source is still the same directory */
     RELAY_AGAIN = 'M',    /* S of release 0.6, instead of that: R is to fetch the files again */
-    RELAY_UPDATE = 'U',   /* S, likewise, after RELAY_CHANGED: R is to fetch a second instant */
+    /* S, likewise, after RELAY_CHANGED: R is to fetch a second instant. "1": it has another
+     * fingerprint than the plan. */
+    RELAY_UPDATE = 'U',
     RELAY_NAMES = 'L',  /* S, before RELAY_SENT: hashes of all names that R is to have, in base64 */
     RELAY_DONE = 'R',   /* R: "ID FILES BYTES"; the files are complete and synced */
     RELAY_FAILED = 'F', /* both, at any time: "CODE MESSAGE" */

@@ -242,14 +242,25 @@ static void ask_watcher(struct sender *s)
     source->has_scope = source->has_scope && s->takes_scope && s->rule.staging == LOOK_STAGES_ALL;
 }
 
+static bool has_base(const void *context, const struct tree_entry *entry)
+{
+    const struct sender *s = context;
+
+    return os_bases_have(s->transfer->state_dir, s->request->name, entry->path,
+                         entry->stat.st_size);
+}
+
 static int take_first_look(struct sender *s, struct err *err)
 {
     char notes[PATH_MAX];
     int rc;
 
     s->rule.staging = choose_staging(s);
-    if (s->request->kind == COPY_CURRENT && copy_source_instance(s->request->source) != NULL)
+    if (s->request->kind == COPY_CURRENT && copy_source_instance(s->request->source) != NULL) {
+        s->rule.was_staged = s->has_failed_disk ? NULL : has_base;
+        s->rule.context = s;
         ask_watcher(s);
+    }
     if (s->rule.staging == LOOK_STAGES_NOTHING)
         return os_look_take(&s->look, &s->source, &s->rule, err);
     rc = os_path_format(notes, err, "%s/data/writers/%s", s->transfer->run_dir,
@@ -416,7 +427,8 @@ static int send_second_instant(struct sender *s, struct err *err)
         if (look_is_staged(&look->entries[i]))
             rc = relay_send(s->transfer->relay, RELAY_CHANGED, look->entries[i].path, err);
     if (rc == ERR_NONE)
-        rc = relay_send(s->transfer->relay, RELAY_UPDATE, "", err);
+        rc = relay_send(s->transfer->relay, RELAY_UPDATE,
+                        look->fingerprint != s->look.fingerprint ? "1" : "", err);
     if (rc == ERR_NONE)
         rc = serve_sessions(s, err);
     return rc == ERR_NONE && !s->source.has_scope ? send_names(s, &look->names, err) : rc;
