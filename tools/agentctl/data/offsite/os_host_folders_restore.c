@@ -319,7 +319,7 @@ static int fill(const struct restoring *r, bool only_if_lost, struct err *err)
     if (r->differing > 0 && !only_if_lost)
         offsite_note(r->offsite,
                      "%s has files that differ from snapshot %s (%zu), and they stay. To get the "
-                     "snapshot's: sudo agentctl offsite get",
+                     "snapshot's: sudo agentctl offsite get PATH --to NEW",
                      r->path, r->id, r->differing);
     return has_missing ? fetch(r, err) : ERR_NONE;
 }
