@@ -83,11 +83,12 @@ def plan_fuzzers(build: Path, seconds: float) -> Iterator[Run]:
 
 
 def plan_real_programs(build: Path) -> Iterator[Run]:
-    """Every second run is a campaign."""
+    """Every second run is a campaign, and every second of those is the one on data."""
     seeded = [test for test in list_seeded(build).items() if not test[0].startswith("sim.")]
+    kinds = itertools.cycle(([], ["--data"]))
     for name, command in cycle_shuffled(seeded):
         yield Run("campaign", [str(ROOT / "tests/soak"), str(draw_seed()), str(CAMPAIGN_ROUNDS),
-                               "--programs", str(build / "bin")])
+                               "--programs", str(build / "bin"), *next(kinds)])
         yield Run(name, ["env", f"COVEY_SEED={draw_seed()}", "PYTHONDONTWRITEBYTECODE=1", *command])
 
 

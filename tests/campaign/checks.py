@@ -31,9 +31,9 @@ class Checks:
                 problem = find_problem()
             except NoAnswer as error:
                 problem = str(error)
-            if problem and problem != problems[-1]:
+            if problem:
+                self.house.note_change(f"waiting: {problems[-1]}", f"waiting: {problem}")
                 problems.append(problem)
-                self.house.note(f"waiting: {problem}")
             return not problem
 
         try:

@@ -49,15 +49,18 @@ class Client:
             self.tasks.remove(task)
             task.result()
 
+    def connect(self, connection, name, seconds):
+        connection.sock = self.house.socket("client")
+        connection.sock.settimeout(seconds)
+        connection.sock.connect((self.address, 443))
+        connection.sock = self.tls.wrap_socket(connection.sock, server_hostname=f"{name}.local")
+
     def get(self, name, path="/", seconds=flock.WAIT_S):
         """The words of an answer with status 200. Raises NoAnswer."""
         host = f"{name}.local"
         with contextlib.closing(http.client.HTTPConnection(host)) as connection:
             try:
-                connection.sock = self.house.socket("client")
-                connection.sock.settimeout(seconds)
-                connection.sock.connect((self.address, 443))
-                connection.sock = self.tls.wrap_socket(connection.sock, server_hostname=host)
+                self.connect(connection, name, seconds)
                 connection.request("GET", path)
                 answer = connection.getresponse()
                 text = answer.read().decode()

@@ -4,10 +4,15 @@ and so end with its power."""
 import contextlib
 import ctypes
 import os
+import re
+import shutil
+import signal
 import subprocess
+import tempfile
 import threading
 import time
 import uuid
+from pathlib import Path
 
 import app_lab
 import card_lab
@@ -16,8 +21,10 @@ import wifi_lab
 from flock import run
 
 COMMAND_S = 600  # a command that takes longer hangs
+SHUTDOWN_S = 300  # as in covey-shutdown.service
 CLONE_NEWNS = 0x20000
 HAS_SLOW_CARDS = card_lab.BLKIO.exists()
+AGE = re.compile(r"\d+ (s|min)\b")
 ON_PI = """#!/bin/sh
 exec nsenter --net=/run/netns/{prefix}-"${{1#covey@}}" sh {folder}/sshd "$@"
 """
@@ -48,11 +55,13 @@ def hide_mounts():
 
 class Pi(flock.Pi):
     is_on = True
+    is_without_agent = False  # the test has ended it
     card_fault = None  # the function of faults.py, while that lasts
 
     def __init__(self, house, name):
         super().__init__(house, name)
         self.card_hold, self.wifi_hold = contextlib.ExitStack(), contextlib.ExitStack()
+        self.card_lock = threading.Lock()  # it is held while a power cut unmounts the card
         self.change_boot_id()
 
     def change_boot_id(self):
@@ -71,7 +80,11 @@ class Pi(flock.Pi):
             card_lab.slow_down(self)
         if self.address not in self.addresses():  # the lab boots a Pi with its first address
             wifi_lab.change_address(self, flock.ADDRESS[self.name])
+        if self.flock.link_mbit:
+            run(*self.inside("tc", "qdisc", "replace", "dev", "wlan0", "root", "tbf", "rate",
+                             f"{self.flock.link_mbit}mbit", "burst", "256k", "latency", "100ms"))
         super().start(wait)
+        self.is_without_agent = False
 
     def release_card(self):
         self.card_hold.close()
@@ -80,9 +93,10 @@ class Pi(flock.Pi):
 
 class House(card_lab.Flock):
     make_pi = Pi
-    card_size = "3G"
 
-    def __init__(self, count):
+    def __init__(self, count, card_size="3G", link_mbit=0):
+        """@link_mbit limits what each Pi sends; 0: nothing does."""
+        self.card_size, self.link_mbit = card_size, link_mbit
         self.names = flock.Three.names[:count]
         self.namespace_lock = threading.Lock()
         super().__init__()
@@ -100,17 +114,38 @@ class House(card_lab.Flock):
         with open(self.diary, "a") as diary:
             diary.write(f"{time.strftime('%H:%M:%S')} {text}\n")
 
+    def note_change(self, before, text):
+        """Returns @text. An age that only grows would fill the diary."""
+        if AGE.sub("", str(before)) != AGE.sub("", text):
+            self.note(text)
+        return text
+
     def socket(self, host, *kind):
         """For any thread. The caller closes the socket."""
         with self.namespace_lock:
             super().socket(host, *kind)
             return self.sockets.pop()
 
+    def find(self, name):
+        return self.pis[self.names.index(name)]
+
     def running(self):
         return [pi for pi in self.pis if pi.is_on]
 
     def head(self, pi):
         return self.git("rev-parse", "main", folder=pi.repository).stdout.strip()
+
+    def keep_evidence(self, *commands):
+        """Returns a folder with the diary, each agent's log, and what @commands print on each Pi.
+        {pi} in a command is the Pi's name."""
+        folder = Path(tempfile.mkdtemp(prefix="covey-soak-"))
+        shutil.copy(self.diary, folder)
+        for pi in self.pis:
+            shutil.copy(pi.log, folder / f"{pi.name}.log")
+            (folder / f"{pi.name}.json").write_text(pi.ctl("-o", "json", "status").stdout)
+            (folder / f"{pi.name}.txt").write_text("\n".join(
+                pi.ctl(*words.format(pi=pi.name).split()).stdout for words in commands))
+        return folder
 
     # ---- commands ----
 
@@ -139,27 +174,59 @@ class House(card_lab.Flock):
         return self.type(f"ssh {pi.name} {' '.join(words)}", self.ssh, f"covey@{pi.name}", *words,
                          text=text)
 
+    def commit_app(self, name, files, message):
+        """To the app's own repository. Returns the commit."""
+        folder = self.folder / "own" / name
+        if not folder.exists():
+            self.git("init", "-q", "-b", "main", folder, folder=self.folder)
+        return self.write(files, message, folder=folder)
+
+    def push_app(self, pi, name, commit, label):
+        """Returns what Git says."""
+        return self.type(f"git push {pi.name}:{name} ({label})", "git", "-C",
+                         self.folder / "own" / name, "push", f"covey@{pi.name}:{name}.git",
+                         f"{commit}:refs/heads/main").stderr
+
     # ---- power ----
 
     def check_agents(self):
         for pi in self.running():
-            if pi.process.poll() is not None and not pi.card_fault:
+            if pi.process.poll() is not None and not (pi.card_fault or pi.is_without_agent):
                 raise Violation("agentd runs", f"{pi.name}: {pi.log_tail(5)}")
 
+    def kill_agent(self, pi):
+        self.note(f"agentd of {pi.name} is killed")
+        pi.is_without_agent = True
+        pi.kill()
+
+    def shut_down(self, pi):
+        """As systemd does. The power stays on."""
+        self.note(f"{pi.name} shuts down")
+        pi.is_without_agent = True
+        pi.process.send_signal(signal.SIGPWR)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            pi.process.wait(SHUTDOWN_S)
+        require(pi.process.poll() == 0, "commands end", f"the shutdown: {pi.log_tail(5)}")
+        card_lab.sync(pi)
+
     def freeze(self, pis):
-        """A frozen singleton would keep its lock, and a frozen Pi's kernel would answer."""
+        """A frozen singleton would keep its lock, and a frozen Pi's kernel would answer. The kernel
+        would also write to a large card for as long as its snapshot takes."""
         super().freeze(pis)
         flock.kill_all(pid for pi in pis for name, pid in pi.processes() if name == "only.0")
         self.set_links(pis, "down")
         for pi in pis:
             pi.release_card()
             pi.wifi_hold.close()
+            card_lab.give_errors(pi)
 
     def power_off(self, *pis):
         self.check_agents()
-        for pi in pis:
-            pi.is_on = False
-        super().power_off(*pis)
+        with contextlib.ExitStack() as locks:
+            for pi in pis:
+                locks.enter_context(pi.card_lock)
+                pi.is_on = False
+            super().power_off(*pis)
 
     def power_on(self, pi):
         pi.change_boot_id()

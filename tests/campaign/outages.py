@@ -49,9 +49,7 @@ class Outages:
                 asked = time.monotonic()
                 continue
             text = f"{pi.name} says: {summary['cause']} / {summary['affected']}"
-            text = re.sub(r"; the newest copy [^./]*", "", text)  # its age would fill the diary
-            if text != said:
-                self.house.note(said := text)
+            said = self.house.note_change(said, text)
             for name, began in outages:
                 if is_called_down(name, summary["affected"] or "") or name in summary["suspended"]:
                     continue

@@ -26,16 +26,12 @@ class Owner:
 
     def push_version(self, pi, name, kind="v"):
         """Returns the change, with its verdict."""
-        app, folder = self.apps[name], self.house.folder / "own" / name
+        app = self.apps[name]
         with app.lock:
-            if not folder.exists():
-                self.house.git("init", "-q", "-b", "main", folder, folder=self.house.folder)
             version = f"{kind}{next(self.serial)}"
-            commit = self.house.write(apps.list_sources(name, version), version, folder=folder)
+            commit = self.house.commit_app(name, apps.list_sources(name, version), version)
         change = app.versions.begin(version)
-        change.end(self.house.type(f"git push {pi.name}:{name} ({version})", "git", "-C", folder,
-                                   "push", f"covey@{pi.name}:{name}.git",
-                                   f"{commit}:refs/heads/main").stderr)
+        change.end(self.house.push_app(pi, name, commit, version))
         if apps.is_defective(version):
             require(change.verdict != "ready", "verdicts are true", f"{version} was called ready")
         elif change.verdict != "failed":
@@ -73,6 +69,9 @@ class Owner:
     def drain(self, pi, *_):
         self.house.agentctl(pi, "drain")
         self.to_undo.append(("undrain",))
+        # A drain moves the folders, and does not tell whether a move has failed.
+        self.failed_moves += [(name, heir.name) for name in apps.STORES
+                              for heir in self.house.pis if heir is not pi]
 
     def move_address(self, pi, _, random):
         self.house.agentctl(pi, "vip", "move", "front", random.choice(self.house.names))
@@ -141,15 +140,16 @@ class Owner:
     def recover(self, pi, words, copied):
         """Runs a data command that Covey has named. A restore may lose the notes since @copied,
         but nothing excuses a loss in PostgreSQL."""
-        name = words[1 if words[0] == "restore" else 2].removesuffix(".0")
-        may_lose = words[0] == "restore" and name in apps.STORES
-        span = self.apps[name].allow_loss(copied) if may_lose else [0, 0]
+        restored = words[1].removesuffix(".0") if words[0] == "restore" else None
+        spans = [self.apps[name].allow_loss(copied) for name in apps.STORES
+                 if restored in (name, "--all")]
         done = self.house.agentctl(pi, *PATIENCE, *words)
         # Just after a move, the previous folder is the newest.
         advice = re.search(r"agentctl (restore \S+ aside-[\d-]+)", done.stderr)
         if done.returncode != 0 and advice:
             done = self.house.agentctl(pi, *PATIENCE, *advice[1].split())
-        span[1] = time.monotonic()
+        for span in spans:
+            span[1] = time.monotonic()
         return done
 
     def take_next_step(self, pi, copied):

@@ -1,12 +1,9 @@
 """A cluster on the README's path, and the rounds that are played on it."""
 
-import shutil
-import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
-from pathlib import Path
 from random import Random
 
 import apps
@@ -184,14 +181,6 @@ class Campaign:
         self.checks.ran_once()
 
     def keep_evidence(self):
-        """Returns the folder with the commands' output, and each agent's log and state."""
-        folder = Path(tempfile.mkdtemp(prefix="covey-soak-"))
-        shutil.copy(self.house.diary, folder)
-        for pi in self.house.pis:
-            shutil.copy(pi.log, folder / f"{pi.name}.log")
-            (folder / f"{pi.name}.json").write_text(pi.ctl("-o", "json", "status").stdout)
-            (folder / f"{pi.name}.txt").write_text("\n".join(
-                pi.ctl(*words.split()).stdout for words in (
-                    "status", "apps", "vip", "history", f"logs postgres -n 300 --node {pi.name}",
-                    *(f"data list {name}" for name in apps.STORES))))
-        return folder
+        return self.house.keep_evidence("status", "apps", "vip", "history",
+                                        "logs postgres -n 300 --node {pi}",
+                                        *(f"data list {name}" for name in apps.STORES))
