@@ -66,6 +66,7 @@ class WatcherTest(RoundTest):
         self.look()
         self.round()
         self.round()
+        self.look()  # it reads the status of each file that those have opened
 
     def look(self) -> int:
         assert self.watcher.stdin and self.watcher.stdout
@@ -326,6 +327,15 @@ class Cases(WatcherTest):
                   self.home)
         self.expect_copied()
 
+    def test_a_write_through_a_link_in_a_directory_that_is_not_yet_watched(self) -> None:
+        (self.home / "file").touch()
+        self.watch()
+        (self.home / "new").mkdir()
+        (self.home / "new/link").hardlink_to(self.home / "file")
+        (self.home / "new/link").write_text("a change")
+        (self.home / "new/link").unlink()
+        self.expect_copied()
+
     def test_a_write_through_a_link_in_a_cache(self) -> None:
         (self.home / "app/cache").mkdir(parents=True)
         os.setxattr(self.home / "app", "trusted.covey.caches", b"cache")
@@ -369,9 +379,8 @@ class Cases(WatcherTest):
         (self.home / "file").write_text("this is")
         self.expect_copied()
 
-    def test_a_folder_with_too_many_directories_is_scanned(self) -> None:
-        self.watch("unshare", "--map-root-user", "sh", "-ec",
-                   'echo 2 >/proc/sys/user/max_fanotify_marks; exec "$@"', "sh")
+    def test_a_folder_that_the_kernel_refuses_to_watch_is_scanned(self) -> None:
+        self.watch("unshare", "--map-root-user")
         self.assertTrue(self.walks(self.look))
         (self.bystander / "file").write_text("it does change")
         self.expect_copied(may_walk=True)

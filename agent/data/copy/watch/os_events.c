@@ -17,10 +17,15 @@
 #define OVERLAYS_SINCE "6.5" /* Linux */
 #define BUFFER_BYTES 16384
 
-int os_events_open(int *events, struct err *err)
+/* A program may link a file into a new directory, write it there and remove that link, all before
+ * the directory is added. Only the file's count of links shows that. */
+int os_events_open(int top, int *events, struct err *err)
 {
     *events = fanotify_init(FAN_CLOEXEC | FAN_NONBLOCK | FAN_REPORT_DFID_NAME_TARGET, O_RDONLY);
-    return *events >= 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "start fanotify");
+    if (*events < 0 ||
+        fanotify_mark(*events, FAN_MARK_ADD | FAN_MARK_FILESYSTEM, FAN_ATTRIB, top, NULL) != 0)
+        return err_errno(err, ERR_IO, errno, "start fanotify");
+    return ERR_NONE;
 }
 
 /* On the others, files may change without this kernel's knowledge. */

@@ -9,7 +9,7 @@
 #include "proto/base/err.h"
 
 struct file_event {
-    uint64_t directory; /* as from os_events_identify */
+    uint64_t directory; /* as from os_events_identify; 0: only .inode is known */
     const char *name;   /* in it; ".": the directory itself */
     uint64_t inode;     /* of a file that is no directory; else 0 */
     bool is_change;     /* false: the file was only opened, or closed after it was open to write */
@@ -18,8 +18,10 @@ struct file_event {
 
 typedef void file_event_taker(void *context, const struct file_event *event);
 
-/* Sets *@events to a descriptor that does not block, or to -1. Errors of both: ERR_IO. */
-int os_events_open(int *events, struct err *err);
+/* Sets *@events to a descriptor that does not block, or to -1. The caller closes it, after an error
+ * too. At first it reports only changes of status, anywhere on the file system of the directory
+ * @top. Errors of both: ERR_IO. */
+int os_events_open(int top, int *events, struct err *err);
 int os_events_add(int events, int dir, struct err *err);
 
 /* Whether the open directory @dir was added. An unmount ends that without a report. */

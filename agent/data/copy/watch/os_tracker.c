@@ -201,13 +201,19 @@ static void involve(struct pass *p, uint32_t row)
     p->must_repeat = true;
 }
 
-/* A round keeps hard links only among the paths that it has. */
-static void involve_links(struct pass *p, uint64_t inode)
+/* A round keeps hard links only among the paths that it has. A link that @is_new may have been
+ * written, unreported, since the others were read. */
+static void involve_links(struct pass *p, uint64_t inode, bool is_new)
 {
+    struct table *table = &p->tracker->table;
     uint32_t row = TABLE_NONE;
 
-    while ((row = table_next_link(&p->tracker->table, inode, row)) != TABLE_NONE)
+    while ((row = table_next_link(table, inode, row)) != TABLE_NONE) {
         involve(p, row);
+        if (is_new)
+            table->marks[row] |= MARK_DUE;
+    }
+    p->must_repeat |= is_new;
 }
 
 /* A round takes a SQLite file and its logs as one. */
@@ -277,9 +283,9 @@ static int examine(struct pass *p, uint32_t row, struct err *err)
     }
     involve_family(p, row, entry.name);
     if (before.has_links)
-        involve_links(p, before.inode);
+        involve_links(p, before.inode, false);
     if (t->table.rows[row].has_links)
-        involve_links(p, inode);
+        involve_links(p, inode, inode != before.inode);
     if (!t->table.rows[row].is_directory)
         return ERR_NONE;
     rc = check_directory(t, &entry, err);
@@ -367,7 +373,7 @@ int os_tracker_start(struct tracker *t, const char *path, struct err *err)
     } else {
         t->device = st.st_dev;
         t->table.rows[TABLE_TOP].is_directory = true;
-        rc = os_events_open(&t->events, err);
+        rc = os_events_open(top, &t->events, err);
     }
     if (rc == ERR_NONE)
         rc = enter_directory(t, TABLE_TOP, top, ".", err);

@@ -14,7 +14,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_data_root.h"
 
-#define REST_MS 100       /* after reading reports, so that the kernel merges a busy program's */
+#define REST_MS 25        /* after reading reports, so that the kernel merges a busy program's */
 #define CHECK_MS 86400000 /* between scans, which find what no report shows */
 #define RETRY_MS 600000   /* after the folder could not be watched */
 #define SPANS 4           /* the two sides of a copy, and rounds that have failed */
