@@ -77,10 +77,20 @@ static bool has_copy_trouble(const struct status *status, const char *instance)
     return false;
 }
 
+static const char *find_left_node(const struct status *status)
+{
+    for (const struct status_node *n = status->nodes; n < status->nodes + status->node_count; n++)
+        if (n->state == STATUS_LEFT && n->role != VALUE_ROLE_WITNESS)
+            return n->name;
+    return NULL;
+}
+
 /* One finding, likewise. The folder's node names a cause only after it has had time to copy. So
- * this covers the time after a boot, a restore or the return of a node. */
+ * this covers the time after a boot, a restore or a shutdown of the other node. */
 bool check_late_copy(const struct status *status, size_t i, struct finding *out)
 {
+    const char *off = find_left_node(status);
+
     (void)i;
     for (const struct status_data *d = status->data; d < status->data + status->data_count; d++) {
         const char *instance = d->claim->instance;
@@ -89,9 +99,14 @@ bool check_late_copy(const struct status *status, size_t i, struct finding *out)
             has_copy_trouble(status, instance))
             continue;
         out->health = STATUS_OK;
-        if (d->current.node_name == NULL)
+        if (d->current.node_name != NULL)
+            return describe_finding(out, "", "the current copy of %s has not caught up yet",
+                                    instance);
+        if (off == NULL)
             return describe_finding(out, "", "%s has no current copy yet", instance);
-        return describe_finding(out, "", "the current copy of %s has not caught up yet", instance);
+        advice_set(&out->next, "Start %s again.", off);
+        return describe_finding(out, "", "%s has no current copy, and %s has shut down", instance,
+                                off);
     }
     return false;
 }

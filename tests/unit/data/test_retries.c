@@ -366,6 +366,8 @@ static void a_missing_or_old_copy_is_late_before_any_round(void **state)
         assert_int_equal(is_late(), behind_s > 60);
     }
     current_publish_copy(&node->data, claim->instance, &(struct value_current){0});
+    flock_find(&node->flock, pi2)->state = MEMBER_LEFT;
+    assert_true(is_late()); /* no other finding says that it is off */
     submit(NULL, &(struct node_event){.type = NODE_REVOKE, .peer.id = pi2});
     assert_false(is_late()); /* no node could have it */
 }

@@ -15,7 +15,7 @@ const struct desired_workload *current_workload(const struct work *work,
 /* The node that is to get the next changes of this node's folder of @claim; NULL: none does now. */
 const struct peer *current_choose_holder(const struct work *work, const struct data_claim *claim);
 /* Whether @copy, the result of current_find, may lack older writes than the manual promises,
- * although the folder's node and a node for the copy are present. */
+ * although the folder's node is present, and a node for the copy is too or has only shut down. */
 bool current_is_late(const struct work *work, const struct data_claim *claim,
                      const struct current_copy *copy);
 /* The node to which the folder of @claim is to move, because its own node drains; or NULL. */

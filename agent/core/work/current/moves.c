@@ -119,6 +119,19 @@ const struct peer *current_choose_holder(const struct work *work, const struct d
     return choose(work, claim, w, false);
 }
 
+/* A node that has shut down is no problem in itself, unlike one that has fallen silent. */
+static bool has_holder_left(const struct work *work, const struct data_claim *claim,
+                            const struct desired_workload *w)
+{
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        if (peer->state == MEMBER_LEFT && can_store(work, peer, claim, w))
+            return true;
+    }
+    return false;
+}
+
 bool current_is_late(const struct work *work, const struct data_claim *claim,
                      const struct current_copy *copy)
 {
@@ -131,7 +144,7 @@ bool current_is_late(const struct work *work, const struct data_claim *claim,
         return false;
     if (copy->holder != NULL)
         return copy->behind_s > PROMISE_S;
-    return !is_new && choose(work, claim, w, false) != NULL;
+    return !is_new && (choose(work, claim, w, false) != NULL || has_holder_left(work, claim, w));
 }
 
 /* ---- drains ---- */
