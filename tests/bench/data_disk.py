@@ -124,12 +124,12 @@ class Gallery(Shop):
         for folder in self.folder.glob("[0-9]*"):
             libc.inotify_add_watch(watch, bytes(folder), IN_ACCESS)
         self.time_round()
-        events, count = os.read(watch, 1 << 24), 0
+        with open(watch, "rb", buffering=0) as reports:
+            events, count = reports.read(1 << 24) or b"", 0
         while events:
             _, mask, _, length = EVENT.unpack_from(events)
             count += not mask & IN_ISDIR
             events = events[EVENT.size + length:]
-        os.close(watch)
         return count
 
     def time_by_hand(self) -> float:
