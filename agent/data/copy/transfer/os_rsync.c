@@ -408,9 +408,10 @@ static int run_client(struct relay *relay, struct client *c, pid_t pid, int shel
         return ERR_NONE;
     rc = explain_status(status, &session, err);
     /* If a file vanishes before its attributes are read, rsync reports that as any other error,
-     * and deletes nothing more in the target. */
+     * and deletes nothing more in the target. Warnings about others can push that line out. */
     if (rc == ERR_IO && status == EXIT_PARTIAL && c->fetch->may_vanish &&
-        strstr(err->text, "failed: No such file or directory") != NULL)
+        (strstr(err->text, "failed: No such file or directory") != NULL ||
+         strstr(err->text, " has vanished: ") != NULL))
         rc = err->code = ERR_BUSY;
     return rc;
 }
