@@ -209,7 +209,8 @@ static int refuse_snapshot(const struct offsite *offsite, const struct listing_i
                        offsite->snapshot, name);
     case RESTORE_NO_SOURCE:
         return err_set(err, ERR_NOTFOUND,
-                       "no snapshot of this cluster has the data of %s: see agentctl offsite",
+                       "no snapshot of this cluster has the data of %s: see agentctl offsite. For "
+                       "a folder with :offsite, leave the app's name out",
                        name);
     case RESTORE_NOT_LOST:
         return err_set(err, ERR_CONFLICT,
