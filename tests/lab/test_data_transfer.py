@@ -202,6 +202,32 @@ class Transfer(TransferTest):
             self.result(process)
         self.assertEqual(run("grep", "-r", "secret", target, check=False).stdout, "")
 
+    def test_a_copy_has_the_time_of_its_instant_however_long_it_takes(self):
+        (self.home / "big").write_bytes(os.urandom(3 * MIB))
+        target = self.top / "other"
+        target.mkdir()
+        paused, resumed = threading.Event(), threading.Event()
+
+        def pause(data: bytes, before: int) -> bytes:
+            if before > MIB // 4:
+                paused.set()
+                resumed.wait(flock.WAIT_S)
+            return data
+
+        def name_now() -> str:
+            return time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time()))
+
+        processes, ends = self.between(target, live=1)
+        self.carry(ends, pause)
+        self.assertTrue(paused.wait(flock.WAIT_S))
+        under_way = name_now()
+        (self.home / "big").write_text("a write that the copy lacks")
+        eventually(lambda: name_now() > under_way, "the clock stands still")
+        resumed.set()
+        copy = target / "data/copies/app.0/f1" / self.result(processes[1]).split()[1]
+        self.assertEqual((copy / "files/big").stat().st_size, 3 * MIB)
+        self.assertLessEqual(copy.name, under_way)
+
     def test_unchanged_files_are_shared_and_old_copies_pruned_per_folder(self):
         (self.home / "same").write_text("same")
         (self.home / "changing").write_text("1")

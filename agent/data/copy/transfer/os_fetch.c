@@ -12,6 +12,7 @@
 #include "agent/data/copy/transfer/os_receiver.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_twin.h"
+#include "agent/sys/os_clock.h"
 
 #define SESSIONS_MAX 8 /* for one pass over a folder whose files keep vanishing */
 #define BLOCK_MIN 4096 /* bytes: a page of the card's file system, and of most databases */
@@ -177,6 +178,7 @@ int receiver_take_plan(struct receiver *r, struct err *err)
         return rc;
     if (!read_plan(r, message.text))
         return relay_unexpected(&message, err);
+    r->instant_time = os_clock_wall_ms() / 1000;
     rsync_exclude_others(&r->excludes, r->request->only);
     return r->excludes.failed || r->staged_paths.failed || r->plain_paths.failed
                ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
@@ -293,6 +295,7 @@ static int take_correction(struct receiver *r, const struct relay_message *messa
         rc = fetch_folder(r, &r->excludes, bytes, err);
         break;
     case RELAY_UPDATE:
+        r->instant_time = os_clock_wall_ms() / 1000;
         if (r->request->kind == COPY_CURRENT)
             r->previous[0] = '\0'; /* the plan has not said whether the twin misleads about these */
         /* The folder may return to the plan's fingerprint, and the copy is then not equal to it. */

@@ -11,7 +11,6 @@
 #include "agent/data/copy/transfer/os_recycle.h"
 #include "agent/data/copy/transfer/os_rescue.h"
 #include "agent/data/copy/transfer/os_transfer.h"
-#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -146,8 +145,9 @@ static bool has_time(const struct copy_info *copies, size_t count, int64_t time)
     return false;
 }
 
-/* The time is the copy's id. It rises within a folder, and no copy of an earlier folder has the
- * same one: agentctl could not tell the two apart. */
+/* A transfer can take long after its instant, and a copy must not seem to have the writes of that
+ * time. The time is the copy's id. It rises within a folder, and no copy of an earlier folder has
+ * the same one: agentctl could not tell the two apart. */
 static int choose_time(const struct receiver *r, int64_t *time, struct err *err)
 {
     struct copy_info *all;
@@ -156,7 +156,7 @@ static int choose_time(const struct receiver *r, int64_t *time, struct err *err)
 
     if (rc != ERR_NONE)
         return rc;
-    *time = os_clock_wall_ms() / 1000;
+    *time = r->instant_time;
     if (r->copy_count > 0 && *time <= r->copies[0].time)
         *time = r->copies[0].time + 1;
     while (has_time(all, count, *time))
