@@ -243,6 +243,8 @@ EXCLUDED = {
     "dismiss": "it needs a conflict, as lab.connected_edits has; its commit changes no file",
     "disk add": "it needs a disk, as lab.usb_disks has; it makes its commit as timeout does",
     "disk remove": "likewise",
+    "decline alerts": "it makes its commit as timeout does, and lab.offsite_folders runs it",
+    "decline offsite": "likewise",
     "remote connect": "it needs a Git server, as lab.connected has; its change is one commit",
     "remote disconnect": "likewise",
     "remote sync": "it only does at once what the agent's next poll does",

@@ -6,46 +6,54 @@
 #include "tools/agentctl/apps/change/cluster_edit.h"
 #include "tools/agentctl/repository/branch/branch.h"
 
-static int commit_one(const struct context *context, const char *name)
+static const char *name_declined(struct precautions declined)
 {
-    const char *const keys[] = {"spec", "declined", name, NULL};
-    char subject[sizeof "Decline offsite"];
-    json_t *before = NULL;
-    struct err err;
-    struct desired *desired = branch_read_for_change(context, &before, &err);
-    int status = 0;
+    if (declined.alerts && declined.offsite)
+        return "alerts and an off-site backup";
+    return declined.alerts ? "alerts" : "an off-site backup";
+}
 
-    snprintf(subject, sizeof subject, "Decline %s", name);
-    if (desired == NULL) {
-        status = fail(&err);
-    } else {
-        const struct precautions declined = precautions_declined(desired);
-        bool is_alerts = text_equals(name, "alerts");
+static int commit_declined(const struct context *context, json_t *before,
+                           struct precautions declined)
+{
+    static const char *const keys[] = {"spec", "declined", NULL};
+    char yaml[64], subject[64];
 
-        if (!(is_alerts ? declined.alerts : declined.offsite))
-            status = cluster_edit_commit(context, before,
-                                         &(struct cluster_edit){subject, keys, .yaml = "true"});
-        if (status == 0 && !context->quiet && !context->json)
-            printf("The status no longer asks for %s. \"add %s\" still works.\n",
-                   is_alerts ? "alerts" : "an off-site backup", name);
-    }
-    desired_free(desired);
-    json_decref(before);
-    return status;
+    snprintf(yaml, sizeof yaml, "{alerts: %s, offsite: %s}", declined.alerts ? "true" : "false",
+             declined.offsite ? "true" : "false");
+    snprintf(subject, sizeof subject, "Decline %s", name_declined(declined));
+    return cluster_edit_commit(context, before, &(struct cluster_edit){subject, keys, yaml});
 }
 
 static int cmd_decline(const struct context *context, int argc, char **argv)
 {
-    static const char *const names[] = {"alerts", "offsite", NULL};
-    bool is_valid = argc > 0;
+    struct precautions declined = {0}, present;
+    struct desired *desired;
+    json_t *before = NULL;
+    struct err err;
     int status = 0;
 
-    for (int i = 0; i < argc; i++)
-        is_valid = is_valid && text_list_has(names, argv[i]);
-    if (!is_valid)
+    for (int i = 0; i < argc; i++) {
+        declined.alerts = declined.alerts || text_equals(argv[i], "alerts");
+        declined.offsite = declined.offsite || text_equals(argv[i], "offsite");
+    }
+    if (argc == 0 || argc != declined.alerts + declined.offsite)
         return usage("decline", "takes alerts, offsite or both");
-    for (int i = 0; i < argc && status == 0; i++)
-        status = commit_one(context, argv[i]);
+    desired = branch_read_for_change(context, &before, &err);
+    if (desired == NULL) {
+        json_decref(before);
+        return fail(&err);
+    }
+    present = precautions_declined(desired);
+    declined.alerts = declined.alerts || present.alerts;
+    declined.offsite = declined.offsite || present.offsite;
+    if (declined.alerts != present.alerts || declined.offsite != present.offsite)
+        status = commit_declined(context, before, declined);
+    if (status == 0 && !context->quiet && !context->json)
+        printf("The status does not ask for %s. The command \"add\" still works.\n",
+               name_declined(declined));
+    desired_free(desired);
+    json_decref(before);
     return status;
 }
 
