@@ -132,16 +132,16 @@ static void write_data(const struct cluster_data *data, char *text, size_t size)
              data->hand_over ? "true" : "false", data->revision);
 }
 
-static size_t write_shop(const struct cluster *c, const struct cluster_spec *spec, char *text,
-                         size_t size)
+static size_t write_shop(const struct cluster_spec *spec, char *text, size_t size)
 {
     static const char pair[] =
         "  replicas: 2\n  pair:\n    address: 10.77.0.229\n"
         "    follow: {exec: {command: [follow]}}\n    pair: {exec: {command: [pair]}}\n"
         "    alone: {exec: {command: [alone]}}\n    keepsUp: {exec: {command: [keeps-up]}}\n";
-    static const char dumps[] = "  backup: {schedule: \"* * * * *\", exec: {command: [dump]}}\n";
-    /* Half of the runs have the default copies. */
-    const char *copies = c->options.seed % 2 == 0 ? "  backup: {suspend: true}\n" : "";
+    /* The model has no folder for the shop, and so no copy of its files. */
+    const char *backup =
+        spec->dumps ? "schedule: \"* * * * *\", exec: {command: [dump]}" : "suspend: true";
+    bool is_pair = spec->shop == CLUSTER_SHOP_PAIR;
 
     if (spec->shop == CLUSTER_NO_SHOP)
         return 0;
@@ -150,9 +150,9 @@ static size_t write_shop(const struct cluster *c, const struct cluster_spec *spe
         "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: shop}\nspec:\n"
         "  command: [shop]\n  data: keep\n  ports: [{name: sql, port: 5432}]\n"
         "  env: [{name: REVISION, value: \"%s%u\"}]\n  terminationGracePeriodSeconds: 5\n"
-        "  readinessProbe: {tcpSocket: {}, periodSeconds: 1}\n%s%s",
-        spec->fails ? PROCESS_SICK : "", spec->shop_revision,
-        spec->shop == CLUSTER_SHOP_PAIR ? pair : "", spec->dumps ? dumps : copies);
+        "  readinessProbe: {tcpSocket: {}, periodSeconds: 1}\n%s  backup: {%s%s}\n",
+        spec->fails ? PROCESS_SICK : "", spec->shop_revision, is_pair ? pair : "", backup,
+        spec->dumps && !is_pair ? ", currentCopy: never" : "");
 }
 
 static void write_vips(const struct cluster_spec *spec, char *text, size_t size)
@@ -191,7 +191,7 @@ static struct sim_tree *write_tree(const struct cluster *c, const struct cluster
     write_cluster(c, spec, text, DOCUMENT_MAX);
     n = write_rest_api(spec, text + DOCUMENT_MAX, DOCUMENT_MAX);
     n += write_others(spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
-    n += write_shop(c, spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
+    n += write_shop(spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
     write_data(&spec->data, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
     text[2 * DOCUMENT_MAX] = '\0';
     if (!spec->no_vips)
