@@ -46,9 +46,6 @@ set_tests_properties(unit.agentctl_catalog PROPERTIES LABELS unit TIMEOUT ${COVE
 add_test(NAME unit.agentctl_languages
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py $<TARGET_FILE:agentctl>)
 set_tests_properties(unit.agentctl_languages PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
-add_test(NAME agentctl.kept_way
-  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_kept_way.py $<TARGET_FILE:agentctl>)
-set_tests_properties(agentctl.kept_way PROPERTIES LABELS journey SKIP_RETURN_CODE 77 TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 add_executable(test_plan_compose plan_compose.c ../lib/compose_fixture.c)
 target_link_libraries(test_plan_compose PRIVATE covey_agentctl)

@@ -6,7 +6,6 @@
 #include "tools/agentctl/apps/push/os_comeback.h"
 #include "tools/agentctl/apps/push/os_containers.h"
 #include "tools/agentctl/apps/push/os_origin.h"
-#include "tools/agentctl/generate/recipes/kept_way.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/generate/yaml_text.h"
@@ -417,50 +416,6 @@ static int plan_without_checksum(struct planner *p, struct err *err)
     return rc;
 }
 
-static unsigned find_unasked(const struct planner *p)
-{
-    unsigned additions = kept_way_find_new(p->manifest, &p->next.plan, &p->platform);
-    struct recipe_platform platform = p->platform;
-    struct recipe_plan deployed;
-    bool is_planned;
-
-    if (additions == 0 || p->manifest[0] == '\0' || p->next.manifest.size == 0)
-        return 0;
-    platform.processes = find_section(p->deployed_settings, "processes");
-    platform.source = find_section(p->deployed_settings, "source");
-    is_planned = recipe_plan(p->old.files, &platform, &deployed, NULL) == ERR_NONE;
-    additions = is_planned ? kept_way_find_unasked(additions, &deployed, &p->next.plan) : 0;
-    recipe_plan_free(&deployed);
-    return additions;
-}
-
-/* Plans both versions again without what only a newer Covey would add, if the app still has a
- * program then. Both get the offer, so that it is printed only when the manifest changes. */
-static int keep_way(struct planner *p, struct err *err)
-{
-    struct version old = {0}, next = {0};
-    int rc;
-
-    p->platform.omitted = find_unasked(p);
-    if (p->platform.omitted == 0)
-        return ERR_NONE;
-    rc = read_version(p, p->head, p->changes->source, &old, err);
-    if (rc == ERR_NONE)
-        rc = read_version(p, p->changes->tree, IMPORT_TOP, &next, err);
-    if (rc != ERR_NONE || next.manifest.size == 0) {
-        free_version(&old);
-        free_version(&next);
-        return rc;
-    }
-    kept_way_offer(p->platform.omitted, &p->next.plan, &old.plan.notes);
-    kept_way_offer(p->platform.omitted, &p->next.plan, &next.plan.notes);
-    free_version(&p->old);
-    free_version(&p->next);
-    p->old = old;
-    p->next = next;
-    return ERR_NONE;
-}
-
 /* For another way than the language's, this replaces the recipe's version of the app. */
 static int choose_way(struct planner *p, struct err *err)
 {
@@ -498,8 +453,6 @@ static int plan_update(struct planner *p, struct err *err)
     enum generated_state state = generated_state(p->manifest, strlen(p->manifest));
     int rc = read_version(p, p->head, p->changes->source, &p->old, err);
 
-    if (rc == ERR_NONE && is_by_language)
-        rc = keep_way(p, err);
     if (rc != ERR_NONE)
         return rc;
     p->changes->is_unchanged = member_is(p->old.files, IMPORT_TOP, p->changes->tree);

@@ -8,12 +8,6 @@
 #include "tools/agentctl/generate/recipes/private_files.h"
 #include "tools/agentctl/generate/yaml_text.h"
 
-/* The manifests of Covey 0.6 and later are recognized by these. */
-#define PROXY_PORTS "[{name: http}, {name: backend}]"
-#define FRONT_END_CALL "sh -ec \"$1\""
-#define FRONT_SCRIPT_BEGIN "      - sh\n      - |\n"
-#define FOLDER_LINE "        cd ./"
-
 #define HEAD "apiVersion: covey.dev/v1\nkind: "
 #define SYSTEM_PATH "/usr/local/bin:/usr/bin:/bin"
 #define TEMPORARY_FILES ".covey-tmp" /* with this cache, the shim sets TMPDIR */
@@ -133,7 +127,7 @@ static const char *name_port(const struct recipe_plan *plan)
 static void put_service(struct text *out, const struct recipe_plan *plan)
 {
     if (plan->has_proxy)
-        text_put(out, "  ports: " PROXY_PORTS " # of proxy.sh, and behind it\n");
+        text_put(out, "  ports: [{name: http}, {name: backend}] # of proxy.sh, and behind it\n");
     else
         text_put(out, "  ports: [{name: http}] # it must listen on $PORT\n");
     if (plan->scratch) {
@@ -158,12 +152,12 @@ static void put_script(struct text *out, const char *app, const struct recipe_pl
     if (plan->edition == EDITION_CURRENT)
         text_put(out, "        # the build of %s\n", app);
     if (plan->front_script.size > 0)
-        put_lines(out, 8, FRONT_END_CALL " # the front end");
+        put_lines(out, 8, "sh -ec \"$1\" # the front end");
     if (plan->folder[0] != '\0')
-        text_put(out, FOLDER_LINE "%s\n", plan->folder);
+        text_put(out, "        cd ./%s\n", plan->folder);
     put_lines(out, 8, plan->script.data);
     if (plan->front_script.size > 0)
-        text_put(out, FRONT_SCRIPT_BEGIN);
+        text_put(out, "      - sh\n      - |\n");
     put_lines(out, 8, plan->front_script.data);
 }
 
@@ -200,22 +194,6 @@ static void put_first(struct text *out, const char *app, const struct recipe_pla
         text_put(out, "  downloads:\n");
     put_lines(out, 4, plan->toolchain);
     put_lines(out, 4, plan->front_toolchain);
-}
-
-unsigned manifest_read_additions(const char *manifest)
-{
-    const char *folder = strstr(manifest, "\n" FOLDER_LINE);
-    const char *front_script = strstr(manifest, FRONT_SCRIPT_BEGIN FOLDER_LINE);
-    unsigned found = 0;
-
-    /* A front end's script comes last, and begins with such a line too. */
-    if (folder != NULL && (front_script == NULL || folder < front_script))
-        found |= RECIPE_ADDS_FOLDER;
-    if (strstr(manifest, FRONT_END_CALL) != NULL)
-        found |= RECIPE_ADDS_FRONT_END;
-    if (strstr(manifest, PROXY_PORTS) != NULL)
-        found |= RECIPE_ADDS_PROXY;
-    return found;
 }
 
 static void put_documents(const char *name, const struct recipe_plan *plan, struct text *out)

@@ -18,9 +18,6 @@ int manifest_check_reserved(const char *name, struct err *err);
 /* Appends the manifest of the app @name to @out, in the edition of @plan. */
 void manifest_write(const char *name, const struct recipe_plan *plan, struct text *out);
 
-/* The enum recipe_addition that a manifest of any release has. */
-unsigned manifest_read_additions(const char *manifest);
-
 /* ---- manifest_env.c ---- */
 
 /* Appends @value as a quoted YAML string. @out fails if it is not UTF-8. */

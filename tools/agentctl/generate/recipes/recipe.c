@@ -404,11 +404,9 @@ static int add_proxy(struct app *app, struct err *err)
     const struct tree_node *rule;
     const struct match none = {.glob = "", .path = "", .text = ""};
     struct recipe_plan *plan = app->plan;
-    bool is_omitted =
-        (app->platform->omitted & RECIPE_ADDS_PROXY) != 0 && plan->front_folder[0] == '\0';
     struct text command = {0};
 
-    plan->has_proxy = plan->has_proxy && !is_omitted && plan->web.size > 0 && plan->spec == NULL;
+    plan->has_proxy = plan->has_proxy && plan->web.size > 0 && plan->spec == NULL;
     if (!plan->has_proxy)
         return ERR_NONE;
     app->common = load_recipe(&plan->arena, app->edition->common, err); /* .spec borrows from it */

@@ -16,13 +16,6 @@
  * unit.app_manifest checks: it identifies that release's manifests, and serves its members. */
 enum recipe_edition { EDITION_CURRENT, EDITION_0_4 };
 
-/* What the recipes add to a plan by themselves, beyond one program at the top (kept_way.h). */
-enum recipe_addition {
-    RECIPE_ADDS_FOLDER = 1 << 0,
-    RECIPE_ADDS_FRONT_END = 1 << 1,
-    RECIPE_ADDS_PROXY = 1 << 2,
-};
-
 #define RECIPE_PYTHON_PREFIX "python3-" /* of Debian's packages with modules */
 
 struct recipe_platform {
@@ -34,7 +27,6 @@ struct recipe_platform {
     char host[RECIPE_HOST_MAX]; /* of a Pi, for suggested commands; "": none is known */
     const struct tree_node *processes, *source; /* those sections of the app's settings, or NULL */
     bool has_python_modules; /* the settings name Debian packages with such modules */
-    unsigned omitted;        /* enum recipe_addition: the app gets these only by a setting */
 };
 
 struct recipe_plan {

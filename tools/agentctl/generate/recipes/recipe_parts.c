@@ -214,7 +214,6 @@ int recipe_plan_parts(const struct app *top, const struct recipe_plan *layout, i
 {
     const char *folder = recipe_read_setting(top->platform, "folder");
     const char *front = recipe_read_setting(top->platform, "frontEnd");
-    unsigned omitted = top->platform->omitted;
     char found[RECIPE_FOLDER_MAX] = "";
 
     if (folder != NULL) {
@@ -224,13 +223,11 @@ int recipe_plan_parts(const struct app *top, const struct recipe_plan *layout, i
     } else if (layout != NULL) {
         rc = plan_named_folder(top, layout->folder, plan, err);
         memcpy(found, layout->front_folder, sizeof found);
-    } else if ((omitted & RECIPE_ADDS_FOLDER) == 0 && !holds(top, "has-no-parts")) {
+    } else if (!holds(top, "has-no-parts")) {
         rc = find_parts(top, rc, plan, found);
     }
     if (plan->folder[0] != '\0')
         text_put(&plan->notes, "the program is in the folder \"%s\"\n", plan->folder);
-    if ((omitted & RECIPE_ADDS_FRONT_END) != 0)
-        found[0] = '\0';
     if (front == NULL)
         front = patch_is_removal(tree_get(top->platform->source, "frontEnd")) ? "" : found;
     return rc == ERR_NONE && front[0] != '\0' ? add_front_end(top, front, plan, err) : rc;
