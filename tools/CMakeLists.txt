@@ -3,11 +3,9 @@ file(GLOB language CONFIGURE_DEPENDS ${provisioning}/languages/[0-9]*.yaml)
 set(language_common ${provisioning}/languages/common.yaml)
 set(language_failure ${provisioning}/languages/failures.yaml)
 file(GLOB toolchain CONFIGURE_DEPENDS ${provisioning}/toolchains/*.yaml)
-file(GLOB language_0_4 ${provisioning}/languages/0.4/*.yaml)
-file(GLOB toolchain_0_4 ${provisioning}/languages/0.4/toolchains/*.yaml)
 set(first ${provisioning}/example/cluster.yaml ${provisioning}/first-commit/README.md
           ${provisioning}/first-commit/front.yaml ${provisioning}/first-commit/welcome.yaml)
-foreach(table IN ITEMS language language_common language_failure toolchain language_0_4 toolchain_0_4 first)
+foreach(table IN ITEMS language language_common language_failure toolchain first)
   list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c)
   covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c FORMAT table SYMBOL ${table}_file
                     HEADER tools/agentctl/generate/embedded.h FILES ${${table}})

@@ -30,7 +30,7 @@ static const struct access_row rows[] = {
     {"files", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD, .options = "--force",
      .usage = "APP get|put PATH", .summary = "copy a file or folder out of an app, or into it"},
     {"config", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
-     .options = "--dry-run --no-wait --plain",
+     .options = "--no-wait --plain",
      .usage = "APP [set|seal|import ...]", .summary = "show or change variables and secrets"},
     /* generate/setting.c decides which settings a limited key may change. */
     {"settings", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,

@@ -1,4 +1,4 @@
-/* An app's settings.yaml, which is merged and edited, and a manifest that is converted. */
+/* An app's settings.yaml, which is merged and edited. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,16 +29,6 @@ static void merge(const struct text *generated, const struct text *settings)
     desired_free(desired);
 }
 
-static void convert(const char *edited)
-{
-    const struct settings_versions versions = {"shop", edited, manifest, manifest, manifest};
-    struct text file = {0}, difference = {0};
-
-    (void)settings_extract(&versions, &file, &difference, NULL);
-    text_free(&file);
-    text_free(&difference);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const hosts[] = {"spec", "routes", "shop", "hosts", NULL};
@@ -51,7 +41,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (input.size > 0) {
         (void)generated_state((const char *)data, size);
         merge(&generated, &input);
-        convert(input.data);
         (void)yaml_add_field(&input, &backup, NULL);
         (void)settings_file_set(&input, "f", hosts, "[a.local]", NULL);
         (void)settings_file_set_variable(&input, "f", manifest, "A", NULL, NULL);

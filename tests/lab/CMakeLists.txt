@@ -30,7 +30,7 @@ set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RU
 # conda-forge or built with Go, or an earlier release, which they build first.
 set_tests_properties(
   lab.recipes lab.languages lab.offsite_faults lab.offsite_servers lab.oauth2_proxy lab.victorialogs
-  lab.lego5 lab.gitea lab.images_data lab.previous_release lab.app_upgrade lab.skipped_version
+  lab.lego5 lab.gitea lab.images_data lab.previous_release lab.skipped_version
   lab.going_back lab.links_older lab.log_archive_update lab.offsite_older lab.older_cluster lab.openings
   lab.openings_compose lab.openings_ports lab.restore_points_older lab.revisions_upgrade
   lab.watcher_older lab.default_copies_older

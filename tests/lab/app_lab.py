@@ -112,6 +112,19 @@ class AppTest(flock.FlockTest):
         self.assertEqual(done.returncode == 0, succeeds, done.stderr)
         return done.stderr
 
+    def generate_again(self, app: str, spec: str) -> None:
+        """Replaces the owner's manifest with a generated one and settings, as the manual says."""
+        self.pull()
+        self.flock.write({f"apps/{app}/{app}.yaml": None, f"apps/{app}/settings.yaml":
+                          f"apiVersion: covey.dev/v1\nkind: Settings\nspec:\n  {spec}\n"})
+        self.flock.git("config", "user.name", "lab")
+        self.flock.git("config", "user.email", "lab@covey.invalid")
+        run(self.agentctl(), "import", self.flock.folder / "own" / app, cwd=self.flock.desired)
+        self.flock.git("push", "covey@pi1:flock.git", "HEAD:main")
+
+    def agentctl(self) -> Path:
+        return flock.programs / "agentctl"
+
     def shell(self, *words: str, pi: str = "pi1", **options: object) -> Done:
         """Runs "ssh covey@PI WORDS". It must succeed, unless check=False is given."""
         return run(self.ssh, f"covey@{pi}", *map(shlex.quote, words), **options)

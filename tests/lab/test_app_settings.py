@@ -36,16 +36,13 @@ class Settings(AppTest):
         said = self.push("shop", server("v2"))
         self.assertRegex(said, r"data of shop is on (pi\d); its last copy is on (?!\1)pi\d")
 
-    def test_3_an_own_manifest_is_converted(self) -> None:
+    def test_3_an_own_manifest_is_generated_again(self) -> None:
         own = self.read(MANIFEST).partition("\n")[2].replace("shop.local", "own.local")
         self.flock.apply({MANIFEST: own, SETTINGS: None})
         procfile = {"Procfile": WEB + "release: echo newer > ~/mode\n"}
-        self.assertRegex(self.push("shop", procfile, succeeds=False),
-                         "(?s)config shop convert.*release step would not run")
-        self.assertIn("hosts: [own.local]", self.config("shop", "convert", "--dry-run").stdout)
+        self.assertIn("release step would not run", self.push("shop", procfile, succeeds=False))
         self.assertEqual(self.read(MANIFEST), own)
-        self.assertIn("No field changes", self.config("shop", "convert").stderr)
-        self.push("shop", None)
+        self.generate_again("shop", "routes: {shop: {hosts: [own.local]}}")
         self.expect("own", "/MODE", "v2 newer")
 
     def test_4_a_new_app_meets_the_data_of_a_removed_one(self) -> None:

@@ -20,33 +20,18 @@ class GoingBack(upgrade_lab.UpgradeTest):
 
 class FromRelease4(GoingBack):
     def test_across_the_conversion(self):
-        for app in ("shop", "blog"):
-            self.push(app, version(1))
-            self.push(app, version(2))
+        self.push("blog", version(1))
+        self.push("blog", version(2))
         self.config("blog", "set", "A=a")
         self.upgrade_all()
-        self.take_back_a_failed_conversion()
         self.roll_back_before_and_after_a_conversion()
         self.go_back_to_a_commit_that_was_never_deployed()
 
-    def take_back_a_failed_conversion(self):
-        before = self.manifest("shop")
-        self.push("shop", {"Procfile": "web: python3 serv\n"}, succeeds=False)
-        self.assertIn("keeps running", self.shell("rollback", "shop").stderr)
-        self.assertEqual(self.manifest("shop"), before)
-        self.push("shop", None, succeeds=False)
-        self.config("shop", "seal", "A", input="a")
-        self.runs("shop", 2, "a", "122")
-        self.assertIn("converting", self.push("shop", None, "-f", "HEAD~2:refs/heads/main"))
-        self.runs("shop", 1, "a", "122")
-
     def roll_back_before_and_after_a_conversion(self):
-        self.shell("rollback", "blog")
-        self.runs("blog", 1, "a", "122")
-        self.config("blog", "convert")
-        self.runs("blog", 1, "a", "122")
-        self.shell("rollback", "blog", pi="pi2")
+        self.generate_again("blog", "env: [{name: A, value: a}]")
         self.runs("blog", 2, "a", "122")
+        self.shell("rollback", "blog", pi="pi2")
+        self.runs("blog", 1, "a", "122")
         self.assertIn("backup:", self.manifest("blog"))
         self.push("blog", version(3))
         self.runs("blog", 3, "a", "1223")

@@ -40,11 +40,10 @@ class OlderCluster(upgrade_lab.UpgradeTest):
         self.shell("wait", "healthy", "settled", "--timeout", "120")
         run(self.top / "new/agentctl", "--socket", self.pi1.run / "agent.sock", "diff")
         status = self.shell("status").stdout
-        self.assertRegex(status, r"ssh covey@pi1.local protect\n.*memoryLimit.*\n.* blog, shop\.")
+        self.assertRegex(status, r"ssh covey@pi1.local protect\n.*memoryLimit.*\n\n.* blog, shop\.")
 
         head = self.in_cluster("rev-parse", "main")
-        self.assertRegex(self.shell("protect").stdout,
-                         r"(?s)shop: convert.*left out.*blog: convert.*Nothing has")
+        self.assertRegex(self.shell("protect").stdout, r"(?s)memoryLimit.*Nothing has")
         self.pull()
         run("git", "-C", self.flock.desired, "apply", "--index",
             input=self.shell("protect", "--patch").stdout)

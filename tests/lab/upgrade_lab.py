@@ -46,6 +46,9 @@ class UpgradeTest(AppTest):
         cls.bootstrap("--yes")
         cls.trust_ca()
 
+    def agentctl(self):
+        return self.top / "new/agentctl"
+
     def upgrade(self, pi):
         """As apt does it. Returns the warnings."""
         said = flock.run(self.top / "new/agentctl", "--socket", pi.run / "agent.sock", "--timeout",

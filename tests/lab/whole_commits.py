@@ -109,13 +109,6 @@ def note_settings(lab: Lab) -> None:
     lab.noted["settings"] = read(lab, "apps/site/settings.yaml")
 
 
-def own_manifest(lab: Lab) -> None:
-    remove("mine")(lab)
-    lab.push("mine", {"index.html": str(next(numbers))})
-    manifest = re.sub(r"(?m)^#.*\n", "", read(lab, "apps/mine/mine.yaml"))
-    write(lab, {"apps/mine/mine.yaml": manifest, "apps/mine/settings.yaml": None})
-
-
 def drop_protection(lab: Lab) -> None:
     write(lab, {"cluster.yaml": re.sub(r"(?m)^ *updateOrder:.*\n", "", read(lab, "cluster.yaml"))})
 
@@ -198,8 +191,6 @@ ROWS = [
             "pids:", before=False),
     setting("settings unset", f"settings site unset {LIMIT}", f"settings site set {LIMIT}=99",
             "pids:", before=True),
-    commit_row("config convert", "config mine convert", "config none convert", own_manifest,
-               lambda lab: has_file(lab, "apps/mine/settings.yaml")),
     hosts("add", "site2.local", ONE, BOTH),
     hosts("remove", "site2.local", BOTH, ONE),
     hosts("set", "site.local site2.local", ONE, BOTH),

@@ -40,7 +40,7 @@ static json_t *machine_json(const struct api *api)
                      (int)config->web.logs);
 }
 
-/* What agentctl protect would add, apart from backups. It is no fault, so it is no condition. */
+/* What a cluster that an earlier release has made lacks. It is no fault, so it is no condition. */
 static void add_protections(json_t *document, const struct desired *desired)
 {
     json_t *settings = json_array(), *apps = json_array();

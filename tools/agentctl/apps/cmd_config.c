@@ -351,21 +351,17 @@ static int change_settings(const struct context *context, struct settings *s, in
 
 static int cmd_config(const struct context *context, int argc, char **argv)
 {
-    bool converts = argc == 2 && strcmp(argv[1], "convert") == 0;
     bool adds = (argc >= 3 && strcmp(argv[1], "set") == 0) ||
                 (argc == 3 && strcmp(argv[1], "seal") == 0) ||
                 (argc == 2 && strcmp(argv[1], "import") == 0);
     bool removes = argc >= 3 && strcmp(argv[1], "unset") == 0;
-    bool is_dry_run = option_given(context, "--dry-run");
     struct settings s = {0};
     struct err err;
     int status = 0;
 
-    if (!(argc == 1 || converts || adds || removes) || !name_valid(argv[0]))
+    if (!(argc == 1 || adds || removes) || !name_valid(argv[0]))
         return usage("config", "needs an app, and then nothing, set NAME=VALUE..., unset NAME..., "
-                               "seal NAME, import, or convert");
-    if (is_dry_run && !converts)
-        return usage("config", "takes --dry-run only with convert");
+                               "seal NAME, or import");
     if (option_given(context, "--plain") && !text_equals(argv[1], "set"))
         return usage("config", "takes --plain only with set");
     s.app = argv[0];
@@ -374,8 +370,6 @@ static int cmd_config(const struct context *context, int argc, char **argv)
     s.values = json_object();
     if (read_settings(context, &s, adds, &err) != ERR_NONE)
         status = fail(&err);
-    else if (converts)
-        status = apps_convert(context, s.before, s.app, is_dry_run);
     else if (argc == 1 && context->json)
         print_variable_list(context, &s);
     else if (argc == 1)
@@ -391,7 +385,6 @@ static int cmd_config(const struct context *context, int argc, char **argv)
 }
 
 static const struct command_option config_options[] = {
-    {"--dry-run", .help = "with convert: only show the difference"},
     {"--plain", .help = "with set: seal no value, even if it looks like a secret"},
     {"--no-wait", .help = "do not wait for the health check"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
@@ -400,7 +393,7 @@ static const struct command_option config_options[] = {
 
 const struct command config_command = {
     .name = "config",
-    .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME | import | convert]",
+    .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME | import]",
     .summary = "show or change the variables and secrets of an app",
     .help = "Each change is a commit to spec.env of all workloads in apps/APP, and is rolled\n"
             "back if they fail with it; the next change or push tries it again. set encrypts\n"
@@ -408,8 +401,6 @@ const struct command config_command = {
             "Git. seal reads a value from standard input and always encrypts it for the nodes.\n"
             "import does that for each variable of the .env file on standard input. All of\n"
             "this also works before the app's first push.\n\n"
-            "convert splits a pushed app's edited manifest into a generated one, which follows\n"
-            "each push, and your settings.yaml. It shows the fields that change.\n\n"
             "From your PC: ssh covey@pi1.local config APP ...\n",
     .examples = "  agentctl config shop set LOG_LEVEL=debug\n"
                 "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n"

@@ -56,9 +56,9 @@ static int find_manifest(const struct request *r, const json_t *commit, const ch
                        r->app);
     return err_set(err, ERR_CONFLICT,
                    "Covey does not generate the manifest of %s, so it has no settings. Edit it in "
-                   "a clone of the cluster's repository. For a pushed app, you can instead run: "
-                   "config %s convert",
-                   r->app, r->app);
+                   "a clone of the cluster's repository, or let Covey generate it "
+                   "(docs/reference/settings.md)",
+                   r->app);
 }
 
 /* The parser only warns of a process that the Procfile lacks, because that may return. */

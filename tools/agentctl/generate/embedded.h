@@ -14,9 +14,6 @@ extern const int language_file_count, toolchain_file_count, first_file_count;
 extern const struct embedded_file language_common_files[]; /* only languages/common.yaml */
 extern const int language_common_file_count;
 
-extern const struct embedded_file language_0_4_files[], toolchain_0_4_files[]; /* languages/0.4/ */
-extern const int language_0_4_file_count, toolchain_0_4_file_count;
-
 /* catalog/, example/apps/ and recipes/. Their names are paths below provisioning/. */
 extern const struct embedded_file catalog_files[];
 extern const int catalog_file_count;

@@ -38,20 +38,4 @@ const struct tree_node *settings_file_find_route(const struct tree_node *setting
 const struct tree_node *settings_file_find_field(const struct tree_node *settings, const char *app,
                                                  const char *field);
 
-/* ---- settings_extract.c ---- */
-
-/* The versions of a manifest whose edits become settings. */
-struct settings_versions {
-    const char *app;
-    const char *edited;    /* as it is now */
-    const char *original;  /* as Covey wrote it */
-    const char *advised;   /* as that Covey would write it today; what it has is no edit either */
-    const char *generated; /* what replaces it */
-};
-
-/* Appends the edits to @file as a Settings document, and the added documents after it. Appends to
- * @difference a line for each field whose effective value changes. Errors: as above. */
-int settings_extract(const struct settings_versions *versions, struct text *file,
-                     struct text *difference, struct err *err);
-
 #endif

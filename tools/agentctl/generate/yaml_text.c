@@ -149,10 +149,3 @@ bool yaml_has_line(const char *text, const char *line)
             return true;
     return false;
 }
-
-void yaml_list_missing(struct text *out, const char *prefix, const char *lines, const char *other)
-{
-    for (; *lines != '\0'; lines = yaml_next_line(lines))
-        if (!yaml_has_line(other, lines))
-            text_put(out, "%s%.*s\n", prefix, (int)strcspn(lines, "\n"), lines);
-}

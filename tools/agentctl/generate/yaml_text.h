@@ -30,7 +30,4 @@ bool yaml_replace_lines(struct text *text, const char *from, const char *to,
 /* Whether @text has the line that begins at @line. */
 bool yaml_has_line(const char *text, const char *line);
 
-/* Appends each line of @lines that @other lacks, after @prefix. */
-void yaml_list_missing(struct text *out, const char *prefix, const char *lines, const char *other);
-
 #endif

@@ -143,10 +143,8 @@ static int offer_commit(const struct context *context, const struct protections 
 
 static int cmd_protect(const struct context *context, int argc, char **argv)
 {
-    struct protections plan = {.names = (const char *const *)argv,
-                               .convert = apps_plan_conversion,
-                               .close = openings_close,
-                               .context = context};
+    struct protections plan = {
+        .names = (const char *const *)argv, .close = openings_close, .context = context};
     bool only_shows = option_given(context, "--dry-run") || option_given(context, "--patch");
     json_t *status = NULL, *used = NULL, *network = NULL;
     struct err err;
@@ -195,7 +193,7 @@ const struct command protect_command = {
     .arguments = "[APP|SETTING...] [--yes]",
     .summary = "add the protections that an older cluster lacks",
     .help = "Lists what a new cluster has and this one lacks: the defaults in cluster.yaml,\n"
-            "and today's manifests for apps that have an opening or that Covey 0.4 deployed.\n"
+            "and today's manifests for apps that have an opening.\n"
             "It shows the difference, and makes one commit if you agree. Your comments and\n"
             "the values that you have set stay. What would break a workload is left out,\n"
             "with the reason. Name apps or settings to add only those.\n",

@@ -139,7 +139,7 @@ static void add_once(const struct search *search, struct text *line)
     text_free(line);
 }
 
-/* A variable links any app, and is the one edit that a generated manifest of 0.4 survives. */
+/* A variable links any app, whoever maintains its manifest. */
 static void judge_target(const struct search *search, const struct desired_workload *target)
 {
     const struct desired_workload *caller = search->caller;

@@ -212,18 +212,6 @@ static void add_field(const struct protections *plan, struct attempt *attempt, s
 
 /* ---- the protections ---- */
 
-static void plan_conversion(struct protections *plan, const char *app)
-{
-    struct attempt attempt;
-
-    if (begin_attempt(plan, app, &attempt) &&
-        plan->convert(plan->context, plan->before, app, attempt.files, &attempt.err) == ERR_NONE)
-        attempt.err.code = ERR_NONE;
-    end_attempt(plan, &attempt, app, json_sprintf("%s: convert its manifest of Covey 0.4", app),
-                "its data is backed up before each update and never shared by two versions, and "
-                "your edits move to settings.yaml. The app restarts, and may be built again");
-}
-
 static bool changes_any(const struct protections *plan, json_t *files)
 {
     const json_t *content;
@@ -307,21 +295,6 @@ static int check_names(const struct protections *plan, struct err *err)
     return ERR_NONE;
 }
 
-/* Each attempt that is kept replaces plan->desired, so this and those below hold on to theirs. */
-static void plan_conversions(struct protections *plan)
-{
-    struct desired *desired = desired_share(plan->desired);
-
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        const struct desired_workload *w = &desired->workloads[i];
-        bool is_listed = member_find(plan->items, "name", w->app) != NULL;
-
-        if (w->links->is_of_0_4 && !is_listed && is_wanted(plan, w->app))
-            plan_conversion(plan, w->app);
-    }
-    desired_free(desired);
-}
-
 static bool is_first_of_app(const struct desired *desired, const struct desired_workload *w)
 {
     const struct desired_workload *first = desired->workloads;
@@ -331,6 +304,7 @@ static bool is_first_of_app(const struct desired *desired, const struct desired_
     return first == w;
 }
 
+/* Each attempt that is kept replaces plan->desired, so this holds on to its own. */
 static void plan_closings(struct protections *plan)
 {
     struct desired *desired = desired_share(plan->desired);
@@ -357,7 +331,6 @@ int protections_plan(struct protections *plan, struct err *err)
         rc = check_names(plan, err);
     if (rc != ERR_NONE)
         return rc;
-    plan_conversions(plan);
     plan_closings(plan);
     for (size_t i = 0; (setting = recommended_at(i)) != NULL; i++)
         if (recommended_is_missing(plan->desired, setting) && is_wanted(plan, setting->key))

@@ -1,6 +1,5 @@
 /* Plans the commit of agentctl protect: what a new cluster has, and this one lacks. A protection
- * that would break something is listed with the reason, and left out. Pure, but for .convert and
- * .close. */
+ * that would break something is listed with the reason, and left out. Pure, but for .close. */
 #ifndef COVEY_AGENTCTL_UPGRADE_PROTECTIONS_H
 #define COVEY_AGENTCTL_UPGRADE_PROTECTIONS_H
 
@@ -13,10 +12,7 @@ struct protections {
     const json_t *status, *usage; /* GET /v1/status and /v1/usage */
     struct outdated_members members;
     const char *const *names; /* of the settings and apps to plan for; none: all */
-    /* As apps_plan_conversion, which reads the app's source. */
-    int (*convert)(const struct context *context, const json_t *before, const char *app,
-                   json_t *files, struct err *err);
-    /* As openings_close, which does so too. */
+    /* As openings_close, which reads the app's source. */
     int (*close)(const struct context *context, const json_t *before, const char *app,
                  struct closing *closing, struct err *err);
     const struct context *context;

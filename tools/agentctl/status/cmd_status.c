@@ -272,18 +272,21 @@ static void print_protections(const json_t *document)
 {
     static const struct advice advice = {"To see and add them, run: {}", {"agentctl protect"}};
     const json_t *settings = json_object_get(document, "missingSettings");
-    const json_t *apps = json_object_get(document, "unconvertedApps");
     const char *self = member_string(json_object_get(document, "self"), "name");
     char line[ADVICE_MAX] = "A new cluster has more protections.";
 
-    if (json_array_size(settings) + json_array_size(apps) == 0)
+    if (json_array_size(settings) == 0)
         return;
     advice_append(&advice, getenv(LOGIN_VARIABLE) != NULL ? self : NULL, " ", line, sizeof line);
     printf("\n%s\n", line);
     print_names("  cluster.yaml does not set ", settings, ".");
-    print_names("  Covey 0.4 wrote the manifest of ", apps,
-                ". Run that command before you change a field: an edited one no longer follows "
-                "its app.");
+}
+
+static void print_unconverted_apps(const json_t *document)
+{
+    print_names("\nCovey 0.4 wrote the manifest of ", json_object_get(document, "unconvertedApps"),
+                ". No push updates such a file. To let Covey generate it again, or to keep it as "
+                "your own, see docs/reference/settings.md.");
 }
 
 static void print_precautions(const json_t *missing)
@@ -357,6 +360,7 @@ static void print_status(const struct context *context, const json_t *document)
     print_drift(json_object_get(document, "drift"));
     print_waiting(document);
     print_protections(document);
+    print_unconverted_apps(document);
     print_precautions(json_object_get(document, "missingPrecautions"));
 }
 

@@ -98,14 +98,6 @@ int apps_open_clone(char *path, char head[COMMIT_TEXT], struct err *err);
 /* Commits @tree there as the user, and checks it out. Errors: ERR_CONFLICT, ERR_IO. */
 int apps_commit_in_clone(const char *head, const char *tree, const char *message, struct err *err);
 
-/* cmd_convert.c: agentctl config APP convert, on top of @before. Returns the exit status. */
-int apps_convert(const struct context *context, json_t *before, const char *app, bool is_dry_run);
-
-/* Adds to @files, contents by path, what that would commit, and prints notes to standard error.
- * Errors: those of import_plan and client_request. */
-int apps_plan_conversion(const struct context *context, const json_t *before, const char *app,
-                         json_t *files, struct err *err);
-
 /* cmd_releases.c: agentctl rollback APP [RELEASE]. */
 int apps_rollback(const struct context *context, int argc, char **argv);
 /* Commits a rollback to @release, and sets *@done to the agent's answer. If @done is NULL, it only

@@ -57,8 +57,6 @@ json_t *apps_read_platform(const struct context *context, struct recipe_platform
     json_decref(members);
     platform->debian = strtol(release, NULL, 10) >= 13 ? 13 : 12;
     platform->architectures = architectures;
-    platform->edition = cluster_knows(context, SCHEMA_0_5) ? EDITION_CURRENT : EDITION_0_4;
-    platform->has_0_5 = !cluster_knows(context, SCHEMA_0_6);
     platform->has_0_7 = !cluster_knows(context, SCHEMA_0_8);
     return architectures;
 }

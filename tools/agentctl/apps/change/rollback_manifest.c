@@ -10,7 +10,6 @@
 #include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/generate/setting.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/repository/progress/verdict.h"
 
 static bool is_generated(const char *text)
 {
@@ -19,11 +18,9 @@ static bool is_generated(const char *text)
 
 static enum manifest_change find_change(const char *then, const char *now)
 {
-    if (strcmp(then, now) == 0)
+    if (strcmp(then, now) == 0 || !is_generated(now))
         return MANIFEST_KEPT;
-    if (is_generated(now))
-        return is_generated(then) ? MANIFEST_REGENERATED : MANIFEST_CONVERTED;
-    return strstr(now, GENERATED_HEADER_0_4) != NULL ? MANIFEST_OF_0_4 : MANIFEST_KEPT;
+    return is_generated(then) ? MANIFEST_REGENERATED : MANIFEST_CONVERTED;
 }
 
 int rollback_manifest_compare(const struct context *context, struct rollback_manifest *manifest,
@@ -73,12 +70,7 @@ int rollback_manifest_generate(const struct context *context,
     if (manifest->change == MANIFEST_KEPT || manifest->change == MANIFEST_REGENERATED)
         return ERR_NONE;
     rc = apps_plan_push(context, manifest->head, manifest->to, &import, &changes, err);
-    if (rc == ERR_DENIED && manifest->change == MANIFEST_OF_0_4) {
-        /* Release 0.5 has accepted this rollback. */
-        fprintf(stderr, VERDICT_PREFIX "warning: the manifest of %s stays as it is: %s\n",
-                manifest->app, err->text);
-        rc = ERR_NONE;
-    } else if (rc != ERR_NONE) {
+    if (rc != ERR_NONE) {
         err_wrap(err, "nothing was changed, because that release needs a new manifest");
     } else if (changes.manifest.size > 0 &&
                (changes.count > 1 || manifest->change == MANIFEST_RECONFIGURED)) {

@@ -1,5 +1,5 @@
-/* The manifest with which a pushed app goes back. The agent restores a generated one by itself. But
- * release 0.4 kept the settings in its manifests, so for its code one must be generated again. */
+/* The manifest with which a pushed app goes back. The agent restores a generated one by itself. For
+ * a release whose manifest was not generated, or had other settings, it is generated again. */
 #ifndef COVEY_AGENTCTL_APPS_ROLLBACK_MANIFEST_H
 #define COVEY_AGENTCTL_APPS_ROLLBACK_MANIFEST_H
 
@@ -11,7 +11,6 @@ enum manifest_change {
     MANIFEST_REGENERATED,  /* both are generated */
     MANIFEST_RECONFIGURED, /* the settings that it is generated from have changed since */
     MANIFEST_CONVERTED,    /* only the branch's is */
-    MANIFEST_OF_0_4,       /* the branch has another one by that release, perhaps edited */
 };
 
 struct rollback_manifest {

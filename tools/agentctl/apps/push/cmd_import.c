@@ -189,9 +189,7 @@ static int import_app(const char *folder, struct import *import, struct err *err
     if (rc == ERR_NONE && !changes.is_unchanged)
         rc = apps_commit_in_clone(head, tree, changes.message, err);
     if (rc == ERR_NONE && changes.settings.size > 0)
-        printf("Its settings are in %s, which needs Covey 0.5 on every Pi.\n"
-               "If one still runs 0.4, drop this commit and import with --release 0.4.\n",
-               changes.settings_path);
+        printf("Its settings are in %s.\n", changes.settings_path);
     import_changes_free(&changes);
     return rc;
 }
@@ -199,7 +197,6 @@ static int import_app(const char *folder, struct import *import, struct err *err
 static int cmd_import(const struct context *context, int argc, char **argv)
 {
     const char *debian = option_value(context, "--debian");
-    const char *release = option_value(context, "--release");
     struct import import = {.name = option_value(context, "--name"), .platform.debian = 12};
     const char *bits = option_value(context, "--bits");
     json_t *architectures;
@@ -215,11 +212,6 @@ static int cmd_import(const struct context *context, int argc, char **argv)
         import.platform.debian = 13;
     else if (debian != NULL && strcmp(debian, "12") != 0)
         return usage("import", "takes --debian 12 or 13");
-    if (release != NULL && strcmp(release, "0.4") != 0 && strcmp(release, "0.5") != 0)
-        return usage("import", "takes only --release 0.4 or 0.5; leave it out for later versions");
-    import.platform.edition = text_equals(release, "0.4") ? EDITION_0_4 : EDITION_CURRENT;
-    import.platform.has_0_5 = release != NULL;
-    import.converts = option_given(context, "--convert");
     if (realpath(argv[0], folder) == NULL) {
         err_errno(&err, ERR_NOTFOUND, errno, "open %.300s", argv[0]);
         return fail(&err);
@@ -240,8 +232,6 @@ static const struct command_option import_options[] = {
     {"--name", "NAME", .help = "the app's name; default: that of DIR"},
     {"--debian", "VERSION", .help = "the Pis' Debian, for its toolchains: 12 (default) or 13"},
     {"--bits", "BITS", .help = "of the Pis' OS, 32 or 64; by default the manifest suits both"},
-    {"--release", "0.4|0.5", .help = "write the manifest of that Covey, while a Pi still runs it"},
-    {"--convert", .help = "split an edited manifest into a generated one and settings.yaml"},
     {0},
 };
 

@@ -78,13 +78,13 @@ static bool sort_files(struct child_result *listing, const json_t *named, json_t
 }
 
 int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,
-                    enum recipe_edition edition, json_t *files, struct err *err)
+                    json_t *files, struct err *err)
 {
     char name[COMMIT_TEXT + IMPORT_PATH_SIZE + RECIPE_FOLDER_MAX];
     const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--long", "--full-tree", name},
                                   .output_max = IMPORT_LISTING_MAX};
-    json_t *globs = recipe_list_globs(edition), *unread = json_object();
-    json_t *named = recipe_list_files(edition);
+    json_t *globs = recipe_list_globs(), *unread = json_object();
+    json_t *named = recipe_list_files();
     struct child_result listing;
     int rc;
 
@@ -95,11 +95,10 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
         rc = ERR_NONE;
     if (rc == ERR_NONE && !sort_files(&listing, NULL, globs, files, unread))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (rc == ERR_NONE && edition != EDITION_0_4 &&
-        !sort_files(&listing, named, globs, files, unread))
+    if (rc == ERR_NONE && !sort_files(&listing, named, globs, files, unread))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
-        rc = import_read_texts(repo, tree, folder, edition != EDITION_0_4, files, err);
+        rc = import_read_texts(repo, tree, folder, true, files, err);
     if (rc == ERR_NONE && json_object_update_missing(files, unread) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     child_result_free(&listing);
@@ -112,14 +111,14 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
 static int read_part(const struct git_repo *repo, const char *tree, const char *folder,
                      const char *part, json_t *files, struct err *err)
 {
-    json_t *inner = recipe_list_files(EDITION_CURRENT), *content;
+    json_t *inner = recipe_list_files(), *content;
     char path[PATH_MAX];
     const char *name;
     int rc;
 
     snprintf(path, sizeof path, "%s%s%s", folder, folder[0] != '\0' ? "/" : "", part);
     json_object_set_new(inner, IMPORT_TOP, json_null());
-    rc = import_read_app(repo, tree, path, EDITION_CURRENT, inner, err);
+    rc = import_read_app(repo, tree, path, inner, err);
     if (rc == ERR_NONE && folder[0] == '\0' && !json_is_string(json_object_get(inner, IMPORT_TOP)))
         rc = err_set(
             err, ERR_NOTFOUND,
@@ -139,7 +138,7 @@ int import_read_parts(const struct git_repo *repo, const char *tree, const char 
                       const struct recipe_platform *platform, json_t *files, struct err *err)
 {
     static const char *const settings[] = {"folder", "frontEnd", NULL};
-    int rc = import_read_app(repo, tree, folder, platform->edition, files, err);
+    int rc = import_read_app(repo, tree, folder, files, err);
 
     for (size_t i = 0; settings[i] != NULL && rc == ERR_NONE; i++) {
         const char *part = recipe_read_setting(platform, settings[i]);

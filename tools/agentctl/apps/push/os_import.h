@@ -27,7 +27,6 @@ struct import {
     const char *settings; /* replaces settings.yaml, and only the manifest is wanted; or NULL */
     const char *release;  /* for a rollback, the cluster's commit that has these files */
     bool is_repeated;     /* another commit came first, and the notes were printed already */
-    bool converts;        /* an edited manifest becomes a generated one and settings */
     bool is_rollback;     /* only the manifest is wanted, and only if it is Covey's */
     bool renews_images;   /* it takes what the tags of a Compose file stand for now */
     bool is_stored;       /* protect repeats the push of the cluster's files, which opens no port */
@@ -39,9 +38,7 @@ struct import_changes {
     size_t count;
     bool is_first;              /* the app had no manifest */
     bool is_unchanged;          /* the cluster has these files already */
-    bool is_converted;          /* its manifest had no checksum, and gets one */
     bool has_unused_dockerfile; /* it runs by the recipe for its language all the same */
-    bool awaits_upgrade;        /* it gets the manifest of release 0.4 */
     char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 7 * COMMIT_TEXT];
     char source[IMPORT_PATH_SIZE], manifest_path[DESIRED_PATH_MAX], settings_path[DESIRED_PATH_MAX];
     char tree[COMMIT_TEXT]; /* the app's files without its submodules */
@@ -103,7 +100,7 @@ int import_read_texts(const struct git_repo *repo, const char *tree, const char 
 /* os_app_files.c: the same, and it adds the files that the globs of the recipes match. Those whose
  * content no rule needs, or that are too large, count as empty. */
 int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,
-                    enum recipe_edition edition, json_t *files, struct err *err);
+                    json_t *files, struct err *err);
 
 /* The same, and it also adds those of the folders that the app's settings name. Errors: also
  * ERR_NOTFOUND if @folder is IMPORT_TOP and lacks one. */
@@ -125,7 +122,7 @@ int import_add_steps(const struct git_repo *repo, const char *head, const struct
 /* Works out what @import changes in the commit @head of @repo, and prints notes on it to standard
  * error. The caller frees @changes, also after an error. Errors: those of recipe_plan and
  * of Git; ERR_EXISTS (an app of this name is not built from its src); ERR_CONFLICT (an edit or the
- * release step would be lost); ERR_VERSION. */
+ * release step would be lost). */
 int import_plan(const struct git_repo *repo, const char *head, const struct import *import,
                 struct import_changes *changes, struct err *err);
 

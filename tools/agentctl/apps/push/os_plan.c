@@ -5,7 +5,6 @@
 #include "agent/deploy/git/os_git_sources.h"
 #include "tools/agentctl/apps/push/os_comeback.h"
 #include "tools/agentctl/apps/push/os_containers.h"
-#include "tools/agentctl/apps/push/os_origin.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/generate/yaml_text.h"
@@ -32,7 +31,6 @@ struct planner {
     bool has_data;                             /* the manifest gives the app a data folder */
     struct version old, next;
     struct container_push container; /* its way, and the manifest for another than the language's */
-    struct origin origin;            /* of a manifest without a checksum */
     struct push_comeback comeback;
     struct arena arena;
 };
@@ -96,15 +94,6 @@ static int read_cluster(struct planner *p, struct err *err)
     first = settings_find_target(manifest, "workloads", p->import->name);
     p->has_data =
         first != NULL && strcmp(tree_text(tree_get(first, "spec"), "data"), "scratch") != 0;
-    /* A Pi that has not reported its version does not take the current copy away. */
-    if (tree_get(tree_get(tree_get(first, "spec"), "backup"), "currentCopy") != NULL)
-        p->platform.has_0_5 = false;
-    /* A rollback converts nothing, because that would take a new build. */
-    if (p->import->is_rollback)
-        p->platform.edition = EDITION_0_4;
-    /* 0.4's manifest would run without the settings. */
-    if (p->settings != NULL || generated_has_checksum(p->manifest, strlen(p->manifest)))
-        p->platform.edition = EDITION_CURRENT;
     return ERR_NONE;
 }
 
@@ -113,7 +102,7 @@ static int read_version(const struct planner *p, const char *tree, const char *f
 {
     int rc;
 
-    version->files = recipe_list_files(p->platform.edition);
+    version->files = recipe_list_files();
     json_object_set_new(version->files, IMPORT_TOP, json_null());
     json_object_set_new(version->files, "cluster.yaml", json_null());
     rc = import_read_parts(p->repo, tree, folder, &p->platform, version->files, err);
@@ -121,7 +110,7 @@ static int read_version(const struct planner *p, const char *tree, const char *f
         recipe_plan(version->files, &p->platform, &version->plan, &version->why) != ERR_NONE)
         return rc;
     /* An app never gives up its data folder because it has come to look like a static site. */
-    if (p->has_data && p->platform.edition == EDITION_CURRENT)
+    if (p->has_data)
         version->plan.scratch = false;
     manifest_write(p->import->name, &version->plan, &version->manifest);
     return version->manifest.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : rc;
@@ -172,7 +161,7 @@ static void take_manifest(struct planner *p)
     text_put(&changes->manifest, "%s", text_of(&p->next.manifest));
     if (!is_changed)
         return;
-    if (!changes->is_converted && !p->import->is_repeated)
+    if (!p->import->is_repeated)
         fprintf(stderr, VERDICT_PREFIX "%s %s (%s)\n", changes->is_first ? "wrote" : "updated",
                 changes->manifest_path, p->next.plan.language);
     import_changes_add(changes, changes->manifest_path, changes->manifest.data);
@@ -227,9 +216,8 @@ static int plan_first(struct planner *p, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     changes->is_first = true;
-    changes->awaits_upgrade = p->platform.edition == EDITION_0_4;
     take_manifest(p);
-    if (changes->awaits_upgrade || p->settings != NULL || changes->settings.size > 0)
+    if (p->settings != NULL || changes->settings.size > 0)
         return ERR_NONE;
     rc = begin_settings(p, err);
     settings_file_write(&changes->settings, p->import->name, p->next.manifest.data, NULL);
@@ -262,11 +250,10 @@ static bool omits_release(const struct planner *p)
     for (size_t i = 0; omits && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
         const char *const *step = w->release.hook.command;
-        bool is_owners = step != NULL && !text_list_has(step, text_of(&p->origin.release));
 
         if (strcmp(w->app, p->import->name) == 0)
             omits = !runs_line(step, line) && !runs_line(w->pre_start.command, line) &&
-                    !runs_line(w->command, line) && (is_changed || !is_owners);
+                    !runs_line(w->command, line) && (is_changed || step == NULL);
     }
     desired_free(desired);
     return omits;
@@ -332,7 +319,7 @@ static int plan_kept(struct planner *p, struct err *err)
     const char *old = text_of(&p->old.manifest), *next = text_of(&p->next.manifest);
     struct text lines = {0};
 
-    if ((old[0] != '\0' || p->origin.is_unedited) && next[0] == '\0')
+    if (old[0] != '\0' && next[0] == '\0')
         fprintf(stderr, VERDICT_PREFIX "warning: %s stays as it is: %s\n", path, p->next.why.text);
     if (old[0] != '\0' && next[0] != '\0') {
         list_unfollowed(p, '-', old, next, &lines);
@@ -345,75 +332,13 @@ static int plan_kept(struct planner *p, struct err *err)
                 path);
     print_prefixed(VERDICT_PREFIX, lines.data);
     text_free(&lines);
-    if (next[0] != '\0' && p->manifest[0] != '\0' && p->platform.edition == EDITION_CURRENT)
-        fprintf(stderr,
-                VERDICT_PREFIX "note: to let %s follow the app and keep your edits, convert it: "
-                               "ssh covey@%s config %s convert, or agentctl import DIR --convert\n",
-                path, name_host(p), p->import->name);
     if (omits_release(p))
         return err_set(err, ERR_CONFLICT,
                        "the Procfile's release step would not run, because your own manifest of "
-                       "%s lacks it. Convert the manifest (docs/reference/settings.md), or put the "
-                       "command into its spec.lifecycle.preUpdate, and push again",
+                       "%s lacks it. Put the command into its spec.lifecycle.preUpdate, or let "
+                       "Covey generate it (docs/reference/settings.md), and push again",
                        p->import->name);
     return ERR_NONE;
-}
-
-static int plan_conversion(struct planner *p, struct err *err)
-{
-    struct import_changes *changes = p->changes;
-    const char *generated = text_of(&p->next.manifest);
-    bool has_origin = p->origin.original.size > 0;
-    const struct settings_versions versions = {
-        .app = p->import->name,
-        .edited = p->manifest,
-        .original = has_origin ? p->origin.original.data : generated,
-        .advised = has_origin ? p->origin.advised.data : generated,
-        .generated = generated};
-    struct text difference = {0};
-    int rc = require_recipe(p, err);
-
-    if (rc == ERR_NONE)
-        rc = begin_settings(p, err);
-    if (rc == ERR_NONE)
-        rc = settings_extract(&versions, &changes->settings, &difference, err);
-    if (rc == ERR_NONE) {
-        changes->is_converted = true;
-        take_manifest(p);
-        import_changes_add(changes, changes->settings_path, changes->settings.data);
-        fprintf(stderr,
-                VERDICT_PREFIX "converting %s: each push generates it again, and your settings "
-                               "move to %s. %s\n",
-                changes->manifest_path, changes->settings_path,
-                difference.size > 0 ? "These fields change:" : "No field changes");
-        print_prefixed(VERDICT_PREFIX, difference.data);
-    }
-    text_free(&difference);
-    return rc;
-}
-
-static int plan_without_checksum(struct planner *p, struct err *err)
-{
-    bool loses_data = p->has_data && p->next.plan.scratch;
-    int rc = origin_find(p->repo, p->head, p->import->name, p->manifest, &p->origin, err);
-
-    if (rc != ERR_NONE)
-        return rc;
-    if (p->import->converts && p->platform.edition == EDITION_0_4)
-        return err_set(err, ERR_VERSION,
-                       "settings need Covey 0.5 on every Pi, and one is older or has not reported "
-                       "its version. Upgrade first: agentctl upgrade --all");
-    if (p->import->converts)
-        return plan_conversion(p, err);
-    if (!p->origin.is_unedited || p->next.manifest.size == 0 || loses_data)
-        return p->import->is_rollback ? ERR_NONE : plan_kept(p, err);
-    if (p->platform.edition == EDITION_CURRENT)
-        return plan_conversion(p, err);
-    p->changes->awaits_upgrade = !p->import->is_rollback;
-    rc = manifest_copy_variables(&p->next.manifest, p->origin.original.data, p->manifest, err);
-    if (rc == ERR_NONE)
-        take_manifest(p);
-    return rc;
 }
 
 /* For another way than the language's, this replaces the recipe's version of the app. */
@@ -465,7 +390,9 @@ static int plan_update(struct planner *p, struct err *err)
         take_manifest(p);
     if (!is_by_language)
         return ERR_NONE;
-    return state == GENERATED_INTACT ? plan_generated(p, err) : plan_without_checksum(p, err);
+    if (state == GENERATED_INTACT)
+        return plan_generated(p, err);
+    return p->import->is_rollback ? ERR_NONE : plan_kept(p, err);
 }
 
 /* A setting of the build names the source too, and may come before the first push. */
@@ -519,14 +446,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && brings_code)
         rc = import_add_steps(repo, head, import, changes, err);
-    if (rc == ERR_NONE && changes->awaits_upgrade && !p.next.plan.scratch)
-        fprintf(stderr,
-                VERDICT_PREFIX "warning: a Pi may still run Covey 0.4, so %s has that version's "
-                               "manifest: its data has no backup, and two versions share it during "
-                               "an update. Upgrade all Pis; the next push then corrects both\n",
-                import->name);
     sources_free(&sources);
-    origin_free(&p.origin);
     push_comeback_free(&p.comeback);
     free_version(&p.old);
     free_version(&p.next);

@@ -85,11 +85,6 @@ static void put_environment(struct text *out, const struct recipe_plan *plan, co
     }
 }
 
-static bool is_writable(const struct recipe_plan *plan)
-{
-    return plan->edition == EDITION_CURRENT && !plan->scratch;
-}
-
 static void put_writable(struct text *out, const struct recipe_plan *plan)
 {
     text_put(out, "    writable: # what it writes beside its code is data\n"
@@ -110,9 +105,9 @@ static void put_process(struct text *out, const char *app, const struct recipe_p
                         const char *type, const char *command)
 {
     text_put(out, "spec:\n  command: ");
-    put_command(out, plan, command, is_writable(plan) ? app : NULL);
+    put_command(out, plan, command, plan->scratch ? NULL : app);
     text_put(out, "\n  workingDir: ${self:buildDir}%s%s%s\n", plan->runs_in_folder ? "/" : "",
-             plan->runs_in_folder ? plan->folder : "", is_writable(plan) ? "" : " # read-only");
+             plan->runs_in_folder ? plan->folder : "", plan->scratch ? " # read-only" : "");
     put_environment(out, plan, type);
     if (plan->packages.size > 0)
         text_put(out, "  packages: [%s]\n", plan->packages.data);
@@ -138,9 +133,6 @@ static void put_service(struct text *out, const struct recipe_plan *plan)
              "  readinessProbe: {httpGet: {path: /%s, acceptClientErrors: true}, "
              "timeoutSeconds: 10}\n",
              name_port(plan));
-    if (plan->edition == EDITION_0_4)
-        text_put(out,
-                 "  updateStrategy: {order: StartFirst} # two versions share $HOME for a moment\n");
 }
 
 /* Equal builds would share one result, which the caches of another app could then have changed. So
@@ -149,8 +141,7 @@ static void put_service(struct text *out, const struct recipe_plan *plan)
 static void put_script(struct text *out, const char *app, const struct recipe_plan *plan)
 {
     text_put(out, "    command:\n      - sh\n      - -ec\n      - |\n");
-    if (plan->edition == EDITION_CURRENT)
-        text_put(out, "        # the build of %s\n", app);
+    text_put(out, "        # the build of %s\n", app);
     if (plan->front_script.size > 0)
         put_lines(out, 8, "sh -ec \"$1\" # the front end");
     if (plan->folder[0] != '\0')
@@ -166,22 +157,19 @@ static void put_first(struct text *out, const char *app, const struct recipe_pla
 {
     if (plan->scratch)
         text_put(out, "  data: scratch\n  replicas: 2\n");
-    else if (plan->edition == EDITION_CURRENT)
+    else
         text_put(out,
                  "  data: onceWritten # what it writes is kept\n"
                  "  backup: {beforeUpdate: true%s} # and copied to another Pi\n"
                  "  updateStrategy: {order: Recreate} # two versions never share $HOME\n",
-                 plan->has_0_7 && !plan->has_0_5 ? ", currentCopy: auto" : "");
-    else
-        text_put(out, "  data: %s # what it writes to $HOME is kept. For backups, add backup: {}\n",
-                 json_object_size(plan->workers) > (plan->web.size == 0) ? "keep" : "auto");
+                 plan->has_0_7 ? ", currentCopy: auto" : "");
     if (plan->release.size > 0) {
         text_put(out, "  lifecycle:\n    preUpdate: {exec: {command: ");
         put_command(out, plan, plan->release.data, NULL);
         text_put(out, "}}\n");
     }
     text_put(out, "  build:\n    source: src # each push of the app replaces this folder\n");
-    if (is_writable(plan))
+    if (!plan->scratch)
         put_writable(out, plan);
     if (plan->build_packages.size > 0)
         text_put(out, "    packages: [%s]\n", plan->build_packages.data);
@@ -231,15 +219,6 @@ void manifest_write(const char *name, const struct recipe_plan *plan, struct tex
     char settings[DESIRED_PATH_MAX];
     struct text body = {0};
 
-    if (plan->edition == EDITION_0_4) {
-        text_put(out,
-                 "# Written by Covey (%s). It follows the app's Procfile until you edit more than\n"
-                 "# env here; Covey never overwrites your edits. agentctl explain describes each "
-                 "field.\n",
-                 plan->language);
-        put_documents(name, plan, out);
-        return;
-    }
     settings_path(name, settings);
     text_put(&body,
              MANIFEST_HEADER "%s).\n"

@@ -15,7 +15,7 @@ int manifest_check_name(const char *name, struct err *err);
 /* ERR_INVALID if the folder apps/@name is Covey's own. */
 int manifest_check_reserved(const char *name, struct err *err);
 
-/* Appends the manifest of the app @name to @out, in the edition of @plan. */
+/* Appends the manifest of the app @name to @out. */
 void manifest_write(const char *name, const struct recipe_plan *plan, struct text *out);
 
 /* ---- manifest_env.c ---- */
@@ -34,10 +34,5 @@ int manifest_set_variable(struct text *manifest, const char *file, const char *n
 
 /* Whether the first workload of @manifest has the variable @name. */
 bool manifest_has_variable(const char *manifest, const char *name);
-
-/* Gives @manifest the variables that the first workload of @current has gained, changed or lost
- * against that of @original. Errors: as above. */
-int manifest_copy_variables(struct text *manifest, const char *original, const char *current,
-                            struct err *err);
 
 #endif

@@ -191,25 +191,3 @@ bool manifest_has_variable(const char *manifest, const char *name)
     arena_free(&arena);
     return found;
 }
-
-int manifest_copy_variables(struct text *manifest, const char *original, const char *current,
-                            struct err *err)
-{
-    struct arena arena = {0};
-    const struct tree_node *before = parse_env(&arena, original), *now = parse_env(&arena, current);
-    const struct tree_node *item;
-    int rc = ERR_NONE;
-
-    for (item = before != NULL ? before->first : NULL; item && rc == ERR_NONE; item = item->next)
-        if (find_variable(now, tree_text(item, "name")) == NULL)
-            rc = manifest_set_variable(manifest, "manifest", tree_text(item, "name"), NULL, err);
-    for (item = now != NULL ? now->first : NULL; item && rc == ERR_NONE; item = item->next) {
-        const char *name = tree_text(item, "name"), *value = tree_text(item, "value");
-        const struct tree_node *old = find_variable(before, name);
-
-        if (old == NULL || strcmp(tree_text(old, "value"), value) != 0)
-            rc = manifest_set_variable(manifest, "manifest", name, value, err);
-    }
-    arena_free(&arena);
-    return rc;
-}

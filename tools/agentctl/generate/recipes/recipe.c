@@ -6,13 +6,6 @@
 
 #define ONLY_PROGRAM "./.web" /* a link to the only program that the build has made */
 
-static const struct edition editions[] = {
-    [EDITION_CURRENT] = {language_files, toolchain_files, &language_file_count,
-                         &toolchain_file_count, language_common_files},
-    [EDITION_0_4] = {language_0_4_files, toolchain_0_4_files, &language_0_4_file_count,
-                     &toolchain_0_4_file_count, NULL},
-};
-
 static const struct tree_node *load_recipe(struct arena *arena, const struct embedded_file *file,
                                            struct err *err)
 {
@@ -39,27 +32,26 @@ static void collect_files(const struct tree_node *node, bool globs, json_t *path
     }
 }
 
-static json_t *collect_edition(const struct edition *edition, bool globs)
+static json_t *collect_all_files(bool globs)
 {
     json_t *paths = json_object();
     struct arena arena = {0};
 
-    for (int i = 0; i < *edition->language_count; i++)
-        collect_files(load_recipe(&arena, &edition->languages[i], NULL), globs, paths);
-    if (edition->common != NULL)
-        collect_files(load_recipe(&arena, edition->common, NULL), globs, paths);
+    for (int i = 0; i < language_file_count; i++)
+        collect_files(load_recipe(&arena, &language_files[i], NULL), globs, paths);
+    collect_files(load_recipe(&arena, language_common_files, NULL), globs, paths);
     arena_free(&arena);
     return paths;
 }
 
-json_t *recipe_list_files(enum recipe_edition edition)
+json_t *recipe_list_files(void)
 {
-    return collect_edition(&editions[edition], false);
+    return collect_all_files(false);
 }
 
-json_t *recipe_list_globs(enum recipe_edition edition)
+json_t *recipe_list_globs(void)
 {
-    return collect_edition(&editions[edition], true);
+    return collect_all_files(true);
 }
 
 /* ---- the effects of rules ---- */
@@ -227,13 +219,10 @@ static int follow_steps(struct app *app, struct err *err)
 
 static void link_only_program(struct recipe_plan *plan, const char *programs)
 {
-    const char *remedy =
-        plan->edition == EDITION_0_4 ? ". Add a Procfile with the line web: COMMAND" : "";
-
     text_put(&plan->script,
              "set -- $(%s)\n[ $# = 1 ] || { echo \"cannot tell what to run: the build made $# "
-             "programs ($*)%s\"; exit 1; }\nln -s \"$1\" .web\n",
-             programs, remedy);
+             "programs ($*)\"; exit 1; }\nln -s \"$1\" .web\n",
+             programs);
 }
 
 /* ERR_NOTFOUND, without a message and with the plan unchanged: it cannot tell what to run. */
@@ -247,8 +236,8 @@ static int follow_recipe(struct app *app, struct err *err)
     bool is_known = web != NULL || app->web.size > 0 || json_object_size(plan->workers) > 0;
     const char *procfile = json_string_value(json_object_get(app->files, PROCFILE));
     bool runs_only_program = programs != NULL && web == NULL && !app->names_processes;
-    bool names_only_program = programs != NULL && plan->edition == EDITION_CURRENT &&
-                              procfile != NULL && strstr(procfile, ONLY_PROGRAM) != NULL;
+    bool names_only_program =
+        programs != NULL && procfile != NULL && strstr(procfile, ONLY_PROGRAM) != NULL;
     bool needs_only_program = runs_only_program || names_only_program;
     /* When a setting replaces the web process, a job or "run" may still name that program. */
     bool keeps_only_program = programs != NULL && tree_get(app->platform->processes, "web") != NULL;
@@ -300,9 +289,8 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
     bool has_language = false;
     int rc;
 
-    for (int i = 0; i < *app->edition->language_count; i++) {
-        const struct tree_node *recipe =
-            load_recipe(&app->plan->arena, &app->edition->languages[i], err);
+    for (int i = 0; i < language_file_count; i++) {
+        const struct tree_node *recipe = load_recipe(&app->plan->arena, &language_files[i], err);
         struct match match;
         bool is_detected;
 
@@ -335,16 +323,12 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
     rc = recipe_apply_matching(app, rule_first(app->common, "unclear"), err);
     if (rc != ERR_NONE)
         return rc;
-    if (!has_language && app->plan->edition == EDITION_CURRENT)
+    if (!has_language)
         text_put(sought, "  Containers: compose.yaml, docker-compose.yml, Dockerfile\n");
     text_put(&app->plan->notes, "It looked for:\n%s", sought->failed ? "" : sought->data);
-    if (app->plan->edition == EDITION_CURRENT && !app->plan->has_0_5)
-        return err_set(err, ERR_INVALID,
-                       "Covey cannot tell what to run. Commit a Procfile with the line \"web: "
-                       "COMMAND\", or name the command as above and push again");
     return err_set(err, ERR_INVALID,
-                   "Covey cannot tell what to run. Commit a file named Procfile with a line such "
-                   "as \"web: ./server --port $PORT\"");
+                   "Covey cannot tell what to run. Commit a Procfile with the line \"web: "
+                   "COMMAND\", or name the command as above and push again");
 }
 
 static int prepare_app(struct app *app, struct err *err)
@@ -353,9 +337,7 @@ static int prepare_app(struct app *app, struct err *err)
 
     if (app->files == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (app->plan->edition == EDITION_0_4)
-        return ERR_NONE;
-    app->common = load_recipe(&app->plan->arena, app->edition->common, err);
+    app->common = load_recipe(&app->plan->arena, language_common_files, err);
     rc = app->common != NULL ? recipe_decode_files(app, err) : ERR_NOMEM;
     return rc == ERR_NONE ? recipe_merge_processes(app, err) : rc;
 }
@@ -370,18 +352,14 @@ static bool lacks_memory(const struct recipe_plan *plan)
 int recipe_plan_folder(json_t *files, const struct recipe_platform *platform, bool is_front_end,
                        struct recipe_plan *plan, struct err *err)
 {
-    struct app app = {.edition = &editions[platform->edition],
-                      .files = json_copy(files),
+    struct app app = {.files = json_copy(files),
                       .is_front_end = is_front_end,
                       .platform = platform,
                       .plan = plan};
     struct text sought = {0};
     int rc;
 
-    *plan = (struct recipe_plan){.edition = platform->edition,
-                                 .has_0_5 = platform->has_0_5,
-                                 .has_0_7 = platform->has_0_7,
-                                 .workers = json_object()};
+    *plan = (struct recipe_plan){.has_0_7 = platform->has_0_7, .workers = json_object()};
     rc = prepare_app(&app, err);
     if (rc == ERR_NONE)
         rc = recipe_read_processes(&app, err);
@@ -409,7 +387,7 @@ static int add_proxy(struct app *app, struct err *err)
     plan->has_proxy = plan->has_proxy && plan->web.size > 0 && plan->spec == NULL;
     if (!plan->has_proxy)
         return ERR_NONE;
-    app->common = load_recipe(&plan->arena, app->edition->common, err); /* .spec borrows from it */
+    app->common = load_recipe(&plan->arena, language_common_files, err); /* .spec borrows from it */
     rule = tree_get(app->common, "proxy");
     if (rule == NULL)
         return ERR_NOMEM;
@@ -422,14 +400,11 @@ static int add_proxy(struct app *app, struct err *err)
 static int plan_app(const json_t *files, const struct recipe_platform *platform,
                     const struct recipe_plan *layout, struct recipe_plan *plan, struct err *err)
 {
-    struct recipe_plan search = {.edition = platform->edition}; /* outlasts a replaced @plan */
-    struct app top = {.edition = &editions[platform->edition],
-                      .originals = (json_t *)files,
-                      .platform = platform,
-                      .plan = &search};
+    struct recipe_plan search = {0}; /* outlasts a replaced @plan */
+    struct app top = {.originals = (json_t *)files, .platform = platform, .plan = &search};
     int rc = recipe_plan_folder(top.originals, platform, false, plan, err);
 
-    if (platform->edition == EDITION_0_4 || rc == ERR_NOMEM)
+    if (rc == ERR_NOMEM)
         return rc;
     top.files = json_copy(top.originals);
     if (prepare_app(&top, NULL) == ERR_NONE)
@@ -437,7 +412,7 @@ static int plan_app(const json_t *files, const struct recipe_platform *platform,
     top.plan = plan;
     if (rc == ERR_NONE)
         rc = add_proxy(&top, err);
-    else if (rc == ERR_INVALID && !platform->has_0_5)
+    else if (rc == ERR_INVALID)
         (void)recipe_apply_matching(&top, rule_first(top.common, "refused"), NULL);
     if (rc == ERR_NOMEM || lacks_memory(plan))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

@@ -12,26 +12,19 @@
 #define RECIPE_FOLDERS_MAX 16   /* in which a back end is looked for */
 #define RECIPE_HOST_MAX 80
 
-/* Whose recipes and manifest are used. What EDITION_0_4 yields must never change, which
- * unit.app_manifest checks: it identifies that release's manifests, and serves its members. */
-enum recipe_edition { EDITION_CURRENT, EDITION_0_4 };
-
 #define RECIPE_PYTHON_PREFIX "python3-" /* of Debian's packages with modules */
 
 struct recipe_platform {
     int debian;                  /* the release whose toolchains are assumed: 12 or 13 */
     const json_t *architectures; /* Debian's name for that of each Pi, or NULL */
-    enum recipe_edition edition;
-    bool has_0_5;               /* a Pi runs that release, which knows no current copies */
-    bool has_0_7;               /* a Pi may keep a current copy only if the manifest asks for it */
-    char host[RECIPE_HOST_MAX]; /* of a Pi, for suggested commands; "": none is known */
+    bool has_0_7;                /* a Pi may keep a current copy only if the manifest asks for it */
+    char host[RECIPE_HOST_MAX];  /* of a Pi, for suggested commands; "": none is known */
     const struct tree_node *processes, *source; /* those sections of the app's settings, or NULL */
     bool has_python_modules; /* the settings name Debian packages with such modules */
 };
 
 struct recipe_plan {
-    enum recipe_edition edition;
-    bool has_0_5, has_0_7;
+    bool has_0_7;
     const char *language;
     const char *toolchain;    /* entries for spec.downloads; NULL: Debian's is used */
     const char *spec;         /* more lines for the spec of the web process, or NULL */
@@ -55,10 +48,10 @@ struct recipe_plan {
 };
 
 /* Returns a new object whose keys are the paths that the recipes look at. NULL: out of memory. */
-json_t *recipe_list_files(enum recipe_edition edition);
+json_t *recipe_list_files(void);
 
 /* The same for their globs. The value of each says whether a rule reads the files that it finds. */
-json_t *recipe_list_globs(enum recipe_edition edition);
+json_t *recipe_list_globs(void);
 bool recipe_matches_glob(const char *glob, const char *path);
 
 /* Of an app's files at the top, and likewise of those in each folder there, the recipes need the

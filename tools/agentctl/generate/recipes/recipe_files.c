@@ -97,7 +97,7 @@ int recipe_decode_files(struct app *app, struct err *err)
         if (encoding == NULL && !has_cr)
             continue;
         if (named == NULL)
-            named = recipe_list_files(EDITION_CURRENT);
+            named = recipe_list_files();
         if (named == NULL)
             return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
         is_named = json_object_get(named, path) != NULL; /* and not found by a glob */

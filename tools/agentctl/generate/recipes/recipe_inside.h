@@ -10,14 +10,7 @@
 #define PROCFILE "Procfile"
 #define RULE_GROUPS 10
 
-struct edition {
-    const struct embedded_file *languages, *toolchains;
-    const int *language_count, *toolchain_count;
-    const struct embedded_file *common; /* NULL: there is none */
-};
-
 struct app {
-    const struct edition *edition;
     json_t *files;     /* in UTF-8 */
     json_t *originals; /* the same as they were pushed */
     bool is_front_end; /* of another program */

@@ -10,7 +10,6 @@
 #define WISHES_MAX 16 /* more than a recipe has rules for the version */
 #define RANGE_SIZE 128
 #define PACKAGE_SIZE 32
-#define MINORS 100000 /* in release 0.4, a version is major * MINORS + minor */
 
 static bool is_of_language(const struct app *app, const struct embedded_file *toolchain)
 {
@@ -121,16 +120,18 @@ static void note_choice(struct recipe_plan *plan, const struct wishes *wishes, c
 
 /* Debian's comes first: it gets security updates, and piwheels has wheels only for its Python. Then
  * come the pinned ones from old to new. If all are too old, the newest is taken. */
-static void choose_by_ranges(struct app *app, const char *debian)
+void recipe_choose_toolchain(struct app *app)
 {
+    const char *debian =
+        tree_text(app->recipe, app->platform->debian >= 13 ? "debian13" : "debian12");
     struct wishes wishes = {0};
     const char *chosen = debian;
     enum grade best, best_anywhere;
 
     read_wishes(app, &wishes);
     best = best_anywhere = grade_version(debian, &wishes);
-    for (int i = 0; i < *app->edition->toolchain_count; i++) {
-        const struct embedded_file *file = &app->edition->toolchains[i];
+    for (int i = 0; i < toolchain_file_count; i++) {
+        const struct embedded_file *file = &toolchain_files[i];
         const char *version = file->text + strcspn(file->text, DIGITS); /* in its first line */
         enum grade grade = grade_version(version, &wishes);
 
@@ -146,73 +147,4 @@ static void choose_by_ranges(struct app *app, const char *debian)
     }
     if (wishes.count > 0)
         note_choice(app->plan, &wishes, chosen, best_anywhere < best);
-}
-
-/* ---- as release 0.4 did, whose manifests must not change ---- */
-
-/* The first number in @text, with its minor part. 0: there is none. */
-static int64_t parse_version(const char *text)
-{
-    char *end;
-    unsigned long major = strtoul(text + strcspn(text, "0123456789"), &end, 10);
-    unsigned long minor = *end == '.' ? strtoul(end + 1, NULL, 10) : 0;
-
-    return major < MINORS && minor < MINORS ? (int64_t)major * MINORS + (int64_t)minor : 0;
-}
-
-/* Lower is better: the version itself, then Debian's if it is newer, then the next newer one, and
- * then the next older one. */
-static int64_t rank_version(int64_t version, int64_t asked, bool is_debians)
-{
-    if (version < asked)
-        return 2 * (int64_t)MINORS * MINORS - version;
-    return version == asked ? 0 : is_debians ? 1 : 1 + version - asked;
-}
-
-static void choose_as_0_4(struct app *app, const char *debian)
-{
-    const struct tree_node *recipe = app->recipe;
-    struct recipe_plan *plan = app->plan;
-    int64_t asked = 0, chosen = parse_version(debian);
-
-    for (const struct tree_node *rule = rule_first(recipe, "version"); rule; rule = rule->next) {
-        struct text value = {0};
-        struct match match;
-
-        if (rule_matches(app, rule, &match))
-            rule_expand(tree_text(rule, "value"), &match, &value);
-        if (value.size > 0 && parse_version(value.data) > asked)
-            asked = parse_version(value.data);
-        text_free(&value);
-    }
-    for (int i = 0; i < *app->edition->toolchain_count && asked > 0; i++) {
-        const struct embedded_file *file = &app->edition->toolchains[i];
-        int64_t version = parse_version(file->text); /* its first line names it */
-
-        if (is_of_language(app, file) && has_architectures(app, file->text) &&
-            rank_version(version, asked, false) <
-                rank_version(chosen, asked, plan->toolchain == NULL)) {
-            plan->toolchain = file->text;
-            chosen = version;
-        }
-    }
-    if (asked > 0)
-        text_put(&plan->notes, "%sit asks for %s %d.%d, and gets %s %d.%d%s\n",
-                 chosen < asked ? "warning: " : "", plan->language, (int)(asked / MINORS),
-                 (int)(asked % MINORS), plan->toolchain != NULL ? "the pinned" : "Debian's",
-                 (int)(chosen / MINORS), (int)(chosen % MINORS),
-                 chosen < asked ? ", the newest that Covey knows for these Pis. For another, "
-                                  "set downloads (docs/reference/settings.md)"
-                                : "");
-}
-
-void recipe_choose_toolchain(struct app *app)
-{
-    const char *debian =
-        tree_text(app->recipe, app->platform->debian >= 13 ? "debian13" : "debian12");
-
-    if (app->plan->edition == EDITION_0_4)
-        choose_as_0_4(app, debian);
-    else
-        choose_by_ranges(app, debian);
 }

@@ -1,8 +1,0 @@
-name: C with make
-detect:
-  - files: [Makefile, makefile, GNUmakefile]
-    pattern: '\.(c|cc|cpp|o)([^A-Za-z]|$)|(CC|CXX|CFLAGS)[ )}:?+=]'
-build:
-  - - {buildPackages: "make, gcc, g++, pkg-config, ccache", value: make}
-programs: find . -type f -executable -newer "$TMPDIR/start" ! -name '*.so*'
-path: [., bin]
