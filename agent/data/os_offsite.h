@@ -41,7 +41,7 @@ enum offsite_damage {
 enum offsite_damage os_offsite_read_damage(const char *state_dir);
 int os_offsite_write_damage(const char *state_dir, enum offsite_damage damage, struct err *err);
 
-/* Where agentctl offsite recover has found the repository, until the next backup succeeds. False,
+/* Where restore --identity has found the repository, until the next backup succeeds. False,
  * and "" to write: nowhere. */
 bool os_offsite_read_recovered(const char *state_dir, char *repository, size_t size);
 int os_offsite_write_recovered(const char *state_dir, const char *repository, struct err *err);

@@ -9,8 +9,7 @@
 #define GLOBAL_OPTIONS "-o --json -q --no-color --timeout --help"
 #define IMAGE_OPTIONS "--port --publish --unpublish --volume --env --user --login --node --no-wait"
 
-/* Whatever is not listed is refused. List no option that names a file or another machine.
- * A line that stands for an older command is checked by that one's row (older_verbs.h). */
+/* Whatever is not listed is refused. List no option that names a file or another machine. */
 /* clang-format off */
 static const struct access_row rows[] = {
     {"status", .right = RIGHT_VIEW,
@@ -80,34 +79,33 @@ static const struct access_row rows[] = {
     {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
      .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
 
-    /* It can fill another app, and works on a server that other apps share. */
+    /* It can fill another app, and works on a server that other apps share. An option that needs
+     * another right must be missing from the last of these rows. */
+    {"restore", .selector = "--accept-loss", .right = RIGHT_ADMIN, .implied = "--app",
+     .options = "--app --accept-loss --all --node --force"},
+    {"restore", .selector = "--sheet", .is_like_root = true, .implied = "--app",
+     .options = "--app --sheet --snapshot --dry-run"},
+    {"restore", .selector = "--offsite", .is_like_root = true, .implied = "--app",
+     .options = "--app --offsite --snapshot --node"},
+    {"restore", .selector = "--snapshot", .is_like_root = true, .implied = "--app",
+     .options = "--app --snapshot --node"},
+    {"restore", .selector = "--list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .implied = "--app",
+     .options = "--app --list --all",
+     .usage = "APP --list", .summary = "list what it can go back to"},
     {"restore", .right = RIGHT_DATA, .implied = "--app",
      .options = "--app --at --list --undo --only --file --into --keep-code --dry-run --cancel "
-                "--all --node --force --empty --yes --accept-loss --verify --offsite --snapshot "
-                "--sheet",
+                "--all --node --force --empty --yes --verify",
      .usage = "APP [ID|--at TIME]", .summary = "bring its data back, also after a dead Pi"},
-    {"points", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .options = "--all"},
-    {"points", .verb = "create", .right = RIGHT_DATA, .scope = SCOPE_APP},
-    {"points", .verb = "restore", .right = RIGHT_DATA,
-     .options = "--at --only --file --into --keep-code --dry-run --force"},
-    {"points", .verb = "cancel", .right = RIGHT_DATA, .options = "--force"},
-    {"points", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes"},
 
     {"data", .verb = "", .right = RIGHT_VIEW},
     {"data", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
      .usage = "[APP]", .summary = "list the data and its backups"},
-    {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD, .options = "--with-db",
+    {"data", .verb = "backup", .selector = "--with-db", .right = RIGHT_DATA, .scope = SCOPE_APP,
+     .options = "--with-db"},
+    {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD,
      .usage = "APP [--with-db]", .summary = "copy its files now, or also its databases"},
-    /* Its COPY may be that of another app. */
-    {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force --all"},
-    {"data", .verb = "verify", .right = RIGHT_DATA},
     {"data", .verb = "move", .right = RIGHT_DATA, .options = "--all --convert",
      .usage = "APP PI", .summary = "move it to that Pi with its data"},
-    {"data", .verb = "upgrade", .right = RIGHT_DATA, .options = "--node"},
-    {"data", .verb = "new", .right = RIGHT_DATA, .options = "--node --force"},
-    {"data", .verb = "cancel", .right = RIGHT_DATA},
-    {"data", .verb = "switchover", .right = RIGHT_DATA},
-    {"data", .verb = "promote", .right = RIGHT_ADMIN, .options = "--all --node --force --accept-loss"},
     {"data", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes --points",
      .usage = "APP", .summary = "delete the data of a removed app"},
 
@@ -121,11 +119,8 @@ static const struct access_row rows[] = {
      .usage = "APP", .summary = "replace it by a dump"},
     {"db", .verb = "export", .right = RIGHT_DATA, .options = "--in",
      .usage = "APP", .summary = "print a dump of it"},
-    {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in --yes --force"},
-    {"db", .verb = "undo", .right = RIGHT_DATA, .options = "--in --yes --force"},
     {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
     {"db", .verb = "remove", .right = RIGHT_ADMIN, .options = "--in --yes"},
-    {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
 
     {"system", .verb = "", .right = RIGHT_VIEW},
     {"system", .verb = "update", .is_like_root = true, .follows = true,
@@ -138,10 +133,7 @@ static const struct access_row rows[] = {
      .usage = "", .summary = "list the off-site snapshots"},
     {"offsite", .verb = "backup", .is_like_root = true, .options = "--new --unlock --repair"},
     {"offsite", .verb = "restore", .is_like_root = true, .options = "--snapshot --node"},
-    {"offsite", .verb = "repair", .is_like_root = true},
     {"offsite", .verb = "remove", .is_like_root = true},
-    {"offsite", .verb = "forget", .is_like_root = true},
-    {"offsite", .verb = "recover", .is_like_root = true, .options = "--snapshot --dry-run"},
 
     {"remote", .verb = "", .right = RIGHT_VIEW},
     {"remote", .verb = "sync", .right = RIGHT_ADMIN},
@@ -177,14 +169,17 @@ static const struct {
     const char *arguments; /* a part of them; "": with any */
 } root_commands[] = {{"backup", ""},
                      {"data", "data export "},
+                     {"data", " --file"},
                      {"data", " --from"},
                      {"exec", ""},
-                     {"file", ""},
                      {"k3s", ""},
                      {"offsite", " --from"},
                      {"offsite", " --password-file"},
                      {"offsite", " --ssh-key"},
                      {"restore", " --from"},
+                     {"restore", " --identity"},
+                     {"restore", " --password-file"},
+                     {"restore", " --ssh-key"},
                      {"restore", "restore /"},
                      {"restore", "restore BACKUP"},
                      {"restore", "restore FILE"}};
@@ -202,9 +197,14 @@ const struct access_row *access_first_row(const char *name)
     return NULL;
 }
 
-const struct access_row *access_find_row(const char *name, const char *first)
+const struct access_row *access_next_row(const struct access_row *previous, const char *name,
+                                         const char *first)
 {
-    for (size_t i = 0; access_row_at(i) != NULL; i++) {
+    /* "cron run" must not fall back on the row for any other argument. */
+    if (previous != NULL && previous->selector == NULL)
+        return NULL;
+    for (size_t i = previous != NULL ? (size_t)(previous - rows) + 1 : 0; access_row_at(i) != NULL;
+         i++) {
         const char *verb = rows[i].verb;
         bool has_verb = verb == NULL || text_equals(first, verb[0] != '\0' ? verb : NULL);
 
@@ -237,6 +237,19 @@ static bool needs_root(const char *name, const char *arguments)
     return false;
 }
 
+/* Whether the user covey may use each option in @arguments, by @row. */
+static bool has_all_options(const struct access_row *row, const char *arguments)
+{
+    char words[ARGUMENTS_MAX], *rest = words;
+    const char *word;
+
+    snprintf(words, sizeof words, "%s", arguments);
+    while ((word = strsep(&rest, " ")) != NULL)
+        if (word[0] == '-' && !access_has_option(row, word) && !access_has_option(NULL, word))
+            return false;
+    return true;
+}
+
 enum access_login access_find_login(const char *arguments)
 {
     char words[ARGUMENTS_MAX], *rest = words;
@@ -253,13 +266,12 @@ enum access_login access_find_login(const char *arguments)
      */
     if (row != NULL && row->command != NULL)
         return strcmp(row->command, name) == 0 ? LOGIN_COVEY : LOGIN_OWN;
-    row = access_find_row(name, word != NULL && word[0] != '-' ? word : NULL);
-    if (row == NULL)
-        return LOGIN_OWN;
-    for (; word != NULL; word = strsep(&rest, " "))
-        if (word[0] == '-' && !access_has_option(row, word) && !access_has_option(NULL, word))
-            return LOGIN_OWN;
-    return LOGIN_COVEY;
+    if (word != NULL && word[0] == '-')
+        word = NULL;
+    for (row = NULL; (row = access_next_row(row, name, word)) != NULL;)
+        if (has_all_options(row, arguments))
+            return LOGIN_COVEY;
+    return LOGIN_OWN;
 }
 
 const char *access_login_name(enum access_login login)

@@ -29,12 +29,15 @@ enum access_scope {
     SCOPE_WORKLOAD, /* or one of its instances */
 };
 
+/* A command has any number of rows with a selector, and then one without. A line is allowed if one
+ * of them allows all of it. */
 struct access_row {
     const char *name;
-    const char *verb;    /* its first argument; "": it has no arguments; NULL: any */
-    const char *command; /* of agentctl, if that has another name */
-    const char *implied; /* an option that is always added, or NULL */
-    const char *options; /* those of its own that it may have, with spaces between; or NULL */
+    const char *verb;     /* its first argument; "": it has no arguments; NULL: any */
+    const char *selector; /* the row is only for lines with this option; NULL: for all */
+    const char *command;  /* of agentctl, if that has another name */
+    const char *implied;  /* an option that is always added, or NULL */
+    const char *options;  /* those of its own that it may have, with spaces between; or NULL */
     enum access_right right;
     enum access_scope scope;
     bool is_like_git;  /* it can do only what a clone and a push can, so signatures need no grant */
@@ -47,14 +50,16 @@ struct access_row {
 const struct access_row *access_row_at(size_t index);        /* NULL after the last */
 const struct access_row *access_first_row(const char *name); /* by either of its names */
 
-/* @first is the first argument, or NULL. NULL: the user covey has no such command. */
-const struct access_row *access_find_row(const char *name, const char *first);
+/* The next row of the command @name after @previous, or with NULL its first. @first is the first
+ * argument, or NULL. NULL: there are no more. */
+const struct access_row *access_next_row(const struct access_row *previous, const char *name,
+                                         const char *first);
 
 /* Whether the user covey may use that option of @row's command; of every command if @row is NULL.
  */
 bool access_has_option(const struct access_row *row, const char *option);
 
-/* The least login that may run agentctl with @arguments, such as "data restore shop". */
+/* The least login that may run agentctl with @arguments, such as "restore shop". */
 enum access_login access_find_login(const char *arguments);
 
 const char *access_login_name(enum access_login login); /* "covey", "own" or "root" */

@@ -36,4 +36,4 @@ link:
   script: redis.sh
   dump: dump.rdb
   refuses:
-    delete: "the app has a Redis of its own. To remove it: destroy @SERVER@"
+    remove: "the app has a Redis of its own. To remove it: destroy @SERVER@"

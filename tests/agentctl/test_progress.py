@@ -27,6 +27,8 @@ class Request(socketserver.StreamRequestHandler):
         answer: dict[str, object] = {"commit": COMMIT}
         if b"/v1/status" in asked:
             answer = self.server.statuses.pop(0)
+        if b"/v1/data?" in asked:
+            answer = {"items": [{"name": "db.0", "workload": "db", "standby": "pi2"}]}
         head = b"HTTP/1.1 200 -\r\nContent-Type: application/json\r\n\r\n"
         self.wfile.write(head + json.dumps(answer).encode())
 
@@ -45,11 +47,12 @@ class Progress(unittest.TestCase):
         before = {"name": "db", "state": "paired", "primary": "pi1", "standby": "pi2", "term": 1}
         for primary, words in (("pi1", "pi2 could not take over"), ("pi2", "is on pi2 now")):
             alone = {"state": "alone", "primary": primary, "serving": True, "term": 2}
-            changes = ({}, {"state": "starting"}, alone)
+            # The command reads the status three times before it asks for the switchover.
+            changes = ({}, {}, {}, {"state": "starting"}, alone)
             folder = self.serve([{"pairs": [before | change]} for change in changes])
             options = ["--socket", f"{folder}/agent.sock", "--timeout", "20"]
             done = subprocess.run(
-                [PROGRAM, *options, "data", "switchover", "db"],
+                [PROGRAM, *options, "data", "move", "db", "pi2"],
                 capture_output=True,
                 text=True,
                 check=False,

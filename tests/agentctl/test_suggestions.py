@@ -27,9 +27,9 @@ import powershell
 RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
 # They write shell scripts and the manual page.
 NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
-# Three are older commands themselves. Scripts for earlier versions read the last one's advice.
+# These are older commands themselves.
 WITH_OLDER_COMMANDS = tuple(f"tools/agentctl/{name}.c" for name in (
-    "data/points/cmd_points", "data/offsite/cmd_file", "data/db/restore", "lib/failed_data"))
+    "data/points/cmd_points", "data/db/restore"))
 ANY = "ANY"  # what a format fills in
 FORMAT = re.compile(r"(%[-\d.*]*(?:s|[zl]*[du])|\{name\}|\{node\}|\{\{.*?\}\}|\$\(.*?\)|\.\.\.)+")
 COMMAND = re.compile(
@@ -157,7 +157,7 @@ class Suggestions(unittest.TestCase):
             ("Run: agentctl apps --all", "wrong option"),
             ("Run: ssh covey@%s.local bugreport", "not for the user covey"),
             ("Run: ssh covey@PI rollback a --key b", "not for the user covey"),
-            ("Run: agentctl file list a b", "needs sudo"),
+            ("Run: agentctl data list a --file b", "needs sudo"),
         ):
             self.assertEqual([found for _, found in self.check(message)], [fault], message)
 

@@ -154,7 +154,7 @@ def measure_restore(report: Report, house: LinkTest, rounds: int) -> None:
         return house.db("open", "shop", "--", "-qAt", input=statement).stdout.strip()
 
     def by_covey() -> None:
-        house.shell("points", "restore", "shop", "--at", f"@{moment}", "--only", "db")
+        house.shell("restore", "shop", "--at", f"@{moment}", "--only", "db")
 
     def by_hand() -> None:
         path = f"PATH={PSQL.parent}:/usr/bin"

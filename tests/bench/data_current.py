@@ -259,11 +259,11 @@ def measure_dead_card(notes: Notes, report: Report) -> None:
         cut = time.monotonic()
     notes.home, notes.other = notes.other, notes.home
     await_true(60, "a waiting app", lambda: notes.home.get("/v1/status")["data"][0]["problem"])
-    done = json.loads(notes.home.agentctl("data", "restore", "shop", "-o", "json"))
+    done = json.loads(notes.home.agentctl("restore", "shop", "-o", "json"))
     stored = notes.read_rows()
     lost = [cut - written for name, written in notes.rows.items() if name not in stored]
     report.add("  a dead card loses the writes of", max(lost, default=0), "s", goal=60)
-    report.add("    data restore says at most", done["missingSeconds"], "s")
+    report.add("    restore says at most", done["missingSeconds"], "s")
 
 
 def measure_current(flock: Cards, report: Report, size: int) -> None:

@@ -23,13 +23,13 @@ def count_lost_leases(flock: Flock) -> int:
 def measure_lag(flock: Flock, report: Report, workload: str, files: int) -> None:
     """@workload is on pi1. Each figure is that of the worse Pi."""
     for what, command in (
-        ("backup", ("backup", workload)),
-        ("verification", ("verify", workload)),
-        ("move", ("move", workload, "pi2")),
+        ("backup", ("data", "backup", workload)),
+        ("verification", ("restore", workload, "--verify")),
+        ("move", ("data", "move", workload, "pi2")),
     ):
         before = {name: read_turns(flock, name) for name in flock.pis}
         lost = count_lost_leases(flock)
-        flock.pis["pi1"].agentctl("data", *command)
+        flock.pis["pi1"].agentctl(*command)
         p99 = longest = 0.0
         for name in flock.pis:
             turns = {bound: n - before[name][bound] for bound, n in read_turns(flock, name).items()}

@@ -60,7 +60,7 @@ def time_pushes(shop: Shop, count: int) -> tuple[list[float], list[float]]:
     """Returns the longest wait of a client in each push, and the seconds of each push."""
     waits, seconds = [], []
     shop.taken_after(time.monotonic())
-    shop.run("points", "create", "shop")  # it returns once the files have their first copy
+    shop.run("data", "backup", "shop", "--with-db")  # it waits for the first copy of the files
     for _ in range(count):
         shop.run("wait", "settled", "--timeout", "300")
         start = time.monotonic()
@@ -80,7 +80,7 @@ def measure_points(flock: Flock, report: Report, size: int, count: int) -> None:
         shop.run("add", "postgres", "--for", "shop")
         shop.run("db", "open", "shop", "--", "-c", FILL % (size // ROW_BYTES))
         waits, seconds = time_pushes(shop, count)
-    points = json.loads(shop.run("points", "list", "shop", "-o", "json"))["items"]
+    points = json.loads(shop.run("restore", "shop", "--list", "-o", "json"))["items"]
     if sum(point["reason"] == "push" for point in points) < count:
         raise Failed("a push has made no restore point")
     report.add(f"a restore point of {size // 1000000} MB adds to the clients' wait in a push",

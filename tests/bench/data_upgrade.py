@@ -1,4 +1,4 @@
-"""tests/bench/data --upgrade: how long PostgreSQL takes no writes in agentctl data upgrade.
+"""tests/bench/data --upgrade: how long PostgreSQL takes no writes in data move --convert.
 
 Both Pis have this machine's PostgreSQL, and only say that their releases differ. It is a program of
 its own, because it needs the lab's flock.py and not the one beside it."""
@@ -82,7 +82,8 @@ def measure(report: Report, house: House, rounds: int) -> None:
             "begins", "ends", "runuser", "-u", "postgres", "--", "env", "-C", "/",
             f"PATH={PSQL.parent}:/usr/bin", "sh", "-ec", BY_HAND, "sh",
             old.state / "instances/postgres.0"))
-        ours.append(time_between("Stopping", "is ready", house.ssh, "covey@pi1", "data", "upgrade"))
+        ours.append(time_between("Stopping", "is ready", house.ssh, "covey@pi1",
+                                 "data", "move", "--all", "--convert"))
         assert sql("SELECT count(*) FROM orders") == str(ROWS)
         old = new
     peer = median(by_hand)

@@ -114,7 +114,8 @@ class Shop(App):
         """Returns the seconds without orders, and those of the app's start among them."""
         home, primary = self.await_rest()
         while (home is primary) != (is_primary == has_app):
-            self.run("data", "switchover", "postgres")
+            standby = next(name for name, pi in self.flock.pis.items() if pi is not primary)
+            self.run("data", "move", "postgres", standby)
             home, primary = self.await_rest()
         victim = next(pi for pi in self.flock.pis.values() if (pi is primary) == is_primary)
         cut = time.monotonic()

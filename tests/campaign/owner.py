@@ -1,6 +1,7 @@
 """What the owner does. Faults happen meanwhile, so each command may fail; the apps record what
 Covey has promised. A command takes a Pi, the name of an app and a random generator."""
 
+import contextlib
 import itertools
 import re
 import signal
@@ -8,7 +9,7 @@ import time
 
 import apps
 from apps import App
-from flock import eventually
+from flock import NoAnswer, eventually
 from house import require
 
 PATIENCE = ("--timeout", "240")
@@ -77,7 +78,10 @@ class Owner:
         self.house.agentctl(pi, "vip", "move", "front", random.choice(self.house.names))
 
     def switch_over(self, pi, *_):
-        self.house.agentctl(pi, "data", "switchover", "postgres")
+        with contextlib.suppress(NoAnswer):
+            for pair in pi.status().get("pairs", []):
+                if pair["state"] == "paired":
+                    self.house.agentctl(pi, "data", "move", "postgres", pair["standby"])
 
     def rotate_keys(self, *_):
         self.house.agentctl(self.key_holder, "keys", "rotate")
@@ -99,7 +103,7 @@ class Owner:
         copied = app.listed_at if apps.STORES[name] == "memory" else time.monotonic()
         if copy := self.backup(pi, name, random):
             span = app.allow_loss(copied)
-            if self.house.agentctl(pi, *PATIENCE, "data", "restore", name, copy).returncode == 0:
+            if self.house.agentctl(pi, *PATIENCE, "restore", name, copy).returncode == 0:
                 span[1] = time.monotonic()
 
     # ---- after the faults ----
@@ -184,7 +188,7 @@ class Owner:
         self.house.insist(pi, "join", "-", text=token)
         self.house.insist(survivor, *PATIENCE, "wait", f"members={len(self.house.pis)}")
         self.undo()
-        rescues = [("data", "restore", item["workload"]) for item in survivor.items("data")
+        rescues = [("restore", item["workload"]) for item in survivor.items("data")
                    if item["state"] == "waiting" and item["workload"] in apps.STORES]
         if "--accept-loss" in str(survivor.status()["pairs"]):
             rescues.append(("restore", "postgres", "--accept-loss"))

@@ -172,7 +172,7 @@ class Sabotage(unittest.TestCase):
             self.expect("converges alone", self.checks.converges)
 
     def test_6_commands_and_agents(self):
-        self.expect("commands work", self.house.insist, self.pi1, "data", "restore", "unknown")
+        self.expect("commands work", self.house.insist, self.pi1, "restore", "unknown")
         with mock.patch("house.COMMAND_S", 1):
             self.expect("commands end", self.house.agentctl, self.pi1, "wait", "members=9")
         with mock.patch("checks.DESCRIPTORS_MAX", 3):

@@ -118,7 +118,7 @@ class Datastore(FlockTest):
 
     def test_2_a_running_server_goes_back_and_forth(self) -> None:
         self.pi2.sql("UPDATE kine SET value = 'later' WHERE name = 'secret'")
-        self.flock.must(self.pi1, "data", "restore", "k3s")
+        self.flock.must(self.pi1, "restore", "k3s", self.item()["copies"][0]["id"])
         self.restored([(SECRET,)])
         aside = self.item()["others"][0]["id"]
         self.flock.must(self.pi1, "restore", "k3s", aside)
@@ -138,10 +138,10 @@ class Datastore(FlockTest):
         old = self.item()["copies"][0]
         self.flock.must(self.pi1, "restore", "k3s", "--empty")
         eventually(lambda: self.item()["copies"][0]["folder"] != old["folder"], self.pi2.events, 60)
-        refused = self.pi1.ctl("data", "restore", "k3s")
+        refused = self.pi1.ctl("restore", "k3s")
         self.assertNotEqual(refused.status, 0)
-        self.assertIn(old["id"], refused.stderr)
-        self.flock.must(self.pi1, "data", "restore", "k3s", old["id"])
+        self.assertIn(old["id"], refused.stdout + refused.stderr)
+        self.flock.must(self.pi1, "restore", "k3s", old["id"])
         self.restored([(SECRET,)])
 
     def says(self, *words: str) -> None:
@@ -185,7 +185,7 @@ class Datastore(FlockTest):
         self.pi2.sql("UPDATE kine SET value = 'after it' WHERE name = 'secret'")
         copy = max(other["id"] for other in self.item()["others"])
         install("--version", VERSION)
-        self.flock.must(self.pi1, "data", "restore", "k3s", copy)
+        self.flock.must(self.pi1, "restore", "k3s", copy)
         self.restored([("before the upgrade",)])
         self.assertEqual(installed(), VERSION)
         self.says("resolved", "is not downgraded")
@@ -197,7 +197,7 @@ class Datastore(FlockTest):
         self.flock.push({"apps/home/k3s.yaml": K3S.replace(", agents: {k3s: agent}", "")})
         before = eventually(lambda: starts.exists() and starts.read_text(), self.pi1.events, 60)
         self.flock.must(self.pi1, "data", "backup", "k3s")
-        self.flock.must(self.pi1, "data", "restore", "k3s", self.item()["copies"][0]["id"])
+        self.flock.must(self.pi1, "restore", "k3s", self.item()["copies"][0]["id"])
         eventually(lambda: starts.read_text() != before, self.pi1.events, 120)
         self.flock.push({"apps/home/k3s.yaml": K3S})
         eventually(lambda: len(self.pi1.status()["k3s"]) == 1, self.pi1.events)

@@ -111,7 +111,7 @@ class Volumes(FlockTest):
 
     def test_4_a_lost_volume_is_restored(self) -> None:
         shutil.rmtree(self.directory)
-        self.flock.must(self.pi1, "data", "restore", NAME)
+        self.flock.must(self.pi1, "restore", NAME, self.item()["copies"][0]["id"])
         self.pod_reads("20 orders")
         self.assertEqual((self.directory / "orders").stat().st_uid, 999)
 
@@ -121,13 +121,13 @@ class Volumes(FlockTest):
         self.flock.must(self.pi1, "data", "backup", NAME)
         (self.directory / "orders").write_text("21 orders")
         folder = self.item()["copies"][0]["folder"]
-        failed = self.pi1.ctl("data", "restore", NAME)
+        failed = self.pi1.ctl("restore", NAME, self.item()["copies"][0]["id"])
         self.assertIn("broken", failed.stderr)
         self.assertNotEqual(failed.status, 0)
         self.pod_reads("21 orders")
         self.assertEqual(self.item()["folder"], folder)
         self.annotate("covey.dev/restore-command=cat >/data/orders")
-        self.flock.must(self.pi1, "data", "restore", NAME)
+        self.flock.must(self.pi1, "restore", NAME, self.item()["copies"][0]["id"])
         self.pod_reads("20 orders")
         aside = Path(self.pi2.root, self.item()["others"][0]["path"][1:])
         self.assertEqual((aside / "orders").read_text(), "21 orders")

@@ -174,6 +174,10 @@ class Pi:
     def items_of(self, *command):
         return self.json(*command)["items"]
 
+    def newest_copy(self, name):
+        """The id of the newest copy or dump of a workload."""
+        return self.items_of("data", "list", name)[0]["copies"][0]["id"]
+
     def member(self, name):
         """A node as this one sees it."""
         return next((m for m in self.items("members") if m["name"] == name), None)

@@ -90,7 +90,7 @@ class OffsiteTest(data_lab.DataTest):
                 self.pi1.kill(signal.SIGTERM)
             elif line.endswith("systemctl start agentd"):
                 self.pi1.start()
-            elif " offsite recover " in line:
+            elif " restore --identity " in line:
                 printed += self.flock.must(self.pi1, *shlex.split(line)[3:], "--state-dir",
                                            str(self.pi1.state), input=PASSWORD + "\n").stdout
             else:
@@ -111,7 +111,7 @@ class OffsiteTest(data_lab.DataTest):
                    check=check, input="", env={**os.environ, **variables})
 
     def fetch(self, name: str, path: str, *version: str) -> str:
-        return self.on_pi1("file", "get", name, path, *version, "--to", "-").stdout
+        return self.on_pi1("data", "export", name, "--file", path, *version, "--to", "-").stdout
 
     def check_repair(self, name: str, damage: Callable[[], None]) -> None:
         """@damage hits the largest pack. It has a photo that the Pi still has, and a letter that
@@ -124,7 +124,7 @@ class OffsiteTest(data_lab.DataTest):
         snapshot = json.loads(listed)["items"][0]["id"]
         (self.home(name) / "letter").unlink()
         damage()
-        self.assertIn("files are damaged", self.on_pi1("offsite", "repair").stderr)
+        self.assertIn("files are damaged", self.on_pi1("offsite", "backup", "--repair").stderr)
         self.assertEqual(self.fetch(name, "letter", snapshot), letter)
         self.assertTrue(self.fetch(name, "photo", snapshot) == photo)
         self.says("All good")

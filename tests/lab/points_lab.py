@@ -18,7 +18,7 @@ def write(note: str) -> str:
 
 def advice(said: str) -> list[str]:
     """The words of the first command that @said names for a restore."""
-    found = re.search(r"(?:(?<=\.local )|(?<=agentctl ))(?:points )?restore \S+ \w+", said)
+    found = re.search(r"(?:(?<=\.local )|(?<=agentctl ))restore \S+ \w+", said)
     assert found, said
     return found[0].split()
 
@@ -27,13 +27,15 @@ class PointsTest(LinkTest):
     def state(self, app: str = "shop") -> list[str]:
         return self.inside(app, READ).split()
 
-    def points(self, *words: str, **options: object) -> str:
-        done = self.shell("points", *words, **options)
-        print("points", *words, "\n" + done.stdout + done.stderr, flush=True)
+    def restore(self, *words: str, **options: object) -> str:
+        done = self.shell("restore", *words, **{"input": "", **options})
+        print("restore", *words, "\n" + done.stdout + done.stderr, flush=True)
         return done.stdout + done.stderr
 
     def listed(self, app: str = "shop", pi: str = "pi1") -> list[dict]:
-        return json.loads(self.shell("points", "list", app, "-o", "json", pi=pi).stdout)["items"]
+        done = self.shell("restore", app, "--list", "-o", "json", pi=pi)
+        return json.loads(done.stdout)["items"]
 
     def create(self, app: str = "shop", pi: str = "pi1") -> str:
-        return json.loads(self.shell("points", "create", app, "-o", "json", pi=pi).stdout)["id"]
+        done = self.shell("data", "backup", app, "--with-db", "-o", "json", pi=pi)
+        return json.loads(done.stdout)["id"]

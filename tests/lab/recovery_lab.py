@@ -1,4 +1,4 @@
-"""What the tests of add offsite and offsite recover share: a USB disk, and a new cluster."""
+"""What the tests of add offsite and restore --sheet share: a USB disk, and a new cluster."""
 
 import hashlib
 import os

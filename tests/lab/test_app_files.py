@@ -147,7 +147,7 @@ class AppFiles(SafeTest):
 
         self.flock.must(home, "data", "backup", "diary")
         self.sh("diary", "rm db.sqlite3*")
-        self.flock.must(home, "data", "restore", "diary")
+        self.flock.must(home, "restore", "diary", home.newest_copy("diary"))
         check("1", "a b release")
 
     def test_3_a_release_step_beside_a_version_without_data(self) -> None:

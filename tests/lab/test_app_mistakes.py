@@ -15,7 +15,8 @@ class Mistakes(SafeTest):
                            "version": "1"})
         self.flock.must(self.pi1, "wait", "settled")
         for procfile in (WEB, WEB + "release: true\n"):
-            self.flock.must(self.pi1, "data", "new", "list")  # an empty folder needs that stop
+            # An empty folder needs that stop.
+            self.flock.must(self.pi1, "restore", "list", "--empty")
             self.add("list", "milk")
             said = self.push("list", {"Procfile": procfile, "version": "broken"}, succeeds=False)
             self.assertNotIn("untried", said)

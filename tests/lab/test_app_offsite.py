@@ -31,7 +31,8 @@ class AppOffsite(SafeTest, OffsiteTest):
         self.backed_up()
         self.ask("add('b')")  # this row is only in the write-ahead log
         self.on_pi1("offsite", "backup")
-        self.refused("its path is app/static/photo", "file", "list", "diary", "static/photo")
+        self.refused("its path is app/static/photo", "data", "list", "diary",
+                     "--file", "static/photo")
 
         self.burn()
         *rebuild, restore, wait = block("Recover the first Pi itself").splitlines()

@@ -179,13 +179,13 @@ class Restore(CurrentTest):
         eventually(lambda: "lacks at most" in other.ctl("status").stdout, other.headline)
         eventually(lambda: "restore --all" in other.ctl("status").stdout, other.headline)
         self.assertEqual(self.running(other), [])
-        done = json.loads(self.flock.must(other, "data", "restore", "--all", "-o", "json").stdout)
+        done = json.loads(self.flock.must(other, "restore", "--all", "-o", "json").stdout)
         self.assertEqual([(item["name"], item["missingSeconds"] > 0) for item in done["items"]],
                          [("busy.0", True), ("idle.0", True)])
         for app in ("idle", "busy"):
             self.expect(app, "/notes", "first")
             self.add(app, "second")
-        self.assertIn("current copy already", other.ctl("data", "restore", "idle").stderr)
+        self.assertIn("current copy already", other.ctl("restore", "idle", "current").stderr)
 
         self.flock.power_on(home)
         eventually(lambda: home.has_event("busy.0", "has writes that the copy lacked"), home.events)
@@ -226,7 +226,7 @@ class Redis(CurrentTest):
         self.flock.await_votes()
         self.flock.power_off(other)
         eventually(lambda: "agentctl restore" in home.headline(), home.headline)
-        self.flock.must(home, "data", "restore", "--all")
+        self.flock.must(home, "restore", "--all")
         self.assertEqual(self.redis(home, "get key"), "copied")
 
 
@@ -268,7 +268,7 @@ class Failover(CurrentTest):
         self.flock.power_on(home)
         eventually(lambda: "may have taken it over" in home.headline(), home.headline)
         self.assertEqual(self.running(home), [])
-        self.flock.must(home, "data", "promote", "notes", "--accept-loss")
+        self.flock.must(home, "restore", "notes", "--accept-loss")
         self.expect("notes", "/notes", "first")
         self.flock.power_on(other)
         eventually(lambda: f"{other.name} has another one" in other.ctl("status").stdout,

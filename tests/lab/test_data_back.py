@@ -28,7 +28,7 @@ class Back(data_lab.DataTest):
         self.flock.push({"apps/old/app.yaml": None, **notes("new", data="keep")})
         self.waits("new", "agentctl restore new")
         self.assertIn("new.0 waits for it", self.item("old")["note"])
-        self.must("data", "restore", "new", "old")
+        self.must("restore", "new", "old")
         self.assertEqual(self.names("new"), ["old", "new"])
         self.must("data", "move", "new", self.flock.other(self.kept("new")).name)
 

@@ -64,15 +64,10 @@ class Commands(data_lab.DataTest):
             os.utime(path, (time.time() - 5 * 86400,) * 2)
         self.assertRegex(self.must("data", "list", "notes").stdout,
                          r"aside-\d+ +pi2 .* set aside; last changed 5d ago")
-        # The copy and the move may be of the same second.
-        later = aside.with_name(str(int(aside.name) + 1))
-        aside.with_suffix(".id").rename(later.with_suffix(".id"))
-        aside.rename(later)
-        self.assertIn("from before the last move or restore of notes.0",
-                      self.flock.must(self.pi2, "data", "restore", "notes").stderr)
+        self.flock.must(self.pi2, "restore", "notes", self.pi2.newest_copy("notes") + "@pi1")
         self.assertEqual(self.file().read_text(), "first")
         undo = next(o for o in self.item("notes")["others"] if o["node"] == "pi1")
-        self.must("data", "restore", "notes", f"{undo['id']}@pi1")
+        self.must("restore", "notes", f"{undo['id']}@pi1")
         self.assertEqual(self.file().read_text(), "second")
 
     def test_4_a_damaged_copy_changes_nothing(self):
@@ -87,7 +82,7 @@ class Commands(data_lab.DataTest):
         stored.unlink()  # it may be a hard link to that of an older copy
         stored.write_text("sec0nd")
         before = self.pi1.processes()
-        self.refused("Nothing has changed", "data", "restore", "notes")
+        self.refused("Nothing has changed", "restore", "notes", f"{copy['id']}@{copy['node']}")
         self.assertEqual((self.pi1.processes(), self.file().read_text()), (before, "second"))
         self.assertRegex(self.must("data", "list", "notes").stdout, f"{copy['id']} .* damaged")
         # A new backup replaces the damaged one. It locks the folder of the copies until it has
@@ -103,17 +98,17 @@ class Commands(data_lab.DataTest):
     def test_5_copies_of_a_new_folder_do_not_outrank_the_old(self):
         self.must("data", "backup", "notes")
         old = self.item("notes")["copies"][0]["id"]
-        self.must("data", "new", "notes")
+        self.must("restore", "notes", "--empty")
         self.assertFalse(self.file().exists())
         folder = self.item("notes")["folder"]
         eventually(lambda: folder in [i["folder"] for i in self.pi2.items("data")],
                    "pi2, which takes the copy, does not know the new folder")
         self.must("data", "backup", "notes")
-        advice = self.refused("earlier folder", "data", "restore", "notes")
-        command = advice.partition("folder: agentctl ")[2].partition(". ")[0]
-        self.assertIn(old, command)
-        self.assertRegex(advice, rf"present one: agentctl restore notes.0 (?!{old})")
-        self.must(*command.split())
+        asked = self.pi1.ctl("restore", "notes")
+        self.assertEqual(asked.status, 6, asked.stderr)
+        self.assertFalse(self.file().exists())
+        self.assertIn(old, self.must("data", "list", "notes").stdout)
+        self.must("restore", "notes", old)
         self.assertEqual(self.file().read_text(), "second")
 
     def test_6_export(self):
@@ -128,7 +123,7 @@ class Commands(data_lab.DataTest):
         self.refused("exists already", "data", "export", "notes", "--to", str(archive))
         self.file().write_text("third")
         (usb / "cut").write_bytes(archive.read_bytes()[:-9])
-        self.refused("nothing has changed", "data", "restore", "notes", "--from", str(usb / "cut"))
+        self.refused("nothing has changed", "restore", "notes", "--from", str(usb / "cut"))
         self.assertEqual(self.file().read_text(), "third")
         self.type(restore)
         self.assertEqual(self.file().read_text(), "second")
@@ -142,9 +137,9 @@ class Commands(data_lab.DataTest):
         shutil.copytree(self.file().parent, old, symlinks=True)
         self.file().write_text("third")
         for wrong, words in ((old.parent, "nor a data folder"), (self.file().parent, "in use")):
-            self.assertIn(words, pi.ctl("data", "restore", "notes", "--from", str(wrong)).stderr)
+            self.assertIn(words, pi.ctl("restore", "notes", "--from", str(wrong)).stderr)
         self.assertEqual(self.file().read_text(), "third")
-        self.flock.must(pi, "data", "restore", "notes", "--from", str(old))
+        self.flock.must(pi, "restore", "notes", "--from", str(old))
         self.assertEqual([self.file().read_text(), (old / "note").read_text()], ["second"] * 2)
         self.assertEqual(os.readlink(self.file().with_name("link")), "/etc/passwd")
 
@@ -159,7 +154,7 @@ class Commands(data_lab.DataTest):
         (old / "note").write_text("broken")
         restore = self.enterContext(subprocess.Popen(
             [flock.programs / "agentctl", "--socket", pi.run / "agent.sock", "--timeout", "60",
-             "data", "restore", "notes", "--from", old],
+             "restore", "notes", "--from", old],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
         self.addCleanup(restore.kill)
         crash = next((line for line in restore.stdout if "has crashed" in line), "")

@@ -40,7 +40,7 @@ class Dump(CopyTest):
         eventually((home / "rows").exists, "it has not started")
         (home / "rows").write_text("orders\n")
         self.copy_with("db", "dump", "orders\n")
-        self.flock.must(self.pi1, "data", "new", "db")
+        self.flock.must(self.pi1, "restore", "db", "--empty")
         old = self.copy_with("db", "dump", "orders\n").parent
         first = eventually(
             lambda: [c for c in self.copies("db") if c.parent != old], "no new dump"
@@ -49,7 +49,7 @@ class Dump(CopyTest):
         dump = self.copies("db", folder=old.name)[-1]
         self.assertEqual((dump / "files/dump").read_text(), "orders\n")
 
-        failed = self.pi2.ctl("data", "restore", "db", dump.name)
+        failed = self.pi2.ctl("restore", "db", dump.name)
         self.assertIn("backup.restore ended with exit code 3", failed.stderr)
         self.assertIn("it broke", self.pi2.ctl("logs", "db").stdout)
         self.assertEqual((home / "rows").read_text(), "")
@@ -60,7 +60,7 @@ class Dump(CopyTest):
                 )
             }
         )
-        self.flock.must(self.pi2, "data", "restore", "db", dump.name)
+        self.flock.must(self.pi2, "restore", "db", dump.name)
         self.assertEqual((home / "rows").read_text(), "orders\nhunter2\n")
         self.assertEqual(list(self.pi1.state.glob("instances/*.restore")), [])
 
@@ -71,7 +71,7 @@ class Dump(CopyTest):
         (home / "rows").write_text("newer")
         dump = self.copies("db")[-1].name
         socket = self.pi1.run / "agent.sock"
-        command = [flock.programs / "agentctl", "--socket", socket, "data", "restore", "db", dump]
+        command = [flock.programs / "agentctl", "--socket", socket, "restore", "db", dump]
         with subprocess.Popen(command, stderr=subprocess.DEVNULL) as restore:
             eventually((job / "home/rows").exists, "backup.restore has not started")
             self.pi1.kill()

@@ -45,7 +45,7 @@ class Interrupted(data_lab.DataTest):
 
     def start(self, pi: flock.Pi, *arguments: str) -> subprocess.Popen:
         command = self.enterContext(subprocess.Popen(
-            [flock.programs / "agentctl", "--socket", pi.run / "agent.sock", "data", *arguments],
+            [flock.programs / "agentctl", "--socket", pi.run / "agent.sock", *arguments],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
         self.addCleanup(command.kill)
         return command
@@ -56,7 +56,7 @@ class Interrupted(data_lab.DataTest):
             (self.folder / "slow").touch()
         else:
             (self.folder / "large").write_bytes(os.urandom(8 << 20))
-        command = self.start(self.source, "move", "rows", self.target.name)
+        command = self.start(self.source, "data", "move", "rows", self.target.name)
         self.reaches(step)
         return command
 
@@ -82,7 +82,7 @@ class Interrupted(data_lab.DataTest):
 
     def test_ctrl_c_cancels(self):
         command = self.move_until("copy")
-        self.refused("agentctl restore rows.0 --cancel", "data", "new", "rows")
+        self.refused("agentctl restore rows.0 --cancel", "restore", "rows", "--empty")
         command.send_signal(signal.SIGINT)
         self.assertIn("it was cancelled. Nothing has changed", command.communicate()[0])
         self.ends_on(self.source)
@@ -124,7 +124,7 @@ class Interrupted(data_lab.DataTest):
         before = claims.read_bytes()
         (self.folder / "old").touch()
         self.power_off(self.target)
-        self.flock.must(self.source, "data", "new", "rows")
+        self.flock.must(self.source, "restore", "rows", "--empty")
         self.power_off(self.source)
         claims.write_bytes(before)
         (self.source.state / "logs/rows.0/log").unlink()  # it has rows of the new folder
@@ -137,7 +137,8 @@ class Interrupted(data_lab.DataTest):
     def test_the_pi_loses_power_during_a_restore(self):
         self.must("data", "backup", "rows")
         (self.folder / "slow").touch()
-        command = self.start(self.target, "restore", "rows")
+        copy = self.item("rows")["copies"][0]
+        command = self.start(self.target, "restore", "rows", f"{copy['id']}@{copy['node']}")
         self.reaches("stop")
         self.power_off(self.source)
         self.power_on(self.source)
@@ -162,11 +163,11 @@ class Interrupted(data_lab.DataTest):
         (self.folder / "newer").write_text("than the copy")
         self.power_off(self.source)
         self.waits("rows", self.source.name)
-        self.must("data", "restore", "rows")
+        self.must("restore", "rows")
         self.power_on(self.source)
         eventually(lambda: "Both are kept" in self.target.headline(), self.target.headline)
         self.assertIs(self.kept("rows"), self.target)
-        self.must("data", "restore", "rows", f"folder-on-{self.source.name}")
+        self.must("restore", "rows", f"folder-on-{self.source.name}")
         self.assertEqual((self.kept("rows").state / "instances/rows.0/newer").read_text(),
                          "than the copy")
         self.flock.settle()

@@ -63,11 +63,9 @@ class Verify(CopyTest, DataTest):
         intact = (home / "notes.db").read_bytes()
         (home / "notes.db").write_bytes(intact[:-4096] + bytes(4096))
         self.must("data", "backup", "notes")
-        self.refused("notes.db fails SQLite's integrity check", "data", "verify", "notes")
+        self.refused("notes.db fails SQLite's integrity check", "restore", "notes", "--verify")
         self.reports("the backup of notes.0 does not restore: notes.db", "BackupNotVerified")
         self.assertIn("failed its verification", self.must("data", "list", "notes").stdout)
-        self.refused(f"restore notes.0 {self.copies('notes')[-2].name}@pi2",
-                     "data", "restore", "notes")
         self.pi2.kill()
         self.pi2.start()
         eventually(lambda: "does not restore" in self.pi2.headline(), self.pi2.headline)
@@ -108,7 +106,7 @@ class Verify(CopyTest, DataTest):
         os.truncate(home / "rows", 0)
         self.must("data", "backup", "notes")
         self.assertLess(len(self.copies("notes")), 28)
-        self.must("data", "restore", "notes", good.name)
+        self.must("restore", "notes", good.name)
         self.assertEqual((home / "rows").read_text(), "a photo")
         for name in ("rows", "notes.db"):
             self.assertEqual(os.getxattr(home / name, "user.rating"), b"5")
@@ -121,7 +119,7 @@ class Verify(CopyTest, DataTest):
         rows = self.pi1.state / "instances/db.0/rows"
         dump = hook(f"cp {rows} dump")
         self.deploy("db", **dump, schedule="@yearly", restore=hook("echo ERROR: no role; exit 1"))
-        self.refused("agentctl data backup db.0", "data", "verify", "db")
+        self.refused("agentctl data backup db.0", "restore", "db", "--verify")
         self.assertIn("has a new copy", self.must("data", "backup", "db").stdout)
         self.reports("does not restore: backup.restore: ERROR: no role", "BackupNotVerified")
         self.deploy("db", **dump, schedule="@yearly", restore=hook('cp "$BACKUP_DIR/dump" rows'))
@@ -182,7 +180,7 @@ class Verify(CopyTest, DataTest):
         self.flock.push(manifest("late", schedule="@every 1s"))
         eventually(is_receiving, self.pi1.events)
         with ThreadPoolExecutor() as pool:
-            verify = pool.submit(self.must, "data", "verify", "late")
+            verify = pool.submit(self.must, "restore", "late", "--verify")
             eventually(lambda: verify.done() or "operation" in self.item("late"), "no operation")
             fcntl.flock(lock, fcntl.LOCK_UN)
         self.assertIn("restores", verify.result().stdout)

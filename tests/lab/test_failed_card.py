@@ -64,7 +64,7 @@ class ReadOnly(DataTest):
 
         archive = self.flock.folder / "good.tar.gz"
         self.must("data", "backup", "good")
-        self.must("data", "verify", "good")
+        self.must("restore", "good", "--verify")
         self.assertIn("another Pi", self.pi2.ctl("data", "export", "good", "--to", archive).stderr)
         self.must("data", "export", "good", "--to", str(archive))
         with tarfile.open(archive) as tar:
@@ -152,7 +152,8 @@ class Hung(DataTest):
             eventually(lambda: dict(well.processes()).get("bot.0"), well.headline)
             self.assertFalse(os.path.exists(f"/proc/{pid}/exe"), "it runs twice")
             self.assertIs(self.flock.owner(), well)
-            self.assertIn("hangs", well.ctl("data", "new", "notes", "--node", sick.name).stderr)
+            self.assertIn("hangs",
+                          well.ctl("restore", "notes", "--empty", "--node", sick.name).stderr)
         self.flock.settle()
         self.assertEqual(len(sick.has_event("because its disk hangs")), 1)
         self.flock.must(well, "drain")

@@ -49,22 +49,28 @@ class File(data_lab.DataTest):
             printed = self.type(data_lab.block("Read an old version of a file").strip())
         self.assertEqual(printed.count(" pi2 "), 2 + printed.count("from pi2 "), printed)
         self.assertEqual((here / "started.txt").read_text(), "the second")
-        self.refused("exists already", "file", "get", "notes", "started.txt", "--to", str(here))
-        self.must("file", "get", "notes", f"{home}/started.txt", first, "--to", f"{here}/first")
+        self.refused("exists already", "data", "export", "notes", "--file", "started.txt",
+                     "--to", str(here))
+        self.must("data", "export", "notes", "--file", f"{home}/started.txt", first,
+                  "--to", f"{here}/first")
         self.assertEqual((here / "first").read_text(), "first")
         self.assertEqual((here / "first").stat().st_mode & 0o7000, 0)
-        self.assertEqual(self.must("file", "get", "notes", ODD, "--to", "-").stdout, "odd")
-        self.flock.must(self.pi2, "file", "get", "notes", "a [b]*/", "--to", str(here))
+        self.assertEqual(self.must("data", "export", "notes", "--file", ODD, "--to", "-").stdout,
+                         "odd")
+        self.flock.must(self.pi2, "data", "export", "notes", "--file", "a [b]*/", "--to", str(here))
         self.assertEqual((here / ODD).read_text(), "odd")
         self.assertEqual(self.pi1.processes(), processes)
         self.assertFalse((home / "started.txt").exists())
 
     def test_2_nothing_outside_the_folder_is_shown(self):
-        self.refused("found in no backup", "file", "list", "notes", "way-out/passwd")
-        self.refused("a path inside the data folder", "file", "get", "notes", "../info")
-        self.refused("has no version 0bad", "file", "get", "notes", "started.txt", "0bad")
+        self.refused("found in no backup", "data", "list", "notes", "--file", "way-out/passwd")
+        self.refused("a path inside the data folder", "data", "export", "notes",
+                     "--file", "../info")
+        self.refused("has no version 0bad", "data", "export", "notes", "--file", "started.txt",
+                     "0bad")
         group = (self.pi1.run / "agent.sock").stat().st_gid
-        said = self.pi1.ctl("file", "list", "notes", "started.txt", user="nobody", group=group)
+        said = self.pi1.ctl("data", "list", "notes", "--file", "started.txt", user="nobody",
+                            group=group)
         self.assertIn("only root", said.stderr)
 
     def test_2a_a_folder_that_was_set_aside(self):
@@ -78,14 +84,16 @@ class File(data_lab.DataTest):
             db.executescript("pragma journal_mode=wal; create table t(x); insert into t values(7)")
             for name in ("n.db", "n.db-wal"):
                 shutil.copy(self.flock.folder / name, home)
-        self.must("data", "restore", "notes", copy)
+        self.must("restore", "notes", f"{copy}@pi2")
         aside = self.item("notes")["others"][0]["id"]
-        got = self.must("file", "get", "notes", "note", "--to", "-")
+        got = self.must("data", "export", "notes", "--file", "note", "--to", "-")
         self.assertEqual(got.stdout, "backed up")
         self.assertIn(f"is from {copy}", got.stderr)
-        self.refused("not set aside", "file", "get", "notes", "n.db", "--to", str(here))
-        self.refused("without n.db-wal", "file", "get", "notes", "n.db", aside, "--to", "-")
-        self.must("file", "get", "notes", "n.db", aside, "--to", f"{here}/other.db")
+        self.refused("not set aside", "data", "export", "notes", "--file", "n.db",
+                     "--to", str(here))
+        self.refused("without n.db-wal", "data", "export", "notes", "--file", "n.db", aside,
+                     "--to", "-")
+        self.must("data", "export", "notes", "--file", "n.db", aside, "--to", f"{here}/other.db")
         with contextlib.closing(sqlite3.connect(here / "other.db")) as db:
             self.assertEqual(db.execute("select x from t").fetchall(), [(7,)])
 

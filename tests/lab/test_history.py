@@ -45,7 +45,8 @@ class History(flock.FlockTest):
         self.flock.must(self.pi1, "data", "backup", "prometheus")
         self.give_data(self.pi1)
         self.flock.must(self.pi1, "wait", f"commit={self.commit}")
-        self.flock.must(self.pi1, "data", "restore", "prometheus", "--node", "pi1")
+        self.flock.must(self.pi1, "restore", "prometheus", self.pi1.newest_copy("prometheus"),
+                        "--node", "pi1")
 
         def answer() -> str:
             return self.flock.inside(

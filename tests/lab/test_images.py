@@ -157,7 +157,7 @@ class Images(ImageTest):
         self.assertIn("is stopped",
                       self.image("update", "six", self.registry.push("six:2", damaging)))
         said = self.shell("start", "six", check=False).stderr
-        self.shell(*re.search(r"data restore six\S* \w+", said)[0].split())
+        self.shell(*re.search(r"restore six\S* \w+", said)[0].split())
         self.image("update", "six", ":1")
         self.shell("start", "six")
         self.assertEqual(self.notes("six"), ["a", "precious"])

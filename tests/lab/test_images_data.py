@@ -173,7 +173,7 @@ class Data(ImageTest):
         with self.writing():
             self.flock.power_off(dead)  # and it never returns
             eventually(lambda: "restore" in other.ctl("status").stdout, other.headline, LONG_S)
-            self.flock.must(other, "data", "restore", "--all")
+            self.flock.must(other, "restore", "--all")
         self.written.update(confirmed)  # a copy may lack the last seconds
         self.assert_whole()
 

@@ -73,9 +73,9 @@ class LateMember(AppTest, Page):
         self.flock.power_on(self.pi2)
         self.flock.must(self.pi2, "node", "revoke", "pi1", "--force")
         self.expect_address(self.pi2)
-        self.flock.must(self.pi2, "data", "restore", "notes")
+        self.flock.must(self.pi2, "restore", "notes")
         self.expect("notes", "/WORD", "v1 hidden")
-        self.assertIn("the secret private", self.pi2.ctl("data", "new", "own").stderr)
+        self.assertIn("the secret private", self.pi2.ctl("restore", "own", "--empty").stderr)
         file = self.flock.desired / "apps/own/old.yaml"
         self.flock.must(self.pi2, "secret", "rotate", str(file))
         self.assertRegex(file.read_text(), r'scope: Cluster\s+recipients:\s+- node: "pi2"')

@@ -108,7 +108,8 @@ class Ledger(LinkTest):
                    lambda: self.shell("data", "list", "rabbitmq", pi=home.name).stdout)
         self.assertIn(f"restore rabbitmq folder-on-{home.name}",
                       self.shell("restore", "rabbitmq", "--list", pi=home.name).stdout)
-        point = json.loads(self.shell("points", "create", "rabbitmq", "-o", "json").stdout)["id"]
+        made = self.shell("data", "backup", "rabbitmq", "--with-db", "-o", "json")
+        point = json.loads(made.stdout)["id"]
         plan = self.shell("restore", "rabbitmq", point, "--dry-run").stdout
         self.assertIn("will come again", plan)
         self.shell("data", "remove", "rabbitmq", f"folder-on-{home.name}", "--yes", pi=home.name)

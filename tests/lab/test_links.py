@@ -51,16 +51,16 @@ class Links(LinkTest):
         self.refused("import APP < FILE", "db", "import", "shop", "shop.dump")
         self.refused("not linked", "db", "open", "shpo")
         self.refused("not linked", "db", "unlink", "shpo")
-        self.refused("no import or restore", "db", "undo", "shop")
+        self.refused("no restore or import", "restore", "shop", "--undo")
         self.refused("First run: db unlink", "destroy", "postgres", "--yes")
         self.refused("prometheus, grafana", "destroy", "monitoring", "--yes")
         failed = self.db("open", "shop", input="SELEC 1;\nSELECT 2;\n", check=False)
         self.assertEqual((failed.returncode, failed.stdout), (3, ""))
-        self.refused("add --yes", "db", "delete", "shop")
-        self.refused("still uses", "db", "delete", "shop", "--yes")
+        self.refused("add --yes", "db", "remove", "shop")
+        self.refused("still uses", "db", "remove", "shop", "--yes")
         self.assertIn("if you meant shop", self.shell("add", "postgres", "--for", "shopp").stderr)
         self.db("unlink", "shopp")
-        self.db("delete", "shopp", "--yes")
+        self.db("remove", "shopp", "--yes")
         self.assertNotIn("shopp", self.in_cluster("ls-tree", "-r", "main") + self.db("list").stdout)
 
     def test_4_an_import_is_whole_or_nothing(self) -> None:
@@ -78,24 +78,24 @@ class Links(LinkTest):
             done = self.db_with_bytes("import", "my-blog", "--yes", dump=good)
             self.assertEqual(self.sql("my-blog", NOTES), notes, done.stderr)
         self.assertIn(b"add --yes", self.db_with_bytes("import", "my-blog", dump=dump).stderr)
-        self.db("undo", "my-blog")
+        self.shell("restore", "my-blog", "--undo")
         self.assertEqual(self.db("open", "my-blog", "--", "-Atc", NOTES).stdout, "a\n")
         self.assertIn("permission denied",
                       self.sql("shop", NOTES, "${DATABASE_URL%/*}/app_my_blog"))
 
     def test_5_one_app_is_restored_alone(self) -> None:
         self.shell("data", "backup", "postgres")
-        for pi, options in (("pi1", ()), ("pi2", ("--yes",))):
+        dump = self.pi1.newest_copy("postgres")
+        for pi in ("pi1", "pi2"):
             self.sql("shop", "DROP TABLE notes")
             self.sql("my-blog", f"INSERT INTO notes VALUES ('{pi}')")
             self.inside("shop", "psql $DATABASE_URL -c 'SELECT pg_sleep(999)' >/dev/null 2>&1 &")
-            self.db("restore", "shop", *options, pi=pi)
+            self.shell("restore", "shop", dump, "--only", "db", pi=pi)
             self.assertEqual(self.sql("shop", NOTES), "a b")
         self.assertEqual(self.sql("my-blog", NOTES), "a pi1 pi2")
-        self.refused("add --yes", "db", "restore", "shop")
-        self.refused("has nothing of wiki", "db", "restore", "wiki")
+        self.refused("wiki", "restore", "wiki", dump, "--only", "db")
         limited = {"env": {**os.environ, "FORCED": "allow all push-only shop"}, "check": False}
-        for words in ("export my-blog", "restore my-blog", "open shop", "import shop", "list"):
+        for words in ("export my-blog", "open shop", "import shop", "list"):
             self.assertEqual(self.db(*words.split(), **limited).returncode, 5, words)
 
     def test_6_the_data_outlasts_the_link(self) -> None:

@@ -42,7 +42,8 @@ class Neighbours(LinkTest):
         self.await_text("status", "the database of wiki does not load")
         self.await_text("alerts", "data backup postgres")
         self.ask("shop", "DELETE FROM orders")
-        self.refused("the database of wiki did not load", "data", "restore", "postgres")
+        self.refused("the database of wiki did not load", "restore", "postgres",
+                     self.pi1.newest_copy("postgres"))
         self.await_text("status", "the database of wiki is closed")
         self.await_pair()
         self.assertEqual(self.ask("shop", "TABLE orders"), "1")

@@ -8,9 +8,10 @@ class Older(upgrade_lab.UpgradeTest, LinkTest):
     release = "0.5"
 
     def check_commands(self) -> None:
-        for words, note in (("import shop --yes", "b"), ("restore shop --yes", "a"),
-                            ("undo shop", "b")):
-            self.db(*words.split(), input="SELECT 'b' AS note INTO notes")
+        dump = self.pi1.newest_copy("postgres")
+        for words, note in (("db import shop --yes", "b"), (f"restore shop {dump} --only db", "a"),
+                            ("restore shop --undo", "b")):
+            self.shell(*words.split(), input="SELECT 'b' AS note INTO notes")
             self.assertEqual(self.db("open", "shop", "--", "-Atc", "TABLE notes").stdout,
                              f"{note}\n")
         self.assertIn("has been restarted", self.shell("restart", "postgres").stdout)
@@ -22,7 +23,6 @@ class Older(upgrade_lab.UpgradeTest, LinkTest):
         self.shell("data", "backup", "postgres")
         self.upgrade_all()
         self.check_commands()
-        self.assertTrue(self.pi2.has_event("db restore shop is done"))
 
 
 if __name__ == "__main__":

@@ -28,6 +28,7 @@ class Queues(LinkTest):
         dump = self.db_with_bytes("export", "one", "--in", "redis").stdout
         self.redis("one", "incr visits")
         self.shell("data", "backup", "redis-one")
+        backup = self.pi1.newest_copy("redis-one")
         self.redis("one", "incr visits")
         self.assertIn(b"not a complete RDB file",
                       self.db_with_bytes("import", "one", "--in", "redis", dump=dump[:-9]).stderr)
@@ -35,10 +36,10 @@ class Queues(LinkTest):
         self.shell("restart", "redis-one")
         self.assertEqual(self.db("open", "one", "--in", "redis", input="get visits\n").stdout,
                          "1\n")
-        self.refused("add --yes", "db", "restore", "one", "--in", "redis")
-        for words, visits in (("db undo one --in redis", "3"),
-                              ("db restore one --in redis --yes", "2"),
-                              ("db undo one --in redis", "3"), ("data restore redis-one", "2")):
+        self.refused("add --yes", "db", "import", "one", "--in", "redis")
+        for words, visits in (("restore one --undo", "3"),
+                              (f"restore one {backup} --only redis", "2"),
+                              ("restore one --undo", "3"), (f"restore redis-one {backup}", "2")):
             self.shell(*words.split())
             self.assertEqual(self.redis("one", "get visits"), visits, words)
         self.assertRegex(self.db("list").stdout, r"two +redis .*B +REDIS_URL")
@@ -60,7 +61,7 @@ class Queues(LinkTest):
         self.assertIn("ACCESS_REFUSED", self.publish("shop", url))
         self.assertIn("jobs\t1", self.db("open", "my-blog", "--in", "rabbitmq").stdout)
         self.refused("no dumps", "db", "export", "shop", "--in", "rabbitmq")
-        self.db("delete", "my-blog", "--in", "rabbitmq", "--yes")
+        self.db("remove", "my-blog", "--in", "rabbitmq", "--yes")
         self.assertNotIn("my-blog", self.db("list").stdout)
         self.assertEqual(self.publish("shop"), "2")
 

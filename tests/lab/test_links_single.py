@@ -27,7 +27,7 @@ class Single(LinkTest):
         self.refused("the running version of shop uses it", "db", "unlink", "shop")
         self.refused("the running version of shop uses it", "destroy", "postgres", "--yes")
         self.assertRegex(self.db("list").stdout, "shop .* still in use")
-        self.refused("shop", "db", "delete", "shop", "--yes")
+        self.refused("shop", "db", "remove", "shop", "--yes")
         self.shell("add", "postgres", "--for", "blog")
         self.expect_note()
         self.shell("add", "postgres", "--for", "shop")

@@ -40,17 +40,17 @@ class Archive(LinkTest):
 
     def test_2_a_damaged_archive_ends_all_good(self) -> None:
         self.shell("data", "backup", "postgres")
-        self.shell("data", "verify", "postgres")
+        self.shell("restore", "postgres", "--verify")
         self.assertIn("the log archive replays", self.shell("logs", "postgres").stdout)
         (base,) = (self.pi1.state / "instances/postgres.0/archive/files").glob("*.tar.zst")
         base.write_bytes(base.read_bytes()[:-1])
         self.assertIn(
-            "had a damaged file", self.shell("data", "verify", "postgres", check=False).stderr
+            "had a damaged file", self.shell("restore", "postgres", "--verify", check=False).stderr
         )
         self.await_status("run postgres rm archive/promised")
         self.assertNotIn("All good", self.shell("status", check=False).stdout)
         self.shell("run", "postgres", "rm", "archive/promised", input="")
-        self.shell("data", "verify", "postgres")
+        self.shell("restore", "postgres", "--verify")
         self.await_status("All good")
 
     def test_2_a_wrong_setting_is_refused(self) -> None:
@@ -71,7 +71,7 @@ class Archive(LinkTest):
         )
         self.await_pair()
         self.expect_past()
-        self.shell("data", "verify", "postgres")
+        self.shell("restore", "postgres", "--verify")
         self.assertNotIn(
             "is replayed later",
             self.shell("logs", "postgres").stdout.rpartition("promote request")[2],

@@ -41,7 +41,7 @@ class Moments(PointsTest):
         west = time.strftime("%F %T -0500", time.gmtime(self.next_second() - 5 * 3600)).split()
 
         for words in (["--dry-run"], []):
-            said = self.points("restore", "shop", "--at", *west, *words)
+            said = self.restore("shop", "--at", *west, *words)
             self.assertIn("back to different moments", said)
             self.assertNotIn("Taking shop back to", said)
         self.assertRegex(said, r"to different moments \(files as of .*, redis as of .*\) is done")
@@ -56,7 +56,7 @@ class Moments(PointsTest):
         self.push("shop", {"version": "two"})
         at = f"@{self.next_second()}"
         self.write("d")
-        self.points("restore", "shop", "--at", at, "--only", "redis")
+        self.restore("shop", "--at", at, "--only", "redis")
         self.assertEqual(self.inside("shop", NOTES).split(), ["d", "c"])
 
     def test_3_a_copy_records_the_release_that_wrote_it(self) -> None:

@@ -110,7 +110,7 @@ class NewCardTest(flock.FlockTest):
         self.assertTrue(self.rows(pi, name).read_text().startswith("first\n"))
 
     def fails(self, pattern, *words):
-        done = self.pi1.ctl("data", *words)
+        done = self.pi1.ctl(*words)
         self.assertNotEqual(done.status, 0, done.stdout)
         self.assertRegex(done.stderr, pattern)
 
@@ -151,7 +151,7 @@ class Moves(NewCardTest):
         waits.unlink()
         self.assertEqual(move.wait(), 0, move.stdout.read())
         self.expect_on(self.pi2, "slow")
-        self.fails("pi2 cannot run it yet: .*Nothing has changed", "move", "broken", "pi2")
+        self.fails("pi2 cannot run it yet: .*Nothing has changed", "data", "move", "broken", "pi2")
         self.assertEqual(self.pid("broken"), broken)
 
     def test_2_the_move_of_a_drain_is_undone_when_the_drain_ends(self):
@@ -188,23 +188,26 @@ class Upgrade(NewCardTest):
 
     def test_2_files_do_not_move_to_a_system_that_cannot_open_them(self):
         pid = self.pid("books")
-        self.fails("is from Debian 12.*data move books pi2 --convert", "move", "books", "pi2")
-        self.fails("nothing was moved.*data move --all --convert", "move", "--all", "pi2")
+        self.fails("is from Debian 12.*data move books pi2 --convert",
+                   "data", "move", "books", "pi2")
+        self.fails("nothing was moved.*data move --all --convert", "data", "move", "--all", "pi2")
         self.assertEqual(self.pid("books"), pid)
 
     def test_3_a_move_whose_program_does_not_start_is_undone(self):
-        self.fails("does not start on pi2, so it runs on pi1 again", "move", "plain", "pi2")
+        self.fails("does not start on pi2, so it runs on pi1 again", "data", "move", "plain", "pi2")
         self.expect_on(self.pi1, "plain")
         self.assertTrue(self.pi2.has_event("plain.0 does not start on pi2"))
 
     def test_4_a_failed_hook_leaves_the_old_folder_in_use(self):
         pid, fault = self.pid("books"), self.fault("prepare-fails")
-        self.fails("the prepare is broken.*keeps its old folder", "upgrade", "books")
+        self.fails("the prepare is broken.*keeps its old folder",
+                   "data", "move", "books", "--convert")
         self.assertEqual(self.pid("books"), pid)
         fault.unlink()
         for name in ("export", "import"):
             fault = self.fault(f"{name}-fails")
-            self.fails(f"the {name} is broken.*keeps its old folder", "upgrade", "books")
+            self.fails(f"the {name} is broken.*keeps its old folder",
+                       "data", "move", "books", "--convert")
             self.expect_on(self.pi1)
             fault.unlink()
         eventually(lambda: not (self.pi1.state / "instances/books.0.export").exists(),
@@ -213,7 +216,7 @@ class Upgrade(NewCardTest):
 
     def test_5_an_export_ends_before_its_server_starts_again(self):
         self.fault("export-waits")
-        upgrade = self.begin("Exporting", "upgrade", "books")
+        upgrade = self.begin("Exporting", "move", "books", "--convert")
 
         def exports():
             return [pid for name, pid in self.pi1.processes() if name == "books.0.export"]
@@ -227,7 +230,7 @@ class Upgrade(NewCardTest):
 
     def test_6_a_power_cut_during_the_import_goes_back(self):
         waits = self.fault("import-waits")
-        self.begin("Importing", "upgrade", "books")
+        self.begin("Importing", "move", "books", "--convert")
         for pi in self.flock.pis:
             eventually(lambda pi=pi: re.search(
                 "^.*the data of books.0 is being upgraded to Debian 13 on pi2(?s:.*)Next: +Wait",
@@ -241,19 +244,20 @@ class Upgrade(NewCardTest):
 
     def test_7_the_upgrade_keeps_the_last_write_and_the_old_folder(self):
         written = self.rows(self.pi1).read_text() + "stopped\n"
-        said = self.flock.must(self.pi1, "data", "upgrade", "books").stdout
+        said = self.flock.must(self.pi1, "data", "move", "books", "--convert").stdout
         self.assertIn("books.0 was upgraded to Debian 13 and is ready on pi2", said)
         self.assertEqual(self.rows(self.pi2).read_text(), written)
         newest = max((self.pi1.state / "data/aside/books.0").glob("*/rows"))
         self.assertEqual(newest.read_text(), written)
         self.assertIn("Nothing was changed",
-                      self.flock.must(self.pi1, "data", "upgrade", "books").stdout)
-        self.fails("is from Debian 13.*Write Debian 13 to a new card", "move", "books", "pi1")
-        self.fails("is from Debian 13", "move", "books", "pi1", "--convert")
+                      self.flock.must(self.pi1, "data", "move", "books", "--convert").stdout)
+        self.fails("is from Debian 13.*Write Debian 13 to a new card",
+                   "data", "move", "books", "pi1")
+        self.fails("is from Debian 13", "data", "move", "books", "pi1", "--convert")
         folder = re.findall(r"aside-\d+", self.pi1.text("data", "list", "books"))[0]
         self.fails(f"is from Debian 12.*{folder} --node pi1", "restore", "books", folder)
 
-        self.flock.must(self.pi1, "data", "restore", "books", folder, "--node", "pi1")
+        self.flock.must(self.pi1, "restore", "books", folder, "--node", "pi1")
         self.expect_on(self.pi1)
         self.assertEqual(self.rows(self.pi1).read_text(), written)
         self.flock.must(self.pi1, "data", "move", "books", "--convert")
@@ -268,7 +272,8 @@ class Upgrade(NewCardTest):
         self.pi2.upgrade_in_place(14)
         eventually(lambda: re.search("(?s)books.0 does not start.*Next: .*--convert",
                                      self.pi1.text("status")), self.pi1.headline)
-        self.fails("is intact, but only Debian 13 can open it", "upgrade")
+        self.fails("is intact, but only Debian 13 can open it",
+                   "data", "move", "--all", "--convert")
         self.pi1.upgrade_in_place(13)
         self.assertIn("upgraded to Debian 14 and is ready on pi2",
                       self.flock.must(self.pi1, "data", "move", "--all", "--convert").stdout)
@@ -308,7 +313,7 @@ class Pair(LinkTest):
         self.assertEqual({copy["node"] for copy in copies[:2]}, {"pi1", "pi2"})
         self.assertEqual(old.items_of("data", "list", "postgres")[0]["dumpNode"], old.name)
         self.refused("data move postgres --convert",
-                     "data", "restore", "postgres", "--node", new.name)
+                     "restore", "postgres", old.newest_copy("postgres"), "--node", new.name)
 
         stop, acknowledged = threading.Event(), []
         writer = threading.Thread(target=self.insert_until, args=(stop, acknowledged))
@@ -317,9 +322,9 @@ class Pair(LinkTest):
         self.addCleanup(stop.set)
         eventually(lambda: acknowledged, "no row is written")
         refusal.touch()
-        self.refused(f"so it runs on {old.name} again", "data", "upgrade", "postgres")
+        self.refused(f"so it runs on {old.name} again", "data", "move", "postgres", "--convert")
         refusal.unlink()
-        said = self.shell("data", "upgrade", "postgres").stdout
+        said = self.shell("data", "move", "postgres", "--convert").stdout
         before = len(acknowledged)
         eventually(lambda: len(acknowledged) > before + 1, new.headline)
         stop.set()
@@ -327,7 +332,7 @@ class Pair(LinkTest):
         self.assertIn(f"is ready on {new.name}", said)
         stored = map(int, re.findall(r"\d+", self.sql("shop", "TABLE notes")))
         self.assertEqual(set(acknowledged) - set(stored), set())
-        self.shell("data", "verify", "postgres")
+        self.shell("restore", "postgres", "--verify")
 
 
 if __name__ == "__main__":

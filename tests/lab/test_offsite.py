@@ -81,10 +81,10 @@ class Offsite(offsite_lab.OffsiteTest):
         stored = b"".join(path.read_bytes() for path in self.disk.rglob("*") if path.is_file())
         self.assertNotIn(b"far away", stored)
         (self.home("plain") / "file").write_text("second")
-        self.refused(f"--snapshot {snapshot}", "offsite", "restore", "plain")
-        self.refused("no snapshot 0bad", "offsite", "restore", "plain", "--snapshot", "0bad")
+        self.refused(f"--snapshot {snapshot}", "restore", "plain", "--offsite")
+        self.refused("no snapshot 0bad", "restore", "plain", "--snapshot", "0bad")
         for name in ("plain", "books", "far"):
-            self.must("offsite", "restore", name, "--snapshot", snapshot)
+            self.must("restore", name, "--snapshot", snapshot)
         self.assertEqual((self.home("plain") / "file").read_text(), "first")
         aside = self.pi1.state.glob("data/aside/plain.0/*/file")
         self.assertEqual([path.read_text() for path in aside], ["second"])
@@ -95,7 +95,7 @@ class Offsite(offsite_lab.OffsiteTest):
 
     def test_5_recover_overwrites_nothing(self):
         card = self.flock.folder / "card"
-        recover = ("offsite", "recover", f"{self.disk}/covey")
+        recover = ("restore", "--identity", f"{self.disk}/covey")
         self.refused("is in a cluster", *recover)
         recover += ("--state-dir", str(card))
         self.assertIn("password does not open", self.pi1.ctl(*recover, input="wrong\n").stderr)
@@ -148,7 +148,7 @@ class Offsite(offsite_lab.OffsiteTest):
     def test_5d_damage_that_a_fetch_finds_is_repaired_by_the_next_backup(self):
         (self.home("plain") / "film").write_bytes(os.urandom(4 << 20))
         self.must("offsite", "backup")
-        get = ("file", "get", "plain", "film", self.snapshots()[0]["id"], "--to",
+        get = ("data", "export", "plain", "--file", "film", self.snapshots()[0]["id"], "--to",
                f"{self.flock.folder}/film")
         offsite_lab.flip_largest_pack(self.disk / "covey")
         self.refused("agentctl offsite backup --repair", *get)
@@ -174,7 +174,7 @@ class Offsite(offsite_lab.OffsiteTest):
         self.refused("cache.0 is left out", "offsite", "backup")
         self.assertNotIn("cache.0", self.snapshots()[0]["data"])
         with self.no_retry():
-            self.must("data", "new", "cache")
+            self.must("restore", "cache", "--empty")
             folder = self.item("cache")["folder"]
             eventually(lambda: folder in [i["folder"] for i in self.pi2.items("data")],
                        "pi2, which takes the copy, does not know the new folder")
@@ -193,7 +193,7 @@ class Offsite(offsite_lab.OffsiteTest):
         fill()
         self.refused("no space left", "offsite", "backup")
         fill()
-        self.must("offsite", "forget", self.snapshots()[0]["id"])
+        self.must("offsite", "remove", self.snapshots()[0]["id"])
         (self.disk / "filler").unlink()
         self.must("offsite", "backup")
 
@@ -220,8 +220,8 @@ class Offsite(offsite_lab.OffsiteTest):
         self.says("All good")
         (folder / "key").write_text("\n" + (folder / "key").read_text().replace("\n", " \r"))
         card = self.flock.folder / "new card"
-        run(*self.pi1.inside(flock.programs / "agentctl", "--socket", card / "none", "offsite",
-                             "recover", repository, "--ssh-key", folder / "key",
+        run(*self.pi1.inside(flock.programs / "agentctl", "--socket", card / "none", "restore",
+                             "--identity", repository, "--ssh-key", folder / "key",
                              "--state-dir", card), input=PASSWORD)
         for name in ("cluster.key", "identity.key", "data/claims"):
             self.assertEqual((card / name).read_bytes(), (self.pi1.state / name).read_bytes())

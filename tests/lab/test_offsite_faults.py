@@ -50,7 +50,7 @@ class Faults(offsite_lab.OffsiteTest):
     def test_2_forgetting_makes_room_on_a_disk_without_a_free_byte(self):
         with_video = self.snapshots()[0]["id"]
         run("dd", "if=/dev/zero", f"of={self.disk}/filler", "bs=4k", check=False)
-        self.must("offsite", "forget", with_video)
+        self.must("offsite", "remove", with_video)
         self.assertGreater(shutil.disk_usage(self.disk).free, 27 * MIB)
         (self.disk / "filler").unlink()
 
@@ -112,7 +112,7 @@ class Faults(offsite_lab.OffsiteTest):
 
     def restore_without_photo(self, snapshot):
         (self.home("cloud") / "letter").unlink()
-        said = self.refused("without the damaged files", "offsite", "restore", "cloud",
+        said = self.refused("without the damaged files", "restore", "cloud",
                             "--snapshot", snapshot)
         self.assertCountEqual(re.findall("Damaged in cloud.0: (.*)", said), ["a: [photo]", "link"])
         self.assertRegex(said, "snapshot before it .* --snapshot [0-9a-f]{8}")
@@ -127,11 +127,11 @@ class Faults(offsite_lab.OffsiteTest):
         snapshot = self.snapshots()[0]["id"]
         flip_largest_pack(self.repository)
         self.restore_without_photo(snapshot)
-        self.assertIn(f"{snapshot} lacks files", self.must("offsite", "repair").stderr)
+        self.assertIn(f"{snapshot} lacks files", self.must("offsite", "backup", "--repair").stderr)
         self.says("ssh covey@pi1.local offsite remove damaged")
         self.restore_without_photo(snapshot)
         others = {one["id"] for one in self.snapshots()} - {snapshot}
-        self.must("offsite", "forget", "damaged")
+        self.must("offsite", "remove", "damaged")
         self.assertEqual({one["id"] for one in self.snapshots()}, others)
         self.says("All good")
         self.restic("check", "--read-data")
@@ -142,11 +142,12 @@ class Faults(offsite_lab.OffsiteTest):
             self.must("offsite", "backup")
             snapshot = self.snapshots()[0]["id"]
             damage(max(self.repository.glob("data/*/*"), key=lambda pack: pack.stat().st_size))
-            get = ("file", "get", "cloud", "film", snapshot, "--to", f"{self.flock.folder}/{size}")
+            get = ("data", "export", "cloud", "--file", "film", snapshot,
+                   "--to", f"{self.flock.folder}/{size}")
             self.refused("Damaged in cloud.0: film", *get)
-            self.must("offsite", "repair")
+            self.must("offsite", "backup", "--repair")
             self.must(*get)
-        self.must("offsite", "forget", "damaged")  # their node archives were in those packs
+        self.must("offsite", "remove", "damaged")  # their node archives were in those packs
         self.restic("check", "--read-data")
 
     def test_6_the_present_password_and_place_restore_an_older_snapshot(self):
@@ -159,14 +160,14 @@ class Faults(offsite_lab.OffsiteTest):
         self.burn()
         moved = self.repository.rename(self.disk / "moved")
         self.pi1.kill()
-        self.must_on_new_card("offsite", "recover", moved, "--state-dir", self.pi1.state,
+        self.must_on_new_card("restore", "--identity", moved, "--state-dir", self.pi1.state,
                               "--snapshot", earlier)
         self.pi1.start()
         self.type("pi1$ agentctl -q node replace pi2 | ssh pi2 agentctl join -")
         eventually(lambda: self.item("cloud").get("state") == "waiting", self.pi1.headline)
-        self.refused("--password-file", "offsite", "restore")
+        self.refused("--password-file", "restore", "--offsite")
         self.must("offsite", "list", "--password-file", str(file))
-        self.must_on_new_card("offsite", "restore")
+        self.must_on_new_card("restore", "--offsite")
         self.assertEqual((self.home("cloud") / "letter").read_text(), "Dear Ann")
 
     def must_on_new_card(self, *arguments):

@@ -1,4 +1,4 @@
-"""offsite recover with the snapshots of earlier releases, and a sheet that the owner writes."""
+"""restore --sheet with the snapshots of earlier releases, and a sheet that the owner writes."""
 
 import flock
 from link_lab import PLAIN, LinkTest
@@ -24,7 +24,7 @@ class From04(UpgradeTest, LinkTest, OffsiteTest):
             (self.top / pi.name).symlink_to("new")
             pi.write_config("repository: {user: daemon}\n")  # as covey owns it on a Pi
         rebuild(self)
-        self.shell("offsite", "recover", timeout=BACKUP_S,
+        self.shell("restore", "--sheet", timeout=BACKUP_S,
                    input=f"DESTINATION={self.disk}/covey\nPASSWORD={PASSWORD}\n")
         self.assertEqual(read_note(self, "diary"), "dear diary")
         self.assertEqual(self.inside("site", "echo $TOKEN"), "sesame")

@@ -29,7 +29,7 @@ class Partly(LinkTest):
         device.unlink()
 
         rebuild(self)
-        done = self.shell("offsite", "recover", input=sheet, check=False, timeout=BACKUP_S)
+        done = self.shell("restore", "--sheet", input=sheet, check=False, timeout=BACKUP_S)
         self.assertEqual(done.returncode, 3, done.stderr)
         self.assertEqual(re.findall(r"(\w+) is not back", done.stderr), ["damaged", "sensor"])
         self.assertEqual((read_note(self, "sound"), read_note(self, "damaged")), ("whole", None))
@@ -62,7 +62,7 @@ class Slow(LinkTest):
 
         rebuild(self)
         with ThreadPoolExecutor() as pool:
-            done = pool.submit(self.shell, "offsite", "recover", input=sheet, timeout=BACKUP_S)
+            done = pool.submit(self.shell, "restore", "--sheet", input=sheet, timeout=BACKUP_S)
             try:
                 eventually(has_failed, self.pi1.headline, BACKUP_S / 2)
             finally:

@@ -1,4 +1,4 @@
-"""add offsite, a fire, and offsite recover on Pis with other names and another pool."""
+"""add offsite, a fire, and restore --sheet on Pis with other names and another pool."""
 
 import json
 
@@ -55,7 +55,7 @@ class Recover(LinkTest):
         index = self.pi2.get("/v1/offsite/index")
         self.assertEqual([(item["id"], list(item["data"])) for item in index["items"]],
                          [(item["id"], item["data"]) for item in self.snapshots()])
-        self.refuses("no snapshot of another cluster", "offsite recover", sheet)
+        self.refuses("no snapshot of another cluster", "restore --sheet", sheet)
         return sheet
 
     def snapshots(self) -> list[dict]:
@@ -64,14 +64,14 @@ class Recover(LinkTest):
     def check_refusals(self, sheet: str) -> None:
         self.refuses("restore --sheet", f"add offsite usb:{LABEL}")
         self.refuses("backups of another cluster", "add offsite --stdin", sheet)
-        self.refuses("lacks the line DESTINATION", "offsite recover")
-        self.refuses("password does not open", "offsite recover", sheet + "PASSWORD=wrong\n")
+        self.refuses("lacks the line DESTINATION", "restore --sheet")
+        self.refuses("password does not open", "restore --sheet", sheet + "PASSWORD=wrong\n")
         self.push("early", PLAIN)
         self.inside("early", "echo mine >file")
         eventually(lambda: any("claim" in item for item in self.pi1.items("data")), "no claim")
-        self.refuses("has the app early", "offsite recover", sheet)
+        self.refuses("has the app early", "restore --sheet", sheet)
         self.shell("destroy", "early", "--yes")
-        self.refuses("has data of early.0", "offsite recover", sheet)
+        self.refuses("has data of early.0", "restore --sheet", sheet)
         self.flock.settle()
         self.shell("data", "remove", "early.0", "--yes")
 
@@ -108,7 +108,7 @@ class Recover(LinkTest):
         self.pull()
         self.push("notes", {**PLAIN, "version": "3"})
         self.assertEqual(self.inside("notes", "cat note version"), "milk\n3")
-        said = self.shell("points", "restore", "notes", old["id"], timeout=BACKUP_S).stdout
+        said = self.shell("restore", "notes", old["id"], timeout=BACKUP_S).stdout
         self.assertEqual(self.inside("notes", "cat note version"), "milk\n1", said)
         self.push("notes", {"version": "4"})
         self.shell("rollback", "notes", self.first_release)

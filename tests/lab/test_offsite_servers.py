@@ -95,11 +95,11 @@ class Servers(WithServers, offsite_lab.OffsiteTest):
         self.assertIn("AWS_SECRET_ACCESS_KEY", self.on_pi1("offsite", check=False).stderr)
         snapshot = self.on_pi1("offsite", **keys).stdout.splitlines()[1].split()[0]
         (self.home("cloud") / "photo").write_text("spoilt")
-        self.on_pi1("offsite", "restore", "cloud", "--snapshot", snapshot, **keys)
+        self.on_pi1("restore", "cloud", "--snapshot", snapshot, **keys)
         self.assertEqual((self.home("cloud") / "photo").stat().st_size, 2 << 20)
         card = self.flock.folder / "new card"
-        run(*self.pi1.inside(flock.programs / "agentctl", "--socket", card / "none", "offsite",
-                             "recover", repository, "--state-dir", card), input=PASSWORD,
+        run(*self.pi1.inside(flock.programs / "agentctl", "--socket", card / "none", "restore",
+                             "--identity", repository, "--state-dir", card), input=PASSWORD,
             env={**os.environ, **keys})
         self.assertEqual((card / "cluster.key").read_bytes(),
                          (self.pi1.state / "cluster.key").read_bytes())
@@ -142,7 +142,7 @@ class FromThePc(WithServers, LinkTest):
         self.flock.settle()
         self.shell("offsite", "backup")
         rebuild(self)
-        self.shell("offsite", "recover", input=sheet, timeout=BACKUP_S)
+        self.shell("restore", "--sheet", input=sheet, timeout=BACKUP_S)
         self.assertEqual(self.inside("notes", "cat note"), note)
 
     def test_sftp_and_then_s3(self):
@@ -166,7 +166,7 @@ class FromThePc(WithServers, LinkTest):
         server.kill()
         server.wait()
         self.start_minio("second/key+2")
-        self.shell("offsite", "recover", input=sheet.replace("first/key+1", self.key))
+        self.shell("restore", "--sheet", input=sheet.replace("first/key+1", self.key))
         self.assertEqual(self.inside("notes", "cat note"), "three")
         self.shell("offsite", "backup")
 

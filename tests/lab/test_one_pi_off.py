@@ -62,7 +62,7 @@ class OnePiOff(DataTest):
         self.flock.cut()
         eventually(lambda: other.has_event("is not responding"), other.events)
         eventually(lambda: "waits for its vote" in other.headline(), other.headline)
-        for command in ("data new nothing", f"node replace {home.name}"):
+        for command in ("restore nothing --empty", f"node replace {home.name}"):
             refused = other.ctl(*command.split(), timeout=60)
             self.assertEqual(refused.status, 6, command)
             self.assertIn("answers the router for mailer", refused.stderr)

@@ -33,7 +33,7 @@ class OrdinaryDays(PairTest):
         listed = json.loads(self.must("-o", "json", "data", "list", "notes").stdout)
         self.assertEqual([pair["name"] for pair in listed["pairs"]], ["ledger"])
 
-        self.must("data", "switchover", "ledger")
+        self.must("data", "move", "ledger", second.name)
         self.write()
         self.paired(second)
 
@@ -57,7 +57,7 @@ class OrdinaryDays(PairTest):
         self.paired(second)
         self.flock.push(ledger(env=[{"name": "REVISION", "value": "2"}]))
         self.paired(first)
-        self.must("data", "switchover", "ledger")
+        self.must("data", "move", "ledger", second.name)
         self.write()
 
         # Going back keeps the folder of the present primary, and not the original one.

@@ -19,7 +19,7 @@ class Failover(PairTest):
         self.write()
         eventually(lambda: f"{ADDRESS}:{PORT}" in second.ctl("logs", "client").stdout, "no client")
         clients = eventually(lambda: {p for p in second.processes() if "client" in p[0]}, "none")
-        self.refused("has a working primary", "data", "promote", "ledger", "--accept-loss")
+        self.refused("has a working primary", "restore", "ledger", "--accept-loss")
 
         # The primary dies. The standby takes over, and no client is restarted.
         self.lose(first)
@@ -27,7 +27,7 @@ class Failover(PairTest):
         self.expect("alone", f"{first.name} is not responding, and ledger runs alone")
         self.assertEqual(second.ctl("status").status, 3)
         self.assertLessEqual(clients, set(second.processes()))
-        self.refused("no current standby", "data", "switchover", "ledger")
+        self.refused(first.name, "data", "move", "ledger", first.name)
 
 
 if __name__ == "__main__":

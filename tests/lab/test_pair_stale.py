@@ -16,7 +16,7 @@ class Stale(PairTest):
         primary, standby = standby, primary
 
         # A restore takes the same way. Neither of the old folders is deleted.
-        self.must("data", "new", "ledger")
+        self.must("restore", "ledger", "--empty", "--yes")
         for pi in (primary, standby):
             aside = eventually(lambda pi=pi: list(pi.state.glob("data/aside/ledger.0/*/ledger")),
                                pi.headline)
@@ -52,8 +52,7 @@ class Stale(PairTest):
         for words in (["ledger"], ["ledger", "--empty"]):
             self.refused("agentctl restore ledger --accept-loss", "restore", *words)
         self.assertIn("restore ledger --accept-loss", standby.ctl("restore", "--all").stderr)
-        self.refused("add --accept-loss", "data", "promote", "ledger")
-        self.must("data", "promote", "ledger", "--accept-loss")
+        self.must("restore", "ledger", "--accept-loss")
         lost = self.acknowledged.pop()
         self.assertNotIn(lost, eventually(lambda: self.ask("list"), "no list"))
         self.power_on(primary)

@@ -202,7 +202,7 @@ class Recipes(data_lab.DataTest):
         self.answers("wordpress_logged_in", *self.curl("blog.local", "/wp-login.php", "-i", "-d",
                                                        "log=ann&pwd=secret"))
         self.must("data", "backup", "wordpress")
-        self.must("data", "restore", "wordpress")
+        self.must("restore", "wordpress", self.pi1.newest_copy("wordpress"))
         self.answers("<title>Our bakery", *self.curl("blog.local", "/"))
 
         # No backup has this comment, and MariaDB must start from files that it had open.

@@ -51,7 +51,7 @@ class Recreate(SafeTest):
         self.add("list", "eggs")  # only in its memory
         procfile = "web: python3 serve\nrelease: echo ruined >~/saved"
         said = self.push("list", {"Procfile": procfile + "; false\n"}, succeeds=False)
-        self.assertIn("ssh covey@pi1.local data restore list.0 2", said)
+        self.assertIn("ssh covey@pi1.local restore list.0 2", said)
         self.expect("list", "/notes", "ruined")
         home.kill(signal.SIGTERM)
         home.start()

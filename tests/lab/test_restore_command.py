@@ -9,10 +9,6 @@ from points_lab import FIRST, PointsTest, write
 
 
 class Restore(PointsTest):
-    def restore(self, *words: str, **options: object) -> str:
-        done = self.shell("restore", *words, input="", **options)
-        return done.stdout + done.stderr
-
     def test_1_a_mistake_is_undone_and_so_is_the_restore(self):
         self.shell("add", "postgres", "redis", "--for", "shop", "--node", "pi1")
         self.push("shop", FIRST)
@@ -29,8 +25,6 @@ class Restore(PointsTest):
         self.assertEqual(self.state(), ["a"] * 3)
         self.restore("shop", "--undo")
         self.assertEqual(self.state(), ["b"] * 3)
-        self.assertIn(".local points restore shop ", self.points("restore", "shop", point))
-        self.restore("shop", "--undo")
 
     def test_2_a_renamed_app_gets_its_files_and_databases(self):
         self.shell("destroy", "shop", "--yes")
@@ -60,14 +54,14 @@ class Restore(PointsTest):
         sql("DELETE FROM kept")
         self.restore("smartbiz", "--at", time.strftime("%F %T +0000", time.gmtime(mark)))
         self.assertEqual(sql("TABLE kept"), "apples")
-        self.refused("cannot be deleted", "db", "delete", "smartbiz", "--yes")
+        self.refused("cannot be deleted", "db", "remove", "smartbiz", "--yes")
 
     def test_4_after_a_dead_pi_the_same_command_starts_the_app(self):
         self.push("notes", {"serve": FIRST["serve"], "Procfile": "web: python3 serve\n"})
         self.inside("notes", 'echo old >"$HOME/note"')
         eventually(lambda: self.shell("data", "backup", "notes", check=False).returncode == 0,
                    self.pi1.headline)
-        self.shell("data", "restore", "notes")
+        self.restore("notes", self.pi1.newest_copy("notes"))
         self.inside("notes", 'echo kept >"$HOME/note"')
         home = next(pi for pi in self.flock.pis if "notes.0" in dict(pi.processes()))
         other = self.flock.other(home)

@@ -83,23 +83,23 @@ class Points(PointsTest):
         self.assertEqual([sorted(point["on"]) for point in first], [["pi1", "pi2"]])
         self.assertNotIn("blog.points", self.shell("data").stdout)
         self.sql("blog", "CREATE TABLE posts ()")
-        self.points("restore", "blog", first[0]["id"])
+        self.restore("blog", first[0]["id"])
         self.assertEqual(self.sql("blog", "SELECT to_regclass('posts')"), "")
 
     def test_3_single_parts_and_another_app(self) -> None:
         self.inside("shop", write("b") + '; echo kept >"$HOME/other"')
-        self.points("restore", "shop", self.a, "--dry-run")
-        self.refused("has no part", "points", "restore", "shop", self.a, "--only", "db,flies")
-        self.refused("no file other", "points", "restore", "shop", self.a, "--file", "other")
-        self.refused("no file x", "points", "restore", "shop", self.a, "--file=x", "--dry-run")
-        self.refused("needs --at", "points", "restore", "shop", "16:55")
+        self.restore("shop", self.a, "--dry-run")
+        self.refused("has no part", "restore", "shop", self.a, "--only", "db,flies")
+        self.refused("no file other", "restore", "shop", self.a, "--file", "other")
+        self.refused("no file x", "restore", "shop", self.a, "--file=x", "--dry-run")
+        self.refused("needs --at", "restore", "shop", "16:55")
         self.refused('"help points" explains them', "points", "shop")
         self.assertIn("--into", self.points("--help"))
-        self.refused("needs a path", "points", "restore", "shop", self.a, "--file", "../x")
+        self.refused("needs a path", "restore", "shop", self.a, "--file", "../x")
         self.shell("add", "postgres", "--for", "look")
-        self.points("restore", "shop", self.a, "--into", "look")
+        self.restore("shop", self.a, "--into", "look")
         self.assertEqual(self.db("open", "look", "--", "-Atc", "TABLE notes").stdout, "a\n")
-        said = self.points("restore", "shop", self.a, "--into", "blog", "--only", "files")
+        said = self.restore("shop", self.a, "--into", "blog", "--only", "files")
         self.assertEqual(self.inside("blog", 'cat "$HOME/note"'), "a")
         self.shell(*advice(said))
         self.assertIn("No such file", self.inside("blog", 'cat "$HOME/note"'))
@@ -107,26 +107,26 @@ class Points(PointsTest):
 
         for pi in ("pi1", "pi2"):  # on one of them, the files are apart from the database
             self.shell("data", "move", "shop", pi, check=pi == "pi2")
-            said = self.points("restore", "shop", self.a, "--file", "note", pi="pi2")
+            said = self.restore("shop", self.a, "--file", "note", pi="pi2")
             self.assertEqual(self.inside("shop", 'cd; touch note; cat note other'), "a\nkept")
             self.shell(*advice(said))
         repeated = "back to that time before"
-        self.assertNotIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))
-        self.assertIn(repeated, self.points("restore", "shop", self.a, "--only", "db"))
+        self.assertNotIn(repeated, self.restore("shop", self.a, "--only", "db"))
+        self.assertIn(repeated, self.restore("shop", self.a, "--only", "db"))
         self.assertEqual(self.state(), ["b", "a", "b"])
         self.assertIn("data backup shop --with-db", self.shell("data", "backup", "shop").stderr)
 
     def test_4_the_code_goes_back_and_its_step_runs_again(self) -> None:
         self.push("shop", {"migrate": DROPS, "version": "two"})
-        self.refused("--only db,code", "points", "restore", "shop", self.a, "--only", "db")
-        said = self.points("restore", "shop", self.a)
+        self.refused("--only db,code", "restore", "shop", self.a, "--only", "db")
+        said = self.restore("shop", self.a)
         self.assertEqual((self.inside("shop", "cat version"), self.state()), ("one", ["a"] * 3))
         said = self.shell(*advice(said)).stdout  # the step would fail if it ran twice
         self.assertEqual(self.inside("shop", "cat version"), "two")
         self.shell(*advice(said))
         self.shell("rollback", "shop")
         self.assertEqual(self.sql("shop", "SELECT text FROM notes"), "a")
-        self.points("restore", "shop", self.a, "--keep-code")
+        self.restore("shop", self.a, "--keep-code")
         self.assertEqual((self.inside("shop", "cat version"), self.state()), ("two", ["a"] * 3))
         self.push("shop", FIRST)
 
@@ -150,16 +150,16 @@ class Points(PointsTest):
         self.push("shop", FIRST)
 
     def test_5_a_time_and_the_rows_up_to_a_release_step(self) -> None:
-        eventually(lambda: "any time" in self.points("list", "shop"), "there is no archive", 120)
+        eventually(lambda: "any time" in self.restore("shop", "--list"), "there is no archive", 120)
         self.inside("shop", write("b"))
         at = time.strftime("%F %T UTC", time.gmtime(self.mark_time()))
         self.sql("shop", "DELETE FROM notes; CREATE TABLE later ()")
         with self.asking("blog", f"{SQL} -c 'SELECT 1'") as answers:
-            self.points("restore", "shop", "--at", *at.split(), "--only", "db")
+            self.restore("shop", "--at", *at.split(), "--only", "db")
         self.assertEqual(self.state(), ["b"] * 3)
         self.assertEqual(set(answers), {"1"})
-        self.refused("oldest point is from", "points", "restore", "shop", "--at", "9 days ago")
-        self.refused("log archive", "points", "restore", "shop", "--at=9 days ago", "--only=db")
+        self.refused("oldest point is from", "restore", "shop", "--at", "9 days ago")
+        self.refused("log archive", "restore", "shop", "--at=9 days ago", "--only=db")
 
         self.sql("shop", "CREATE TABLE orders (id serial)")
         order = f"{SQL} -c 'INSERT INTO orders DEFAULT VALUES RETURNING id'"
@@ -175,7 +175,7 @@ class Points(PointsTest):
         for pi in self.flock.pis:
             for note in pi.state.glob("data/copies/shop.0/*/*/files/note"):
                 note.write_text("damaged")  # the files come after both databases
-        self.refused("nothing was restored", "points", "restore", "shop", self.a)
+        self.refused("nothing was restored", "restore", "shop", self.a)
         self.assertEqual(self.state(), ["b"] * 3)
 
     def test_6_a_restore_that_was_given_up_is_not_resumed(self) -> None:
@@ -184,13 +184,13 @@ class Points(PointsTest):
         delay = "open shop --in redis -- config set rdb-key-save-delay".split()
         journal = self.pi1.state / "data/points/shop/journal.json"
         self.db(*delay, "3000000")
-        with subprocess.Popen([self.ssh, "covey@pi2", "points", "restore", "shop", self.a]) as ssh:
+        with subprocess.Popen([self.ssh, "covey@pi2", "restore", "shop", self.a]) as ssh:
             eventually(lambda: journal.exists() and json.loads(journal.read_text())["begun"] == 2,
                        "PostgreSQL is not loaded", 180)
             self.pi1.kill()
             ssh.kill()
-        self.assertIn("restore shop --cancel --force", self.points("list", "shop", pi="pi2"))
-        self.points("cancel", "shop", "--force", pi="pi2")
+        self.assertIn("restore shop --cancel --force", self.restore("shop", "--list", pi="pi2"))
+        self.restore("shop", "--cancel", "--force", pi="pi2")
         self.pi1.start()
         eventually(lambda: self.pi1.has_event("is left unfinished"), self.pi1.headline, 120)
         self.db(*delay, "0")
@@ -198,11 +198,10 @@ class Points(PointsTest):
 
     def test_7_a_limited_key_restores_nothing(self) -> None:
         env = {**os.environ, "FORCED": "allow all push-only shop"}
-        self.assertIn(self.a, self.points("list", "shop", env=env))
-        for words in ("list blog", "create blog", f"restore shop {self.a}", "cancel shop",
-                      "remove shop --yes", "work shop {}"):
-            self.assertEqual(self.shell("points", *words.split(), env=env, check=False).returncode,
-                             5, words)
+        self.assertIn(self.a, self.restore("shop", "--list", env=env))
+        for words in ("restore blog --list", "data backup blog --with-db", f"restore shop {self.a}",
+                      "restore shop --cancel", "data remove shop --points --yes"):
+            self.assertEqual(self.shell(*words.split(), env=env, check=False).returncode, 5, words)
 
     def test_8_without_a_point_no_step_runs_and_nothing_is_all_good(self) -> None:
         lock = self.pi1.state / "instances/redis-shop.0/db.lock"
@@ -229,11 +228,11 @@ class Points(PointsTest):
         eventually(lambda: self.pi1.member("pi2")["state"] == "dead", self.pi1.headline)
         point = self.create()
         self.inside("shop", write("b"))
-        self.assertIn("pi2 does not answer", self.points("restore", "shop", point))
+        self.assertIn("pi2 does not answer", self.restore("shop", point))
         self.assertEqual(self.state(), ["a"] * 3)
-        self.refused("it may be on pi2", "points", "restore", "shop", "20200101T000000Z")
+        self.refused("it may be on pi2", "restore", "shop", "20200101T000000Z")
         self.assertIn("blog waits for pi2",
-                      self.points("restore", "blog", of_blog, "--only=db", check=False))
+                      self.restore("blog", of_blog, "--only=db", check=False))
 
 
 if __name__ == "__main__":

@@ -35,7 +35,7 @@ class Faults(PointsTest):
         self.ask(GUARDED % WAITS)
         point = self.create()
         self.ask("UPDATE notes SET note = 'b'; ALTER DATABASE app_shop CONNECTION LIMIT 99")
-        ssh = subprocess.Popen([self.ssh, "covey@pi1", "points", "restore", "shop", point])
+        ssh = subprocess.Popen([self.ssh, "covey@pi1", "restore", "shop", point])
         self.addCleanup(ssh.wait)
         self.addCleanup(ssh.kill)
         eventually(lambda: self.ask(SLEEPERS) == "1", "the load does not begin", 180)
@@ -43,8 +43,8 @@ class Faults(PointsTest):
 
     def test_1_a_single_server_has_its_archive_on_two_cards(self) -> None:
         self.assertIn("--update --pair", self.added.stdout + self.added.stderr)
-        eventually(lambda: "any time" in self.points("list", "shop"), "there is no archive", 120)
-        eventually(lambda: "only on the card" not in self.points("list", "shop"),
+        eventually(lambda: "any time" in self.restore("shop", "--list"), "there is no archive", 120)
+        eventually(lambda: "only on the card" not in self.restore("shop", "--list"),
                    "the server gets no current copy", 120)
 
     def test_2_with_signed_commits(self) -> None:
@@ -54,8 +54,8 @@ class Faults(PointsTest):
         for pi in self.flock.pis:
             self.flock.must(pi, "trust", "on", key)
             self.addCleanup(self.flock.must, pi, "trust", "off")
-        made = self.flock.must(self.pi2, "points", "create", "shop", "-o", "json")
-        restore = ("points", "restore", "shop", json.loads(made.stdout)["id"])
+        made = self.flock.must(self.pi2, "data", "backup", "shop", "--with-db", "-o", "json")
+        restore = ("restore", "shop", json.loads(made.stdout)["id"])
         self.sql("shop", "DELETE FROM notes")
         with self.assertRaisesRegex(AssertionError, "nothing was restored.*must run on pi1"):
             self.flock.must(self.pi2, *restore)
@@ -70,14 +70,14 @@ class Faults(PointsTest):
         eventually(lambda: "the database of shop does not load" in
                    " ".join(self.shell("status", check=False).stdout.split()),
                    self.pi1.headline, 180)
-        self.refused("postgres: new row", "points", "create", "shop")
+        self.refused("postgres: new row", "data", "backup", "shop", "--with-db")
         point = next(point for point in self.listed() if point["reason"] == "create")
-        self.refused("nothing was restored", "points", "restore", "shop", point["id"])
+        self.refused("nothing was restored", "restore", "shop", point["id"])
         self.assertEqual(self.sql("shop", "TABLE notes"), "a")
 
     def test_4_a_cancelled_load_replaces_nothing_later(self) -> None:
         self.begin_waiting_restore()
-        self.points("cancel", "shop", "--force")
+        self.restore("shop", "--cancel", "--force")
         eventually(lambda: self.ask(SLEEPERS) == "0", "the load goes on", 120)
         self.ask("ALTER DATABASE app_shop CONNECTION LIMIT -1")
         self.assertEqual(self.sql("shop", "TABLE notes"), "b")

@@ -27,12 +27,12 @@ class Offsite(PointsTest):
         self.shell("add", "offsite", str(disk / "covey"), input="")
         self.shell("offsite", "backup")
         self.inside("shop", write("c"))
-        self.assertIn("off-site", self.points("list", "shop"))
+        self.assertIn("off-site", self.restore("shop", "--list"))
         snapshot = next(point["id"] for point in self.listed() if point["on"] == ["off-site"])
-        said = self.points("restore", "shop", snapshot)
+        said = self.restore("shop", snapshot)
         self.assertEqual(self.state(), ["b"] * 3)
         self.shell(*advice(said))
-        self.points("restore", "shop", local, "--only", "files,redis")
+        self.restore("shop", local, "--only", "files,redis")
         self.assertEqual(self.state(), ["a", "c", "a"])
 
 

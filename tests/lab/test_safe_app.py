@@ -38,8 +38,8 @@ class SafeApp(SafeTest):
 
         # The copy from before the migration would not fit the version that runs.
         eventually(lambda: "notes(body)" in flock.run(
-            flock.programs / "agentctl", "--socket", other.run / "agent.sock", "file", "get",
-            "notes", "app.db", "--to", "-", encoding="latin-1").stdout,
+            flock.programs / "agentctl", "--socket", other.run / "agent.sock", "data", "export",
+            "notes", "--file", "app.db", "--to", "-", encoding="latin-1").stdout,
             "the migrated data was not copied")
         self.flock.await_votes()
         self.flock.power_off(home)

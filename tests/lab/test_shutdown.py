@@ -30,7 +30,7 @@ class Shutdown(PairTest):
             "apps/a/queue.yaml": chained("queue", "database"),
             "apps/a/database.yaml": chained("database")})
         if self.paired()[0] is not self.pi1:
-            self.flock.must(self.pi1, "data", "switchover", "ledger")
+            self.flock.must(self.pi1, "data", "move", "ledger", "pi1")
         self.paired(self.pi1)
         self.write()
         self.flock.hand_to(self.pi1)

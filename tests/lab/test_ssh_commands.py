@@ -12,8 +12,8 @@ from flock import eventually
 
 WEB = {"Procfile": "web: echo started; exec python3 serve\n"}
 
-OFFSITE = ("offsite", "offsite backup --new", "offsite forget 1", "offsite repair",
-           "offsite restore", "offsite recover --dry-run")
+OFFSITE = ("offsite", "offsite backup --new", "offsite remove 1", "offsite backup --repair",
+           "restore --offsite", "restore --sheet --dry-run")
 
 
 class SshCommands(AppTest):
@@ -125,7 +125,7 @@ class SshCommands(AppTest):
         self.assertIn(copy, self.shell("data", "list", "blog", pi="pi2").stdout)
         self.sh("blog", "echo two > $HOME/db")
         client, _ = self.begin(self.pi1, "blog")
-        self.shell("data", "restore", "blog", copy, pi="pi2")
+        self.shell("restore", "blog", copy, pi="pi2")
         self.assertIn("being moved, restored", client.stderr.read())
         self.assertEqual(self.sh("blog", "cat $HOME/db"), "one\n")
 
@@ -290,7 +290,7 @@ class SshCommands(AppTest):
         self.flock.must(home, "trust", "on", key)
         self.addCleanup(self.flock.must, home, "trust", "off")
         self.assertEqual(self.ask_as_member(home), ["403"] * 6)
-        for command in ("status", "logs shop", "run shop true", "data restore shop"):
+        for command in ("status", "logs shop", "run shop true", "restore shop"):
             self.assertIn("needs a grant", self.refused(*command.split(), pi=home.name))
         self.refused("allow", "all", pi=home.name)
         self.shell("releases", "shop", pi=home.name)

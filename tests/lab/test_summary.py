@@ -135,8 +135,8 @@ class Summary(SafeTest):
                    and " dead " in status, lambda: self.status(self.other))
         self.expect_status(self.other, "Failed", f"{self.holder.name} .*agentd may have stopped",
                            "notes may be down.", "Log in .* systemctl status agentd.*")
-        for verb in ("restore", "new"):
-            refused = self.other.ctl("data", verb, "notes")
+        for options in ((), ("--empty",)):
+            refused = self.other.ctl("restore", "notes", *options)
             self.assertEqual(refused.returncode, 6, refused.stderr)
             self.assertRegex(refused.stderr, "(?s)notes.0 may still run there.*Add --force")
 
@@ -171,7 +171,7 @@ class BootsAlone(SafeTest):
                    lambda: holder.ctl("status").stdout)
         eventually(lambda: "no responding node has a copy" in holder.ctl("data").stdout,
                    lambda: holder.ctl("data").stdout)
-        self.assertIn("may have one", holder.ctl("data", "restore", "notes", "--force").stderr)
+        self.assertIn("may have one", holder.ctl("restore", "notes", "--force").stderr)
 
 
 if __name__ == "__main__":

@@ -25,8 +25,8 @@ class ThirdPi(unittest.TestCase):
         lab.hand_to(pi2)
         lab.cut(pi2, [pi1, pi3])
         eventually(lambda: "Do not revoke it" in pi1.headline(), pi1.headline, 60)
-        for command in ("node revoke pi2", "node replace pi2", "data new nothing",
-                        "data restore nothing", "data promote nothing --accept-loss"):
+        for command in ("node revoke pi2", "node replace pi2", "restore nothing --empty",
+                        "restore --all", "restore nothing --accept-loss"):
             refused = pi1.ctl(*command.split())
             self.assertEqual(refused.status, 6, command)
             self.assertRegex(refused.stderr, "(?s)is still running.*--force", command)

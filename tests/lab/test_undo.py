@@ -43,34 +43,37 @@ class Undo(PointsTest):
     def note_in(self, copy: Path) -> str:
         return "".join(note.read_text() for note in copy.rglob("note")).strip()
 
+    def name_copy(self, copy: Path) -> str:
+        """With its Pi, an id means the copy of the files, and not the point that has it."""
+        return next(f"{copy.name}@{pi.name}" for pi in self.flock.pis if pi.state in copy.parents)
+
     def undo(self) -> None:
         self.shell("restore", "shop", "--undo")
 
-    def test_1_db_undo_follows_imports_and_restores(self) -> None:
-        self.refused("no import or restore", "db", "undo", "shop")
+    def test_1_an_undo_follows_imports_and_restores(self) -> None:
+        self.refused("no restore or import", "restore", "shop", "--undo")
         self.assertEqual(self.kept(), [])
-        pids = self.pids("shop")
         self.db("import", "shop", input=NOTES % "imported")
         self.assertEqual([sorted(point["on"]) for point in self.kept()], [["pi1", "pi2"]])
-        self.db("undo", "shop")
-        self.assertEqual((self.state(), self.pids("shop")), (["b"] * 3, pids))
+        self.undo()
+        self.assertEqual(self.state(), ["b"] * 3)
 
-        self.points("restore", "shop", self.a, "--only", "db")
+        self.restore("shop", self.a, "--only", "db")
         self.refused("add --yes", "db", "import", "shop")
         for note in "ba":
-            self.db("undo", "shop")
+            self.undo()
             self.assertEqual(self.state(), ["b", note, "b"])
 
     def test_2_nothing_is_replaced_that_the_other_pi_cannot_store(self) -> None:
         copies = self.pi2.state / "data/copies/shop.points"
         copies.rename(copies.with_name("away"))
         copies.touch()
-        self.refused("add --force", "points", "restore", "shop", self.a)
+        self.refused("add --force", "restore", "shop", self.a)
         self.refused("add --force", "db", "import", "shop", "--yes")
         self.assertEqual(self.state(), ["b"] * 3)
         self.db("import", "shop", "--yes", "--force", input=NOTES % "forced")
         self.assertEqual(self.state(), ["b", "forced", "b"])
-        self.points("restore", "shop", self.a, "--force")
+        self.restore("shop", self.a, "--force")
         self.assertEqual(self.state(), ["a"] * 3)
         copies.unlink()
         copies.with_name("away").rename(copies)
@@ -82,7 +85,7 @@ class Undo(PointsTest):
         self.flock.git("push", "covey@pi1:flock.git", "HEAD:main")
         self.flock.settle()
         before = {name: self.pids(name) for name in LOGINS}
-        said = self.points("restore", "shop", self.a, "--only", "db")
+        said = self.restore("shop", self.a, "--only", "db")
         self.assertEqual(sorted(re.findall(r"Stopping (\w+) too", said)), ["admin", "report"])
         self.flock.settle()
         self.assertEqual([name for name in LOGINS if self.pids(name) != before[name]],
@@ -97,32 +100,33 @@ class Undo(PointsTest):
         self.inside("shop", write("bad"))
         bad = self.create()
         self.inside("shop", write("b"))
-        done = self.shell("points", "restore", "shop", bad, check=False)
+        done = self.shell("restore", "shop", bad, check=False)
         self.assertIn("shop does not start from it", done.stderr)
         self.assertEqual(advice(done.stderr)[-1], good)
         self.shell(*advice(done.stderr))
         self.assertEqual(self.state(), ["b"] * 3)
 
         copy = next(copy for copy in self.copies() if self.note_in(copy) == "bad")
-        done = self.shell("data", "restore", "shop", copy.name, check=False)
+        done = self.shell("restore", "shop", self.name_copy(copy), check=False)
         self.assertIn("does not start from that copy", done.stderr)
         self.shell(*re.search(r"(?<=agentctl )restore \S+ \w+", done.stderr)[0].split())
         self.assertEqual(self.state(), ["b"] * 3)
 
-    def test_5_data_restore_is_undone_and_may_be_typed_again(self) -> None:
+    def test_5_the_restore_of_a_copy_is_undone_and_may_be_typed_again(self) -> None:
+        copy = self.name_copy(self.copies()[-1])
         self.inside("shop", write("c"))
         for _ in range(2):
-            self.shell("data", "restore", "shop")
+            self.restore("shop", copy)
             self.assertEqual(self.state(), ["a", "c", "c"])
         self.assertEqual(self.note_in(self.copies()[-2]), "c")
         self.inside("shop", write("d"))
-        self.shell("data", "restore", "shop")
+        self.restore("shop", copy)
         self.undo()
         self.assertEqual(self.state(), ["d"] * 3)
         self.db("import", "shop", "--yes", input=NOTES % "imported")
         self.undo()
         self.assertEqual(self.state(), ["d"] * 3)
-        self.points("restore", "shop", self.a)
+        self.restore("shop", self.a)
         self.undo()
         self.assertEqual(self.state(), ["d"] * 3)
 

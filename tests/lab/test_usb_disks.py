@@ -61,7 +61,7 @@ class UsbDisks(DiskTest):
         self.push("plain", {"Procfile": "web: python3 serve\n", **server("1")})
         self.push("photos", {"Procfile": "web: python3 app\n", "app": PHOTOS, "version": "1"})
         self.take("first")
-        self.say("points", "create", "photos")
+        self.say("data", "backup", "photos", "--with-db")
         type(self).far = far = self.flock.other(self.home("photos"))
         type(self).near = self.flock.other(far)
 
@@ -80,7 +80,7 @@ class UsbDisks(DiskTest):
         self.assertIs(self.home("photos"), far)
         self.assert_whole()
         self.take("second")
-        self.say("points", "create", "photos")
+        self.say("data", "backup", "photos", "--with-db")
         self.flock.settle()
         for pi in self.flock.pis:
             self.assertEqual(self.on_card(pi, "pixels-second"), [])
@@ -89,7 +89,7 @@ class UsbDisks(DiskTest):
         self.assertRegex(self.say("status"), rf"big +{far.name} +ready +ext4 .*photos")
 
     def test_2_restore_points_work_on_the_disk(self) -> None:
-        point = re.findall(r"\d+T\d+Z", self.say("points", "create", "photos"))[-1]
+        point = re.findall(r"\d+T\d+Z", self.say("data", "backup", "photos", "--with-db"))[-1]
         self.add("photos", "mistake")
         self.say("restore", "photos", point)
         self.assert_whole()

@@ -33,7 +33,7 @@ class UsbPair(DiskTest):
         self.say("settings", "postgres", "set", "disk=one")
         self.await_pair()
         self.write("note-on-the-disk")
-        point = re.findall(r"\d+T\d+Z", self.say("points", "create", "shop"))[-1]
+        point = re.findall(r"\d+T\d+Z", self.say("data", "backup", "shop", "--with-db"))[-1]
         self.sql("shop", "DELETE FROM notes")
         self.say("restore", "shop", point)
         self.write("note-after-the-restore")
@@ -58,7 +58,7 @@ class UsbPair(DiskTest):
         self.write("note-alone")
         self.disks[standby].plug_in(standby)
         self.await_pair()
-        self.say("data", "switchover", "postgres")
+        self.say("data", "move", "postgres", standby.name)
         self.write("note-on-the-former-standby")
 
     def test_4_without_both_disks_nothing_starts_empty(self) -> None:

@@ -23,7 +23,6 @@ import whole_offsite
 import whole_operations
 import whole_points
 from flock import eventually, run
-from older_verbs import OLDER_COMMANDS
 from whole_lab import LONG_S, Lab, Point, Row
 
 MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations,
@@ -34,9 +33,9 @@ EXCLUDED = {name: why for module in MODULES.values() for name, why in module.EXC
 # They change nothing in the cluster. Some write a file of the user's.
 READ_ONLY = """status, apps, logs, releases, data list, data export, db list, db export, describe,
     offsite get, events, top, alerts test, members, net, routes, names, wait, validate, diff,
-    builds, history, get, explain, secret seal, secret rotate, secret keys, file list, file get,
+    builds, history, get, explain, secret seal, secret rotate, secret keys,
     offsite list, token list, node list, backup, ssh-key list, keys status, kubeconfig, doctor,
-    bugreport, version, completion bash, completion zsh, completion fish, points list, page,
+    bugreport, version, completion bash, completion zsh, completion fish, page,
     image list, image show"""
 CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", "power_cut")
 CASES_OF_EVERY_ROW = ("refused", "typed_again")
@@ -45,13 +44,13 @@ CASES_OF_EVERY_ROW = ("refused", "typed_again")
 MECHANISMS = {
     "a commit": "config set",
     "a script in PostgreSQL's sandbox": "db import",
-    "a script in Redis' sandbox": "db undo, redis",
-    "a command that is referred to another Pi": "db restore, from afar",
-    "an operation on a data folder": "data restore",
-    "a pair's switchover": "data switchover",
+    "a script in Redis' sandbox": "restore, undo in redis",
+    "a command that is referred to another Pi": "db import, from afar",
+    "an operation on a data folder": "restore, a copy",
+    "a pair's switchover": "data move, pair",
     "a request in a record": "drain",
-    "an off-site recovery": "offsite recover",
-    "the journal of a restore point": "points restore",
+    "an off-site recovery": "restore, sheet",
+    "the journal of a restore point": "restore, a point",
     "an admission": "join",
     "a change of the cluster key": "node replace, key holder",
     "a file under a lock": "ssh-key add",
@@ -74,7 +73,7 @@ class Table(unittest.TestCase):
             return run(flock.programs / "agentctl", *words,
                        env={**os.environ, "COVEY_SOCKET": os.devnull}).stdout
 
-        found = set(OLDER_COMMANDS)
+        found: set[str] = set()
         for name in set(ask("__complete", "").split()) - {"help"}:
             usage = ask("help", name).partition("\n\n")[0].removeprefix(f"usage: agentctl {name}")
             verbs = re.findall(r"(?:^|[\[|])\s*([a-z][a-z-]*)", re.sub(r"\[-.*?\]", "", usage))

@@ -1,6 +1,5 @@
 """The rows of test_whole_commands.py for agentctl db. The servers are on pi1."""
 
-import re
 from dataclasses import replace
 
 from flock import NoAnswer
@@ -33,7 +32,6 @@ def add_postgres(lab: Lab) -> None:
     lab.shell("add", "postgres", "--for", "store", "--node", "pi1")
     sql(lab, dump("new"))
     lab.rest()
-    lab.noted["dump"] = re.search(r"copy, (\S+)\.", lab.must("data backup postgres"))[1]
 
 
 def reset_postgres(lab: Lab) -> None:
@@ -81,27 +79,27 @@ def make_unlinked(lab: Lab) -> None:
 # ---- Redis ----
 
 def redis(lab: Lab, *words: str) -> str:
-    return ask(lab, "open", "store", "--in", "redis", "--", *words)
+    return ask(lab, "open", "cache", "--in", "redis", "--", *words)
 
 
 def add_redis(lab: Lab) -> None:
-    lab.shell("add", "redis", "--for", "store", "--node", "pi1")
+    lab.shell("add", "redis", "--for", "cache", "--node", "pi1")
     redis(lab, "set", "note", "new")
     lab.rest()
-    lab.noted["rdb"] = re.search(r"copy, (\S+)\.", lab.must("data backup redis-store"))[1]
-    lab.db("restore", "store", "--in", "redis")
+    rdb = lab.db_with_bytes("export", "cache", "--in", "redis").stdout
+    lab.db_with_bytes("import", "cache", "--in", "redis", dump=rdb).check_returncode()
 
 
 def reset_redis(lab: Lab) -> None:
     lab.need(add_redis)
     redis(lab, "set", "note", "new")
-    lab.db("undo", "store", "--in", "redis")
+    lab.must("restore cache --undo")
     redis(lab, "set", "note", "old")
 
 
 def observe_redis(lab: Lab) -> tuple[str, bool]:
     note = redis(lab, "get", "note")
-    previous = lab.pi1.state / "instances/redis-store.0/previous.rdb"
+    previous = lab.pi1.state / "instances/redis-cache.0/previous.rdb"
     return note, b"\x04note\x03old" in previous.read_bytes()
 
 
@@ -117,29 +115,17 @@ UNSTORED = Point("new keys that are not in the log yet",
 IMPORT = Row("db import", "db import store --yes", "db import store", reset_postgres,
              observe_postgres, **STATES, input=dump("new") + WAITS, points=(CUT_SHORT, LOADING),
              also=("agent_killed", "cancelled"))
-RESTORE = Row("db restore", "db restore store {dump} --yes", "db restore store", reset_postgres,
-              observe_postgres, **STATES, points=(STARTED,))
 ROWS = [
     IMPORT,
     replace(IMPORT, name="db import, from afar", pi="pi2", also=()),
-    RESTORE,
-    # The second point is the start on pi1, to which pi2 has referred the command.
-    replace(RESTORE, name="db restore, from afar", pi="pi2", points=(
-        replace(STARTED, takes_effect=False),
-        replace(STARTED, is_reached=lambda lab: any(
-            post.get("close") and "node" in post for post in lab.relay.posts)))),
-    Row("db undo", "db undo store", "db undo stroe", reset_postgres, observe_postgres, **STATES,
-        twice=(STATES["before"],), points=(STARTED,)),
-    Row("db delete", "db delete gone --yes", "db delete gone", make_unlinked, count_remains,
+    Row("restore, undo", "restore store --undo", "restore stroe --undo", reset_postgres,
+        observe_postgres, **STATES, twice=(STATES["before"],), points=(STARTED,)),
+    Row("db remove", "db remove gone --yes", "db remove gone", make_unlinked, count_remains,
         before="2|t", after="0|f",
         points=(STARTED,
                 Point("its first deletion", lambda lab: count_remains(lab) != "2|t", True))),
-    Row("db restore, redis", "db restore store {rdb} --in redis --yes",
-        "db restore store --in redis", reset_redis, observe_redis, **STATES,
-        points=(STARTED, UNSTORED)),
-    Row("db undo, redis", "db undo store --in redis", "db undo stroe --in redis", reset_redis,
+    Row("restore, undo in redis", "restore cache --undo", "restore cahce --undo", reset_redis,
         observe_redis, **STATES, twice=(STATES["before"],), points=(UNSTORED,)),
 ]
 
-EXCLUDED = {"db open": "the statements are the user's own, and so are their transactions",
-            "db remove": "it runs db delete"}
+EXCLUDED = {"db open": "the statements are the user's own, and so are their transactions"}

@@ -364,7 +364,7 @@ def begin_slow_move(lab: Lab) -> None:
     slow = lab.pi1.state / "instances/notes.0/slow"
     slow.touch()
     lab.addCleanup(slow.unlink)
-    lab.addCleanup(lab.pi1.ctl, "data", "cancel", "notes")
+    lab.addCleanup(lab.pi1.ctl, "restore", "notes", "--cancel")
     lab.start(CANCEL, "data move notes pi2")
 
 
@@ -389,7 +389,7 @@ def strand_standby(lab: Lab) -> None:
     lab.need(add_pair)
     switch_on(lab, lab.pi1)
     if lab.await_answer(lambda: find_primary(lab)) != "pi1":
-        lab.must("data switchover ledger")
+        lab.must("data move ledger pi1")
         lab.await_answer(lambda: find_primary(lab))
     lab.rest()
     lab.is_held = True
@@ -397,14 +397,14 @@ def strand_standby(lab: Lab) -> None:
     lab.flock.power_on(lab.pi2)
 
 
-CANCEL = Row("data cancel", "data cancel notes", "data cancel none", begin_slow_move, observe_move,
-             ("pi1", "stop"), ("pi1", None), as_covey=False)
+CANCEL = Row("restore, cancel", "restore notes --cancel", "restore none --cancel", begin_slow_move,
+             observe_move, ("pi1", "stop"), ("pi1", None), as_covey=False)
 DATA = [
     CANCEL,
-    Row("data verify", "data verify notes", "data verify none",
+    Row("restore, verify", "restore notes --verify", "restore none --verify",
         **changes(find_verification, lambda lab: lab.need(add_notes))),
-    Row("data promote", "data promote ledger --accept-loss",
-        "data promote ledger --accept-loss --node pi9", strand_standby, observe_pair,
+    Row("restore, accept loss", "restore ledger --accept-loss",
+        "restore ledger --accept-loss --node pi9", strand_standby, observe_pair,
         [("waiting", False)], [("alone", True)], pi="pi2"),
 ]
 

@@ -29,7 +29,7 @@ def is_set_up(lab: Lab) -> bool:
     if "offsite:" not in lab.in_cluster("show", "main:cluster.yaml"):
         return False
     sheet = lab.shell("add", "offsite", check=False).stdout
-    listed = lab.shell("offsite", "recover", "--dry-run", input=sheet, check=False)
+    listed = lab.shell("restore", "--sheet", "--dry-run", input=sheet, check=False)
     if not re.search(r"^SNAPSHOT", listed.stdout):
         raise NoAnswer(listed.stdout + listed.stderr)
     return True
@@ -72,7 +72,7 @@ def observe_recovery(lab: Lab) -> tuple[list[str | None], int]:
 
 def recover(lab: Lab) -> None:
     burn(lab)
-    lab.shell("offsite", "recover", input=SHEET)
+    lab.shell("restore", "--sheet", input=SHEET)
     lab.shell("offsite", "backup")
 
 
@@ -95,7 +95,7 @@ def list_snapshots(lab: Lab) -> set[str]:
 
 def note_snapshots(lab: Lab) -> None:
     lab.need(recover)
-    lab.shell("offsite", "restore")
+    lab.shell("restore", "--offsite")
     eventually(lambda: read_notes(lab) == BACK, lab.pi1.headline, LONG_S)
     lab.shell("offsite", "backup")
     lab.rest()
@@ -103,8 +103,8 @@ def note_snapshots(lab: Lab) -> None:
     lab.noted["newest"] = lab.pi1.items("offsite")[0]["id"]
 
 
-def adds_snapshot(verb: str) -> Row:
-    return Row(f"offsite {verb}", f"offsite {verb}", f"offsite {verb} first", note_snapshots,
+def adds_snapshot(name: str, command: str) -> Row:
+    return Row(name, command, f"{command} first", note_snapshots,
                lambda lab: bool(list_snapshots(lab) - lab.noted["snapshots"]))
 
 
@@ -122,14 +122,14 @@ HALF_SHEET = Point("half of its input", lambda lab: True, takes_effect=False, in
 ROWS = [
     Row("add, offsite", f"add offsite usb:{LABEL}", f"add offsite usb:{LABEL}x", start_anew,
         is_set_up, points=(CREATED, COMMITTED)),
-    Row("offsite recover", "offsite recover", "offsite recover --snapshot 0", burn,
+    Row("restore, sheet", "restore --sheet", "restore --sheet --snapshot 0", burn,
         observe_recovery, (LOST, 0), (BACK, 2), input=SHEET,
         points=(HALF_SHEET, STORED, COMMITTED, HALF_BACK)),
-    Row("offsite restore, all", "offsite restore", "offsite restore --snapshot 0", lose_folders,
-        read_notes, LOST, BACK, points=(FETCHED, HALF_BACK)),
-    adds_snapshot("backup"),
-    adds_snapshot("repair"),
-    Row("offsite forget", "offsite forget {newest}", "offsite forget 0", note_snapshots,
+    Row("restore, all offsite", "restore --offsite", "restore --offsite --snapshot 0",
+        lose_folders, read_notes, LOST, BACK, points=(FETCHED, HALF_BACK)),
+    adds_snapshot("offsite backup", "offsite backup"),
+    adds_snapshot("offsite backup, repair", "offsite backup --repair"),
+    Row("offsite remove", "offsite remove {newest}", "offsite remove 0", note_snapshots,
         lambda lab: lab.noted["newest"] not in list_snapshots(lab)),
 ]
-EXCLUDED = {"offsite remove": "it runs offsite forget"}
+EXCLUDED: dict[str, str] = {}

@@ -77,7 +77,7 @@ def add_pair(lab: Lab) -> None:
 def lead_on_pi1(lab: Lab) -> None:
     lab.need(add_pair)
     if lab.await_answer(lambda: find_primary(lab)) != "pi1":
-        lab.must("data switchover ledger")
+        lab.must("data move ledger pi1")
         lab.await_answer(lambda: find_primary(lab))
 
 
@@ -231,14 +231,14 @@ def give_address_to_pi1(lab: Lab) -> None:
 FOR_COVEY = [
     restart("restart", "twins", after_commands()),
     restart("restart, pair", "ledger", lead_on_pi1),
-    Row("data switchover", "data switchover ledger", "data switchover twins", lead_on_pi1,
-        find_primary, "pi1", "pi2", twice=("pi1",)),
+    Row("data move, pair", "data move ledger pi2", "data move ledger pi9", lead_on_pi1,
+        find_primary, "pi1", "pi2"),
     Row("cron run", "cron run chore --wait", "cron run twins",
         **changes(lambda lab: lab.pi2.app("chore").get("runs"), after_commands())),
     on_notes("data move", "data move notes pi2", "data move notes pi9", ("pi2", "old")),
-    on_notes("data restore", "data restore notes {copy}", "data restore notes none",
-             ("pi1", "new")),
-    on_notes("data new", "data new notes", "data new notes --node pi9", ("pi1", "")),
+    on_notes("restore, a copy", "restore notes {copy}", "restore notes none", ("pi1", "new")),
+    on_notes("restore, empty", "restore notes --empty", "restore notes --empty --node pi9",
+             ("pi1", "")),
     Row("data backup", "data backup notes", "data backup none",
         **changes(lambda lab: find_item(lab)["copies"][0]["id"], reset_notes)),
 ]
@@ -246,10 +246,10 @@ FOR_THE_OWNER = [
     Row("data remove", "data remove orphan --yes", "data remove orphan", make_orphan,
         observe_orphan, [True, True], [False, False],
         without={"power_cut": "each card deletes by itself, so the command must be typed again"}),
-    on_notes("data restore, archive", "data restore notes --from {archive}",
-             "data restore notes --from /dev/null", ("pi1", "new")),
-    replace(on_notes("offsite restore", "offsite restore notes --snapshot {snapshot}",
-                     "offsite restore notes", ("pi1", "new")), prepare=reset_offsite),
+    on_notes("restore, archive", "restore notes --from {archive}",
+             "restore notes --from /dev/null", ("pi1", "new")),
+    replace(on_notes("restore, snapshot", "restore notes --snapshot {snapshot}",
+                     "restore notes --offsite", ("pi1", "new")), prepare=reset_offsite),
     Row("drain", "drain pi2", "drain pi9", set_drain("undrain"), is_drained),
     Row("undrain", "undrain pi2", "undrain pi9", set_drain("drain"), is_drained, True, False),
     Row("suspend", "suspend twins --reason test", "suspend twins", after_commands("resume twins"),
@@ -270,7 +270,6 @@ ROWS = FOR_COVEY + [replace(row, as_covey=False) for row in FOR_THE_OWNER]
 REASONS = {
     "it runs the user's own program": ["one-off", "exec"],
     "it replaces the programs under test; see lab.upgrade and lab.row": ["upgrade"],
-    "it needs Pis with different systems; lab.newer_debian interrupts it": ["data upgrade"],
     "apt or a vendor's installer changes the machine itself": ["software install"],
     "it needs Kubernetes; the tests in tests/k3s interrupt adopt and hand-over": [
         "k3s adopt", "k3s hand-over", "k3s remove"],

@@ -99,7 +99,9 @@ class Campaign:
         self.cluster.paired()
 
     def switchover(self, pi: Pi, _seconds: float) -> None:
-        pi.ctl("data", "switchover", "postgres")  # refused unless the pair is whole
+        for pair in pi.status().get("pairs", []):
+            if pair["state"] == "paired":
+                pi.ctl("data", "move", "postgres", pair["standby"])
 
     def deck(self) -> list:
         """One round: every kind of fault, in random order."""

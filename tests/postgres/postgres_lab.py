@@ -129,7 +129,7 @@ class Cluster(test_secret.Flock):
 
     def make_primary(self, pi: Pi) -> None:
         if self.paired()[0] is not pi:
-            self.switches_over(lambda _: self.must(pi, "data", "switchover", "postgres"))
+            self.switches_over(lambda _: self.must(pi, "data", "move", "postgres", pi.name))
 
     def switches_over(self, action: Callable[[Pi], object]) -> None:
         """Runs @action with the primary, and checks that it swaps the roles."""

@@ -27,7 +27,7 @@ class OrdinaryDays(ShopTest):
             self.shop.takes_orders()
             # Of two replicas, one may have been here only until its own Pi could take it.
             self.assertTrue(before & {pid for _, pid in standby.processes()})
-            self.assertNotEqual(standby.ctl("data", "switchover", "postgres").status, 0)
+            self.assertNotEqual(standby.ctl("data", "move", "postgres", primary.name).status, 0)
             self.flock.must(primary, "undrain")
 
         self.flock.switches_over(drain)

@@ -99,7 +99,7 @@ class Troubles(flock.FlockTest):
             SETTLE_S,
         )[0]
         self.flock.sql("DELETE FROM t")
-        self.flock.must(self.pi1, "data", "restore", "postgres", dump)
+        self.flock.must(self.pi1, "restore", "postgres", dump)
         self.flock.make_primary(self.flock.paired()[1])
         self.assertEqual(self.flock.sql("SELECT a FROM t"), ["3"])
 

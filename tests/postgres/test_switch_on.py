@@ -114,10 +114,10 @@ class SwitchOn(flock.FlockTest):
         self.flock.must(self.pi1, "--timeout", str(SETTLE_S), "wait", "healthy")
         self.assertNotIn("updated", self.flock.type_switch_on("postgres").stdout)
         self.flock.must(self.pi1, "data", "backup", "postgres")
-        self.flock.must(self.pi1, "data", "verify", "postgres")
+        self.flock.must(self.pi1, "restore", "postgres", "--verify")
         self.assertIn("the log archive is verified", self.pi1.ctl("logs", "postgres").stdout)
         self.flock.sql("DROP TABLE IF EXISTS t", self.pi2.address)
-        self.flock.must(self.pi1, "data", "restore", "postgres")
+        self.flock.must(self.pi1, "restore", "postgres", self.pi1.newest_copy("postgres"))
         address = flock.ADDRESS[self.pi1.instances("postgres")["postgres.0"]["node"]]
         self.assertEqual(
             self.flock.sql("SELECT count(*), to_regclass('notes') FROM t", address), ["2|notes"]

@@ -265,8 +265,8 @@ void cluster_block_rounds(struct cluster *c, bool on);
 bool cluster_receives_last_round(const struct cluster *c, size_t node); /* of a move, just now */
 int cluster_current_holder(const struct cluster *c); /* with a copy of any age; -1: no card */
 bool cluster_is_copied(const struct cluster *c);     /* a current copy has its last write */
-void cluster_restore_current(struct cluster *c, size_t node); /* agentctl data restore */
-void cluster_promote_folder(struct cluster *c, size_t node);  /* agentctl data promote */
+void cluster_restore_current(struct cluster *c, size_t node); /* agentctl restore */
+void cluster_promote_folder(struct cluster *c, size_t node);  /* restore --accept-loss */
 /* How far the status of @node says that its copy is behind; -1: it names none. */
 int64_t cluster_backup_time(const struct cluster *c, size_t node); /* of db.0; 0: it has none */
 int64_t cluster_behind_s(const struct cluster *c, size_t node);

@@ -168,7 +168,7 @@ void cluster_restore_current(struct cluster *c, size_t node)
 void cluster_promote_folder(struct cluster *c, size_t node)
 {
     if (!data_request(&c->machines[node], json_pack("{s:s, s:s}", "verb", "promote", "name", "db")))
-        cluster_break(c, "data promote was refused");
+        cluster_break(c, "--accept-loss was refused");
 }
 
 int64_t cluster_backup_time(const struct cluster *c, size_t node)

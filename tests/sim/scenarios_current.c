@@ -219,9 +219,9 @@ static void play_blackouts(struct cluster *c, size_t node)
     expect_on(c, -1, QUIET_MS, "after a boot without the other node");
     if (is_sound(c))
         cluster_promote_folder(c, node);
-    expect_on(c, (int)node, 10000, "after data promote");
+    expect_on(c, (int)node, 10000, "after --accept-loss");
     cluster_power_cut(c, node, 1000);
-    expect_on(c, (int)node, QUIET_MS, "after data promote and another boot");
+    expect_on(c, (int)node, QUIET_MS, "after --accept-loss and another boot");
     cluster_start(c, other);
     cluster_run(c, 10 * QUIET_MS);
 }
@@ -254,7 +254,7 @@ void play_current_rules(struct scenario_run *run)
         cluster_break(c, "the stated loss is %lld s after a silence of %lld s", (long long)behind_s,
                       (long long)silent_s);
     cluster_restore_current(c, (size_t)(1 - owner));
-    expect_on(c, 1 - owner, 10000, "after data restore");
+    expect_on(c, 1 - owner, 10000, "after a restore");
     play_boots_after_restore(c, (size_t)owner);
     cluster_start(c, (size_t)owner);
     expect_folders(c, is_idle ? 1 : 2, "after the first node's return");
@@ -290,7 +290,7 @@ static void play_lone_boots(struct cluster *c, size_t node)
     expect_on(c, -1, 3 * QUIET_MS, "after both have lost power, and one has returned");
     if (is_sound(c))
         cluster_promote_folder(c, other);
-    expect_on(c, (int)other, 10000, "after data promote");
+    expect_on(c, (int)other, 10000, "after --accept-loss");
     cluster_start(c, node);
     cluster_run(c, 3 * QUIET_MS);
     cluster_drain(c, other, true);

@@ -120,10 +120,10 @@ class NewCards(TwoPis):
             self.assertEqual(notes - set(re.findall(r"note\d+", stored[store])), set(), store)
 
     def check_a_restore(self, pi):
-        covey("data backup postgres", pi)
+        dump = re.search(r"copy, (\S+)\.", covey("data backup postgres", pi))[1]
         covey("data backup redis-diary", pi)
         await_answer("blog", "/postgres", "-d mistake")
-        covey("db restore blog --yes", pi)
+        covey(f"restore blog {dump} --only db", pi)
         self.assertEqual(await_answer("blog", "/postgres").split(), ["ok", "first"])
 
     def await_step(self, pi, command):

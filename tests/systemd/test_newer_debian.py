@@ -79,7 +79,7 @@ class NewerDebian(NewCards):
         # A dead card takes RabbitMQ's messages and a folder's last seconds along, but no commit.
         covey("data move --all pi2")
         self.wait_for("healthy")
-        covey("data switchover postgres")
+        covey("data move postgres pi1")
         self.wait_for("healthy")
         pis("off", "pi1")
         self.await_writes()

@@ -22,7 +22,7 @@ class WordSizes(NewCards):
         """Its dumps are on both cards, and its own Pi is the one that verifies them."""
         self.assertIn(f"{bits}-bit", covey("db open blog -- -Atc \"'SELECT version()'\""))
         self.check_a_restore("pi2")
-        self.assertIn(f"scratch folder on {pi}", covey("data verify postgres"))
+        self.assertIn(f"scratch folder on {pi}", covey("restore postgres --verify"))
         covey("data list postgres")
         listed = json.loads(on_pc("ssh -n pi2 agentctl -o json data list postgres").stdout)
         dumps = [copy for copy in listed["items"][0]["copies"] if copy["kind"] == "dump"]
@@ -46,7 +46,8 @@ class WordSizes(NewCards):
                      "is from 32-bit Debian 12.*data move postgres pi1 --convert")
         self.refused("data move --all pi1", "nothing was moved")
         self.check_server("pi2", 32)
-        self.assertIn("postgres.0 was upgraded to 64-bit Debian 12", covey("data upgrade"))
+        self.assertIn("postgres.0 was upgraded to 64-bit Debian 12",
+                      covey("data move --all --convert"))
         self.await_writes()
         self.check_server("pi1", 64)
 

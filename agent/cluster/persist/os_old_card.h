@@ -1,4 +1,4 @@
-/* Reads the unpacked state directory of a node that is lost, for agentctl offsite recover. */
+/* Reads the unpacked state directory of a node that is lost, for restore --sheet. */
 #ifndef COVEY_PERSIST_OS_OLD_CARD_H
 #define COVEY_PERSIST_OS_OLD_CARD_H
 

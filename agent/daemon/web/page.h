@@ -31,7 +31,7 @@ struct page_app { /* what only that view shows; borrowed */
     const json_t *instances; /* of all apps, as listing_make expects them */
     /* What the job for the page has listed, or NULL while it runs. Each line names its "list":
      *   releases   commit, source, time, subject, result, reason, running, canReturn
-     *   points     the members of agentctl points list, made and lacksPart; "file" is only true
+     *   points     the members of restore APP --list, made and lacksPart; "file" is only true
      * A line with a "problem" says why its list is incomplete, or without a list, why both are. */
     const json_t *lines;
 };

@@ -1,5 +1,5 @@
 /* Verifies the copies on this node by a test restore, one at a time and at idle priority. The
- * newest copy of a folder is restored into a scratch folder as agentctl data restore would do it,
+ * newest copy of a folder is restored into a scratch folder as agentctl restore would do it,
  * and checked there. The result is stored beside the copies. */
 #include <inttypes.h>
 #include <stdio.h>

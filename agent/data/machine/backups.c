@@ -331,7 +331,7 @@ static struct backup_task *track_folder(struct data_machine *machine, const char
     uint64_t folder = find_own_folder(machine, instance);
     struct backup_task *b = folder != 0 ? backups_add(machine, instance) : NULL;
 
-    /* After a restore or data new, the history of the previous folder does not count. Only an
+    /* After a restore or an empty start, the history of the previous folder does not count. Only an
      * attempt ends a reported failure, so that is made at once. */
     if (b != NULL && b->folder != folder && b->state == BACKUP_IDLE) {
         b->folder = folder;

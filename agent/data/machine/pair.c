@@ -1,4 +1,4 @@
-/* agentctl data switchover and promote, on the node whose copy they concern. */
+/* The switchover and the promotion of a pair, on the node whose copy they concern. */
 #include <stdio.h>
 #include <string.h>
 

@@ -46,10 +46,10 @@ static void test_decisions(void **state)
         {"", false, "protect shop --yes", "yes"},
         {"", false, "protect --key file", "no"},
         {"allow all push-only shop", false, "protect shop", "no"},
-        {"", false, "data --node pi2 restore shop", "yes"},
+        {"", false, "data --all move pi2", "yes"},
         {"", false, "token create", "no"},
         {"", false, "data export shop", "no"},
-        {"", false, "data restore shop --from=file", "no"},
+        {"", false, "restore shop --from=file", "no"},
         {"", false, "status --socket other", "no"},
         {"", false, "status --host=pi2", "no"},
         {"", false, "rollback shop --key file", "no"},
@@ -63,7 +63,7 @@ static void test_decisions(void **state)
         {"allow all push-only shop", false, "status", "no"},
         {"allow all push-only shop", false, "apps", "no"},
         {"allow all push-only shop", false, "data list", "no"},
-        {"allow all push-only shop", false, "data restore shop blog", "no"},
+        {"allow all push-only shop", false, "restore shop blog", "no"},
         {"allow all push-only shop", false, "config shop2", "no"},
         {"allow all push-only shop", false, "config shop seal A", "yes"},
         {"allow config push-only shop", false, "config shop import", "yes"},
@@ -82,6 +82,10 @@ static void test_decisions(void **state)
         {"", false, "restore --app --offsite --from /etc", "no"},
         {"allow data push-only shop", false, "data backup shop --with-db", "yes"},
         {"allow data push-only shop", false, "data backup blog --with-db", "no"},
+        {"allow view push-only shop", false, "restore --app shop --list --all", "yes"},
+        {"allow view push-only shop", false, "restore --app blog --list", "no"},
+        {"allow view push-only shop", false, "restore --app shop --list --undo", "no"},
+        {"", false, "data list shop --file note", "no"},
         {"allow data", true, "db remove shop --yes", "no"},
         {"", false, "doctor", "yes"},
         {"", false, "doctor --report", "no"},
@@ -97,7 +101,7 @@ static void test_decisions(void **state)
 
 static void test_a_refused_option_can_be_left_out(void **state)
 {
-    char command[] = "data restore shop --yes", *words[WORDS_MAX];
+    char command[] = "rollback shop --key=file", *words[WORDS_MAX];
     const struct access_key key = {0};
     struct command_line line;
     const char *workload;
@@ -116,17 +120,20 @@ static void test_every_row_needs_its_grant(void **state)
 {
     static const char *const like_git[] = {"config",   "settings", "stop", "start",
                                            "releases", "rollback", NULL};
+    static const char *const of_offsite[] = {"--offsite", "--sheet", "--snapshot", NULL};
     const struct access_row *row;
 
     (void)state;
     for (size_t i = 0; (row = access_row_at(i)) != NULL; i++) {
         const struct access_key full = {.granted = ~(unsigned)row->right};
         const struct access_key limited = {.app = "shop", .granted = full.granted};
+        const char *selector = row->selector != NULL ? row->selector : "";
 
         assert_non_null(command_named(row->command != NULL ? row->command : row->name));
         assert_int_equal(row->right == 0, row->is_like_root);
         assert_int_equal(row->is_like_root,
-                         text_equals(row->name, "offsite") || text_equals(row->verb, "connect") ||
+                         text_equals(row->name, "offsite") || text_list_has(of_offsite, selector) ||
+                             text_equals(row->verb, "connect") ||
                              text_equals(row->verb, "disconnect") ||
                              (text_equals(row->name, "system") && row->verb[0] != '\0'));
         assert_true(row->summary == NULL || row->usage != NULL);

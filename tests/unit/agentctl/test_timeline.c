@@ -202,13 +202,13 @@ static void test_a_time_may_have_any_zone(void **state)
 
 static void test_a_western_zone_is_no_option(void **state)
 {
-    char *words[] = {"points", "restore", "shop", "--at", "16:55", "-0500", "--dry-run"};
+    char *words[] = {"restore", "shop", "--at", "16:55", "-0500", "--dry-run"};
     struct command_line line;
 
     (void)state;
     assert_true(command_line_parse(&line, sizeof words / sizeof words[0], words));
     assert_null(line.unknown);
-    assert_string_equal(line.argv[2], "-0500");
+    assert_string_equal(line.argv[1], "-0500");
     command_line_free(&line);
 }
 

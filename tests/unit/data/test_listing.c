@@ -67,7 +67,7 @@ static void assert_contains(const char *text, const char *part)
         fail_msg("\"%s\" lacks \"%s\"", text, part);
 }
 
-/* What data restore takes for @item, or with NULL for a new name. */
+/* What a restore takes for @item, or with NULL for a new name. */
 static const struct listing_entry *take(const struct listing *list, const struct listing_item *item,
                                         const char *id, struct err *err)
 {

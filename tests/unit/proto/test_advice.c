@@ -48,7 +48,7 @@ static void the_commands_of_a_stored_sentence_are_found(void **state)
     } cases[] = {
         {"Make room.", ""},
         {"Run agentctl logs db.0 to see why. Push a fix.", "agentctl logs db.0"},
-        {"It said " QUOTE_BEGIN "no. Run agentctl data new db", ""},
+        {"It said " QUOTE_BEGIN "no. Run agentctl restore db --empty", ""},
     };
 
     (void)state;

@@ -8,6 +8,8 @@
 #include "proto/base/encoding.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/offsite/file_versions.h"
+#include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/data/points/undo.h"
 #include "tools/agentctl/lib/os_hangup.h"
 
@@ -253,7 +255,7 @@ static int run_export(const struct call *call, struct err *err)
     if (!live && !call->context->quiet)
         fprintf(stderr, "Exporting %s, which is %s old\n", source->id,
                 age_of(source->time, text, sizeof text));
-    return data_export(call->context, call->item, source, to, err);
+    return data_export(call->context, call->item, source, text_equals(to, "-") ? NULL : to, err);
 }
 
 static int remove_entry(const struct call *call, const char *node, const char *path,
@@ -452,15 +454,6 @@ static int check_archive(const struct context *context, const struct verb *verb,
     return remote_run(context);
 }
 
-static int change_roles(const struct context *context, const char *verb, const char *name)
-{
-    struct err err;
-
-    if (strcmp(verb, "promote") == 0)
-        return data_promote(context, name);
-    return data_switch_over(context, name, &err) == ERR_NONE ? 0 : fail(&err);
-}
-
 /* Without a node, the data goes to the one with the newest system. */
 static int move_and_convert(const struct context *context, int argc, char **argv)
 {
@@ -473,16 +466,29 @@ static int move_and_convert(const struct context *context, int argc, char **argv
 
 static int cmd_data(const struct context *context, int argc, char **argv)
 {
-    if (argc == 0 || (strcmp(argv[0], "list") == 0 && argc <= 2))
+    bool has_file = option_given(context, "--file");
+
+    if (!has_file && !text_equals(argv[0], "restore") && file_versions_has_option(context))
+        return usage("data", "reads the off-site snapshots only with --file");
+    if (!has_file && (argc == 0 || (strcmp(argv[0], "list") == 0 && argc <= 2)))
         return data_list(context, argc == 2 ? argv[1] : NULL);
     if (context->watch)
-        return usage("data", "can only watch its list: remove -w");
+        return usage("data", "can only watch its list of folders: remove -w");
+    if (has_file)
+        return context->host != NULL ? remote_run(context) : file_versions_run(context, argc, argv);
+    if (option_given(context, "--with-db"))
+        return argc == 2 && name_valid(argv[1]) ? points_create(context, argv[1])
+                                                : usage("data", "backup --with-db needs one app");
+    if (option_given(context, "--points"))
+        return (argc == 2 || argc == 3) && name_valid(argv[1])
+                   ? data_remove_points_if_confirmed(context, argv[1], argv[2])
+                   : usage("data", "remove --points needs an app, and at most one id");
     if (strcmp(argv[0], "promote") == 0 && option_given(context, "--all") &&
         option_given(context, "--accept-loss"))
         return data_restore_all(context, argc);
-    if (strcmp(argv[0], "switchover") == 0 || strcmp(argv[0], "promote") == 0)
-        return argc == 2 ? change_roles(context, argv[0], argv[1])
-                         : usage("data", "%s needs the name of one pair", argv[0]);
+    if (strcmp(argv[0], "promote") == 0)
+        return argc == 2 ? data_promote(context, argv[1])
+                         : usage("restore", "--accept-loss needs one name, or --all");
     if (strcmp(argv[0], "restore") == 0 && option_given(context, "--all"))
         return data_restore_all(context, argc);
     if (strcmp(argv[0], "move") == 0 && option_given(context, "--convert"))
@@ -490,9 +496,6 @@ static int cmd_data(const struct context *context, int argc, char **argv)
     if (strcmp(argv[0], "move") == 0 && option_given(context, "--all"))
         return argc == 2 ? data_move_all(context, argv[1])
                          : usage("data", "move --all needs one node");
-    if (strcmp(argv[0], "upgrade") == 0)
-        return argc <= 2 ? data_upgrade(context, argv[1], option_value(context, "--node"))
-                         : usage("data", "upgrade takes at most one workload");
     for (const struct verb *verb = verbs; verb < verbs + sizeof verbs / sizeof verbs[0]; verb++) {
         int status;
         if (strcmp(argv[0], verb->name) != 0)
@@ -516,14 +519,17 @@ static const struct command_option data_options[] = {
      .verb = "move"},
     {"--with-db", .help = "make a restore point of an app, with its databases", .verb = "backup"},
     {"--points", .help = "the dumps in an app's restore points, or in one", .verb = "remove"},
-    {"--node", "NODE", .help = "take it to this node", .verb = "upgrade"},
     {"--node", "NODE", .help = "restore it on this node", .verb = "restore"},
     {"--all", .help = "start all workloads that wait from their current copies", .verb = "restore"},
     {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder",
      .verb = "restore"},
     {"--node", "NODE", .help = "start it on this node", .verb = "new"},
-    {"--to", "PATH", .help = "the file or directory to write to, instead of standard output",
+    {"--to", "PATH", .help = "the file or directory to write to; - is standard output",
      .verb = "export"},
+    {"--file", "PATH", .help = "list, export: the versions of this file or directory; needs root"},
+    {"--from", "REPOSITORY", .help = "with --file: the off-site repository is here now"},
+    {"--password-file", "FILE", .help = "with --file: read its password from this file"},
+    {"--ssh-key", "FILE", .help = "with --file: log in to its SFTP server with this key"},
     {"--yes", .help = "delete without asking", .verb = "remove"},
     {"--accept-loss", .help = "confirm that the other copy's newer data may be lost",
      .verb = "promote"},
@@ -553,6 +559,9 @@ const struct command data_command = {
             "  export  write a .tar.gz to keep outside the cluster; needs root\n"
             "  remove  delete one copy, or all data of a name that no workload owns\n"
             "\n"
+            "export writes to standard output. With --file, it writes the newest version\n"
+            "on the Pis or off-site, or that of COPY, into the current directory.\n"
+            "\n"
             "Only remove deletes anything. A move waits until the workload is ready;\n"
             "--timeout N bounds that (300 s). agentctl restore brings data back.\n",
     .examples = "  agentctl data\n"
@@ -560,6 +569,8 @@ const struct command data_command = {
                 "  agentctl data move postgres pi2\n"
                 "  agentctl data move --all --convert\n"
                 "  sudo agentctl data export postgres --to /media/usb\n"
+                "  sudo agentctl data list notes --file todo.txt\n"
+                "  sudo agentctl data export notes 20260131T090000Z --file todo.txt\n"
                 "  agentctl --host pi1 data export postgres > postgres.tar.gz\n",
     .options = data_options,
     .watch = WATCH_REPEAT,

@@ -156,6 +156,8 @@ int data_wait_started(const struct context *context, const json_t *operation, st
 /* Deletes the stored point @id of @app on all nodes, or with NULL all, and counts the copies. */
 int data_remove_points(const struct context *context, const char *app, const char *id,
                        size_t *count, struct err *err);
+/* The same as a command, which needs --yes. Returns the exit status. */
+int data_remove_points_if_confirmed(const struct context *context, const char *app, const char *id);
 
 /* Says so if the app that is named like @name, which may be an instance, has stored points. */
 void data_note_points(const struct context *context, const char *name);

@@ -1,4 +1,4 @@
-/* agentctl data switchover and promote, and the table of pairs. */
+/* The switchover and the promotion of a pair, and the table of pairs. */
 #include <stdio.h>
 #include <string.h>
 

@@ -34,7 +34,29 @@ int data_remove_points(const struct context *context, const char *app, const cha
     return rc;
 }
 
-/* The point of a data restore only names copies of the files. */
+int data_remove_points_if_confirmed(const struct context *context, const char *app, const char *id)
+{
+    size_t count;
+    struct err err;
+
+    if (!option_given(context, "--yes"))
+        return fail_with(ERR_CONFLICT, "this deletes the dumps of %s. To do that, add --yes",
+                         id != NULL ? "that point" : "all the app's points");
+    if (data_remove_points(context, app, id, &count, &err) != ERR_NONE)
+        return fail(&err);
+    if (count == 0)
+        return fail_with(ERR_NOTFOUND,
+                         "no responding Pi has such dumps. For the copies of the files, see: "
+                         "agentctl data list %s",
+                         app);
+    if (context->json)
+        print_member(context, "RestorePointRemove", "name", app);
+    else if (!context->quiet)
+        printf("The dumps are deleted.\n");
+    return 0;
+}
+
+/* The point before the restore of a folder only names copies of the files. */
 static bool has_contents(const struct listing_entry *copy)
 {
     bool found = false;

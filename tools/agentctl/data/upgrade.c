@@ -1,4 +1,4 @@
-/* agentctl data upgrade and data move --all: one operation after another, until a node has no data
+/* data move --convert and data move --all: one operation after another, until a node has no data
  * left. Each is whole by itself, so the command goes on where it was when it is typed again. */
 #include <stdio.h>
 #include <string.h>

@@ -27,7 +27,6 @@ struct context {
     bool quiet; /* -q */
     bool color;
     bool timeout_given;
-    bool is_delegated;               /* the user has typed restore, which runs this command */
     long timeout_s;                  /* --timeout */
     const struct command_line *line; /* for option_value */
 };

@@ -27,7 +27,6 @@ static const struct listing_entry *find_copy(const struct listing_item *folder, 
     return NULL;
 }
 
-/* Scripts that were written for 0.5 look for the words "data restore" here. */
 static void print_folder(FILE *out, const struct listing_item *folder, const char *prefix)
 {
     const char *name = folder->name;
@@ -37,7 +36,7 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
     fprintf(out, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
             name, folder->node);
     if (copy != NULL)
-        fprintf(out, "The newest copy from before is on %s: %s data restore %s %s\n", copy->node,
+        fprintf(out, "The newest copy from before is on %s: %s restore %s %s\n", copy->node,
                 suggest_program(), name, copy->id);
     else if (folder->before_update || folder->copies != NULL)
         fprintf(out, "No copy from before is known: see %s data list %s\n", suggest_program(),
@@ -50,7 +49,7 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
     if (first != NULL && first != copy)
         fprintf(out,
                 "%searlier versions have failed on that folder too. The copy from before the first "
-                "of them is on %s: %s data restore %s %s\n",
+                "of them is on %s: %s restore %s %s\n",
                 prefix, first->node, suggest_program(), name, first->id);
 }
 
@@ -78,18 +77,17 @@ static void print_labels(FILE *out, const struct context *context, const char *a
 
     fprintf(out,
             "%sthe release step may have changed the data of %s. To go back to just before that "
-            "step: ssh covey@%s.local points restore %s %s\n",
+            "step: ssh covey@%s.local restore %s %s\n",
             prefix, app, node, app, member_string(labels[0], "id"));
     if (labels[1] != labels[0])
         fprintf(out,
                 "%searlier pushes have failed on that data too. To go back to before the first of "
-                "them: ssh covey@%s.local points restore %s %s\n",
+                "them: ssh covey@%s.local restore %s %s\n",
                 prefix, node, app, member_string(labels[1], "id"));
     json_decref(status);
 }
 
-/* Names the point from before the release step of @commit. False: there is none. Scripts that were
- * written for 0.6 look for the words "points restore" here. */
+/* Names the point from before the release step of @commit. False: there is none. */
 static bool print_point(FILE *out, const struct context *context, const char *app,
                         const char *commit, const char *prefix)
 {

@@ -124,16 +124,21 @@ bool access_allows(const struct access_key *key, bool needs_signatures,
 static int refuse_command(const struct access_key *key, const struct access_row *row,
                           struct err *err)
 {
+    char name[VERBS_TEXT_MAX];
+
+    snprintf(name, sizeof name, "%s", row->name);
+    if (row->selector != NULL && row->verb == NULL)
+        text_join(name, sizeof name, " ", "%s", row->selector);
     if (key->app[0] == '\0' && row->is_like_root)
         return err_set(err, ERR_DENIED,
                        "this cluster accepts only signed commits, so only root may run %s. Log in "
                        "to a Pi as yourself, and use sudo",
-                       row->name);
+                       name);
     if (key->app[0] == '\0')
         return err_set(err, ERR_DENIED,
                        "this cluster accepts only signed commits, so a key needs a grant for %s. "
                        "On a Pi, run: agentctl ssh-key add --all --allow %s KEY.pub",
-                       row->name, name_right(row->right));
+                       name, name_right(row->right));
     if (row->scope == SCOPE_CLUSTER)
         return err_set(err, ERR_DENIED,
                        "this key is limited to %s, and this command can reach other apps",
@@ -141,7 +146,7 @@ static int refuse_command(const struct access_key *key, const struct access_row 
     return err_set(err, ERR_DENIED,
                    "this key may only push to %s.git%s. For %s, the cluster's owner must grant it "
                    "the right \"%s\": agentctl help ssh-key",
-                   key->app, key->granted != 0 ? " and run what help lists" : "", row->name,
+                   key->app, key->granted != 0 ? " and run what help lists" : "", name,
                    name_right(row->right));
 }
 
@@ -195,7 +200,7 @@ static int refuse_verb(const char *name, struct err *err)
 
     for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
         if (strcmp(row->name, name) == 0 && row->verb != NULL && row->verb[0] != '\0' &&
-            !older_verbs_have(name, row->verb))
+            row->selector == NULL && !older_verbs_have(name, row->verb))
             text_join(verbs, sizeof verbs, ", ", "%s", row->verb);
     if (verbs[0] == '\0')
         return err_set(err, ERR_DENIED,
@@ -205,13 +210,17 @@ static int refuse_verb(const char *name, struct err *err)
                    name);
 }
 
-static int check_line(const struct access_request *request, const char **workload, struct err *err)
+static bool is_selected(const struct access_row *row, const struct command_line *line)
 {
-    const char *first = request->line->argv[0];
-    const struct access_row *row = access_find_row(request->name, first);
+    for (size_t i = 0; i < line->option_count; i++)
+        if (text_equals(row->selector, line->options[i].option->name))
+            return true;
+    return row->selector == NULL;
+}
 
-    if (row == NULL)
-        return refuse_verb(request->name, err);
+static int check_row(const struct access_request *request, const struct access_row *row,
+                     const char **workload, struct err *err)
+{
     if (!access_allows(request->key, request->needs_signatures, row))
         return refuse_command(request->key, row, err);
     if (check_options(request->line, row, err) != ERR_NONE)
@@ -221,20 +230,18 @@ static int check_line(const struct access_request *request, const char **workloa
 
 int access_check(const struct access_request *request, const char **workload, struct err *err)
 {
-    struct access_request translated = *request;
-    struct command_line older;
-    int rc;
+    const struct access_row *row = NULL;
+    bool is_refused = false;
+    struct err later;
 
     *workload = NULL;
-    if (!older_verbs_apply_to(request->line))
-        return check_line(request, workload, err);
-    if (older_verbs_translate(request->line, &older)) {
-        translated.name = older.name;
-        translated.line = &older;
-        rc = check_line(&translated, workload, err);
-    } else {
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    while ((row = access_next_row(row, request->name, request->line->argv[0])) != NULL) {
+        if (!is_selected(row, request->line))
+            continue;
+        /* The first row is the most specific one, so its refusal is the answer. */
+        if (check_row(request, row, workload, is_refused ? &later : err) == ERR_NONE)
+            return ERR_NONE;
+        is_refused = true;
     }
-    command_line_free(&older);
-    return rc;
+    return is_refused ? ERR_DENIED : refuse_verb(request->name, err);
 }

@@ -5,15 +5,14 @@
 
 #include "proto/base/text.h"
 
-/* "points list" is missing, because a limited key has no other way to list its points. */
 static const struct {
     const char *command;
     const char *verbs[8]; /* ends with NULL */
 } older_verbs[] = {
-    {"data", {"restore", "new", "cancel", "promote", "switchover", "upgrade", "verify"}},
-    {"db", {"restore", "undo", "delete"}},
-    {"offsite", {"restore", "recover", "repair", "forget"}},
-    {"points", {"create", "restore", "cancel", "remove"}},
+    {"data", {"restore", "new", "cancel", "promote", "verify"}},
+    {"db", {"restore", "undo"}},
+    {"offsite", {"restore", "recover"}},
+    {"points", {"restore", "cancel"}},
 };
 
 /* The first that fits a line counts. */
@@ -29,11 +28,6 @@ static const struct translation {
     {"restore", NULL, "--sheet", {"offsite", "recover"}, false},
     {"restore", NULL, "--offsite", {"offsite", "restore"}, false},
     {"restore", NULL, "--snapshot", {"offsite", "restore"}, true},
-    {"data", "backup", "--with-db", {"points", "create"}, false},
-    {"data", "remove", "--points", {"points", "remove"}, false},
-    {"db", "remove", NULL, {"db", "delete"}, false},
-    {"offsite", "backup", "--repair", {"offsite", "repair"}, false},
-    {"offsite", "remove", NULL, {"offsite", "forget"}, false},
 };
 
 bool older_verbs_have(const char *command, const char *verb)

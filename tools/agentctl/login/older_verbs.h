@@ -9,7 +9,7 @@
 bool older_verbs_have(const char *command, const char *verb);
 
 /* Whether @line only stands for an older command, such as "restore db --accept-loss" for "data
- * promote db --accept-loss". That command then runs, and the key needs the right for it. */
+ * promote db --accept-loss". That command then runs. */
 bool older_verbs_apply_to(const struct command_line *line);
 
 /* Sets @older to that command, as command_line_derive does. */

@@ -38,6 +38,8 @@ static void print_row(const struct access_row *row, struct text *others)
     const char *verb = row->verb != NULL ? row->verb : "", *space = verb[0] != '\0' ? " " : "";
     int width;
 
+    if (row->summary == NULL && row->selector != NULL) /* its command has a row of its own */
+        return;
     if (row->summary == NULL) {
         text_put(others, "%s%s%s%s", others->size > 0 ? ", " : "", row->name, space, verb);
         return;

@@ -11,7 +11,7 @@ metadata:
 spec:
   replicas: 0 # on: 1
   # It stays with its users and the dashboards that you make by hand. They are in SQLite, so the nightly
-  # copy needs no stop. After a dead card: agentctl data restore grafana
+  # copy needs no stop. After a dead card: agentctl restore grafana
   data: keep
   backup: {schedule: "30 2 * * *", keep: 7, beforeUpdate: true}
   nodeSelector: {data: "true"}

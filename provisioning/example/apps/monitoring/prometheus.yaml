@@ -9,7 +9,7 @@ metadata:
   labels: {tier: monitoring}
 spec:
   replicas: 0 # on: 1
-  # It stays with its metrics. After a dead card: agentctl data restore prometheus
+  # It stays with its metrics. After a dead card: agentctl restore prometheus
   data: keep
   nodeSelector: {data: "true"}
   packages: [prometheus]

@@ -89,13 +89,17 @@ static int run_undo(const struct call *call)
     return points_undo_database(call->context, &call->link);
 }
 
-static int run_delete(const struct call *call)
+static int run_remove(const struct call *call)
 {
+    /* The servers' scripts are in the owners' repositories, and know this operation as "delete". */
+    const struct db_script script = {
+        .verb = "delete", .operation = "delete", .input = -1, .output = STDOUT_FILENO};
+
     if (!option_given(call->context, "--yes"))
         return fail_with(ERR_CONFLICT, "this deletes all that %s has in %s. To do that, add --yes",
                          call->link.app, call->link.server);
     data_note_points(call->context, call->link.app);
-    return run_operation(call, -1);
+    return db_run_script(call->context, &call->link, &script);
 }
 
 static int run_unlink(const struct call *call)
@@ -110,7 +114,7 @@ static const struct verb {
 } verbs[] = {
     {"open", run_open, INT_MAX}, {"export", run_export, 0}, {"import", run_import, 0},
     {"restore", run_restore, 1}, {"undo", run_undo, 0},     {"unlink", run_unlink, 0},
-    {"delete", run_delete, 0},
+    {"remove", run_remove, 0},
 };
 
 static const struct verb *find_verb(const char *name)

@@ -10,7 +10,6 @@
 #include "tools/agentctl/data/offsite/request.h"
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/login/os_login.h"
-#include "tools/agentctl/nodes/backup_file.h"
 
 static void add_row(struct table *table, const json_t *snapshot)
 {
@@ -106,7 +105,7 @@ static int run_backup(struct offsite *offsite, const struct context *context, bo
     return rc;
 }
 
-static int run_forget(struct offsite *offsite, const struct context *context, const char *id,
+static int run_remove(struct offsite *offsite, const struct context *context, const char *id,
                       struct err *err)
 {
     int rc = offsite_open(offsite, context, err);
@@ -123,11 +122,11 @@ static int run_as_root(const struct context *context, int argc, char **argv)
     const char *verb = argc > 0 ? argv[0] : "list";
     const char *argument = argc > 1 ? argv[1] : NULL;
     struct offsite offsite = {.lock = -1};
-    bool backs_up = strcmp(verb, "backup") == 0 || strcmp(verb, "repair") == 0;
+    bool backs_up = strcmp(verb, "backup") == 0;
     struct err err;
     int rc;
 
-    if ((backs_up || strcmp(verb, "forget") == 0) &&
+    if ((backs_up || strcmp(verb, "remove") == 0) &&
         (option_given(context, "--password-file") || option_given(context, "--ssh-key")))
         fprintf(stderr,
                 "agentctl: warning: offsite %s ignores --password-file and --ssh-key. To change "
@@ -140,13 +139,9 @@ static int run_as_root(const struct context *context, int argc, char **argv)
                               : offsite_open_to_read(&offsite, context, &err);
         rc = rc == ERR_NONE ? list_snapshots(&offsite, &err) : rc;
     } else if (backs_up && argc == 1) {
-        rc = run_backup(&offsite, context, strcmp(verb, "repair") == 0, &err);
-    } else if (strcmp(verb, "forget") == 0 && argc == 2) {
-        rc = run_forget(&offsite, context, argument, &err);
-    } else if (strcmp(verb, "recover") == 0 && argc == 2) {
-        rc = restore_node_plain(context, NULL, &err);
-        rc = rc == ERR_NONE ? offsite_open_bare(&offsite, context, argument, &err) : rc;
-        rc = rc == ERR_NONE ? offsite_recover(&offsite, &err) : rc;
+        rc = run_backup(&offsite, context, option_given(context, "--repair"), &err);
+    } else if (strcmp(verb, "remove") == 0 && argc == 2) {
+        rc = run_remove(&offsite, context, argument, &err);
     } else if (strcmp(verb, "restore") == 0 && argc <= 2) {
         rc = offsite_open_to_read(&offsite, context, &err);
         rc = rc == ERR_NONE ? offsite_restore(&offsite, argument, &err) : rc;
@@ -169,11 +164,9 @@ static int run_as_root(const struct context *context, int argc, char **argv)
 static int cmd_offsite(const struct context *context, int argc, char **argv)
 {
     bool is_login = getenv(LOGIN_VARIABLE) != NULL;
-    bool names_repository =
-        argc > 1 && (text_equals(argv[0], "list") || text_equals(argv[0], "recover"));
-    bool uses_sheet = argc == 1 || is_login || option_given(context, "--dry-run");
+    bool names_repository = argc > 1 && text_equals(argv[0], "list");
 
-    if (text_equals(argv[0], "recover") && argc <= 2 && uses_sheet)
+    if (text_equals(argv[0], "recover") && argc <= 2)
         return offsite_request_recover(context, argv[1]);
     if (is_login && names_repository)
         return usage("offsite", "lists another destination with: restore --sheet --dry-run");
@@ -199,8 +192,6 @@ static const struct command_option offsite_options[] = {
      .verb = "backup"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "recover"},
     {"--dry-run", .help = "only list the snapshots that the recovery sheet opens",
-     .verb = "recover"},
-    {"--state-dir", "DIR", .help = "recover into this directory (default: /var/lib/covey)",
      .verb = "recover"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "restore"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "get"},

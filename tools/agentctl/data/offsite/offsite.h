@@ -225,8 +225,9 @@ int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct
 
 int offsite_backup(struct offsite *offsite, bool repairs, struct err *err);      /* backup.c */
 int offsite_forget(struct offsite *offsite, const char *id, struct err *err);    /* or "damaged" */
-int offsite_recover(struct offsite *offsite, struct err *err);                   /* restore.c */
 int offsite_restore(struct offsite *offsite, const char *name, struct err *err); /* NULL: all */
+/* restore.c: makes this card the node of a snapshot in @repository. Returns the exit status. */
+int offsite_restore_identity(const struct context *context, const char *repository);
 
 /* ---- gather.c ---- */
 

@@ -178,7 +178,7 @@ int offsite_request_recover(const struct context *context, const char *destinati
         find_other_option(context, (const char *const[]){"--snapshot", "--dry-run", NULL});
 
     if (other != NULL)
-        return usage("offsite", "takes %s only with recover REPOSITORY", other);
+        return usage("restore", "takes no %s with --sheet", other);
     return submit_sheet(context, "recover", destination, "the recovery sheet");
 }
 

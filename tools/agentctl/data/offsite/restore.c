@@ -1,5 +1,5 @@
-/* agentctl offsite recover, which makes a new SD card the node of a snapshot, and agentctl offsite
- * restore, which gives the workloads their data. Neither overwrites any. */
+/* restore --identity, which makes a new SD card the node of a snapshot, and restore --offsite,
+ * which gives the workloads their data. Neither overwrites any. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,6 +8,7 @@
 #include "agent/k3s/k3s.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/nodes/backup_file.h"
 
 #define AGE_TEXT 24
@@ -83,7 +84,7 @@ static int recover_from(const struct offsite *offsite, const json_t *snapshots,
     return rc;
 }
 
-int offsite_recover(struct offsite *offsite, struct err *err)
+static int recover_node(struct offsite *offsite, struct err *err)
 {
     json_t *snapshots = NULL;
     const json_t *snapshot;
@@ -95,6 +96,23 @@ int offsite_recover(struct offsite *offsite, struct err *err)
     rc = snapshot != NULL ? recover_from(offsite, snapshots, snapshot, err) : err->code;
     json_decref(snapshots);
     return rc;
+}
+
+int offsite_restore_identity(const struct context *context, const char *repository)
+{
+    struct offsite offsite = {.lock = -1};
+    struct err err;
+    int rc;
+
+    os_hangup_ignore();
+    /* A card that is in a cluster is refused before the password is asked for. */
+    rc = restore_node_plain(context, NULL, &err);
+    if (rc == ERR_NONE)
+        rc = offsite_open_bare(&offsite, context, repository, &err);
+    if (rc == ERR_NONE)
+        rc = recover_node(&offsite, &err);
+    offsite_close(&offsite);
+    return rc == ERR_NONE ? 0 : fail(&err);
 }
 
 /* ---- one data folder ---- */

@@ -202,8 +202,6 @@ static int run_restore(const struct call *call)
                       "from", call->app, "point", has_time ? "" : call->words[0], "at",
                       (json_int_t)time, "keepCode", option_given(context, "--keep-code"), "dryRun",
                       is_dry);
-    if (!context->is_delegated)
-        json_object_set_new(order, "isOfPoints", json_true());
     rc = add_option(context, "--only", order, &err);
     if (rc == ERR_NONE)
         rc = add_option(context, "--file", order, &err);
@@ -214,24 +212,6 @@ static int run_restore(const struct call *call)
 }
 
 /* ---- the other verbs ---- */
-
-static int run_list(const struct call *call)
-{
-    return points_list(call->context, call->app);
-}
-
-static int run_create(const struct call *call)
-{
-    json_t *result, *order = json_pack("{s:s, s:s}", "type", "create", "node", call->self);
-    struct err err;
-
-    if (points_run_job(call->context, call->app, order, &result, &err) != ERR_NONE)
-        return fail(&err);
-    if (call->context->json)
-        print_member(call->context, "RestorePoint", "id", member_string(result, "id"));
-    json_decref(result);
-    return 0;
-}
 
 static int run_cancel(const struct call *call)
 {
@@ -265,39 +245,13 @@ static int run_cancel(const struct call *call)
     return 0;
 }
 
-static int run_remove(const struct call *call)
-{
-    size_t count;
-    struct err err;
-
-    if (!option_given(call->context, "--yes"))
-        return fail_with(ERR_CONFLICT, "this deletes the dumps of %s. To do that, add --yes",
-                         call->words[0] != NULL ? "that point" : "all the app's points");
-    if (data_remove_points(call->context, call->app, call->words[0], &count, &err) != ERR_NONE)
-        return fail(&err);
-    if (count == 0)
-        return fail_with(ERR_NOTFOUND,
-                         "no responding Pi has such dumps. For the copies of the files, see: "
-                         "agentctl data list %s",
-                         call->app);
-    if (call->context->json)
-        print_member(call->context, "RestorePointRemove", "name", call->app);
-    else if (!call->context->quiet)
-        printf("The dumps are deleted.\n");
-    return 0;
-}
-
 static int cmd_points(const struct context *context, int argc, char **argv)
 {
     static const struct {
         const char *name;
         int (*run)(const struct call *call);
         int words_max;
-    } verbs[] = {{"list", run_list, 0},
-                 {"create", run_create, 0},
-                 {"restore", run_restore, TIME_WORDS_MAX},
-                 {"cancel", run_cancel, 0},
-                 {"remove", run_remove, 1}};
+    } verbs[] = {{"restore", run_restore, TIME_WORDS_MAX}, {"cancel", run_cancel, 0}};
 
     if (argc == 3 && strcmp(argv[0], "work") == 0)
         return points_work_for_0_6(context, argv[1], argv[2]);
@@ -316,11 +270,10 @@ static int cmd_points(const struct context *context, int argc, char **argv)
         json_decref(document);
         return status;
     }
-    return usage("points", "needs list, create, restore, cancel or remove, and then an app");
+    return usage("points", "needs restore or cancel, and then an app");
 }
 
 static const struct command_option points_options[] = {
-    {"--all", .help = "list more than the newest five of each kind", .verb = "list"},
     {"--at", "TIME", .help = "such as 16:55, yesterday 16:55 or 10 minutes ago", .verb = "restore"},
     {"--only", "PARTS", .help = "some of files,db,redis,code", .verb = "restore"},
     {"--file", "PATH", .help = "only this file or directory", .verb = "restore"},
@@ -332,25 +285,20 @@ static const struct command_option points_options[] = {
              "replaced",
      .verb = "restore"},
     {"--force", .help = "start the app on its data as it is", .verb = "cancel"},
-    {"--yes", .help = "really delete", .verb = "remove"},
     {0},
 };
 
 const struct command points_command = {
     .name = "points",
-    .arguments = "list|create|restore|cancel|remove APP [ID]",
+    .arguments = "restore|cancel APP [ID]",
     .summary = "take an app back in time, with its files and databases",
     .help = "A restore point has an app's files, its linked PostgreSQL and Redis, and the\n"
             "release that ran. Covey makes one before each release step.\n\n"
-            "  list APP           the points on the Pis and off-site\n"
-            "  create APP         make one now\n"
             "  restore APP ID     go back to that point, or with --at to a time\n"
-            "  cancel APP         end a restore that is under way\n"
-            "  remove APP [ID]    delete the dumps of one point, or of all\n\n"
+            "  cancel APP         end a restore that is under way\n\n"
             "A restore stops the app, and keeps what it replaces as another point. It goes\n"
             "on if you press Ctrl-C or lose the connection.\n",
-    .examples = "  agentctl points list shop\n"
-                "  agentctl points restore shop 20260131T093000Z\n"
+    .examples = "  agentctl points restore shop 20260131T093000Z\n"
                 "  agentctl points restore shop --at 16:55 --only db\n",
     .options = points_options,
     .hidden = true,

@@ -1,4 +1,4 @@
-/* agentctl points list. */
+/* agentctl restore APP --list. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

@@ -72,7 +72,8 @@ const struct listing_entry *keep_find_aside(const struct listing_item *item, con
 
 /* ---- each returns the exit status ---- */
 
-int points_list(const struct context *context, const char *app); /* list.c */
+int points_create(const struct context *context, const char *app); /* create.c */
+int points_list(const struct context *context, const char *app);   /* list.c */
 /* start.c: waits for @app after the job of the restore @order has ended with @result. */
 int points_await_start(const struct context *context, const char *app, const json_t *order,
                        const json_t *result);

@@ -6,8 +6,11 @@
 #include "agent/k3s/k3s.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/offsite/offsite.h"
+#include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/data/points/undo.h"
 #include "tools/agentctl/data/restore/restore.h"
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/nodes/backup_file.h"
 
 struct call {
@@ -87,7 +90,7 @@ static bool is_folder_id(const struct call *call, const char *id)
         if (strcmp(item->name, id) == 0 || strcmp(item->folder, id) == 0)
             return true;
         for (const struct listing_entry *other = item->others; other != NULL; other = other->next)
-            if (is_named(call, item) && strcmp(other->id, id) == 0)
+            if (is_named(call, item) && text_starts_with(id, other->id)) /* or ID@NODE */
                 return true;
     }
     return strcmp(id, LISTING_CURRENT) == 0;
@@ -237,14 +240,16 @@ static int start_empty(const struct call *call)
 
 static int list_choices(const struct call *call)
 {
-    return delegate(call, has_points(call) ? "points" : "data", "list", call->name);
+    /* Another app may have a workload with the name of a limited key's app. */
+    if (has_points(call) || !limited_key_may_read(call->context, call->name))
+        return points_list(call->context, call->name);
+    return data_list(call->context, call->name);
 }
 
 /* The newest backup would usually have the mistake too, so nothing is chosen for the owner. */
 static int ask_for_choice(const struct call *call)
 {
-    const char *const list[] = {has_points(call) ? "points" : "data", "list", call->name, NULL};
-    int status = call->context->json ? 0 : restore_delegate(call->context, list, false, NULL);
+    int status = call->context->json ? 0 : list_choices(call);
 
     if (status != 0)
         return status;
@@ -350,6 +355,10 @@ static int cmd_restore(const struct context *context, int argc, char **argv)
     int modes = count_modes(context);
     bool has_time = option_given(context, "--at");
 
+    if (option_given(context, "--identity"))
+        return argc == 0 && modes == 0
+                   ? offsite_restore_identity(context, option_value(context, "--identity"))
+                   : usage("restore", "--identity restores this Pi, and takes no app");
     if (argc == 0 && (modes > 0 || !option_given(context, "--all")))
         return usage("restore", "needs an app, or a file from agentctl backup");
     if (!restore_is_for_app(context))
@@ -386,6 +395,9 @@ static const struct command_option restore_options[] = {
     {"--sheet", .help = "after a fire: all apps, by the recovery sheet on standard input"},
     {"--snapshot", "ID", .help = "take this off-site snapshot instead of the newest"},
     {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder"},
+    {"--identity", "REPOSITORY", .help = "make this new card the Pi of an off-site snapshot"},
+    {"--password-file", "FILE", .help = "read the off-site repository's password from this file"},
+    {"--ssh-key", "FILE", .help = "log in to its SFTP server with this private key"},
     {"--app", .help = "the name is an app's, even if a file has it too"},
     {"--passphrase-file", "FILE", .help = "for a node: read the passphrase from this file"},
     {"--state-dir", "DIR", .help = "for a node: use this directory instead of the agent's"},

@@ -12,7 +12,6 @@ static int run_line(const struct context *context, const struct command_line *li
     if (line->unknown != NULL)
         return usage("restore", "cannot use %s for this kind of restore", line->unknown);
     inner.line = line;
-    inner.is_delegated = true;
     return line->command->run(&inner, line->argc, line->argv);
 }
 

@@ -269,8 +269,6 @@ void keep_say_how_to_undo(const struct job *job, const json_t *label)
 {
     const struct timeline *timeline = &job->survey.timeline;
     const char *id = member_string(label, "id"), *first = id;
-    /* A script that runs points restore looks for those words in the answer. */
-    const char *command = member_true(job->order, "isOfPoints") ? "points restore" : "restore";
 
     for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++)
         if (is_same_restore(label, p->label) && member_integer(label, "time") - p->time < REPEAT_S)
@@ -278,9 +276,9 @@ void keep_say_how_to_undo(const struct job *job, const json_t *label)
     json_object_set_new(job->result, "undo", json_string(id));
     json_object_set_new(job->result, "message",
                         json_sprintf("The restore of %s to %s is done. To undo it: ssh "
-                                     "covey@%s.local %s %s %s",
-                                     job->app, member_string(label, "of"), job->node, command,
-                                     job->app, id));
+                                     "covey@%s.local restore %s %s",
+                                     job->app, member_string(label, "of"), job->node, job->app,
+                                     id));
     job_say("%s", member_string(job->result, "message"));
     if (strcmp(first, id) != 0)
         job_say("It was taken back to that time before. What that replaced is the point %s.",

@@ -1,4 +1,4 @@
-/* Tests whether the dumps of a new point load. Nothing but points create waits for that. */
+/* Tests whether the dumps of a new point load. Nothing but data backup --with-db waits for that. */
 #include <stdio.h>
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-%% Takes the queued messages from one RabbitMQ to another, for "agentctl data upgrade". rabbitmq.sh compiles this
+%% Takes the queued messages from one RabbitMQ to another, for "data move --convert". rabbitmq.sh compiles this
 %% inside a broker that has no clients. rabbitmqctl exports users, queues and bindings, but no messages.
 %%
 %% The file "messages" has one term for each message, after its size in four bytes, and then {done, Count}.

@@ -201,7 +201,7 @@ writable() {
     exit 1
 }
 
-# ---- "agentctl data upgrade": a newer RabbitMQ refuses this one's folder ----
+# ---- "data move --convert": a newer RabbitMQ refuses this one's folder ----
 
 # Starts a broker that no client can reach. The next start writes the real one's settings again.
 start_private() {

@@ -1,5 +1,5 @@
-/* agentctl file: lists the versions of one path in the copies on the Pis and in the off-site
- * snapshots, and fetches one. It never writes to a workload's folder, and overwrites nothing. */
+#include "tools/agentctl/data/offsite/file_versions.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -238,7 +238,7 @@ static void print_versions(const struct search *search)
     }
     table_print(table);
     if (!context->quiet)
-        printf("\nTo fetch one: sudo agentctl file get %s PATH VERSION\n", search->name);
+        printf("\nTo fetch one: sudo agentctl data export %s VERSION --file PATH\n", search->name);
 }
 
 /* ---- get ---- */
@@ -354,9 +354,10 @@ static int fetch_version(const struct search *search, const struct restore_sourc
     if (rc == ERR_NONE && !os_tree_stat(files, search->path, &info))
         rc = err_set(err, ERR_CORRUPT, "it lacks %s", search->path);
     if (rc != ERR_NONE)
-        return err_wrap(
-            err, "the version %s cannot be read (agentctl file list -o wide shows the others)",
-            version->id);
+        return err_wrap(err,
+                        "the version %s cannot be read (for the others: sudo agentctl data list %s "
+                        "--file PATH -o wide)",
+                        version->id, search->name);
     rc = os_path_format(from, err, "%s/%s", files, search->path);
     if (rc == ERR_NONE && S_ISREG(info.st_mode))
         rc = write_logs(search, files, target, err);
@@ -374,10 +375,10 @@ static int refuse_version(const struct search *search, const char *id,
 
     if (choice->refusal == RESTORE_NO_SOURCE || choice->refusal == RESTORE_NO_SUCH_ID)
         return err_set(err, ERR_NOTFOUND,
-                       "%s has no version %s: see sudo agentctl file list NAME PATH", search->path,
-                       id != NULL ? id : "that is not set aside");
-    snprintf(prefix, sizeof prefix, "sudo agentctl file get %.70s %.120s ", search->name,
-             search->path);
+                       "%s has no version %s: see sudo agentctl data list %s --file PATH",
+                       search->path, id != NULL ? id : "that is not set aside", search->name);
+    snprintf(prefix, sizeof prefix, "sudo agentctl data export --file %.120s %.70s ", search->path,
+             search->name);
     return source_refuse_unsound(choice, search->name,
                                  source_format_command(prefix, &choice->before, before), err);
 }
@@ -424,17 +425,17 @@ static int get_version(const struct search *search, const char *id, struct err *
 
 /* ---- the command ---- */
 
-static int cmd_file(const struct context *context, int argc, char **argv)
+int file_versions_run(const struct context *context, int argc, char **argv)
 {
-    bool gets = argc >= 3 && argc <= 4 && strcmp(argv[0], "get") == 0;
-    const char *id = argc == 4 ? argv[3] : NULL;
+    bool gets = argc >= 2 && argc <= 3 && strcmp(argv[0], "export") == 0;
+    const char *id = argc == 3 ? argv[2] : NULL;
     struct search search = {.offsite.lock = -1};
     struct err err;
     int rc;
 
-    if (!gets && (argc != 3 || strcmp(argv[0], "list") != 0))
-        return usage("file", "needs list NAME PATH, or get NAME PATH [VERSION]");
-    if (read_path(&search, argv[2], &err) != ERR_NONE)
+    if (!gets && (argc != 2 || strcmp(argv[0], "list") != 0))
+        return usage("data", "takes --file only with list NAME, or with export NAME [VERSION]");
+    if (read_path(&search, option_value(context, "--file"), &err) != ERR_NONE)
         return fail(&err);
     if (offsite_open_to_read(&search.offsite, context, &err) != ERR_NONE)
         search.unopened = err;
@@ -457,29 +458,8 @@ static int cmd_file(const struct context *context, int argc, char **argv)
     return rc == ERR_NONE ? 0 : fail(&err);
 }
 
-static const struct command_option file_options[] = {
-    {"--from", "REPOSITORY", .help = "the off-site repository is here now"},
-    {"--password-file", "FILE", .help = "read its password from this file"},
-    {"--ssh-key", "FILE", .help = "log in to its SFTP server with this private key"},
-    {"--to", "PATH", .help = "the file or directory to write to; - is standard output",
-     .verb = "get"},
-    {0},
-};
-
-const struct command file_command = {
-    .name = "file",
-    .arguments = "list NAME PATH | get NAME PATH [VERSION]",
-    .summary = "get one file or directory back from the backups",
-    .help = "NAME is a workload, and PATH is inside its data folder. Both verbs need root.\n"
-            "The workload keeps running, and its folder is not changed.\n"
-            "\n"
-            "  list  its versions on the Pis and off-site; -o wide adds the unchanged ones\n"
-            "  get   write the newest version, or VERSION, into the current directory\n",
-    .examples = "  sudo agentctl file list notes todo.txt\n"
-                "  sudo agentctl file get notes todo.txt 20260131T090000Z\n"
-                "  agentctl --host pi1 file get notes todo.txt --to - > todo.txt\n",
-    .options = file_options,
-    .place = PLACE_PI,
-    .hidden = true,
-    .run = cmd_file,
-};
+bool file_versions_has_option(const struct context *context)
+{
+    return option_given(context, "--from") || option_given(context, "--password-file") ||
+           option_given(context, "--ssh-key");
+}
