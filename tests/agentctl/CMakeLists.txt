@@ -31,6 +31,9 @@ target_link_libraries(test_parse_commands PRIVATE covey_agentctl)
 add_test(NAME unit.agentctl_suggestions
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_suggestions.py $<TARGET_FILE:test_parse_commands>)
 set_tests_properties(unit.agentctl_suggestions PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.agentctl_rights
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_rights.py $<TARGET_FILE:agentctl>)
+set_tests_properties(unit.agentctl_rights PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME unit.agentctl_settings
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_settings.py $<TARGET_FILE:agentctl>)
 set_tests_properties(unit.agentctl_settings PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})

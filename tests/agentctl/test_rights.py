@@ -1,0 +1,149 @@
+"""Each kind of key may give exactly those orders about data that Covey 0.7 allowed it.
+
+    test_rights.py AGENTCTL
+    test_rights.py AGENTCTL_OF_0.7 --write
+
+Each order is typed into the real ssh login. tests/released/36ec00ab-rights.txt has the answers of
+0.7, which --write records; tests/released/build.sh builds that program. 0.7 had several spellings
+for an order, and a key had the right if it could use any of them.
+"""
+
+import http.client
+import json
+import os
+import socketserver
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from pathlib import Path
+
+PROGRAM = str(Path(sys.argv[1]).resolve())
+RECORDED = Path(__file__).resolve().parents[1] / "released/36ec00ab-rights.txt"
+DENIED = 5
+ID = "20260131T090000Z"
+SHOP = "{apiVersion: covey.dev/v1, kind: Workload, metadata: {name: %s}, spec: {command: [a]}}\n"
+
+# Today's line, and the other lines that did the same in 0.7. The limited keys are those of shop.
+ORDERS = {
+    "restore shop": ["data restore shop"],
+    "restore shop --node pi2 --force": ["data restore shop --node pi2 --force"],
+    "restore --all": ["data restore --all"],
+    f"restore shop {ID}": [f"points restore shop {ID}", f"data restore shop {ID}"],
+    f"restore shop {ID} --dry-run": [f"points restore shop {ID} --dry-run"],
+    f"restore shop {ID} --only db": [f"db restore shop {ID}"],
+    f"restore shop {ID} --file note": [f"points restore shop {ID} --file note"],
+    f"restore shop {ID} --into blog": [f"points restore shop {ID} --into blog"],
+    "restore shop --at 16:55 --keep-code": ["points restore shop --at 16:55 --keep-code"],
+    "restore shop blog": ["data restore shop blog"],
+    "restore shop --undo": ["db undo shop"],
+    "restore shop --empty --yes": ["data new shop"],
+    "restore shop --cancel --force": ["points cancel shop --force", "data cancel shop"],
+    "restore shop --verify": ["data verify shop"],
+    "restore shop --list": ["points list shop"],
+    "restore shop --list --all": ["points list shop --all"],
+    "restore blog --list": ["points list blog"],
+    "restore shop --accept-loss": ["data promote shop --accept-loss"],
+    "restore --all --accept-loss": ["data promote shop --accept-loss"],  # 0.7 took one at a time
+    "restore --offsite": ["offsite restore"],
+    "restore shop --offsite --node pi2": ["offsite restore shop --node pi2"],
+    "restore shop --snapshot 1a": ["offsite restore shop --snapshot 1a"],
+    "restore --sheet": ["offsite recover"],
+    "restore --sheet --snapshot 1a --dry-run": ["offsite recover --snapshot 1a --dry-run"],
+    "data backup shop --with-db": ["points create shop"],
+    "data backup blog --with-db": ["points create blog"],
+    "data backup shop.0 --with-db": ["points create shop.0"],
+    "data remove shop --points --yes": ["points remove shop --yes"],
+    "data move shop pi2": ["data switchover shop"],
+    "data move shop --convert": ["data upgrade shop"],
+    "db import shop --yes": [],
+    "db remove shop --yes": ["db delete shop --yes"],
+    "offsite backup --repair": ["offsite repair"],
+    "offsite remove 1a": ["offsite forget 1a"],
+}
+# No key may use these. They name a file, or add a harmless option to one that needs a right.
+FORBIDDEN = (
+    "restore shop --from none", "restore shop --from -", "restore --offsite --from none",
+    "restore --offsite --password-file none", "restore --offsite --ssh-key none",
+    "restore --identity none", "restore none --state-dir none",
+    "restore none --passphrase-file none", "data list shop --file note",
+    "data export shop --file note", "restore shop --list --accept-loss",
+    "restore shop --list --offsite", "restore shop --verify --sheet",
+    "restore shop --accept-loss --snapshot 1a",
+)
+RIGHTS = ("view", "logs", "restart", "config", "run", "data", "admin", "all")
+FULL = {"plain": "", **{right: f"allow {right}" for right in RIGHTS}}
+LIMITED = {f"shop:{name}": f"{grant} push-only shop".strip() for name, grant in FULL.items()}
+# By their names: whether the cluster needs signed commits, and the key's forced command. Without
+# signatures a grant adds nothing to a full key.
+KEYS = {"plain": (False, ""), **{name: (False, forced) for name, forced in LIMITED.items()},
+        **{f"signed:{name}": (True, forced) for name, forced in (FULL | LIMITED).items()}}
+
+
+class Agent(socketserver.UnixStreamServer):
+    """It describes its repository, which is all that the login needs, and refuses the rest."""
+
+    repository: dict[str, object]
+
+    def handle_error(self, *_: object) -> None:
+        """A command may exit without reading its answer."""
+
+
+class Request(socketserver.StreamRequestHandler):
+    server: Agent
+
+    def handle(self) -> None:
+        is_known = b" /v1/repository" in self.rfile.readline()
+        self.rfile.read(int(http.client.parse_headers(self.rfile).get("Content-Length", 0)))
+        body = json.dumps(self.server.repository) if is_known else "{}"
+        head = f"HTTP/1.1 {200 if is_known else 400} -\r\nContent-Type: application/json\r\n\r\n"
+        self.wfile.write((head + body).encode())
+
+
+class Rights(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for app in ("shop", "blog"):
+            (self.folder / "apps" / app).mkdir(parents=True)
+            (self.folder / "apps" / app / "app.yaml").write_text(SHOP % app)
+        for words in ("init -q -b main", "add .", "commit -qm apps"):
+            subprocess.run(["git", "-c", "user.name=Test", "-c", "user.email=test@example.org",
+                            *words.split()], cwd=self.folder, check=True)
+        self.agent = self.enterContext(Agent(f"{self.folder}/agent.sock", Request))
+        threading.Thread(target=self.agent.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(self.agent.shutdown)
+
+    def is_allowed(self, key: str, line: str) -> bool:
+        is_signed, forced = KEYS[key]
+        self.agent.repository = {"path": f"{self.folder}/.git", "branch": "main", "node": "pi1",
+                                 "mustBeSigned": is_signed}
+        done = subprocess.run(
+            [PROGRAM, "--socket", self.folder / "agent.sock", "shell", "--", forced or line],
+            env={**os.environ, "SSH_ORIGINAL_COMMAND": line}, cwd=self.folder, input=b"",
+            capture_output=True, check=False)
+        self.assertGreater(done.returncode, 0, f"{line} has not failed: {done.stderr!r}")
+        return done.returncode != DENIED
+
+    def list_keys(self, *lines: str) -> str:
+        return " ".join(key for key in KEYS if any(self.is_allowed(key, line) for line in lines))
+
+    def record(self) -> None:
+        RECORDED.write_text("".join(f"{line}\n    {self.list_keys(line, *others)}\n"
+                                    for line, others in ORDERS.items()))
+
+    def test_each_order_has_the_keys_that_it_had(self) -> None:
+        rows = RECORDED.read_text().splitlines()
+        self.assertEqual(rows[::2], list(ORDERS), "record the answers of 0.7 again")
+        for line, keys in zip(rows[::2], rows[1::2], strict=True):
+            with self.subTest(line):
+                self.assertCountEqual(self.list_keys(line).split(), keys.split())
+
+    def test_no_key_gets_around_its_rights(self) -> None:
+        for line in FORBIDDEN:
+            with self.subTest(line):
+                self.assertEqual(self.list_keys(line), "")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1], defaultTest="Rights.record" if "--write" in sys.argv else None)
