@@ -93,7 +93,6 @@ class Points(PointsTest):
         self.refused("no file other", "restore", "shop", self.a, "--file", "other")
         self.refused("no file x", "restore", "shop", self.a, "--file=x", "--dry-run")
         self.refused("needs --at", "restore", "shop", "16:55")
-        self.refused('"help points" explains them', "points", "shop")
         self.assertIn("--into", self.points("--help"))
         self.refused("needs a path", "restore", "shop", self.a, "--file", "../x")
         self.shell("add", "postgres", "--for", "look")

@@ -171,7 +171,7 @@ class BootsAlone(SafeTest):
                    lambda: holder.ctl("status").stdout)
         eventually(lambda: "no responding node has a copy" in holder.ctl("data").stdout,
                    lambda: holder.ctl("data").stdout)
-        self.assertIn("may have one", holder.ctl("restore", "notes", "--force").stderr)
+        self.assertIn("are not known", holder.ctl("restore", "notes", "--force").stderr)
 
 
 if __name__ == "__main__":

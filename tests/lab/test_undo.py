@@ -109,7 +109,7 @@ class Undo(PointsTest):
         copy = next(copy for copy in self.copies() if self.note_in(copy) == "bad")
         done = self.shell("restore", "shop", self.name_copy(copy), check=False)
         self.assertIn("does not start from that copy", done.stderr)
-        self.shell(*re.search(r"(?<=agentctl )restore \S+ \w+", done.stderr)[0].split())
+        self.shell(*advice(done.stderr))
         self.assertEqual(self.state(), ["b"] * 3)
 
     def test_5_the_restore_of_a_copy_is_undone_and_may_be_typed_again(self) -> None:

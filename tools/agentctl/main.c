@@ -8,6 +8,7 @@
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/login/older_verbs.h"
+#include "tools/agentctl/login/os_reader.h"
 
 static int execute(const struct context *context, const struct command *command, int argc,
                    char **argv)
@@ -69,6 +70,8 @@ static int run(struct context *context, const struct command_line *line)
     if (!os_terminal_filter_stdout((context->color ? TERMINAL_COLOR : 0) |
                                    (context->json ? TERMINAL_JSON : 0)))
         return no_memory();
+    if (!context->json && !os_reader_filter_stdout(command->name))
+        return no_memory();
     if (context->watch && command->watch == WATCH_NONE)
         return usage(command->name, "has nothing to watch: remove -w");
     return context->host != NULL ? execute_remotely(context, command, line->argc, line->argv)
@@ -103,7 +106,7 @@ int main(int argc, char **argv)
 
     /* A pager that was closed ends the output, not the program with a message. */
     signal(SIGPIPE, SIG_DFL);
-    if (!os_terminal_filter_stderr())
+    if (!os_terminal_filter_stderr() || !os_reader_filter_stderr())
         return no_memory();
     if (socket != NULL)
         context.socket = socket;

@@ -156,6 +156,7 @@ bool confirm(const char *question)
     if (!can_confirm())
         return false;
     fprintf(stderr, "%s [y/N] ", question);
+    (void)fflush(stderr);
     return fgets(answer, sizeof answer, stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
 }
 

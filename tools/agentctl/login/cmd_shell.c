@@ -15,6 +15,7 @@
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/os_push_limit.h"
 #include "tools/agentctl/login/os_login.h"
+#include "tools/agentctl/login/os_reader.h"
 #include "tools/agentctl/login/words.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/files/os_push.h"
@@ -166,7 +167,9 @@ static int serve_line(const struct context *context, const struct access_key *ke
     int status, count = copy != NULL ? apps_split_words(copy, words, LOGIN_WORDS_MAX) : 0;
     struct err err;
 
-    if (copy == NULL || (only != NULL && setenv(LIMITED_KEY_VARIABLE, only, 1) != 0)) {
+    /* An app takes a push only in a cluster that needs no signatures. */
+    if (copy == NULL || !os_reader_export(key, false) ||
+        (only != NULL && setenv(LIMITED_KEY_VARIABLE, only, 1) != 0)) {
         status = fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     } else if (count < 0) {
         status = fail_with(ERR_INVALID, "a quote is not closed, or there are more than %d words",

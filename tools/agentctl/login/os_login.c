@@ -13,6 +13,7 @@
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/login/older_verbs.h"
+#include "tools/agentctl/login/os_reader.h"
 #include "tools/agentctl/login/other_tools.h"
 
 #define ADDED_WORDS 4 /* "agentctl", an implied option, "--" and NULL */
@@ -177,7 +178,8 @@ static int become_command(const struct context *context, const struct access_row
     return err_errno(err, ERR_IO, errno, "run agentctl");
 }
 
-static int begin_login(const struct context *context, bool *needs_signatures, struct err *err)
+static int begin_login(const struct context *context, const struct access_key *key,
+                       bool *needs_signatures, struct err *err)
 {
     json_t *repository = client_get(context, "/v1/repository", err);
     int rc = ERR_NONE;
@@ -185,7 +187,8 @@ static int begin_login(const struct context *context, bool *needs_signatures, st
     if (repository == NULL)
         return err->code;
     *needs_signatures = !json_is_false(json_object_get(repository, "mustBeSigned"));
-    if (setenv(LOGIN_VARIABLE, member_string(repository, "node"), 1) != 0)
+    if (setenv(LOGIN_VARIABLE, member_string(repository, "node"), 1) != 0 ||
+        !os_reader_export(key, *needs_signatures))
         rc = err_errno(err, ERR_IO, errno, "run agentctl");
     json_decref(repository);
     return rc;
@@ -207,7 +210,7 @@ int login_serve(const struct context *context, const struct access_key *key, int
         count--;
         words++;
     }
-    if (begin_login(context, &request.needs_signatures, &err) != ERR_NONE)
+    if (begin_login(context, key, &request.needs_signatures, &err) != ERR_NONE)
         return fail(&err);
     wants_help = count == 0 || text_list_has(help_words, words[0]);
     if (wants_help && count <= 1)
