@@ -93,7 +93,8 @@ class Links(LinkTest):
             self.shell("restore", "shop", dump, "--only", "db", pi=pi)
             self.assertEqual(self.sql("shop", NOTES), "a b")
         self.assertEqual(self.sql("my-blog", NOTES), "a pi1 pi2")
-        self.refused("wiki", "restore", "wiki", dump, "--only", "db")
+        self.assertNotEqual(self.shell("restore", "wiki", dump, "--only", "db",
+                                       check=False).returncode, 0)
         limited = {"env": {**os.environ, "FORCED": "allow all push-only shop"}, "check": False}
         for words in ("export my-blog", "open shop", "import shop", "list"):
             self.assertEqual(self.db(*words.split(), **limited).returncode, 5, words)

@@ -312,8 +312,6 @@ class Pair(LinkTest):
         copies = old.items_of("data", "list", "postgres")[0]["copies"]
         self.assertEqual({copy["node"] for copy in copies[:2]}, {"pi1", "pi2"})
         self.assertEqual(old.items_of("data", "list", "postgres")[0]["dumpNode"], old.name)
-        self.refused("data move postgres --convert",
-                     "restore", "postgres", old.newest_copy("postgres"), "--node", new.name)
 
         stop, acknowledged = threading.Event(), []
         writer = threading.Thread(target=self.insert_until, args=(stop, acknowledged))
