@@ -46,9 +46,6 @@ SCRIPT = re.compile(r"(provisioning/|\./)((?:example/)?[a-z-]+\.(?:sh|py))\b")
 OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 END = re.compile(r"\s(?:#|--|\||&&|;)(?:\s|$)")  # of a command, or of the options that are its own
 FIGURES = ROOT / "docs/reference/figures.md"  # it names the commit of each run
-# Apart from these pages, only the design may name an older command about data.
-WITH_OLDER_COMMANDS = {f"docs/reference/{name}.md"
-                       for name in ("data", "logins", "offsite", "upgrading")}
 
 
 def code(text: str) -> list[str]:
@@ -160,11 +157,12 @@ def check(agentctl: str) -> list[str]:
             wrong.append(f"{name}: docs/README.md does not list it")
         if name.startswith(("docs/", "README.md")) and page.parent.name != "design":
             wrong += [f"{name}: {what}" for what in powershell.check_page(text)]
-        may_be_older = name in WITH_OLDER_COMMANDS or page.parent.name == "design"
+        if name == "CHANGELOG.md":  # it names the commands of earlier versions
+            continue
         for line in code(text):
             wrong += [f"{name}: {what}" for what in manual.wrong(line)]
-            if not may_be_older and (older := OLDER_COMMAND.search(line)):
-                wrong.append(f"{name}: {older[0]} is an older command; see docs/reference/data.md")
+            if page.parent.name != "design" and (older := OLDER_COMMAND.search(line)):
+                wrong.append(f"{name}: {older[0]} is an older command; see CHANGELOG.md")
     return wrong
 
 

@@ -152,7 +152,7 @@ static void warn_of_steps(const json_t *steps)
 {
     if (json_array_size(steps) > 0)
         fprintf(stderr, "warning: the workloads keep running, but Covey " COVEY_VERSION
-                        " treats the following differently (docs/reference/upgrading.md):\n");
+                        " treats the following differently (CHANGELOG.md):\n");
     print_list(stderr, steps);
 }
 
