@@ -30,12 +30,19 @@ NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
 # These are older commands themselves.
 WITH_OLDER_COMMANDS = tuple(f"tools/agentctl/{name}.c" for name in (
     "data/points/cmd_points", "data/db/restore"))
+# They write web pages and the manual page.
+NOT_FOR_SSH = ("agent/daemon/web/", "agent/network/proxy/plan/", "tools/agentctl/help.c")
 ANY = "ANY"  # what a format fills in
 FORMAT = re.compile(r"(%[-\d.*]*(?:s|[zl]*[du])|\{name\}|\{node\}|\{\{.*?\}\}|\$\(.*?\)|\.\.\.)+")
 COMMAND = re.compile(
     r"(?<![\w/-])(sudo agentctl|agentctl|ssh covey@[\w.-]*\w) "
     r"(?=([\w-].*?)(?:(?<![ .])[.,;:](?:[\s\\]|$)|[()\n<>`|#\[]|  |$))"
 )
+BARE_COMMAND = re.compile(
+    r"(?:\b[Rr]un|[Ss]ee|\w): (?!add --)([a-z-]+) "
+    r"(?=%s|[A-Z]{3}|--|(?:list|remove|add|set|unlink)\b)")
+# The speaker's name, a command for another machine, and one with a global option.
+ON_A_PI = re.compile(r"^agentctl [\w-]+:|ssh \S+ (sudo )?agentctl|agentctl -")
 PC_COMMAND = re.compile(
     r"(ssh|git \w+) covey@.*?(?=[.,;:]? \(|[.,;:] [A-Za-z]+ |\)?[.,;:]?$)", re.M
 )
@@ -55,6 +62,16 @@ def find_notes(value):
         return []
     own = [value["note"]] if isinstance(value.get("note"), str) else []
     return own + find_notes(list(value.values()))
+
+
+def list_messages(pattern):
+    """The place and the text of each string that has @pattern."""
+    return [
+        (f"{path}:{c_strings.line_of(match)}", c_strings.value(match[0]))
+        for path, code in (*c_strings.sources(), (RULES, (c_strings.ROOT / RULES).read_text()))
+        for match in re.finditer(c_strings.STRING, code)
+        if path not in NO_MESSAGES and re.search(pattern, match[0])
+    ]
 
 
 def expand(tokens):
@@ -162,16 +179,40 @@ class Suggestions(unittest.TestCase):
             self.assertEqual([found for _, found in self.check(message)], [fault], message)
 
     def test_all_messages(self):
-        messages = [
-            (f"{path}:{c_strings.line_of(match)}", c_strings.value(match[0]))
-            for path, code in (*c_strings.sources(), (RULES, (c_strings.ROOT / RULES).read_text()))
-            for match in re.finditer(c_strings.STRING, code)
-            if path not in NO_MESSAGES and re.search("agentctl|covey@", match[0])
-        ]
+        messages = list_messages("agentctl|covey@")
         results = [(place, *result) for place, text in messages for result in self.check(text)]
         print(len(results), "commands")
         self.assertGreater(len(results), 500, "the search has missed most commands")
         faults = [f"{place}: {command}: {fault}" for place, command, fault in results if fault]
+        if faults:
+            self.fail("\n" + "\n".join(faults))
+
+    def test_commands_without_a_program(self):
+        """Messages that both logins print may say "See: releases shop"."""
+        results = [
+            (place, *result) for place, text in list_messages(": ")
+            for match in BARE_COMMAND.finditer(text) if self.parse([match[1]]) is not None
+            for result in list(self.check(f"ssh covey@PI {text[match.start(1):]}"))[:1]]
+        print(len(results), "commands without a program")
+        self.assertGreater(len(results), 80, "the search has missed most commands")
+        self.assertEqual([result for result in results if result[2]], [])
+
+    def test_over_ssh_a_command_can_be_typed_or_says_who_can(self):
+        """The login's filter (reader.c) must find the commands that this test finds."""
+        lines = [(place, line) for place, text in list_messages("agentctl ")
+                 for line in re.sub(rf"(?<=[a-z]){ANY}", "", FORMAT.sub(ANY, text)).splitlines()
+                 if not place.startswith(NOT_FOR_SSH)
+                 and "log in to" not in line.lower() and not ON_A_PI.search(line)]
+        faults = []
+        for place, line in lines:
+            commands = [command for command, _ in self.check(line) if f"ctl {ANY}" not in command]
+            for_owner, for_pusher = self.parse([">" + line])
+            if "with your own user" not in for_owner:
+                faults += [f"{place}: {command}: {fault}" for command, fault in self.check(for_owner)
+                           if fault or (command in commands and not command.startswith("ssh"))]
+            if any("help" not in command for command in commands) and "\n" not in for_pusher:
+                faults.append(f"{place}: a key that may only push reads: {for_pusher}")
+        self.assertGreater(len(lines), 400, "the search has missed most commands")
         if faults:
             self.fail("\n" + "\n".join(faults))
 

@@ -21,7 +21,7 @@ static size_t measure_command(const char *text)
 {
     size_t len = 0;
 
-    for (; text[len] != '\0' && strchr("()|<>", text[len]) == NULL; len++)
+    for (; text[len] != '\0' && strchr("()|<>`", text[len]) == NULL; len++)
         if (strchr(".,;:", text[len]) != NULL && (text[len + 1] == ' ' || text[len + 1] == '\0'))
             break;
     return len;
@@ -124,7 +124,7 @@ static const char *find_arguments(const char *line, const char *at)
 {
     const char *end;
 
-    if (at > line && strchr(" (\"", at[-1]) == NULL)
+    if (at > line && strchr(" (\"`", at[-1]) == NULL)
         return NULL;
     if (text_starts_with(at, LOGIN)) {
         end = strchr(at + strlen(LOGIN), ' ');

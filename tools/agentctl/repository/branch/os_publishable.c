@@ -71,7 +71,7 @@ static int check_sizes(const struct git_repo *repo, const char *objects, struct 
         rc = err_set(err, ERR_DENIED,
                      "%s has more than 100 MiB, which GitHub refuses, and it would stay in the "
                      "cluster's history. Remove it with git rm --cached, and %s. Give it to the "
-                     "app with: files APP put",
+                     "app with: files APP put PATH",
                      name, describe_commit());
     }
     child_result_free(&list);
