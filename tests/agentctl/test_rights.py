@@ -114,15 +114,18 @@ class Rights(unittest.TestCase):
         threading.Thread(target=self.agent.serve_forever, args=(0.02,), daemon=True).start()
         self.addCleanup(self.agent.shutdown)
 
-    def is_allowed(self, key: str, line: str) -> bool:
+    def log_in(self, key: str, line: str) -> subprocess.CompletedProcess[str]:
         is_signed, forced = KEYS[key]
         self.agent.repository = {"path": f"{self.folder}/.git", "branch": "main", "node": "pi1",
                                  "mustBeSigned": is_signed}
-        done = subprocess.run(
+        return subprocess.run(
             [PROGRAM, "--socket", self.folder / "agent.sock", "shell", "--", forced or line],
-            env={**os.environ, "SSH_ORIGINAL_COMMAND": line}, cwd=self.folder, input=b"",
-            capture_output=True, check=False)
-        self.assertGreater(done.returncode, 0, f"{line} has not failed: {done.stderr!r}")
+            env={**os.environ, "SSH_ORIGINAL_COMMAND": line}, cwd=self.folder, input="",
+            capture_output=True, text=True, check=False)
+
+    def is_allowed(self, key: str, line: str) -> bool:
+        done = self.log_in(key, line)
+        self.assertGreater(done.returncode, 0, f"{line} has not failed: {done.stderr}")
         return done.returncode != DENIED
 
     def list_keys(self, *lines: str) -> str:
@@ -143,6 +146,10 @@ class Rights(unittest.TestCase):
         for line in FORBIDDEN:
             with self.subTest(line):
                 self.assertEqual(self.list_keys(line), "")
+
+    def test_a_message_is_written_for_the_login(self) -> None:
+        self.assertRegex(self.log_in("plain", "restore").stderr,
+                         "^agentctl restore: .* See ssh covey@pi1.local help restore\n$")
 
 
 if __name__ == "__main__":

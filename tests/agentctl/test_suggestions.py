@@ -208,7 +208,8 @@ class Suggestions(unittest.TestCase):
             commands = [command for command, _ in self.check(line) if f"ctl {ANY}" not in command]
             for_owner, for_pusher = self.parse([">" + line])
             if "with your own user" not in for_owner:
-                faults += [f"{place}: {command}: {fault}" for command, fault in self.check(for_owner)
+                faults += [f"{place}: {command}: {fault}"
+                           for command, fault in self.check(for_owner)
                            if fault or (command in commands and not command.startswith("ssh"))]
             if any("help" not in command for command in commands) and "\n" not in for_pusher:
                 faults.append(f"{place}: a key that may only push reads: {for_pusher}")

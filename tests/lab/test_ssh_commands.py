@@ -43,6 +43,8 @@ class SshCommands(AppTest):
 
     def test_looking_on_either_pi(self) -> None:
         self.flock.settle()
+        for node in self.flock.pis:  # the current copy of a restored folder must catch up
+            eventually(lambda node=node: "All good" in node.headline(), node.headline)
         for pi in ("pi1", "pi2"):
             self.assertIn("All good", self.shell("status", pi=pi).stdout)
             release = re.search(r"\* +(\w+)", self.shell("releases", "shop", pi=pi).stdout)[1]
