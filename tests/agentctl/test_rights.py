@@ -148,8 +148,8 @@ class Rights(unittest.TestCase):
                 self.assertEqual(self.list_keys(line), "")
 
     def test_a_message_is_written_for_the_login(self) -> None:
-        self.assertRegex(self.log_in("plain", "restore").stderr,
-                         "^agentctl restore: .* See ssh covey@pi1.local help restore\n$")
+        self.assertRegex(self.log_in("plain", "data move").stderr,
+                         "^agentctl data: .* See ssh covey@pi1.local help data\n$")
 
 
 if __name__ == "__main__":
