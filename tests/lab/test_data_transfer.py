@@ -31,6 +31,10 @@ def order(kind: str, source: str | Path, role: str = "send", key: bytes = bytes(
     return f"copy 1 {role} {text} pi1 {kind} app.0 {folder} {live} {keep} {size} {rate} {source}\n"
 
 
+def order_backup(**options: Any) -> str:
+    return order("files", "instances/app.0", **options)
+
+
 def describe(top: Path) -> dict:
     """Everything below top that a copy must preserve."""
     found = {}
@@ -102,6 +106,7 @@ class TransferTest(unittest.TestCase):
         run("chown", "-hR", f"{USER}:{USER}", self.home)
 
     def between(self, target: Path, keys: tuple[bytes, bytes] = (bytes(32), bytes(32)),
+                make_order: Callable[..., str] = order_backup,
                 **options: Any) -> tuple[list[subprocess.Popen], list[socket.socket]]:
         """Starts a sender and a receiver. Returns them, and the far end of each one's socket."""
         ends = []
@@ -110,7 +115,7 @@ class TransferTest(unittest.TestCase):
                                        ("accept", "receive", target, keys[1])):
             own, far = socket.socketpair()
             with own:
-                line = order("files", "instances/app.0", role, key, **options)
+                line = make_order(role=role, key=key, **options)
                 processes.append(self.start(verb, line, state, own))
             self.addCleanup(far.close)
             ends.append(far)
@@ -134,6 +139,22 @@ class TransferTest(unittest.TestCase):
 
 
 class Transfer(TransferTest):
+    def pause_backup(self, target: Path) -> tuple[list[subprocess.Popen], threading.Event]:
+        """Returns in the middle of a backup to `target`, which goes on when the event is set."""
+        target.mkdir()
+        paused, resumed = threading.Event(), threading.Event()
+
+        def pause(data: bytes, before: int) -> bytes:
+            if before > MIB // 4:
+                paused.set()
+                resumed.wait(flock.WAIT_S)
+            return data
+
+        processes, ends = self.between(target, live=1)
+        self.carry(ends, pause)
+        self.assertTrue(paused.wait(flock.WAIT_S))
+        return processes, resumed
+
     def test_every_kind_of_file_comes_back(self):
         (self.home / "dir/empty").mkdir(parents=True)
         (self.home / "dir/a\nb *").write_text("odd name")
@@ -182,18 +203,7 @@ class Transfer(TransferTest):
         (self.home / "big").write_bytes(os.urandom(3 * MIB))
         (self.home / "other name").hardlink_to(self.home / "big")  # so that it is not staged
         target = self.top / "other"
-        target.mkdir()
-        paused, resumed = threading.Event(), threading.Event()
-
-        def pause(data: bytes, before: int) -> bytes:
-            if before > MIB // 4:
-                paused.set()
-                resumed.wait(flock.WAIT_S)
-            return data
-
-        processes, ends = self.between(target, live=1)
-        self.carry(ends, pause)
-        self.assertTrue(paused.wait(flock.WAIT_S))
+        processes, resumed = self.pause_backup(target)
         self.assertIn((self.home, 0), confined_children(processes[0]))
         (self.home / "dir").rename(self.home / "old")
         (self.home / "dir").symlink_to(outside)
@@ -205,21 +215,11 @@ class Transfer(TransferTest):
     def test_a_copy_has_the_time_of_its_instant_however_long_it_takes(self):
         (self.home / "big").write_bytes(os.urandom(3 * MIB))
         target = self.top / "other"
-        target.mkdir()
-        paused, resumed = threading.Event(), threading.Event()
-
-        def pause(data: bytes, before: int) -> bytes:
-            if before > MIB // 4:
-                paused.set()
-                resumed.wait(flock.WAIT_S)
-            return data
 
         def name_now() -> str:
             return time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time()))
 
-        processes, ends = self.between(target, live=1)
-        self.carry(ends, pause)
-        self.assertTrue(paused.wait(flock.WAIT_S))
+        processes, resumed = self.pause_backup(target)
         under_way = name_now()
         (self.home / "big").write_text("a write that the copy lacks")
         eventually(lambda: name_now() > under_way, "the clock stands still")

@@ -2,20 +2,58 @@
 
 import os
 import shutil
+import struct
 import subprocess
 import sys
 import threading
+from contextlib import suppress
 from pathlib import Path
 
 import flock
 import formats
 from test_data_transfer import MIB, describe
-from test_watcher import WatcherTest
+from test_watcher import IN_ACCESS, LIBC, WatcherTest
+
+IN_MODIFY, IN_CLOSE_WRITE, IN_ISDIR = 0x2, 0x8, 0x40000000
+UPLOADS = """import itertools, pathlib, time
+print(flush=True)
+for number in itertools.count():
+    pathlib.Path(f"upload{number}").write_text("uploaded")
+    time.sleep(0.002)"""
 
 
 def find_unified() -> Path:
     mounts = (line.split() for line in Path("/proc/self/mounts").read_text().splitlines())
     return next(Path(mount[1]) for mount in mounts if mount[2] == "cgroup2")
+
+
+def count_listings_in_pauses(directory, switch, action):
+    """A pause begins and ends with a write to `switch`. Its closing is reported too, because the
+    kernel merges equal reports that follow each other."""
+    with open(LIBC.inotify_init1(os.O_NONBLOCK), "rb", buffering=0) as reports:
+        LIBC.inotify_add_watch(reports.fileno(), bytes(directory), IN_ACCESS)
+        LIBC.inotify_add_watch(reports.fileno(), bytes(switch), IN_MODIFY | IN_CLOSE_WRITE)
+        action()
+        data = reports.read(MIB)
+    listings = writes = 0
+    while data:
+        _, mask, _, length = struct.unpack_from("iIII", data)
+        data = data[struct.calcsize("iIII") + length:]
+        writes += mask == IN_MODIFY
+        listings += mask == IN_ACCESS | IN_ISDIR and writes % 2 == 1
+    return listings
+
+
+def is_awaited(path):
+    """Whether a child of this process waits for the file to be closed."""
+    watch = f" ino:{path.stat().st_ino:x} "
+    for pid in Path(f"/proc/self/task/{os.getpid()}/children").read_text().split():
+        for info in Path(f"/proc/{pid}/fdinfo").glob("*"):
+            with suppress(OSError):  # it was closed just now
+                if any(line.startswith("inotify") and watch in line
+                       for line in info.read_text().splitlines()):
+                    return True
+    return False
 
 
 class InstantTest(WatcherTest):
@@ -74,6 +112,41 @@ class Instants(InstantTest):
         self.round()
         self.backup(live=1)
         self.assertEqual((self.group / "cgroup.freeze").read_text(), "1\n")
+
+    def test_no_pause_lists_a_folder_that_keeps_gaining_files(self):
+        for number in range(3000):  # so that files come during each walk
+            (self.home / "bystander" / str(number)).touch()
+        self.watch()
+        shutil.rmtree(self.state / "data/current")
+        self.run_program("-c", UPLOADS)
+        switch = self.group / "cgroup.freeze"
+        for copy in (self.round, lambda: self.backup(live=1)):
+            self.assertEqual(count_listings_in_pauses(self.bystander, switch, copy), 0)
+        for files in (self.whole(), self.copies()[-1] / "files"):
+            names = {path.name for path in files.glob("upload*")}
+            self.assertEqual(names, {f"upload{number}" for number in range(len(names))})
+
+    def test_a_second_instant_waits_for_a_file_outside_of_the_first_scope(self):
+        (self.home / "saved").write_text("whole")
+        self.watch()
+        opened = []
+
+        def begin_to_save():
+            opened.append((self.home / "saved").open("w"))
+            opened[0].write("half")
+            opened[0].flush()
+
+        def finish():
+            flock.eventually(lambda: opened and is_awaited(self.home / "saved"),
+                             "the file is not waited for")
+            opened[0].write(" and the rest")
+            opened[0].close()
+
+        saver = threading.Thread(target=finish, daemon=True)
+        saver.start()
+        self.round_with_change(begin_to_save)
+        self.assertEqual((self.whole() / "saved").read_text(), "half and the rest")
+        saver.join()
 
     def copy_with_change(self, change):
         """Returns the files of a backup during which `change` has run."""

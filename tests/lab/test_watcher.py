@@ -1,6 +1,7 @@
 """agent-data alone: the watcher of a folder, and the rounds that copy only what has changed."""
 
 import ctypes
+import itertools
 import mmap
 import os
 import random
@@ -20,6 +21,7 @@ from test_data_transfer import MIB, describe
 
 IN_ACCESS = 0x1
 RECENT_S = 11  # more than LOOK_RECENT_MS
+MANY = 600  # more than LOOK_PAUSE_PATHS_MAX
 NAMES = ("a", "b", "c", "a.b", "#c", " d *", "e\n[\\", "a-journal")
 SEEDS = range(*map(int, os.environ.get("COVEY_SEEDS", "0 3").split()))
 LIBC = ctypes.CDLL(None)
@@ -88,6 +90,19 @@ class WatcherTest(RoundTest):
         """Whether it lists a directory that has not changed, in the folder or in the copy."""
         sides = self.state.glob("data/current/app.0/?/bystander/inner")
         return is_accessed([self.bystander, *sides], action)
+
+    def round_with_change(self, change: Callable[[], object]) -> None:
+        """The change comes while rsync reads a file that is not staged."""
+        other = self.whole().with_name("ab".replace(self.whole().name, ""))
+        name = f"bulk{time.monotonic()}"
+        (self.home / name).write_bytes(os.urandom(2 * MIB))
+        (self.home / f"{name}.link").hardlink_to(self.home / name)
+        process = self.start("local", self.order_round(rate=MIB))
+        flock.eventually(lambda: any(other.glob(f"{name}*")), "no patch")
+        process.send_signal(signal.SIGSTOP)
+        change()
+        process.send_signal(signal.SIGCONT)
+        self.assertRegex(self.result(process), "^done ")
 
     def expect_equal(self, where: str = "") -> None:
         folder, copy = describe(self.home), describe(self.whole())
@@ -230,6 +245,47 @@ class AtRandom(WatcherTest):
                     self.round()
                     self.expect_equal(f"seed {seed}, turn {number}")
             shutil.rmtree(program.top)
+
+    def copy_amid(self, change: Callable[[], object], kind: str) -> Path:
+        """Returns the files of a first round or a backup, in the middle of which `change` runs."""
+        (self.home / "bulk").write_bytes(os.urandom(2 * MIB))
+        shutil.rmtree(self.state / "data/current", ignore_errors=True)
+        once = threading.Lock()
+
+        def in_between(data: bytes, before: int) -> bytes:
+            if before > MIB and once.acquire(blocking=False):
+                change()
+            return data
+
+        processes, ends = (self.between(self.state, make_order=self.order_round)
+                           if kind == "current" else self.between(self.state, live=1))
+        self.carry(ends, in_between)
+        results = [self.result(process).split() for process in processes]
+        self.assertEqual([result[0] for result in results], ["done", "done"], results)
+        self.assertTrue(once.locked())
+        if kind == "current":
+            return self.whole()
+        backup = self.state / "data/copies/app.0/f1" / results[1][1]
+        self.assertRegex(self.restore(backup), "^done ")
+        return self.staged
+
+    def test_a_whole_transfer_catches_up_with_few_changes_and_with_many(self) -> None:
+        self.watch()
+        for seed, kind, uploads in itertools.product(SEEDS, ("current", "files"), (0, MANY)):
+            program = self.begin(seed)
+            program.run(30)
+
+            def change(program: Program = program, uploads: int = uploads) -> None:
+                program.run(30)
+                for number in range(uploads):
+                    (program.top / f"upload{number}").write_text(str(number))
+
+            copy = describe(self.copy_amid(change, kind))
+            folder = describe(self.home)
+            differing = [path for path in {*copy, *folder} if copy.get(path) != folder.get(path)]
+            self.assertEqual(differing, [], f"seed {seed}, {kind}, {uploads} uploads")
+            shutil.rmtree(program.top)
+            shutil.rmtree(program.outside)
 
 
 class Cases(WatcherTest):
@@ -420,19 +476,6 @@ class Cases(WatcherTest):
         (other / "bystander/left over").touch()
         flock.eventually(lambda: self.try_round().startswith("done"), "the copy stays locked")
         self.expect_equal()
-
-    def round_with_change(self, change: Callable[[], object]) -> None:
-        """The change comes while rsync reads a file that is not staged."""
-        other = self.whole().with_name("ab".replace(self.whole().name, ""))
-        name = f"bulk{time.monotonic()}"
-        (self.home / name).write_bytes(os.urandom(2 * MIB))
-        (self.home / f"{name}.link").hardlink_to(self.home / name)
-        process = self.start("local", self.order_round(rate=MIB))
-        flock.eventually(lambda: any(other.glob(f"{name}*")), "no patch")
-        process.send_signal(signal.SIGSTOP)
-        change()
-        process.send_signal(signal.SIGCONT)
-        self.assertRegex(self.result(process), "^done ")
 
     def test_a_second_instant_has_what_was_outside_of_the_first_scope(self) -> None:
         for name in ("a/gone", "b/written"):

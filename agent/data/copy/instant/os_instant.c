@@ -24,6 +24,7 @@ struct attempt {
     const struct instant_search *search;
     struct look_rule rule;
     struct look *look;
+    mono_t deadline; /* of the search; it is set after the first look, which may take minutes */
     unsigned number, doubts, overruns;
     bool must_look_in_pause; /* plain files change too often for a look before and one after it */
     bool has_looked_in_pause;
@@ -148,15 +149,34 @@ static int try_running(struct attempt *a, struct err *err)
     return rc;
 }
 
+/* A look at many paths does not fit into a pause. If the watcher follows the folder, such a look
+ * need not be an instant: a later one takes only what has changed since. */
+static bool may_be_outdated(const struct attempt *a)
+{
+    bool has_few_paths =
+        a->search->source->has_scope && scope_count_paths(&a->look->scope) <= LOOK_PAUSE_PATHS_MAX;
+
+    return look_is_followed(a->look) && a->rule.first == NULL && !has_few_paths;
+}
+
+static void unstage_gone_files(struct look *look)
+{
+    for (struct look_entry *e = look->entries; e < look->entries + look->count; e++)
+        if (look_is_staged(e) && !S_ISREG(e->stat.st_mode))
+            e->role = LOOK_PLAIN;
+    look->has_plain_changes = true;
+}
+
 /* The pause must not grow with the folder, so it takes another look only if it has to. */
 static int stage_frozen(struct attempt *a, mono_t deadline, struct err *err)
 {
     const struct look_source *source = a->search->source;
+    bool is_outdated = a->must_look_in_pause || !os_look_has_same_names(a->look, source, deadline);
     struct stage_refresh found;
     int rc = ERR_NONE;
 
-    a->has_looked_in_pause =
-        a->must_look_in_pause || !os_look_has_same_names(a->look, source, deadline);
+    a->look->is_outdated = is_outdated && may_be_outdated(a);
+    a->has_looked_in_pause = is_outdated && !a->look->is_outdated;
     if (a->has_looked_in_pause) {
         a->rule.deadline = deadline;
         rc = os_look_take(a->look, source, &a->rule, err);
@@ -167,8 +187,10 @@ static int stage_frozen(struct attempt *a, mono_t deadline, struct err *err)
     if (rc != ERR_NONE || a->verdict == WRITERS_BAD)
         return rc;
     rc = refresh(a, deadline, &found, err);
+    if (a->look->is_outdated)
+        unstage_gone_files(a->look);
     /* Only a process that has started since the copy began is not frozen. */
-    if (found.was_written || found.was_replaced)
+    if (found.was_written || (found.was_replaced && !a->look->is_outdated))
         object(a, WRITERS_BAD, found.differs);
     check_commits(a);
     return rc;
@@ -176,10 +198,14 @@ static int stage_frozen(struct attempt *a, mono_t deadline, struct err *err)
 
 static int try_frozen(struct attempt *a, struct err *err)
 {
-    mono_t deadline = mono_add(os_clock_now(), a->search->pause_ms);
     struct freezer freezer;
+    mono_t deadline;
     int rc;
 
+    /* The watcher must first check each file that the look has opened, and not in the pause. */
+    if (may_be_outdated(a) && !os_look_has_same_names(a->look, a->search->source, MONO_ZERO))
+        a->must_look_in_pause = true;
+    deadline = mono_add(os_clock_now(), a->search->pause_ms);
     a->verdict = WRITERS_GOOD;
     if (os_freezer_freeze(&freezer, a->search->groups, deadline))
         rc = stage_frozen(a, deadline, err);
@@ -203,7 +229,7 @@ static bool can_freeze(const struct instant_search *search)
     return false;
 }
 
-static int try_instant(struct attempt *a, mono_t deadline, struct err *err)
+static int try_instant(struct attempt *a, struct err *err)
 {
     const struct instant_search *search = a->search;
     int rc;
@@ -216,8 +242,10 @@ static int try_instant(struct attempt *a, mono_t deadline, struct err *err)
     rc = os_look_take(a->look, search->source, &a->rule, err);
     if (rc == ERR_NONE)
         rc = try_running(a, err);
+    if (mono_is_zero(a->deadline))
+        a->deadline = mono_add(os_clock_now(), INSTANT_WAIT_MS);
     if (rc == ERR_NONE && (a->verdict == WRITERS_BAD || a->must_look_in_pause)) {
-        os_writers_await(search->writers, deadline,
+        os_writers_await(search->writers, a->deadline,
                          backoff_after(DELAY_MS, a->number, DELAY_MAX_MS));
         if (can_freeze(search))
             rc = try_frozen(a, err);
@@ -233,11 +261,11 @@ static int try_instant(struct attempt *a, mono_t deadline, struct err *err)
 
 /* ---- the search ---- */
 
-static int await_retry(const struct attempt *a, mono_t deadline, struct err *err)
+static int await_retry(const struct attempt *a, struct err *err)
 {
     struct pollfd connection = {.fd = a->search->connection, .events = POLLRDHUP};
 
-    if (mono_reached(os_clock_now(), deadline))
+    if (mono_reached(os_clock_now(), a->deadline))
         return err_set(err, ERR_TIMEOUT,
                        "%s was being written at each try for %d s. The last whole copy is kept. "
                        "With backup.stop: true, a backup stops the program first",
@@ -256,12 +284,11 @@ static bool is_good_enough(struct attempt *a)
 int os_instant_find(const struct instant_search *search, struct look_rule rule, struct look *look,
                     struct err *err)
 {
-    mono_t deadline = mono_add(os_clock_now(), INSTANT_WAIT_MS);
     struct attempt a = {.search = search, .rule = rule, .look = look};
     int rc;
 
-    while ((rc = try_instant(&a, deadline, err)) == ERR_NONE && !is_good_enough(&a) &&
-           (rc = await_retry(&a, deadline, err)) == ERR_NONE)
+    while ((rc = try_instant(&a, err)) == ERR_NONE && !is_good_enough(&a) &&
+           (rc = await_retry(&a, err)) == ERR_NONE)
         a.number++;
     if (rc != ERR_NONE)
         return rc;

@@ -392,6 +392,17 @@ static int take_scope(struct walk *walk, struct err *err)
     return os_scope_walk(source->top, &look->scope.paths, take_change, walk, err);
 }
 
+static int take_all(struct walk *walk, struct err *err)
+{
+    const struct look_source *source = walk->source;
+
+    /* After a failure the look is not followed, and a second one walks the folder again. */
+    if (source->may_gain_scope && walk->rule->first == NULL)
+        (void)os_scope_ask(source->watcher, SCOPE_NOW, walk->rule->deadline, &walk->look->scope,
+                           NULL);
+    return os_folder_walk(source->top, 0, take_entry, walk, err);
+}
+
 int os_look_take(struct look *look, const struct look_source *source, const struct look_rule *rule,
                  struct err *err)
 {
@@ -406,8 +417,7 @@ int os_look_take(struct look *look, const struct look_source *source, const stru
     if (os_fstat(source->top, &look->top) != 0)
         return err_errno(err, ERR_IO, errno, "read %s", source->path);
     look->has_plain_changes = has_changed_since(&look->top, rule->known);
-    rc = source->has_scope ? take_scope(&walk, err)
-                           : os_folder_walk(source->top, 0, take_entry, &walk, err);
+    rc = source->has_scope ? take_scope(&walk, err) : take_all(&walk, err);
     if (rc == ERR_NONE && (look->names.failed || look->versions.failed || look->apart.failed))
         rc = err_errno(err, ERR_NOMEM, ENOMEM, "list the folder");
     hashes_sort(&look->names);
@@ -445,7 +455,7 @@ static bool has_same_namings(const struct look *look, const struct look_source *
                              mono_t deadline)
 {
     struct scope now;
-    int rc = os_scope_ask(source->watcher, source->known, deadline, &now, NULL);
+    int rc = os_scope_ask(source->watcher, SCOPE_NOW, deadline, &now, NULL);
 
     text_free(&now.paths);
     return rc == ERR_NONE && now.namings == look->scope.namings;
@@ -454,8 +464,8 @@ static bool has_same_namings(const struct look *look, const struct look_source *
 bool os_look_has_same_names(const struct look *look, const struct look_source *source,
                             mono_t deadline)
 {
-    if (source->has_scope && !has_same_namings(look, source, deadline))
-        return false;
+    if (look_is_followed(look))
+        return has_same_namings(look, source, deadline);
     for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++)
         if (e->role == LOOK_DIRECTORY && !is_same_directory(look, source->top, e->path, &e->stat))
             return false;
@@ -487,7 +497,6 @@ static int compare_entry(void *context, const struct tree_entry *entry, struct e
         return ERR_NONE;
     }
     c->review->holds = false;
-    c->review->has_written_database |= os_sqlite_has_header(entry);
     snprintf(c->review->changed, sizeof c->review->changed, "%.100s", entry->path);
     return ERR_NONE;
 }

@@ -16,8 +16,9 @@
 
 #define LOOK_RECENT_MS 10000 /* a file that has not changed for so long is not being written */
 #define LOOK_LARGE_BYTES ((off_t)64 << 20)
-#define LOOK_DATABASES_MAX 1000 /* staged for the first instant, with the other files */
-#define LOOK_FILES_MAX 200      /* of those others; together they are not large either */
+#define LOOK_DATABASES_MAX 1000  /* staged for the first instant, with the other files */
+#define LOOK_FILES_MAX 200       /* of those others; together they are not large either */
+#define LOOK_PAUSE_PATHS_MAX 500 /* a look at more paths is avoided in a pause */
 #define LOOK_LOGS 2
 
 extern const char *const look_log_suffixes[LOOK_LOGS]; /* "-wal" and "-journal" */
@@ -31,6 +32,7 @@ struct look_source {
     bool has_scope;  /* the receiver has all that has not changed since .known */
     int watcher;     /* which tells that scope */
     uint64_t known;
+    bool may_gain_scope; /* the receiver takes one for what changes during the transfer */
 };
 
 enum look_staging {
@@ -89,8 +91,11 @@ struct look {       /* starts as {0} */
     bool twin_misleads;     /* a file has changed since that stamp, but may have kept its time */
     bool has_holes;         /* a file is sparse */
     bool lacks_snapshot;    /* SQLite has rejected a database */
+    bool is_outdated;       /* names have changed before its files were staged: it is no instant */
     struct stat top;
-    struct scope scope; /* if the source has one. All that follows is then only of its paths */
+    /* If the source has one, all that follows is only of its paths. Otherwise it has no paths. Its
+     * stamp is 0 unless the watcher can tell what changes after this look. */
+    struct scope scope;
     struct look_entry *entries; /* the directories, and the files that have changed */
     size_t count, capacity;
     struct hashes names;    /* of all entries: look_hash_name */
@@ -108,6 +113,11 @@ static inline bool look_is_staged(const struct look_entry *entry)
     return entry->role == LOOK_STAGED || entry->role == LOOK_DATABASE;
 }
 
+static inline bool look_is_followed(const struct look *look)
+{
+    return look->scope.stamp != 0;
+}
+
 /* Replaces @look, which the caller frees after an error too. Errors: ERR_LIMIT, ERR_NOMEM,
  * ERR_TIMEOUT, and those of os_folder_walk and os_scope_ask. */
 int os_look_take(struct look *look, const struct look_source *source, const struct look_rule *rule,
@@ -120,9 +130,8 @@ bool os_look_has_same_names(const struct look *look, const struct look_source *s
                             mono_t deadline);
 
 struct look_review {
-    bool holds;                /* the directories and plain files are as in the look */
-    bool has_written_database; /* among those files */
-    char changed[128];         /* unless it holds: the beginning of a path, or "" for a removal */
+    bool holds;        /* the directories and plain files are as in the look */
+    char changed[128]; /* unless it holds: the beginning of a path, or "" for a removal */
 };
 
 /* Errors: those of os_folder_walk and os_scope_ask. */

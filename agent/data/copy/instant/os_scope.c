@@ -29,6 +29,15 @@ void scope_add(struct scope *scope, const char *path, uint64_t changed_at)
     text_append(&scope->paths, path, strlen(path) + 1);
 }
 
+size_t scope_count_paths(const struct scope *scope)
+{
+    size_t count = 0;
+
+    for (size_t at = 0; at < scope->paths.size; at += strlen(scope->paths.data + at) + 1)
+        count++;
+    return count;
+}
+
 /* ---- walking ---- */
 
 struct descent {
@@ -176,12 +185,12 @@ int os_scope_open(const char *run_dir, const char *instance, uint64_t known, boo
     return watcher;
 }
 
-bool os_scope_answer(int round, const struct scope *scope)
+bool os_scope_answer(int sender, const struct scope *scope)
 {
     struct answer answer = {0};
 
     if (scope != NULL)
         answer = (struct answer){scope->stamp, scope->namings, scope->paths.size, scope->rest};
-    return os_send_all(round, &answer, sizeof answer) &&
-           (scope == NULL || os_send_all(round, scope->paths.data, scope->paths.size));
+    return os_send_all(sender, &answer, sizeof answer) &&
+           (scope == NULL || os_send_all(sender, scope->paths.data, scope->paths.size));
 }

@@ -14,6 +14,7 @@
 #define SCOPE_PATHS_MAX 20000 /* at a round's start; with more, it takes the whole folder */
 #define SCOPE_PATH_MAX (PATH_MAX - 32) /* bytes, so that a message holds a path and its stamp */
 #define SCOPE_WAIT_MS 30000            /* for the other end of the watcher's socket */
+#define SCOPE_NOW UINT64_MAX           /* a stamp since which nothing has changed */
 
 struct scope_rest { /* the sums of all other entries */
     uint64_t fingerprint, entries, files, disk_bytes;
@@ -29,6 +30,7 @@ struct scope {        /* starts as {0} */
 };
 
 void scope_add(struct scope *scope, const char *path, uint64_t changed_at);
+size_t scope_count_paths(const struct scope *scope);
 
 typedef int scope_visitor(void *context, const struct tree_entry *entry, uint64_t changed_at,
                           struct err *err);
@@ -38,21 +40,23 @@ typedef int scope_visitor(void *context, const struct tree_entry *entry, uint64_
 int os_scope_walk(int top, const struct text *paths, scope_visitor *visit, void *context,
                   struct err *err);
 
-/* ---- the watcher's socket. A round has one connection, and each question is a stamp ---- */
+/* ---- the watcher's socket. A transfer has one connection, and each question is a stamp ---- */
 
 /* Sets @address. That is valid until the caller closes the result, which is -1 after a failure. */
 int os_scope_find_socket(const char *run_dir, const char *instance, struct sockaddr_un *address);
 
-/* Tells the watcher of @instance that a round begins for a copy with the stamp @known. Returns the
- * connection, which must stay open for that round, or -1. Sets whether os_scope_ask can be used. */
+/* Tells the watcher of @instance that a round begins for a copy with the stamp @known, or with
+ * SCOPE_NOW that another kind of transfer does. Returns the connection, which must stay open for
+ * that transfer, or -1. Sets whether the watcher has the scope since @known. */
 int os_scope_open(const char *run_dir, const char *instance, uint64_t known, bool *has_scope);
 
-/* @deadline may be MONO_ZERO. The caller frees scope->paths, after an error too. Errors:
- * ERR_TIMEOUT, and ERR_BUSY if the watcher has lost track. */
+/* @known is that stamp, or not earlier than just before the first answer. @deadline may be
+ * MONO_ZERO. The caller frees scope->paths, after an error too. Errors: ERR_TIMEOUT, and ERR_BUSY
+ * if the watcher has lost track. */
 int os_scope_ask(int watcher, uint64_t known, mono_t deadline, struct scope *scope,
                  struct err *err);
 
-/* For the watcher. A @scope of NULL says that there is none. False: the round has ended. */
-bool os_scope_answer(int round, const struct scope *scope);
+/* For the watcher. A @scope of NULL says that there is none. False: the transfer has ended. */
+bool os_scope_answer(int sender, const struct scope *scope);
 
 #endif

@@ -21,6 +21,7 @@
                      */
 #define NOTE_MAX 64 /* bytes of the line "PATH-HASH INODE SIZE LASTING" */
 #define POLL_MS 2
+#define NS_PER_S INT64_C(1000000000)
 #define SPIN_MS 20   /* after a file was closed: the kernel reports that before it is complete */
 #define MISSES_MAX 3 /* of its closed moments, after which there is no more sleep in between */
 
@@ -43,7 +44,8 @@ struct writers {
     char notes[PATH_MAX];
     int events; /* inotify; -1: there is none */
     struct hashes first_names;
-    bool has_looked, takes_any_moment;
+    uint64_t first_stamp; /* of that look; 0: there was none yet */
+    bool takes_any_moment;
     mono_t spin_until;
     struct file files[FILES_MAX];
     size_t count;
@@ -200,13 +202,25 @@ static bool is_of_postgres(const struct look_source *source, const char *path)
     return false;
 }
 
+/* A look at a scope lacks most names, so the time of the file's creation must tell too. */
+static bool is_new(const struct writers *w, int fd, const char *path)
+{
+    struct statx found;
+    bool has_birth = statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &found) == 0 &&
+                     (found.stx_mask & STATX_BTIME) != 0;
+    bool is_older = has_birth && found.stx_btime.tv_sec * NS_PER_S + found.stx_btime.tv_nsec <
+                                     (int64_t)w->first_stamp;
+
+    return !is_older && !hashes_have(&w->first_names, look_hash_name(path, S_IFREG));
+}
+
 static enum writers_verdict judge_open(struct writers *w, struct file *file, int fd,
                                        const struct look_entry *entry)
 {
     if (w->takes_any_moment || is_of_postgres(w->source, entry->path))
         return WRITERS_GOOD;
     /* A new file replaces nothing, and uploads may follow each other without a pause. */
-    if (!hashes_have(&w->first_names, look_hash_name(entry->path, S_IFREG)))
+    if (is_new(w, fd, entry->path))
         return WRITERS_GOOD;
     if (file->is_lasting && file->has_shrunk) {
         file->has_shrunk = false;
@@ -250,9 +264,11 @@ enum writers_verdict os_writers_check(struct writers *w, struct look *look,
 {
     enum writers_verdict worst = WRITERS_GOOD;
 
-    for (size_t i = 0; !w->has_looked && i < look->names.count; i++)
-        hashes_add(&w->first_names, look->names.items[i]); /* they are sorted */
-    w->has_looked = true;
+    if (w->first_stamp == 0) {
+        w->first_stamp = look->stamp;
+        for (size_t i = 0; i < look->names.count; i++)
+            hashes_add(&w->first_names, look->names.items[i]); /* they are sorted */
+    }
     for (struct look_entry *e = look->entries; e < look->entries + look->count; e++) {
         /* SQLite recovers from any instant, and must never wait to open its files. */
         bool is_judged = e->is_recent && e->role != LOOK_DATABASE && e->role != LOOK_SNAPSHOT;

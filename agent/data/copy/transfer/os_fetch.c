@@ -88,16 +88,17 @@ int receiver_announce(struct receiver *r, uint64_t known, uint64_t twin, struct 
 static int take_staged(struct receiver *r, const char *path, struct err *err)
 {
     static const char *const suffixes[] = {"", "-wal", "-shm", "-journal"};
+    bool may_have_file = r->request->kind == COPY_CURRENT || r->has_scope;
 
     for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++)
         rsync_exclude(&r->excludes, path, suffixes[i]);
     text_append(&r->staged_paths, path, strlen(path) + 1);
-    return r->request->kind == COPY_CURRENT ? outdate(r, path, true, err) : ERR_NONE;
+    return may_have_file ? outdate(r, path, true, err) : ERR_NONE;
 }
 
 static int take_scope(struct receiver *r, const struct relay_message *message, struct err *err)
 {
-    if (!r->patches_files)
+    if (!r->patches_files && !r->has_plan)
         return relay_unexpected(message, err);
     r->has_scope = true;
     if (message->text[0] == '\0') {
@@ -178,6 +179,7 @@ int receiver_take_plan(struct receiver *r, struct err *err)
         return rc;
     if (!read_plan(r, message.text))
         return relay_unexpected(&message, err);
+    r->has_plan = true;
     r->instant_time = os_clock_wall_ms() / 1000;
     rsync_exclude_others(&r->excludes, r->request->only);
     return r->excludes.failed || r->staged_paths.failed || r->plain_paths.failed
@@ -281,34 +283,6 @@ static int end_sessions(struct receiver *r, uint64_t bytes, struct err *err)
 
 /* ---- all of it ---- */
 
-static int take_correction(struct receiver *r, const struct relay_message *message, uint64_t *bytes,
-                           struct err *err)
-{
-    int rc;
-
-    switch (message->type) {
-    case RELAY_CHANGED:
-    case RELAY_NAMES:
-    case RELAY_SCOPE:
-        return take_path(r, message, err);
-    case RELAY_AGAIN:
-        rc = fetch_folder(r, &r->excludes, bytes, err);
-        break;
-    case RELAY_UPDATE:
-        r->instant_time = os_clock_wall_ms() / 1000;
-        if (r->request->kind == COPY_CURRENT)
-            r->previous[0] = '\0'; /* the plan has not said whether the twin misleads about these */
-        /* The folder may return to the plan's fingerprint, and the copy is then not equal to it. */
-        if (message->text[0] != '\0')
-            r->fingerprint = fingerprint_spoil(r->fingerprint);
-        rc = fetch_stage(r, bytes, err);
-        break;
-    default:
-        return relay_unexpected(message, err);
-    }
-    return rc == ERR_NONE ? end_sessions(r, *bytes, err) : rc;
-}
-
 /* A backup links an unchanged file. It copies one only if its owner, permissions or time differ. */
 static int keep_holes(const struct receiver *r, struct err *err)
 {
@@ -338,22 +312,71 @@ static int fetch_all(struct receiver *r, uint64_t *bytes, struct err *err)
 }
 
 /* What has gone makes room first. The stage has all directories of the scope, so it comes last. */
-static int fetch_scope(struct receiver *r, uint64_t *bytes, struct err *err)
+static int fetch_scope(struct receiver *r, bool is_first, uint64_t *bytes, struct err *err)
 {
     int rc = receiver_apply_names(r, false, err);
 
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && is_first)
         rc = keep_holes(r, err);
     if (rc == ERR_NONE && r->plain_paths.size > 0)
         rc = fetch_folder(r, NULL, bytes, err);
     return rc == ERR_NONE ? fetch_stage(r, bytes, err) : rc;
 }
 
+/* No plan says whether the earlier copy misleads about what has changed during the transfer. */
+static void distrust_previous(struct receiver *r)
+{
+    if (r->request->kind == COPY_CURRENT)
+        r->previous[0] = '\0';
+    else
+        r->doubts_times = true;
+}
+
+static int fetch_next_plan(struct receiver *r, uint64_t *bytes, struct err *err)
+{
+    int rc;
+
+    distrust_previous(r);
+    text_truncate(&r->plain_paths, 0);
+    r->staged_count = 0;
+    rc = receiver_take_plan(r, err);
+    if (rc == ERR_NONE && !r->has_scope)
+        rc = err_set(err, ERR_INVALID, "the other node has sent no list of changed files");
+    return rc == ERR_NONE ? fetch_scope(r, false, bytes, err) : rc;
+}
+
+static int take_correction(struct receiver *r, const struct relay_message *message, uint64_t *bytes,
+                           struct err *err)
+{
+    int rc;
+
+    switch (message->type) {
+    case RELAY_CHANGED:
+    case RELAY_NAMES:
+    case RELAY_SCOPE:
+        return take_path(r, message, err);
+    case RELAY_NEXT:
+        rc = fetch_next_plan(r, bytes, err);
+        break;
+    case RELAY_UPDATE:
+        r->instant_time = os_clock_wall_ms() / 1000;
+        distrust_previous(r);
+        /* The folder may return to the plan's fingerprint, and the copy is then not equal to it. */
+        if (message->text[0] != '\0')
+            r->fingerprint = fingerprint_spoil(r->fingerprint);
+        rc = fetch_stage(r, bytes, err);
+        break;
+    default:
+        return relay_unexpected(message, err);
+    }
+    return rc == ERR_NONE ? end_sessions(r, *bytes, err) : rc;
+}
+
 int receiver_fetch(struct receiver *r, struct err *err)
 {
     struct relay_message message;
     uint64_t bytes = 0;
-    int rc = r->has_scope ? fetch_scope(r, &bytes, err) : fetch_all(r, &bytes, err);
+    int rc = r->has_scope ? fetch_scope(r, true, &bytes, err) : fetch_all(r, &bytes, err);
 
     if (rc == ERR_NONE)
         rc = end_sessions(r, bytes, err);

@@ -38,7 +38,7 @@ struct receiver {
     uint64_t fingerprint, stamp;       /* 0 if the sender has not said */
     int64_t instant_time;              /* when it has told of its last instant, in Unix seconds */
     struct hashes names;               /* that the target is to have */
-    bool has_names;
+    bool has_names, has_plan;
     bool has_scope;            /* those names, and all work, are limited to its paths */
     struct text scope;         /* as in os_scope.h */
     struct text plain_paths;   /* of a scope: what rsync is to fetch from the folder */

@@ -12,9 +12,9 @@
 
 /* The first byte of each frame, in the order of a transfer. R is the receiver, S the sender. */
 enum relay_type {
-    /* R: the target is locked. "STAMP TWIN" (os_look.h), and after release 0.6 " 1", which says
-     * that R knows RELAY_VERSION, RELAY_UPDATE and RELAY_NAMES. After release 0.7, " 1" says that
-     * it knows RELAY_TWIN and RELAY_SCOPE, and trusts both stamps. */
+    /* R: the target is locked. "STAMP TWIN 1 TRUSTS" (os_look.h). TRUSTS is 1 if the first plan may
+     * have RELAY_TWIN and RELAY_SCOPE. Release 0.7 ends before it, and knows neither them nor
+     * RELAY_NEXT. */
     RELAY_READY = 'A',
     /* S: "" and then each path of a scope (os_scope.h), followed by RELAY_NAMES for those alone. R
      * touches no other path. A second instant has a scope of its own. */
@@ -24,14 +24,14 @@ enum relay_type {
     RELAY_VERSION = 'V', /* S: the same for a backup, as "SIZE TIME PATH" */
     RELAY_STAGED = 'X',  /* S: the path of a file that comes from the stage, and not the folder */
     /* S: "FILES BYTES DISK-BYTES FAILED-DISK FINGERPRINT STAMP 0 TWIN-MISLEADS ONLY-STAGED
-     * LOST-STAMP HOLES RELEASE". Only a stored copy has the last. Earlier releases end sooner. */
+     * LOST-STAMP HOLES RELEASE". Only a stored copy has the last. Release 0.7 ends sooner. */
     RELAY_PLAN = 'P',
     RELAY_SERVE = 'N',    /* R: "snapshots" or "files"; an rsync session follows */
     RELAY_DATA = 'D',     /* both: bytes of rsync */
     RELAY_PROGRESS = 'G', /* R: "BYTES" */
     RELAY_END = 'E',      /* both: its rsync has closed the connection, with these errors */
     RELAY_SENT = 'S',     /* R: it has everything. S: the source is still the same directory */
-    RELAY_AGAIN = 'M',    /* S of release 0.6, instead of that: R is to fetch the files again */
+    RELAY_NEXT = 'W', /* S, instead of that: a plan with a scope follows, for what has changed */
     /* S, likewise, after RELAY_CHANGED: R is to fetch a second instant. "1": it has another
      * fingerprint than the plan. */
     RELAY_UPDATE = 'U',

@@ -224,10 +224,17 @@ static void put_path(struct text *rules, const char *path, size_t len, bool has_
     }
 }
 
+static void put_rule(struct text *rules, const char *rule, const char *path, const char *suffix)
+{
+    text_put(rules, "%s ", rule);
+    put_path(rules, path, strlen(path), false);
+    text_append(rules, suffix, strlen(suffix) + 1);
+}
+
+/* The rule is perishable: it does not keep a directory that has gone, or has become a file. */
 void rsync_exclude(struct text *excludes, const char *path, const char *suffix)
 {
-    put_path(excludes, path, strlen(path), false);
-    text_append(excludes, suffix, strlen(suffix) + 1);
+    put_rule(excludes, "-p", path, suffix);
 }
 
 /* For a/b, the rules include /a, exclude its siblings, include /a/b and exclude its siblings.
@@ -236,15 +243,14 @@ void rsync_exclude_others(struct text *excludes, const char *path)
 {
     static const char *const logs[] = {"-wal", "-journal"};
 
-    for (size_t i = 0; path[0] != '\0' && i < sizeof logs / sizeof logs[0]; i++) {
-        text_put(excludes, "+ ");
-        rsync_exclude(excludes, path, logs[i]);
-    }
+    for (size_t i = 0; path[0] != '\0' && i < sizeof logs / sizeof logs[0]; i++)
+        put_rule(excludes, "+", path, logs[i]);
     for (size_t start = 0, end; start < strlen(path); start = end + 1) {
         end = start + strcspn(path + start, "/");
         text_put(excludes, "+ ");
         put_path(excludes, path, end, false);
         text_append(excludes, "", 1);
+        text_put(excludes, "- ");
         put_path(excludes, path, start, true);
         text_append(excludes, "*", sizeof "*");
     }
@@ -261,7 +267,7 @@ void rsync_keep_parents(struct text *excludes, const struct text *paths)
             text_append(excludes, "", 1);
         }
     }
-    text_append(excludes, "*", sizeof "*");
+    text_append(excludes, "- *", sizeof "- *");
 }
 
 struct client {
@@ -300,7 +306,7 @@ static void build_arguments(struct client *c)
     memcpy(c->argv, fixed, sizeof fixed);
     snprintf(c->shell, sizeof c->shell, "--rsh=/proc/%ld/exe rsh", (long)getpid());
     c->argv[n++] = c->shell;
-    c->argv[n++] = fetch->only != NULL ? "--files-from=-" : "--exclude-from=-";
+    c->argv[n++] = fetch->only != NULL ? "--files-from=-" : "--filter=merge -";
     if (fetch->only != NULL) {
         c->argv[n++] = "--ignore-missing-args";
         /* Else rsync compares each name with each of the list. Without one, it takes any name. */
@@ -407,11 +413,10 @@ static int run_client(struct relay *relay, struct client *c, pid_t pid, int shel
     if (connected && (status == 0 || (status == EXIT_VANISHED && c->fetch->may_vanish)))
         return ERR_NONE;
     rc = explain_status(status, &session, err);
-    /* If a file vanishes before its attributes are read, rsync reports that as any other error,
-     * and deletes nothing more in the target. Warnings about others can push that line out. */
+    /* If a name vanishes or gets another type at the wrong moment, rsync reports that as any other
+     * error, and deletes nothing more in the target. Only a failing disk is not read again. */
     if (rc == ERR_IO && status == EXIT_PARTIAL && c->fetch->may_vanish &&
-        (strstr(err->text, "failed: No such file or directory") != NULL ||
-         strstr(err->text, " has vanished: ") != NULL))
+        strstr(err->text, "Input/output error") == NULL)
         rc = err->code = ERR_BUSY;
     return rc;
 }

@@ -43,7 +43,8 @@ struct rsync_fetch {
 
 /* Makes the target equal to what the sender serves. Adds the bytes of the files that were
  * transferred to *@bytes. Errors: ERR_NOTFOUND (rsync), ERR_NOSPACE, ERR_IO, the relay's,
- * and with .may_vanish ERR_BUSY: a file has vanished, and another session must complete the work.
+ * and with .may_vanish ERR_BUSY: a file may have vanished, and another session must complete the
+ * work.
  */
 int rsync_fetch(struct relay *relay, const struct rsync_fetch *fetch, uint64_t *bytes,
                 struct err *err);

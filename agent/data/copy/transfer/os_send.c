@@ -25,13 +25,14 @@
 #define MEMORY_SHARE 8       /* and at most this part of the memory */
 #define PAUSE_MS 10000       /* the longest for which the programs are frozen */
 #define TWIN_MIN_BYTES (1 << 20)
+#define PLANS_MAX 8         /* each for what has changed while the one before was sent */
 #define ROUND_PAUSE_MS 2000 /* the same for a current copy, which can wait for a quieter minute */
 
 struct sender {
     const struct transfer *transfer;
     const struct copy_request *request;
-    bool takes_updates;   /* the receiver knows RELAY_UPDATE */
-    bool takes_scope;     /* and RELAY_SCOPE */
+    bool knows_scope;     /* the receiver, which is newer than release 0.7 */
+    bool takes_scope;     /* for the first plan, because it trusts its stamps */
     bool has_lost_stamp;  /* the receiver's is later than this node's clock */
     bool has_failed_disk; /* that of the state directory */
     bool is_rescue;       /* the source is a folder on that disk */
@@ -232,14 +233,17 @@ static int find_instant(struct sender *s, struct look *look, struct err *err)
 }
 
 /* The last round of a move has no scope, so that a move relies on no report of the kernel. */
-static void ask_watcher(struct sender *s)
+static void ask_watcher(struct sender *s, const char *instance)
 {
     struct look_source *source = &s->source;
+    bool is_round = s->request->kind == COPY_CURRENT, has_scope;
 
-    source->known = s->rule.known;
-    source->watcher = os_scope_open(s->transfer->run_dir, copy_source_instance(s->request->source),
-                                    source->known, &source->has_scope);
-    source->has_scope = source->has_scope && s->takes_scope && s->rule.staging == LOOK_STAGES_ALL;
+    source->may_gain_scope = s->knows_scope && s->rule.staging == LOOK_STAGES_ALL;
+    if (!is_round && !source->may_gain_scope)
+        return;
+    source->known = is_round ? s->rule.known : SCOPE_NOW;
+    source->watcher = os_scope_open(s->transfer->run_dir, instance, source->known, &has_scope);
+    source->has_scope = has_scope && is_round && s->takes_scope && source->may_gain_scope;
 }
 
 static bool has_base(const void *context, const struct tree_entry *entry)
@@ -252,15 +256,17 @@ static bool has_base(const void *context, const struct tree_entry *entry)
 
 static int take_first_look(struct sender *s, struct err *err)
 {
+    const char *instance = copy_source_instance(s->request->source);
     char notes[PATH_MAX];
     int rc;
 
     s->rule.staging = choose_staging(s);
-    if (s->request->kind == COPY_CURRENT && copy_source_instance(s->request->source) != NULL) {
+    if (s->request->kind == COPY_CURRENT && instance != NULL) {
         s->rule.was_staged = s->has_failed_disk ? NULL : has_base;
         s->rule.context = s;
-        ask_watcher(s);
     }
+    if (instance != NULL)
+        ask_watcher(s, instance);
     if (s->rule.staging == LOOK_STAGES_NOTHING)
         return os_look_take(&s->look, &s->source, &s->rule, err);
     rc = os_path_format(notes, err, "%s/data/writers/%s", s->transfer->run_dir,
@@ -320,7 +326,7 @@ static int announce_change(const struct sender *s, const struct look_entry *entr
 {
     char text[RELAY_TEXT_MAX];
 
-    if (s->request->kind == COPY_CURRENT)
+    if (s->request->kind == COPY_CURRENT || s->source.has_scope)
         return relay_send(s->transfer->relay, RELAY_CHANGED, entry->path, err);
     snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %s", (uint64_t)entry->stat.st_size,
              (uint64_t)fingerprint_nanoseconds(entry->stat.st_mtim) & INT64_MAX, entry->path);
@@ -359,19 +365,19 @@ static int await_receiver(struct sender *s, struct err *err)
 {
     struct relay_message message;
     const char *at = message.text;
-    uint64_t takes_updates, takes_scope;
+    uint64_t unused, takes_scope;
     int rc = relay_expect(s->transfer->relay, RELAY_READY, &message, err);
 
     if (rc != ERR_NONE || !copy_read_number(&at, &s->rule.known) ||
         !copy_read_number(&at, &s->rule.twin))
         return rc;
-    s->takes_updates = copy_read_number(&at, &takes_updates) && takes_updates != 0;
+    s->knows_scope = copy_read_number(&at, &unused) && copy_read_number(&at, &takes_scope);
     /* After the clock was set back, a changed file may be older than the stamp. */
     s->has_lost_stamp = s->rule.known > os_look_stamp();
     if (s->has_lost_stamp)
         s->rule.known = 0;
-    s->takes_scope = copy_read_number(&at, &takes_scope) && takes_scope != 0 &&
-                     !s->has_lost_stamp && s->rule.twin <= os_look_stamp();
+    s->takes_scope =
+        s->knows_scope && takes_scope != 0 && !s->has_lost_stamp && s->rule.twin <= os_look_stamp();
     return ERR_NONE;
 }
 
@@ -434,36 +440,76 @@ static int send_second_instant(struct sender *s, struct err *err)
     return rc == ERR_NONE && !s->source.has_scope ? send_names(s, &look->names, err) : rc;
 }
 
-/* A receiver of release 0.6 takes no second instant. A round can be repeated soon, and a backup is
- * then as good as that release has made them. */
-static int judge_for_older(const struct sender *s, const struct look_review *review,
-                           struct err *err)
+static int send_look(struct sender *s, struct err *err)
 {
-    if (review->holds || (s->request->kind != COPY_CURRENT && !review->has_written_database))
-        return ERR_NONE;
-    return err_set(err, ERR_TIMEOUT,
-                   "%.60s was written while it was copied. The last whole copy is kept. Upgrade "
-                   "Covey on the other node, which can then take later changes",
-                   review->changed[0] != '\0' ? review->changed : "the folder");
+    int rc;
+
+    os_look_read_large(&s->look, &s->source);
+    rc = send_plan(s, err);
+    return rc == ERR_NONE ? serve_sessions(s, err) : rc;
 }
 
-/* Makes the receiver's files those of one instant, after rsync has read the running program's. */
+/* Sets whether the receiver's files are those of one instant, after rsync has read the running
+ * program's. */
+static int review_look(struct sender *s, bool *is_instant, struct err *err)
+{
+    struct look_review review = {.holds = false};
+    int rc = s->look.is_outdated ? ERR_NONE : os_look_review(&s->look, &s->source, &review, err);
+    bool are_large_whole = rc == ERR_NONE && os_look_review_large(&s->look, &s->source);
+
+    *is_instant = review.holds && are_large_whole && !s->look.lacks_snapshot;
+    return rc;
+}
+
+/* Limits the next look to what has changed since the last one, if the watcher can tell that.
+ * Returns the number of those paths, or else 0. */
+static size_t narrow_scope(struct sender *s)
+{
+    /* A write through a mapping can hide behind one that the watcher has found just before. */
+    uint64_t since = s->look.scope.stamp - 1;
+    struct scope scope = {0};
+    size_t count = 0;
+
+    /* A database without a snapshot must be staged, even if it has not changed. */
+    if (look_is_followed(&s->look) && !s->look.lacks_snapshot &&
+        os_scope_ask(s->source.watcher, since, MONO_ZERO, &scope, NULL) == ERR_NONE) {
+        s->source.has_scope = true;
+        s->source.known = since;
+        count = scope_count_paths(&scope);
+    }
+    text_free(&scope.paths);
+    return count;
+}
+
+static int send_next_look(struct sender *s, struct err *err)
+{
+    int rc = relay_send(s->transfer->relay, RELAY_NEXT, "", err);
+
+    s->rule.known = s->source.known;
+    s->rule.twin = 0;
+    if (rc == ERR_NONE)
+        rc = find_instant(s, &s->look, err);
+    return rc == ERR_NONE ? send_look(s, err) : rc;
+}
+
+/* A second instant stages all that has changed, in a pause. While that is much, another plan brings
+ * the receiver closer first. */
 static int complete_instant(struct sender *s, struct err *err)
 {
-    struct look_review review;
-    bool are_large_whole;
-    int rc = os_look_review(&s->look, &s->source, &review, err);
+    bool is_instant;
+    int rc = review_look(s, &is_instant, err);
 
-    if (rc != ERR_NONE)
-        return rc;
-    if (!s->takes_updates)
-        return judge_for_older(s, &review, err);
-    are_large_whole = os_look_review_large(&s->look, &s->source);
-    if (!review.holds || !are_large_whole || s->look.lacks_snapshot)
-        return send_second_instant(s, err);
+    for (unsigned plans = 1; rc == ERR_NONE && !is_instant; plans++) {
+        if (narrow_scope(s) <= LOOK_PAUSE_PATHS_MAX || plans == PLANS_MAX)
+            return send_second_instant(s, err);
+        rc = send_next_look(s, err);
+        if (rc == ERR_NONE)
+            rc = review_look(s, &is_instant, err);
+    }
     /* rsync may have seen a file that has come and gone, or have missed one that was away. */
-    if (s->source.has_scope || os_look_has_same_names(&s->look, &s->source, MONO_ZERO))
-        return ERR_NONE;
+    if (rc != ERR_NONE || s->source.has_scope ||
+        os_look_has_same_names(&s->look, &s->source, MONO_ZERO))
+        return rc;
     return send_names(s, &s->look.names, err);
 }
 
@@ -473,12 +519,8 @@ static int send_files(struct sender *s, struct err *err)
 
     probe_disk(s);
     rc = take_first_look(s, err);
-    if (rc == ERR_NONE && s->takes_updates)
-        os_look_read_large(&s->look, &s->source);
     if (rc == ERR_NONE)
-        rc = send_plan(s, err);
-    if (rc == ERR_NONE)
-        rc = serve_sessions(s, err);
+        rc = send_look(s, err);
     if (rc == ERR_NONE && s->rule.staging == LOOK_STAGES_ALL)
         rc = complete_instant(s, err);
     if (rc == ERR_NONE)

@@ -18,11 +18,18 @@
 #define CHECK_MS 86400000 /* between scans, which find what no report shows */
 #define RETRY_MS 600000   /* after the folder could not be watched */
 #define SPANS 4           /* the two sides of a copy, and rounds that have failed */
-#define ROUNDS_WAITING 4
+#define SENDERS 4         /* a round, a backup, a restore point and an export */
 
 /* The time of one round. The watcher knows all that has changed since a stamp from it. */
 struct span {
     uint64_t first, last;
+};
+
+struct sender { /* of a transfer */
+    int fd;     /* -1: this place is free */
+    bool has_asked, is_round;
+    uint64_t first; /* the stamp of its first answer; 0: changes since then are not known */
+    uint64_t known; /* the stamp of a round's copy; 0: changes since then are not known */
 };
 
 struct watcher {
@@ -31,8 +38,7 @@ struct watcher {
     mono_t start_at; /* when the folder is scanned anew */
     bool has_told;   /* of a change since the last look */
     bool has_warned;
-    int round; /* its connection, or -1 */
-    bool has_asked, has_scope;
+    struct sender senders[SENDERS];
     struct span spans[SPANS]; /* the newest first */
 };
 
@@ -44,21 +50,30 @@ static void start(struct watcher *w, const char *path)
     int rc = os_tracker_start(&w->tracker, path, &err);
 
     memset(w->spans, 0, sizeof w->spans);
-    w->has_scope = false;
+    for (struct sender *sender = w->senders; sender < w->senders + SENDERS; sender++)
+        sender->first = sender->known = 0;
     w->start_at = mono_add(os_clock_now(), rc == ERR_NONE ? CHECK_MS : RETRY_MS);
     if (rc != ERR_NONE && !w->has_warned)
         fprintf(stderr, "%s is scanned for changes: %s\n", w->instance, err.text);
     w->has_warned = rc != ERR_NONE;
 }
 
-/* Returns whether the tracker knows the folder as it is now. A round is not disturbed needlessly.
- */
+static bool has_senders(const struct watcher *w)
+{
+    for (const struct sender *sender = w->senders; sender < w->senders + SENDERS; sender++)
+        if (sender->fd >= 0)
+            return true;
+    return false;
+}
+
+/* Returns whether the tracker knows the folder as it is now. A scan that can wait disturbs no
+ * transfer. */
 static bool refresh(struct watcher *w, const char *path, uint64_t stamp)
 {
     bool is_tracked = w->tracker.events >= 0;
     bool is_due = mono_reached(os_clock_now(), w->start_at) || tracker_is_wasteful(&w->tracker);
 
-    if ((is_due && w->round < 0) ||
+    if ((is_due && !has_senders(w)) ||
         (is_tracked && os_tracker_refresh(&w->tracker, path, stamp, NULL) != ERR_NONE))
         start(w, path);
     return w->tracker.events >= 0 && !w->tracker.is_lost;
@@ -85,69 +100,90 @@ static void look(struct watcher *w)
     printf("look %" PRIu64 "\n", fingerprint);
 }
 
-/* ---- rounds ---- */
+/* ---- transfers ---- */
 
-static void end_round(struct watcher *w)
+static void end_sender(struct watcher *w, struct sender *sender)
 {
-    if (w->round < 0)
+    if (sender->fd < 0)
         return;
-    close(w->round);
-    if (w->has_asked && w->spans[0].first != 0)
-        w->spans[0].last = os_look_stamp();
-    w->round = -1;
-    w->has_asked = w->has_scope = false;
+    close(sender->fd);
+    if (sender->is_round && sender->first != 0) {
+        memmove(w->spans + 1, w->spans, sizeof w->spans - sizeof w->spans[0]);
+        w->spans[0] = (struct span){sender->first, os_look_stamp()};
+    }
+    *sender = (struct sender){.fd = -1};
 }
 
-static void accept_round(struct watcher *w, int listener)
+/* A sender that finds no place walks the whole folder. */
+static void accept_sender(struct watcher *w, int listener)
 {
     const struct timeval wait = {.tv_sec = SCOPE_WAIT_MS / 1000};
+    int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
 
-    end_round(w);
-    w->round = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
-    if (w->round >= 0)
-        (void)setsockopt(w->round, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof wait);
+    if (fd < 0)
+        return;
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof wait);
+    for (struct sender *sender = w->senders; sender < w->senders + SENDERS; sender++) {
+        if (sender->fd < 0) {
+            sender->fd = fd;
+            return;
+        }
+    }
+    close(fd);
 }
 
 /* A stamp serves one round. If it comes again, that round has failed, and may have left anything in
  * its side of the copy. */
-static void begin_round(struct watcher *w, uint64_t known, bool is_tracked)
+static void begin_round(struct watcher *w, struct sender *round, uint64_t known)
 {
+    for (struct sender *sender = w->senders; sender < w->senders + SENDERS; sender++)
+        if (sender->is_round)
+            end_sender(w, sender);
+    round->is_round = true;
     for (struct span *span = w->spans; span < w->spans + SPANS; span++) {
         if (known == 0 || known < span->first || known > span->last)
             continue;
-        w->has_scope = true;
+        round->known = known;
         *span = (struct span){0};
     }
-    memmove(w->spans + 1, w->spans, sizeof w->spans - sizeof w->spans[0]);
-    w->spans[0] = (struct span){.first = is_tracked ? os_look_stamp() : 0};
-    w->has_asked = true;
+}
+
+static bool knows_changes_since(const struct sender *sender, uint64_t stamp)
+{
+    bool is_stamp_of_copy = sender->known != 0 && stamp == sender->known;
+
+    return sender->first != 0 && (is_stamp_of_copy || stamp >= sender->first - 1);
 }
 
 /* What is found now gets an earlier stamp than the answer, so the next round does not repeat it. */
-static void answer_round(struct watcher *w)
+static void answer_sender(struct watcher *w, struct sender *sender)
 {
     struct scope scope = {.stamp = os_look_stamp()};
-    size_t paths_max = w->has_asked ? TABLE_ROWS_MAX : SCOPE_PATHS_MAX;
+    size_t paths_max = sender->has_asked ? TABLE_ROWS_MAX : SCOPE_PATHS_MAX;
     char path[PATH_MAX];
     uint64_t known;
-    bool is_tracked;
+    bool is_tracked, has_scope;
 
-    if (recv(w->round, &known, sizeof known, MSG_DONTWAIT) != sizeof known) {
-        end_round(w);
+    if (recv(sender->fd, &known, sizeof known, MSG_DONTWAIT) != sizeof known) {
+        end_sender(w, sender);
         return;
     }
     is_tracked = find_folder(w, path) == ERR_NONE && refresh(w, path, scope.stamp - 1);
-    if (!w->has_asked)
-        begin_round(w, known, is_tracked);
-    w->has_scope =
-        w->has_scope && is_tracked && tracker_list(&w->tracker, known, paths_max, &scope);
-    if (!os_scope_answer(w->round, w->has_scope ? &scope : NULL))
-        end_round(w);
+    if (!sender->has_asked) {
+        sender->has_asked = true;
+        sender->first = is_tracked ? scope.stamp : 0;
+        if (known != SCOPE_NOW)
+            begin_round(w, sender, known);
+    }
+    has_scope = is_tracked && knows_changes_since(sender, known) &&
+                tracker_list(&w->tracker, known, paths_max, &scope);
+    if (!os_scope_answer(sender->fd, has_scope ? &scope : NULL))
+        end_sender(w, sender);
     text_free(&scope.paths);
 }
 
-/* Returns -1 after a failure. Rounds then have no scope. */
-static int listen_for_rounds(const char *run_dir, const char *instance)
+/* Returns -1 after a failure. Transfers then have no scope. */
+static int listen_for_senders(const char *run_dir, const char *instance)
 {
     struct sockaddr_un address;
     int dir = os_scope_find_socket(run_dir, instance, &address), listener;
@@ -157,7 +193,7 @@ static int listen_for_rounds(const char *run_dir, const char *instance)
     (void)unlinkat(dir, instance, 0);
     listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (listener >= 0 && (bind(listener, (struct sockaddr *)&address, sizeof address) != 0 ||
-                          listen(listener, ROUNDS_WAITING) != 0)) {
+                          listen(listener, SENDERS) != 0)) {
         close(listener);
         listener = -1;
     }
@@ -169,28 +205,32 @@ static int listen_for_rounds(const char *run_dir, const char *instance)
 
 void os_watcher_run(const char *state_dir, const char *run_dir, const char *instance)
 {
-    struct watcher w = {state_dir, instance, .tracker.events = -1, .round = -1};
-    int listener = listen_for_rounds(run_dir, instance);
+    struct watcher w = {state_dir, instance, .tracker.events = -1};
+    int listener = listen_for_senders(run_dir, instance);
     bool is_resting = false;
     char byte;
 
+    for (size_t i = 0; i < SENDERS; i++)
+        w.senders[i].fd = -1;
     while (fflush(stdout) == 0) {
-        enum { INPUT, ROUND, LISTENER, EVENTS, SOURCES };
+        enum { INPUT, LISTENER, EVENTS, FIRST_SENDER, SOURCES = FIRST_SENDER + SENDERS };
         bool is_deaf = is_resting || w.tracker.is_lost;
         struct pollfd ready[SOURCES] = {[INPUT] = {STDIN_FILENO, POLLIN, 0},
-                                        [ROUND] = {w.round, POLLIN, 0},
                                         [LISTENER] = {listener, POLLIN, 0},
                                         [EVENTS] = {is_deaf ? -1 : w.tracker.events, POLLIN, 0}};
 
+        for (size_t i = 0; i < SENDERS; i++)
+            ready[FIRST_SENDER + i] = (struct pollfd){w.senders[i].fd, POLLIN, 0};
         if (poll(ready, SOURCES, is_resting ? REST_MS : -1) < 0)
             continue;
         is_resting = ready[EVENTS].revents != 0;
         if (is_resting)
             os_tracker_read(&w.tracker);
-        if (ready[ROUND].revents != 0)
-            answer_round(&w);
-        else if (ready[LISTENER].revents != 0)
-            accept_round(&w, listener);
+        for (size_t i = 0; i < SENDERS; i++)
+            if (ready[FIRST_SENDER + i].revents != 0)
+                answer_sender(&w, &w.senders[i]);
+        if (ready[LISTENER].revents != 0)
+            accept_sender(&w, listener);
         if (ready[INPUT].revents != 0 && read(STDIN_FILENO, &byte, 1) != 1)
             break;
         if (ready[INPUT].revents != 0)
@@ -198,7 +238,8 @@ void os_watcher_run(const char *state_dir, const char *run_dir, const char *inst
         if (w.tracker.has_news && !w.has_told)
             w.has_told = puts("changed") >= 0;
     }
-    end_round(&w);
+    for (size_t i = 0; i < SENDERS; i++)
+        end_sender(&w, &w.senders[i]);
     os_tracker_stop(&w.tracker);
     if (listener >= 0)
         close(listener);
