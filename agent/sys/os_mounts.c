@@ -3,15 +3,9 @@
 #include <mntent.h>
 #include <string.h>
 
+#include "proto/base/path.h"
+
 #define MOUNT_LINE_MAX 4096 /* only the options of a longer line are lost */
-
-static bool is_on_mount(const char *folder, const char *mount_point)
-{
-    size_t length = strlen(mount_point);
-
-    return length > 1 && strncmp(folder, mount_point, length) == 0 &&
-           (folder[length] == '/' || folder[length] == '\0');
-}
 
 struct needed_mount os_mounts_find_needed(const char *folder)
 {
@@ -21,13 +15,15 @@ struct needed_mount os_mounts_find_needed(const char *folder)
     struct mntent entry;
 
     while (fstab != NULL && getmntent_r(fstab, &entry, line, sizeof line) != NULL)
-        if (is_on_mount(folder, entry.mnt_dir) && strlen(entry.mnt_dir) > strlen(needed.path))
+        if (path_is_at_or_below(folder, entry.mnt_dir) &&
+            strlen(entry.mnt_dir) > strlen(needed.path))
             snprintf(needed.path, sizeof needed.path, "%s", entry.mnt_dir);
     if (fstab != NULL)
         (void)endmntent(fstab);
     if (needed.path[0] != '\0')
         return needed;
-    needed.takes_parent = is_on_mount(folder, "/mnt") || is_on_mount(folder, "/media");
+    needed.takes_parent =
+        path_is_at_or_below(folder, "/mnt") || path_is_at_or_below(folder, "/media");
     snprintf(needed.path, sizeof needed.path, "%s", needed.takes_parent ? folder : "/");
     return needed;
 }
@@ -43,7 +39,7 @@ static bool holds_only_mount_points(const struct mntent *entry)
 static bool provides(const struct mntent *entry, const struct needed_mount *needed)
 {
     if (needed->takes_parent)
-        return is_on_mount(needed->path, entry->mnt_dir) && !holds_only_mount_points(entry);
+        return path_is_at_or_below(needed->path, entry->mnt_dir) && !holds_only_mount_points(entry);
     return strcmp(entry->mnt_dir, needed->path) == 0;
 }
 

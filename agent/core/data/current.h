@@ -6,6 +6,7 @@
 #include "agent/core/data/data.h"
 #include "agent/core/status.h"
 
+#define CURRENT_PROMISE_S 60 /* by which a copy may be behind */
 /* No workload starts by itself from a copy that may lack more. A small app's copy is at most 60 s
  * behind, and the rest is for the lease, which shows when the silent node has stopped it. */
 #define CURRENT_LOSS_MAX_S 75

@@ -2,10 +2,11 @@
  * by this node's own looks and rounds, so a wrong clock of the other node changes nothing. */
 #include <stdio.h>
 
+#include "agent/core/data/current.h"
 #include "agent/data/machine/current_task.h"
 #include "proto/base/shorten.h"
 
-#define PROMISE_MS 60000
+#define PROMISE_MS (CURRENT_PROMISE_S * INT64_C(1000))
 /* A copy whose rounds take long would otherwise be reported anew with each round. */
 #define RECOVERED_MS (PROMISE_MS / 2)
 /* For the first round after a start, after a pause or after the holder's return. */

@@ -1,13 +1,12 @@
 #include "agent/supervisor/shim/host_folders.h"
 
 #include <errno.h>
-#include <linux/openat2.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/namespaces/os_user_namespace.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -23,10 +22,7 @@ static const char *find_path(const char *entry)
 /* Another app may write in a folder above, and could lead the path anywhere with a link. */
 static int open_folder(const char *path)
 {
-    struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
-                           .resolve = RESOLVE_NO_SYMLINKS};
-
-    return (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof how);
+    return os_root_open_without_links(AT_FDCWD, path, O_PATH | O_DIRECTORY);
 }
 
 int host_folders_check(const struct shim_sandbox *sandbox, struct err *err)

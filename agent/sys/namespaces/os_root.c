@@ -13,10 +13,9 @@
 
 #define TRIES_MAX 64
 
-int os_root_open(int root, const char *path, int flags)
+static int open_resolving(int root, const char *path, int flags, unsigned resolve)
 {
-    struct open_how how = {.flags = (unsigned)(flags | O_CLOEXEC),
-                           .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+    struct open_how how = {.flags = (unsigned)(flags | O_CLOEXEC), .resolve = resolve};
     long fd = -1;
 
     /* The kernel gives up on a ".." if anything on the machine is renamed at that moment. */
@@ -26,6 +25,16 @@ int os_root_open(int root, const char *path, int flags)
             break;
     }
     return (int)fd;
+}
+
+int os_root_open(int root, const char *path, int flags)
+{
+    return open_resolving(root, path, flags, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS);
+}
+
+int os_root_open_without_links(int dir, const char *path, int flags)
+{
+    return open_resolving(dir, path, flags, RESOLVE_NO_SYMLINKS);
 }
 
 int os_root_make_folder(int root, const char *path, uid_t uid, gid_t gid)

@@ -1,4 +1,4 @@
-/* Paths in a container image. */
+/* Paths in a container image, or in another folder that is not trusted. */
 #ifndef COVEY_SYS_NAMESPACES_OS_ROOT_H
 #define COVEY_SYS_NAMESPACES_OS_ROOT_H
 
@@ -10,5 +10,8 @@ int os_root_open(int root, const char *path, int flags);
 
 /* Opens the folder @path in that way, after making what is missing of it for @uid and @gid. */
 int os_root_make_folder(int root, const char *path, uid_t uid, gid_t gid);
+
+/* As openat, but a symbolic link anywhere in @path is ELOOP. */
+int os_root_open_without_links(int dir, const char *path, int flags);
 
 #endif

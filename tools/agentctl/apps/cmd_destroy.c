@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/path.h"
 #include "tools/agentctl/apps/catalog/link.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
@@ -29,7 +30,7 @@ static bool has_folder(const struct removal *r)
 
     json_object_foreach(json_object_get(r->before, "files"), path, content)
     {
-        if (apps_is_below(path, r->folder))
+        if (path_is_below(path, r->folder))
             return true;
     }
     return false;
@@ -48,7 +49,7 @@ static bool has_shared_address(const struct desired *desired)
 static bool has_k3s_objects(const struct removal *r)
 {
     for (size_t i = 0; i < r->desired->foreign_count; i++)
-        if (apps_is_below(r->desired->foreign[i].file, r->folder))
+        if (path_is_below(r->desired->foreign[i].file, r->folder))
             return true;
     return false;
 }

@@ -7,7 +7,6 @@
 
 /* For a holder that is away, before another one gets a whole copy. */
 #define HOLDER_WAIT_MS 120000
-#define PROMISE_S 60 /* by which a copy may be behind */
 
 const struct desired_workload *current_workload(const struct work *work,
                                                 const struct data_claim *claim)
@@ -138,12 +137,12 @@ bool current_is_late(const struct work *work, const struct data_claim *claim,
     const struct desired_workload *w = current_workload(work, claim);
     const struct peer *owner = flock_find(work->flock, claim->node);
     /* A folder that a move or a restore has brought has older writes than its claim. */
-    bool is_new = claim->epoch == 0 && work->core->wall - claim->since <= PROMISE_S;
+    bool is_new = claim->epoch == 0 && work->core->wall - claim->since <= CURRENT_PROMISE_S;
 
     if (w == NULL || owner == NULL || !flock_present(owner) || !work->data->caught_up)
         return false;
     if (copy->holder != NULL)
-        return copy->behind_s > PROMISE_S;
+        return copy->behind_s > CURRENT_PROMISE_S;
     return !is_new && (choose(work, claim, w, false) != NULL || has_holder_left(work, claim, w));
 }
 

@@ -53,8 +53,6 @@ const char *apps_find_generated(const json_t *before, const struct desired_workl
 const char *apps_find_generated_object(const json_t *before, const char *app, const char *section,
                                        const char *name);
 
-bool apps_is_below(const char *path, const char *folder);
-
 /* Adds a Settings document for the manifest @generated to @file, the text of @app's settings.yaml
  * in @before, unless it has one. Errors: ERR_INVALID, ERR_LIMIT, ERR_NOMEM. */
 int apps_prepare_settings(const json_t *before, const char *app, const char *generated,

@@ -8,6 +8,7 @@
 #include "agent/desired/parse/sources.h"
 #include "agent/desired/versions.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/path.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
@@ -220,11 +221,6 @@ static void mark_source(json_t *texts, const char *app)
         json_object_set_new(texts, marker, json_string(NO_COMMIT));
 }
 
-bool apps_is_below(const char *path, const char *folder)
-{
-    return text_starts_with(path, folder) && path[strlen(folder)] == '/';
-}
-
 static void remove_path(json_t *files, const char *removed)
 {
     const char *path;
@@ -233,7 +229,7 @@ static void remove_path(json_t *files, const char *removed)
 
     json_object_foreach_safe(files, next, path, content)
     {
-        if (strcmp(path, removed) == 0 || apps_is_below(path, removed))
+        if (path_is_at_or_below(path, removed))
             json_object_del(files, path);
     }
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
+#include "proto/base/path.h"
 #include "tools/agentctl/apps/change/apps.h"
 
 typedef bool file_filter(const char *path, const json_t *content, const char *top);
@@ -11,14 +12,14 @@ typedef bool file_filter(const char *path, const json_t *content, const char *to
 static bool is_at_or_below(const char *path, const json_t *content, const char *top)
 {
     (void)content;
-    return strcmp(path, top) == 0 || apps_is_below(path, top);
+    return path_is_at_or_below(path, top);
 }
 
 static bool is_setting(const char *path, const json_t *content, const char *top)
 {
     bool is_manifest = text_ends_with(path, ".yaml") || text_ends_with(path, ".yml");
 
-    return is_manifest && apps_is_below(path, top) &&
+    return is_manifest && path_is_below(path, top) &&
            !generated_has_checksum(json_string_value(content), json_string_length(content));
 }
 

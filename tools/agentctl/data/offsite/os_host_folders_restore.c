@@ -1,17 +1,17 @@
 /* Brings a host folder back from a snapshot. It fetches only what the folder lacks and replaces no
  * file, so a disk or a NAS that has survived is not downloaded again. */
 #include <errno.h>
-#include <linux/openat2.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "agent/sys/os_mounts.h"
 #include "proto/base/disk_paths.h"
 #include "proto/base/encoding.h"
+#include "proto/base/path.h"
 #include "tools/agentctl/data/offsite/offsite.h"
 
 #define STORED_AT "/" OFFSITE_FOLDERS /* a snapshot has each folder's path below this */
@@ -38,10 +38,8 @@ struct restoring {
 /* An app may write in the folder, and could lead a path anywhere with a link. */
 static int open_outside(const struct restoring *r, const char *path, int flags)
 {
-    struct open_how how = {.flags = (unsigned)(flags | O_CLOEXEC), .resolve = RESOLVE_NO_SYMLINKS};
-
-    return (int)syscall(SYS_openat2, r->offsite->outer_root, path[1] != '\0' ? path + 1 : ".", &how,
-                        sizeof how);
+    return os_root_open_without_links(r->offsite->outer_root, path[1] != '\0' ? path + 1 : ".",
+                                      flags);
 }
 
 static int open_parent(const struct restoring *r, const char *path)
@@ -51,14 +49,6 @@ static int open_parent(const struct restoring *r, const char *path)
 
     snprintf(parent, sizeof parent, "%.*s", length > 0 ? length : 1, path);
     return open_outside(r, parent, O_RDONLY | O_DIRECTORY);
-}
-
-static bool is_in(const char *path, const char *folder)
-{
-    size_t length = strlen(folder);
-
-    return length > 0 && strncmp(path, folder, length) == 0 &&
-           (path[length] == '/' || path[length] == '\0');
 }
 
 /* ---- what is missing ---- */
@@ -102,13 +92,13 @@ static void take_entry(void *context, const json_t *entry)
         return;
     path = stored + strlen(STORED_AT);
     /* The apps' data on a disk has backups of its own, and the snapshot only its empty place. */
-    if (!is_in(path, r->path) || is_in(path, r->disk_data))
+    if (!path_is_at_or_below(path, r->path) || path_is_at_or_below(path, r->disk_data))
         return;
     if (r->top == NULL)
         r->top = json_deep_copy(entry);
-    if (!is_in(path, r->passed))
+    if (!path_is_at_or_below(path, r->passed))
         compare_entry(r, entry, path);
-    if (r->is_passed_missing && is_in(path, r->passed))
+    if (r->is_passed_missing && path_is_at_or_below(path, r->passed))
         r->bytes += (uint64_t)json_number_value(json_object_get(entry, "size"));
 }
 
