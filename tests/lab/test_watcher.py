@@ -1,6 +1,7 @@
 """agent-data alone: the watcher of a folder, and the rounds that copy only what has changed."""
 
 import ctypes
+import hashlib
 import itertools
 import mmap
 import os
@@ -506,6 +507,31 @@ class Cases(WatcherTest):
         self.expect_copied()
         base = self.state / "data/snapshots/app.0/current/bases/large"
         self.assertTrue(base.read_bytes() == (self.home / "large").read_bytes())
+
+    def test_the_hole_at_the_end_of_a_file_is_not_read(self) -> None:
+        """rsync would read this one for hours."""
+        size = 1 << 42
+        with (self.home / "mapped").open("wb", buffering=0) as file:
+            file.truncate(size)
+
+        def write(number: int) -> None:
+            with (self.home / "mapped").open("r+b") as file:
+                file.seek(number * MIB)
+                file.write(b"page")
+            (self.home / str(number)).touch()  # during a round, it causes a second instant
+
+        def read(top: Path) -> tuple[int, int, bytes]:
+            with (top / "mapped").open("rb") as file:
+                st = os.fstat(file.fileno())
+                self.assertLess(st.st_blocks * 512, MIB)
+                return st.st_size, st.st_mtime_ns, hashlib.sha256(file.read(4 * MIB)).digest()
+
+        self.watch()
+        write(1)
+        self.assertEqual(read(self.round()), read(self.home))
+        self.round_with_change(lambda: write(2))
+        self.assertEqual(read(self.whole()), read(self.home))
+        self.assertEqual(read(self.backup(live=1) / "files"), read(self.home))
 
     def test_no_open_file_of_postgresql_is_waited_for(self) -> None:
         (self.home / "pgdata/global").mkdir(parents=True)

@@ -194,6 +194,21 @@ static int resolve(const char *top, const char *path)
     return at;
 }
 
+int os_tree_open_to_patch(const char *top, const char *path)
+{
+    const char *name;
+    int parent = os_tree_open_parent(top, path, &name), fd = -1;
+    struct stat st;
+
+    if (parent < 0)
+        return -1;
+    if (os_fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode) &&
+        st.st_nlink == 1)
+        fd = openat(parent, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+    close(parent);
+    return fd;
+}
+
 bool os_tree_stat(const char *top, const char *path, struct stat *info)
 {
     int at = resolve(top, path);

@@ -59,4 +59,7 @@ int os_tree_open_parent(const char *top, const char *path, const char **name);
 /* Likewise opens a regular file for reading. Returns its descriptor, or -1. */
 int os_tree_open(const char *top, const char *path);
 
+/* The same for writing, if the file has no other name. Only root may be able to change @top. */
+int os_tree_open_to_patch(const char *top, const char *path);
+
 #endif

@@ -235,10 +235,11 @@ static enum look_role choose_recent_role(struct walk *walk, const struct tree_en
 {
     const struct stat *st = &entry->stat;
     const struct look_rule *rule = walk->rule;
-    bool is_large = st->st_size > LOOK_LARGE_BYTES;
+    off_t bytes = look_is_mostly_holes(st) ? (off_t)st->st_blocks * 512 : st->st_size;
+    bool is_large = bytes > LOOK_LARGE_BYTES;
     bool fits = walk->staged_files < LOOK_FILES_MAX &&
                 walk->staged_files + walk->databases < LOOK_DATABASES_MAX &&
-                (is_large || walk->staged_bytes + st->st_size <= LOOK_LARGE_BYTES);
+                (is_large || walk->staged_bytes + bytes <= LOOK_LARGE_BYTES);
 
     if (is_large && (rule->was_staged == NULL || !rule->was_staged(rule->context, entry)))
         return LOOK_LARGE;
@@ -247,7 +248,7 @@ static enum look_role choose_recent_role(struct walk *walk, const struct tree_en
     if (!fits || st->st_nlink > 1 || has_companion(entry))
         return is_large ? LOOK_LARGE : LOOK_PLAIN;
     walk->staged_files++;
-    walk->staged_bytes += is_large ? 0 : st->st_size;
+    walk->staged_bytes += is_large ? 0 : bytes;
     return LOOK_STAGED;
 }
 
@@ -257,6 +258,7 @@ static enum look_role choose_role(struct walk *walk, const struct tree_entry *en
     enum look_staging staging = walk->rule->staging;
     bool is_small = walk->source->has_scope && walk->look->scope.paths.size <= SMALL_SCOPE_BYTES &&
                     S_ISREG(entry->stat.st_mode) && entry->stat.st_size <= SMALL_FILE_BYTES;
+    bool may_be_cut = changed && walk->rule->cuts_holes && look_is_mostly_holes(&entry->stat);
 
     if (staging == LOOK_STAGES_NOTHING)
         return LOOK_PLAIN;
@@ -268,7 +270,7 @@ static enum look_role choose_role(struct walk *walk, const struct tree_entry *en
         return LOOK_STAGED;
     if (walk->rule->first != NULL || staging != LOOK_STAGES_ALL)
         return LOOK_PLAIN;
-    return is_recent || is_small ? choose_recent_role(walk, entry) : LOOK_PLAIN;
+    return is_recent || is_small || may_be_cut ? choose_recent_role(walk, entry) : LOOK_PLAIN;
 }
 
 static int add_entry(const struct walk *walk, const struct tree_entry *entry, enum look_role role,

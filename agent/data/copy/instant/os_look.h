@@ -54,6 +54,7 @@ struct look_rule {
     uint64_t twin;  /* likewise the other side of a current copy, from which it takes new files */
     enum look_staging staging;
     enum look_snapshots snapshots;
+    bool cuts_holes; /* the receiver can add the hole at a file's end, so rsync need not read it */
     /* Whether an earlier copy had to stage that large file with the same size. Its program
      * then overwrites it, so rsync would read it in vain. May be NULL. */
     bool (*was_staged)(const void *context, const struct tree_entry *entry);
@@ -80,6 +81,7 @@ struct look_entry {
     bool is_recent;
     bool is_in_twin;            /* the other side of the current copy has it as it is */
     bool is_open;               /* for writing, at the last os_writers_check */
+    off_t cut_size;             /* of its staged file, if that lacks the hole at its end; else 0 */
     struct tree_digest content; /* of a large file, up to the size in .stat */
 };
 
@@ -111,6 +113,14 @@ bool look_is_same_version(const struct stat *a, const struct stat *b);
 static inline bool look_is_staged(const struct look_entry *entry)
 {
     return entry->role == LOOK_STAGED || entry->role == LOOK_DATABASE;
+}
+
+/* Such as LMDB's file, which has the size of its whole mapping. */
+static inline bool look_is_mostly_holes(const struct stat *st)
+{
+    off_t data = (off_t)st->st_blocks * 512;
+
+    return S_ISREG(st->st_mode) && st->st_size - data > LOOK_LARGE_BYTES && data < st->st_size / 2;
 }
 
 static inline bool look_is_followed(const struct look *look)

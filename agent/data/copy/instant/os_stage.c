@@ -393,6 +393,41 @@ static int place_database(const struct stage *stage, struct look *look, struct l
     return rc == ERR_NONE ? link_database(stage, entry, tree, entry->path, err) : rc;
 }
 
+static off_t find_end_of_data(int fd)
+{
+    off_t end = 0, at;
+
+    while (end >= 0 && (at = lseek(fd, end, SEEK_DATA)) >= 0)
+        end = lseek(fd, at, SEEK_HOLE);
+    return errno == ENXIO ? end : -1;
+}
+
+/* rsync reads holes on both nodes, which takes seconds for each gigabyte. One byte stays, because
+ * a cut size of 0 means that there was no cut. After a failure the file stays whole. */
+static void cut_last_hole(const struct stage *stage, struct look_entry *entry)
+{
+    char key[KEY_MAX];
+    off_t end;
+    int fd;
+
+    format_key(&entry->stat, key);
+    fd = openat(stage->inodes, key, O_RDWR | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    end = find_end_of_data(fd);
+    if (end >= 0 && end + 1 < entry->stat.st_size && ftruncate(fd, end + 1) == 0)
+        entry->cut_size = end + 1;
+    close(fd);
+}
+
+static int place_file(const struct stage *stage, struct look_entry *entry, const char *tree,
+                      struct err *err)
+{
+    if (stage->cuts_holes && look_is_mostly_holes(&entry->stat) && entry->stat.st_nlink == 1)
+        cut_last_hole(stage, entry);
+    return link_file(stage, &entry->stat, tree, entry->path, "", err);
+}
+
 /* Its attributes are read after the instant. */
 static int finish_directory(const struct look_source *source, const char *tree, const char *path,
                             const struct stat *st, struct err *err)
@@ -456,7 +491,7 @@ int os_stage_build(struct stage *stage, struct look *look, const struct look_sou
     for (struct look_entry *e = look->entries; rc == ERR_NONE && e < look->entries + look->count;
          e++) {
         if (e->role == LOOK_STAGED)
-            rc = link_file(stage, &e->stat, tree, e->path, "", err);
+            rc = place_file(stage, e, tree, err);
         else if (e->role == LOOK_DATABASE)
             rc = place_database(stage, look, e, tree, err);
         else if (e->role == LOOK_SNAPSHOT)

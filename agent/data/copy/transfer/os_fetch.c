@@ -123,6 +123,10 @@ static int take_path(struct receiver *r, const struct relay_message *message, st
         r->doubts_times = r->doubts_times || has_version(r, message->text);
         return ERR_NONE;
     }
+    if (message->type == RELAY_CUT)
+        return text_append(&r->cuts, message->text, strlen(message->text) + 1)
+                   ? ERR_NONE
+                   : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (!copy_path_is_below(message->text))
         return relay_unexpected(message, err);
     if (message->type == RELAY_TWIN && r->patches_files) {
@@ -236,7 +240,13 @@ static int fetch_stage(struct receiver *r, uint64_t *bytes, struct err *err)
     fetch.by_checksum = fetch.previous != NULL || (fetch.twin != NULL && !r->patches_files);
     fetch.in_place = r->patches_staged;
     fetch.keeps_others = true;
-    return rc == ERR_NONE ? rsync_fetch(r->transfer->relay, &fetch, bytes, err) : rc;
+    os_holes_cut(r->target, &r->cuts);
+    if (rc == ERR_NONE)
+        rc = rsync_fetch(r->transfer->relay, &fetch, bytes, err);
+    if (rc == ERR_NONE)
+        rc = os_holes_append(r->target, &r->cuts, err);
+    text_truncate(&r->cuts, 0);
+    return rc;
 }
 
 static int fetch_folder(struct receiver *r, const struct text *excludes, uint64_t *bytes,
@@ -352,6 +362,7 @@ static int take_correction(struct receiver *r, const struct relay_message *messa
 
     switch (message->type) {
     case RELAY_CHANGED:
+    case RELAY_CUT:
     case RELAY_NAMES:
     case RELAY_SCOPE:
         return take_path(r, message, err);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_tree.h"
+#include "agent/data/copy/request.h"
 #include "agent/supervisor/overlay/os_layer.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -75,4 +76,53 @@ int os_holes_copy(const char *previous, const char *target, struct err *err)
     int rc = os_folder_make(target, 0700, 0700, err);
 
     return rc == ERR_NONE ? os_folder_walk_path(previous, 0, copy_entry, (void *)target, err) : rc;
+}
+
+/* ---- the hole at a file's end ---- */
+
+struct cut {
+    uint64_t cut_size, size;
+    const char *path;
+};
+
+static bool read_cut(const char *at, struct cut *cut)
+{
+    bool has_sizes = copy_read_number(&at, &cut->cut_size) && copy_read_number(&at, &cut->size);
+
+    cut->path = at;
+    return has_sizes && copy_path_is_below(at);
+}
+
+static bool resize(const char *target, const char *path, uint64_t size)
+{
+    int fd = os_tree_open_to_patch(target, path);
+    struct stat st;
+    bool is_resized = fd >= 0 && os_fstat(fd, &st) == 0 && ftruncate(fd, (off_t)size) == 0 &&
+                      futimens(fd, (struct timespec[]){st.st_mtim, st.st_mtim}) == 0;
+
+    if (fd >= 0)
+        close(fd);
+    return is_resized;
+}
+
+void os_holes_cut(const char *target, const struct text *cuts)
+{
+    struct cut cut;
+
+    for (size_t at = 0; at < cuts->size; at += strlen(cuts->data + at) + 1)
+        if (read_cut(cuts->data + at, &cut))
+            (void)resize(target, cut.path, cut.cut_size);
+}
+
+int os_holes_append(const char *target, const struct text *cuts, struct err *err)
+{
+    struct cut cut;
+
+    for (size_t at = 0; at < cuts->size; at += strlen(cuts->data + at) + 1) {
+        if (!read_cut(cuts->data + at, &cut))
+            return err_set(err, ERR_INVALID, "the list of sparse files is malformed");
+        if (!resize(target, cut.path, cut.size))
+            return err_errno(err, ERR_IO, errno, "extend %.200s in the copy", cut.path);
+    }
+    return ERR_NONE;
 }

@@ -264,6 +264,7 @@ int transfer_receive(const struct transfer *transfer, struct err *err)
     free(r.copies);
     text_free(&r.excludes);
     text_free(&r.staged_paths);
+    text_free(&r.cuts);
     text_free(&r.scope);
     text_free(&r.plain_paths);
     hashes_free(&r.names);

@@ -31,6 +31,7 @@ struct receiver {
     struct text excludes;
     struct text staged_paths; /* each with its terminating zero */
     unsigned staged_count;
+    struct text cuts;                  /* for the next session from the stage; see os_holes.h */
     bool has_other_files;              /* the target has them all, as they were at the plan */
     bool is_rescue;                    /* the disk of the source has failed */
     uint64_t files, bytes, disk_bytes; /* of the source */

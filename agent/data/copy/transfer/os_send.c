@@ -194,7 +194,8 @@ static int open_stage(struct sender *s, struct err *err)
         rc = os_path_format(s->bases, err, "%s/" BASES_FOLDER, dir);
     if (rc != ERR_NONE)
         return rc;
-    s->stage = (struct stage){s->stage_dir, measure_stage(s, dir), .inodes = -1};
+    s->stage = (struct stage){s->stage_dir, measure_stage(s, dir), .inodes = -1,
+                              .cuts_holes = s->rule.cuts_holes};
     if (s->is_stage_on_disk && s->request->kind == COPY_CURRENT) {
         s->stage.bases = s->bases;
         s->stage.budget += s->stage.budget > 0 ? os_folder_bytes(s->bases, SIZE_MAX) : 0;
@@ -261,6 +262,7 @@ static int take_first_look(struct sender *s, struct err *err)
     int rc;
 
     s->rule.staging = choose_staging(s);
+    s->rule.cuts_holes = s->knows_scope;
     if (s->request->kind == COPY_CURRENT && instance != NULL) {
         s->rule.was_staged = s->has_failed_disk ? NULL : has_base;
         s->rule.context = s;
@@ -333,6 +335,23 @@ static int announce_change(const struct sender *s, const struct look_entry *entr
     return relay_send(s->transfer->relay, RELAY_VERSION, text, err);
 }
 
+static int send_cuts(const struct sender *s, const struct look *look, struct err *err)
+{
+    char text[RELAY_TEXT_MAX];
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; rc == ERR_NONE && i < look->count; i++) {
+        const struct look_entry *entry = &look->entries[i];
+
+        if (entry->cut_size == 0)
+            continue;
+        snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %s", (uint64_t)entry->cut_size,
+                 (uint64_t)entry->stat.st_size, entry->path);
+        rc = relay_send(s->transfer->relay, RELAY_CUT, text, err);
+    }
+    return rc;
+}
+
 static int send_plan(struct sender *s, struct err *err)
 {
     const struct look *look = &s->look;
@@ -353,6 +372,8 @@ static int send_plan(struct sender *s, struct err *err)
         else if (entry->role != LOOK_DIRECTORY && s->rule.known != 0)
             rc = announce_change(s, entry, err);
     }
+    if (rc == ERR_NONE)
+        rc = send_cuts(s, look, err);
     snprintf(text, sizeof text,
              "%" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %" PRIu64 " 0 %d %d %d %d %s",
              look->files, look->bytes, look->disk_bytes, s->is_rescue, look->fingerprint,
@@ -432,6 +453,8 @@ static int send_second_instant(struct sender *s, struct err *err)
     for (size_t i = 0; rc == ERR_NONE && i < look->count; i++)
         if (look_is_staged(&look->entries[i]))
             rc = relay_send(s->transfer->relay, RELAY_CHANGED, look->entries[i].path, err);
+    if (rc == ERR_NONE)
+        rc = send_cuts(s, look, err);
     if (rc == ERR_NONE)
         rc = relay_send(s->transfer->relay, RELAY_UPDATE,
                         look->fingerprint != s->look.fingerprint ? "1" : "", err);

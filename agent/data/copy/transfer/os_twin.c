@@ -32,21 +32,6 @@ static bool patch_blocks(int from, int to, off_t size)
     return true;
 }
 
-static int open_for_patch(const char *target, const char *path)
-{
-    const char *name;
-    int parent = os_tree_open_parent(target, path, &name), fd = -1;
-    struct stat st;
-
-    if (parent < 0)
-        return -1;
-    if (os_fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode) &&
-        st.st_nlink == 1)
-        fd = openat(parent, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
-    close(parent);
-    return fd;
-}
-
 /* The round has not yet been checked for room, so this leaves as much free as it takes. */
 static bool has_room(const char *target, int to, const struct stat *wanted)
 {
@@ -62,7 +47,7 @@ static bool has_room(const char *target, int to, const struct stat *wanted)
 /* rsync turns runs of zeros into holes, so it gets the sparse files. */
 bool os_twin_patch(const char *twin, const char *target, const char *path)
 {
-    int from = os_tree_open(twin, path), to = open_for_patch(target, path);
+    int from = os_tree_open(twin, path), to = os_tree_open_to_patch(target, path);
     struct stat st;
     bool is_patched = from >= 0 && to >= 0 && os_fstat(from, &st) == 0 && !tree_is_sparse(&st) &&
                       has_room(target, to, &st) && patch_blocks(from, to, st.st_size) &&
