@@ -243,7 +243,6 @@ struct effect_load {
 
 struct effect_follow {       /* each later head comes with the changes since the one before */
     char since[COMMIT_TEXT]; /* the head that the node knows; "": none */
-    bool reload;             /* load the head now, even if it was loaded before */
 };
 
 struct effect_store {

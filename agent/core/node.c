@@ -98,7 +98,7 @@ static void take_record(struct node *node, const struct flock_news *news)
     else if (text_starts_with(news->key, "pool/"))
         assign_seen(&node->addresses, &record);
     else if (strcmp(news->key, "voters") == 0 || strcmp(news->key, "adopted") == 0 ||
-             strcmp(news->key, "stage") == 0 || strcmp(news->key, "keys") == 0)
+             strcmp(news->key, "keys") == 0)
         voting_seen(&node->addresses);
     else if (strcmp(news->key, "register") == 0 || strcmp(news->key, "router") == 0)
         register_seen(&node->addresses);

@@ -93,7 +93,6 @@ struct backup_holder *node_backup_holders(const struct node *node, uint64_t fold
         const struct peer *peer = &node->flock.peers[i];
 
         if (!peer->self && peer->head.role != VALUE_ROLE_WITNESS &&
-            versions_schema(peer->head.version) >= SCHEMA_0_2 &&
             disks_have_place(&node->flock, peer->id, w))
             holders[(*count)++] = describe_holder(node, peer, w, folder, now);
     }

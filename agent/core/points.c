@@ -57,9 +57,7 @@ bool points_lack_first(const struct work *work, const struct desired_workload *w
 
 static bool takes_part(const struct peer *peer)
 {
-    bool is_able = peer->self || versions_schema(peer->head.version) >= SCHEMA_0_6;
-
-    return is_able && flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS;
+    return flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS;
 }
 
 /* All nodes have their peers in the same order. */

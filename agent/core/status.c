@@ -87,7 +87,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .rtt_ms = -1,
                                     .role = peer->head.role,
                                     .version = peer->head.version,
-                                    .schema = flock_schema(work->flock, peer),
+                                    .schema = versions_schema(peer->head.version),
                                     .facts = peer->facts,
                                     .commit = peer->commit,
                                     .keys = peer->keys};

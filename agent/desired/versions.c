@@ -25,7 +25,7 @@ bool versions_is_too_old(const char *version)
            versions_schema(version) < SCHEMA_OLDEST_MEMBER;
 }
 
-/* The newest release that works beside @schema. Only 0.6 has allowed to skip one. */
+/* The newest release that works beside @schema. Only 0.6 works beside two. */
 static unsigned find_next_schema(unsigned schema)
 {
     return schema == SCHEMA_0_4 ? SCHEMA_0_6 : schema + 1;

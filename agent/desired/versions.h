@@ -13,19 +13,19 @@
 #include "proto/base/text.h"
 
 /* The schema version of Covey MAJOR.MINOR is MAJOR * 100 + MINOR. A release that adds to the
- * documents adds a line here and raises the version in CMakeLists.txt. */
+ * documents adds a line here and raises the version in CMakeLists.txt. The marks of versions up to
+ * SCHEMA_OLDEST_MEMBER stay, because digests and members of unknown version depend on them. */
 enum {
-    SCHEMA_FIRST = 0, /* release b555b41, which also calls itself 0.1.0 */
-    SCHEMA_0_1 = 1,   /* release 0041352 */
-    SCHEMA_0_2 = 2,   /* release c305fcdb */
-    SCHEMA_0_3 = 3,   /* release b39fcf96 */
-    SCHEMA_0_4 = 4,   /* release 27ad2f3c */
-    SCHEMA_0_5 = 5,   /* release 0377163a */
-    SCHEMA_0_6 = 6,   /* release d4d9c1c1 */
-    SCHEMA_0_7 = 7,   /* release 36ec00ab */
+    SCHEMA_0_1 = 1, /* release 0041352 */
+    SCHEMA_0_2 = 2, /* release c305fcdb */
+    SCHEMA_0_3 = 3, /* release b39fcf96 */
+    SCHEMA_0_4 = 4, /* release 27ad2f3c */
+    SCHEMA_0_5 = 5, /* release 0377163a */
+    SCHEMA_0_6 = 6, /* release d4d9c1c1 */
+    SCHEMA_0_7 = 7, /* release 36ec00ab */
     SCHEMA_0_8 = 8,
     SCHEMA_CURRENT = SCHEMA_0_8,
-    SCHEMA_OLDEST_MEMBER = SCHEMA_0_6, /* that this release works beside */
+    SCHEMA_OLDEST_MEMBER = SCHEMA_0_7, /* that this release works beside */
 };
 
 #define VERSIONS_MEMBERS_MAX 8 /* outdated members that an error names */

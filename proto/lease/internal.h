@@ -237,7 +237,7 @@ void handover_transfer(struct leases *l, mono_t now, node_id from, const struct 
 
 /* solo.c */
 bool solo_candidate(const struct leases *l); /* a solo lease may be claimed or held here */
-bool solo_set(const struct leases *l);       /* one of two voters, or acting so (rules 20, 21) */
+bool solo_set(const struct leases *l);       /* one of two voters, or acting so (rule 20) */
 node_id solo_peer(const struct leases *l);   /* only if solo_set() */
 mono_t solo_allowed_from(const struct leases *l, mono_t now, const struct claim *c);
 bool solo_allowed(const struct leases *l, mono_t now, const struct claim *c);
@@ -259,7 +259,6 @@ void solo_abstained(struct leases *l, mono_t now, struct claim *c, int voter,
 /* Rule 19: @c was held solo until it ran out, and the peer has not been heard since. */
 bool solo_regains(const struct leases *l, const struct claim *c);
 void solo_new_set(struct leases *l, mono_t now, const struct voter_set *old);
-int solo_begin_joint(struct leases *l, mono_t now);
 /* Until when @c may be held, if the grants of a majority last until @granted. Sets *@solo if that
  * rests on the gateway. */
 mono_t solo_lease_end(const struct leases *l, const struct claim *c, mono_t granted, bool *solo);

@@ -311,8 +311,6 @@ static int dispatch(struct leases *l, mono_t now, const struct leases_event *ev)
     case LEASES_JOINT_END:
         l->joint = false;
         return ERR_NONE;
-    case LEASES_JOINT_BEGIN:
-        return solo_begin_joint(l, now);
     case LEASES_FLOOR:
         timing_set_floor(l, now, ev->number);
         return ERR_NONE;

@@ -125,7 +125,6 @@ enum leases_event_type {
     LEASES_VOTERS = 12,      /* voters: a newer set (voters_adopt), which has been stored durably;
                               * on: it is in its joint stage */
     LEASES_JOINT_END = 20,   /* the joint stage is over (voters_leave_joint) */
-    LEASES_JOINT_BEGIN = 21, /* it begins late: an older release has adopted the set */
     LEASES_REGISTER = 14,    /* on: the gateway, tested, keeps its ARP cache by the last writer */
     LEASES_WROTE = 15,       /* lease: the frame of a LEASE_REGISTER_WRITE has left this machine */
     LEASES_WRITTEN = 17,     /* lease: the gateway has answered that frame */

@@ -345,15 +345,6 @@ void solo_new_set(struct leases *l, mono_t now, const struct voter_set *old)
     begin_with_new_peer(l, now);
 }
 
-int solo_begin_joint(struct leases *l, mono_t now)
-{
-    if (l->set.count != 3 || l->joint)
-        return ERR_INVALID;
-    l->joint = true;
-    solo_new_set(l, now, &l->set);
-    return ERR_NONE;
-}
-
 /* Rule 15: our own vote, and the gateway in the peer's place. Rule 20: a solo lease rests on one
  * vote, which a majority of three need not include, so the joint stage needs both. */
 mono_t solo_lease_end(const struct leases *l, const struct claim *c, mono_t granted, bool *solo)

@@ -59,13 +59,6 @@ void voters_enter(const struct voter_set *mine, struct voters_state *next)
         next->previous.number = set->number;
 }
 
-void voters_enter_late(const struct voters *v, struct voters_state *next)
-{
-    assert(v->state.current.count == 3 && !voters_joint(&v->state));
-    *next = v->state;
-    next->previous.number = next->current.number;
-}
-
 bool voters_leave_joint(struct voters *v, mono_t now, bool both_adopted, struct voters_state *next)
 {
     if (!voters_joint(&v->state))

@@ -75,10 +75,6 @@ void voters_init(struct voters *v, const struct voters_state *state);
 bool voters_next(struct voters *v, mono_t now, const struct voters_node *nodes, unsigned count,
                  struct voters_state *next);
 
-/* Begins the joint stage of a set of three that an older release has adopted on this node. @next is
- * the state to store. */
-void voters_enter_late(const struct voters *v, struct voters_state *next);
-
 /* Whether the joint stage is over: B ago, both former voters were known to have adopted the set.
  * @next is then the state to store. @both_adopted says whether that is known now. */
 bool voters_leave_joint(struct voters *v, mono_t now, bool both_adopted, struct voters_state *next);

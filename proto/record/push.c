@@ -59,8 +59,8 @@ void push_received(struct records *r, struct author *peer, struct author *a,
     /* What a node learns while it catches up is no news to the others. */
     if (a->version == before || !r->agreed)
         return;
-    /* The author's push may not have reached others either: it was lost, the author does not know
-     * all members yet, or it runs release 0.1, which tells only a few. */
+    /* The author's push may not have reached others either: it was lost, or the author does not
+     * know all members yet. */
     if (r->loss_pct >= LOSSY_PCT)
         add_advert(r, a->id, ADVERT_ROUNDS_LOSSY);
     else if (a != peer || before == 0)

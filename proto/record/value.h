@@ -3,8 +3,7 @@
  *   ""                the head: who the author is, where it listens (struct value_head)
  *   "node"            facts about the machine and its labels (struct value_node)
  *   "architecture"    Debian's name for it, as text
- *   "commit"          the commit that the node applies (struct value_commit)
- *   "progress"        in its place, with the revisions of the apps: value_progress.h
+ *   "progress"        the commit that the node applies, and its revisions: value_progress.h
  *   "failure"         why the latest commit that failed did so: value_failure.h
  *   "instance/NAME"   one workload instance that the node runs or wants to (struct value_instance)
  *   "vip/ADDRESS"     a virtual address that the node holds, or last held (struct value_vip)
@@ -144,17 +143,6 @@ struct value_commit {
     int64_t applied;          /* Unix seconds */
     char subject[VALUE_REASON_MAX];
     char reason[VALUE_REASON_MAX];
-};
-
-static const struct field value_commit_fields[] = {
-    {FIELD(value_commit, commit), .form = TEXT_COMMIT},
-    {FIELD(value_commit, state), .max = VALUE_COMMIT_DIVERGED},
-    {FIELD(value_commit, health), .max = VALUE_HEALTH_HELD},
-    {FIELD(value_commit, bad), .form = TEXT_COMMIT},
-    {FIELD(value_commit, next), .form = TEXT_COMMIT},
-    {FIELD(value_commit, applied), .min = INT64_MIN},
-    {FIELD(value_commit, subject)},
-    {FIELD(value_commit, reason)},
 };
 
 /* States as people see them; agent/core/machine/supervise.h has the finer machine. */

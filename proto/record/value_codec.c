@@ -44,7 +44,6 @@ FIELDS_CODEC(value_paths, paths_ascend, value_paths_encode, value_paths_decode);
 
 /* ---- commits ---- */
 
-FIELDS_CODEC(value_commit, NULL, value_commit_encode, value_commit_decode);
 FIELDS_CODEC(value_suspend, NULL, value_suspend_encode, value_suspend_decode);
 FIELDS_CODEC(value_drift, NULL, value_drift_encode, value_drift_decode);
 

@@ -22,8 +22,8 @@
 
 /* For code that handles any value: value_NAME_codec belongs to struct value_NAME (fields.h). */
 extern const struct value_codec value_adopted_codec, value_certificates_codec, value_clients_codec,
-    value_commit_codec, value_copies_codec, value_cron_codec, value_culprit_codec, value_data_codec,
-    value_proxy_codec, value_drift_codec, value_failure_codec, value_head_codec, value_holdup_codec,
+    value_copies_codec, value_cron_codec, value_culprit_codec, value_data_codec, value_proxy_codec,
+    value_drift_codec, value_failure_codec, value_head_codec, value_holdup_codec,
     value_instance_codec, value_k3s_codec, value_keys_codec, value_load_codec, value_node_codec,
     value_object_codec, value_pair_codec, value_paths_codec, value_pool_codec, value_register_codec,
     value_release_codec, value_service_codec, value_services_codec, value_stage_codec,
@@ -36,8 +36,6 @@ int value_head_decode(const uint8_t *data, size_t len, struct value_head *v);
 int value_node_encode(const struct value_node *v, uint8_t *out, size_t cap, size_t *len);
 int value_node_decode(const uint8_t *data, size_t len, struct value_node *v);
 
-int value_commit_encode(const struct value_commit *v, uint8_t *out, size_t cap, size_t *len);
-int value_commit_decode(const uint8_t *data, size_t len, struct value_commit *v);
 
 int value_instance_encode(const struct value_instance *v, uint8_t *out, size_t cap, size_t *len);
 int value_instance_decode(const uint8_t *data, size_t len, struct value_instance *v);

@@ -10,8 +10,7 @@
 /* "finding/SUBJECT", beside "trouble/SUBJECT". A trouble without a code or advice has none. */
 #define VALUE_FINDING_KEY "finding/"
 
-/* The troubles "system/…" are published as "notice/SUBJECT", and not as "trouble/SUBJECT". Release
- * 0.5 calls the cluster degraded for a trouble that it does not know. */
+/* The troubles "system/…" are published as "notice/SUBJECT", and not as "trouble/SUBJECT". */
 #define VALUE_NOTICE_KEY "notice/"
 #define VALUE_NOTICE_SUBJECTS "system/"
 

@@ -5,8 +5,6 @@
 
 #include "proto/record/value.h"
 
-#define VALUE_COMMIT_KEY "commit"
-#define VALUE_REVISIONS_KEY "revisions"
 #define VALUE_REVISION_KEY "revision/"
 
 #define VALUE_CANDIDATES_MAX 4 /* of one app: at a gate, failed, on trial and untried */

@@ -231,7 +231,7 @@ class Golden(unittest.TestCase):
     def test_upgrade_says_what_it_has_not_checked(self):
         """It goes on to its next request, which this agent does not answer."""
         broken = {"files": {"apps/x/a.yaml": "a: b\n"}}
-        package = ("--all", "covey_0.6.0_arm64.deb")
+        package = ("--all", "covey_0.7.0_arm64.deb")
         self.addCleanup(documents.clear)
         for path, document, arguments, warning, next_path in (
                 ("/v1/files?rev=branch", broken, package, "the branch's last commit", "/v1/status"),

@@ -25,7 +25,6 @@
 static union {
     struct value_head head;
     struct value_node node;
-    struct value_commit commit;
     struct value_instance instance;
     struct value_vip vip;
     struct value_voters voters;
@@ -149,7 +148,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         TRY(node)
         break;
     case 2:
-        TRY(commit)
         break;
     case 3:
         TRY(instance)

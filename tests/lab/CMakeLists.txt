@@ -116,7 +116,7 @@ foreach(release IN ITEMS "next;1;2" "later;2;3")
   target_link_libraries(agentd_${name} PRIVATE ${links})
 endforeach()
 # Agents that say they are of an earlier release, for tests of mixed versions.
-foreach(release IN ITEMS "previous;0.6.0" "too_old;0.5.0")
+foreach(release IN ITEMS "previous;0.7.0" "too_old;0.6.0")
   list(GET release 0 name)
   list(GET release 1 version)
   add_executable(agentd_${name} "$<FILTER:$<TARGET_OBJECTS:agentd>,EXCLUDE,/(main|activate)\\.c\\.o$>"

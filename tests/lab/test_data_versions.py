@@ -9,7 +9,7 @@ from flock import OLD_DEFAULTS, eventually, run, workload
 
 FIRST = {"cluster.yaml": OLD_DEFAULTS, "apps/db/db.yaml": workload("db", ["sleep", "1d"])}
 SECOND = {"apps/db/db.yaml": workload("db", ["sleep", "2d"])}
-STEP = "pi2 runs Covey 0.5, which cannot work beside Covey 0.8. Install Covey 0.6 there first"
+STEP = "pi2 runs Covey 0.6, which cannot work beside Covey 0.8. Install Covey 0.7 there first"
 
 
 class MixedPi(flock.Pi):
@@ -57,14 +57,15 @@ class Versions(flock.FlockTest):
         self.assertNotEqual(result.returncode, 0)
         self.assertIn(STEP, result.stderr)
         self.refused(STEP, self.pi1, "upgrade")
+        self.refused(STEP, self.pi1, "system", "update")
         self.refused(STEP, self.pi1, "upgrade", "--check")
         self.refused(STEP, self.pi1, "upgrade", "--all", self.make_package("0.8.0"))
         token = self.flock.must(self.pi1, "token", "create").stdout
         self.refused(STEP, self.flock.newcomer, "join", "-", input=token)
 
     def test_1_a_downgrade_skips_no_version(self) -> None:
-        for words in ([f"{flock.programs}/agentd_too_old"], ["--all", self.make_package("0.5.0")]):
-            self.refused("Go back to Covey 0.6", self.pi2, "upgrade", *words)
+        for words in ([f"{flock.programs}/agentd_too_old"], ["--all", self.make_package("0.6.0")]):
+            self.refused("Go back to Covey 0.7", self.pi2, "upgrade", *words)
 
     def test_2_the_status_names_the_step(self) -> None:
         self.pi2.kill()
@@ -89,7 +90,7 @@ class Versions(flock.FlockTest):
         eventually(lambda: self.pi1.has_event("is not applied", STEP), self.pi1.headline)
         self.assertEqual(self.pi1.commit()["commit"], self.first)
         self.flock.must(self.pi2, "--timeout", "60", "upgrade", f"{flock.programs}/agentd_previous")
-        eventually(lambda: self.pi1.member("pi2")["version"].startswith("0.6"), self.pi1.headline)
+        eventually(lambda: self.pi1.member("pi2")["version"].startswith("0.7"), self.pi1.headline)
         self.flock.must(self.pi1, "sync")
         self.flock.settle(self.second)
 

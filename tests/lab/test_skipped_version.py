@@ -1,15 +1,15 @@
-"""apt takes one Pi from release 0.5 to this one. Nothing is lost, and the status names the step."""
+"""apt takes one Pi from release 0.6 to this one. Nothing is lost, and the status names the step."""
 
 import upgrade_lab
 from app_lab import server
 from flock import eventually, run
 
-STEP = "runs Covey 0.5, which cannot work beside Covey 0.8. Install Covey 0.6 there first"
+STEP = "runs Covey 0.6, which cannot work beside Covey 0.8. Install Covey 0.7 there first"
 APP = {"Procfile": "web: echo $$ >> ~/starts; STARTS=$(wc -l < ~/starts) python3 serve\n"}
 
 
 class Skipped(upgrade_lab.UpgradeTest):
-    release = "0.5"
+    release = "0.6"
 
     def holders(self):
         return [pi for pi in self.flock.pis if self.address in pi.addresses()]
@@ -24,7 +24,7 @@ class Skipped(upgrade_lab.UpgradeTest):
                        "upgrade", *words, check=False)
             self.assertNotEqual(said.returncode, 0)
             self.assertIn(STEP, said.stderr)
-        self.assertTrue(self.pi1.member("pi1")["version"].startswith("0.5"))
+        self.assertTrue(self.pi1.member("pi1")["version"].startswith("0.6"))
 
     def test_2_apt_goes_on_and_the_app_stays_with_its_data(self):
         before = self.processes()
@@ -39,7 +39,7 @@ class Skipped(upgrade_lab.UpgradeTest):
 
     def test_3_the_step_ends_it(self):
         programs = self.top / "previous"
-        run("cp", "-R", upgrade_lab.build("0.6"), programs)
+        run("cp", "-R", upgrade_lab.build("0.7"), programs)
         run("chmod", "-R", "go=rX", programs)
         run(self.top / "new/agentctl", "--socket", self.pi2.run / "agent.sock", "--timeout", "60",
             "upgrade", programs / "agentd")
@@ -49,4 +49,4 @@ class Skipped(upgrade_lab.UpgradeTest):
 
 
 if __name__ == "__main__":
-    upgrade_lab.main("0.5", "0.6")
+    upgrade_lab.main("0.6", "0.7")

@@ -23,7 +23,7 @@ static struct status_node *add_node(struct status_fixture *f, const char *name, 
                               .heard_ms = 412,
                               .rtt_ms = 3,
                               .role = VALUE_ROLE_AGENT,
-                              .version = "0.6.0",
+                              .version = "0.7.0",
                               .facts = {.started = NOW - 7440, .cpus = 4, .memory_mib = 512},
                               .keys = {.epoch = 4, .holder = last == 11},
                               .load = {12, 31, 40, (uint8_t)(37 + last)}};

@@ -61,13 +61,6 @@ growth  fails  -DDROP_RULE_20_WAIT
 growth  fails  -DDROP_RULE_20_MAJORITY
 growth  fails  -DDROP_RULE_20_STORE
 growth  fails  -DDROP_RULE_20_SWITCH_OFF
-mixed   holds
-mixed   holds  -DWITNESS
-mixed   fails  -DREACH_UPGRADED
-mixed   fails  -DBOTH_OLD
-mixed   fails  -DDROP_RULE_21_ANSWER
-mixed   fails  -DDROP_RULE_21_RECORD
-mixed   fails  -DDROP_RULE_21_WAIT
 shrink  holds
 shrink  holds  -DWITNESS
 shrink  fails  -DREACH

@@ -219,8 +219,6 @@ static void follow_branch(struct machine *m, const struct effect_follow *follow)
 {
     m->sync.since = git_find(m->cluster, follow->since);
     m->sync.loaded_head = -1;
-    if (follow->reload)
-        git_branch(m);
 }
 
 static void mix(struct machine *m, const struct recipe *recipe)

@@ -63,7 +63,8 @@ covey_unit_tests(workloads covey_orders covey_amqp covey_smartbiz_text covey_sma
 target_sources(test_trial PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/os_trial.c)
 target_sources(test_k3s_join PRIVATE ${CMAKE_SOURCE_DIR}/agent/k3s/install/uv_k3s_join.c)
 target_sources(test_notify PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/os_notify.c)
-target_sources(test_state_json PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/state_json.c)
+target_sources(test_state_json PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/state_json.c
+  ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/deployments.c)
 target_sources(test_deployments PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/deployments.c)
 target_sources(test_page_keys PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/page/page_keys.c)
 target_sources(test_releases PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/release_results.c)

@@ -332,7 +332,7 @@ void wire_move(struct wire *wire, const struct node_event_move *move, wire_done 
 void wire_logs(struct wire *wire, node_id node, const struct log_query *query, wire_done *done,
                void *context)
 {
-    char request[LINK_REQUEST_0_4_MAX];
+    char request[LINK_QUERY_MAX];
     struct err err;
 
     if (node_id_equal(node, wire->self->identity.id))

@@ -21,8 +21,8 @@ struct link_request; /* one that came in and waits for its answer */
 /* The reason of ERR_VERSION, the answer to a request that an agent does not know. */
 #define LINK_UNKNOWN_REQUEST "this agent does not know that request"
 
-#define LINK_REQUEST_MAX 49152             /* bytes of a request */
-#define LINK_REQUEST_0_4_MAX 4096          /* and of one that release 0.4 must accept too */
+#define LINK_REQUEST_MAX 49152 /* bytes of a request */
+#define LINK_QUERY_MAX 4096    /* and of one for logs or data, which is built on the stack */
 #define LINK_ANSWER_MAX (64 * 1024 * 1024) /* bytes of an answer */
 #define LINK_CONNECTIONS_MAX 32            /* at a time, both directions together */
 #define LINK_TIMEOUT_MS 20000              /* without progress */

@@ -249,7 +249,7 @@ const char *register_text(const struct addresses *addresses);
 /* ---- which router is the tie-breaker: router.c ---- */
 enum router_match { ROUTER_UNKNOWN, ROUTER_SAME, ROUTER_OTHER };
 bool router_note(struct addresses *addresses, const uint8_t mac[VALUE_MAC]); /* true: it is news */
-/* Compares the router of @node with this node's. A release before 0.4 does not name its router. */
+/* Compares the router of @node with this node's. */
 enum router_match router_compare(const struct addresses *addresses, node_id node);
 /* A voter that has another router; NULL: none is known to. */
 const struct peer *router_find_dissent(const struct addresses *addresses);
@@ -268,8 +268,6 @@ void voting_members_changed(struct addresses *addresses); /* a member's state ma
 /* True if no majority can vote: voters do not respond, were revoked, or have lost the voter set.
  * @text then says why a VIP has no holder, and what to do. */
 bool voting_waits(const struct addresses *addresses, struct problem *why);
-/* Whether this node answers the lease requests of @candidate (rule 21). */
-bool voting_answers(const struct addresses *addresses, node_id candidate);
 /* The absent voter without which @node cannot hold @vip (rule 20), or NULL. */
 const struct peer *voting_find_missing(const struct addresses *addresses,
                                        const struct held_vip *vip, node_id node);

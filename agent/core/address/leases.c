@@ -206,8 +206,7 @@ void lease_message(struct addresses *addresses, const struct node_event_message 
 {
     uint8_t type = event->msg->type;
     bool counts = type == MSG_LEASE_REPLY || type == MSG_LEASE_RELEASE ||
-                  type == MSG_LEASE_TRANSFER ||
-                  (type == MSG_LEASE_REQUEST && voting_answers(addresses, event->from));
+                  type == MSG_LEASE_TRANSFER || type == MSG_LEASE_REQUEST;
 
     receive(addresses, event, counts ? event->msg : NULL);
 }

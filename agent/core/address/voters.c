@@ -45,6 +45,7 @@ static void publish_number(struct addresses *addresses)
     flock_publish_value(addresses->flock, "adopted", &value_adopted_codec, &value);
 }
 
+/* A voter with Covey 0.7 that is in the joint stage answers only nodes with this record. */
 static void publish_stage(struct addresses *addresses)
 {
     struct value_stage value = {.number = addresses->adopted.number,
@@ -118,7 +119,7 @@ static void store_voters(struct addresses *addresses, const struct voters_state 
         voters_enter(&addresses->adopted, &effect->voters);
 }
 
-/* ---- the joint stage: rules 20 and 21 of docs/design/last-pi.md ---- */
+/* ---- the joint stage: rule 20 of docs/design/last-pi.md ---- */
 
 static bool is_former_voter(const struct addresses *addresses, node_id node)
 {
@@ -144,55 +145,6 @@ static node_id find_late_voter(const struct addresses *addresses)
     return NODE_NONE;
 }
 
-/* False: @node has published no stage for the adopted set. */
-static bool read_stage(const struct addresses *addresses, node_id node, struct value_stage *stage)
-{
-    return flock_read(addresses->flock, node, "stage", &value_stage_codec, stage) &&
-           stage->number == addresses->adopted.number;
-}
-
-/* A node's version does not tell: an older release may have adopted the set before an upgrade. */
-static bool follows_stage(const struct addresses *addresses, node_id node)
-{
-    struct value_stage stage;
-
-    return read_stage(addresses, node, &stage);
-}
-
-bool voting_answers(const struct addresses *addresses, node_id candidate)
-{
-    return !voters_joint(&addresses->voters.state) || follows_stage(addresses, candidate) ||
-           (is_former_voter(addresses, addresses->core->config.self) &&
-            is_former_voter(addresses, candidate));
-}
-
-static bool has_set_of_two(const struct addresses *addresses, node_id node)
-{
-    struct value_voters value;
-
-    return flock_read(addresses->flock, node, "voters", &value_voters_codec, &value) &&
-           value.count == 2;
-}
-
-/* Whether an older release has adopted the set on this node, and the joint stage still lasts. */
-static bool has_missed_stage(const struct addresses *addresses)
-{
-    const struct voter_set *set = &addresses->adopted;
-    struct value_stage stage;
-
-    if (addresses->follows_stage || set->count != 3 ||
-        (has_adopted(addresses, set->voters[0]) && has_adopted(addresses, set->voters[1])))
-        return false;
-    for (int i = 0; i < set->count; i++) {
-        node_id voter = set->voters[i];
-
-        if ((read_stage(addresses, voter, &stage) && stage.joint) ||
-            (has_set_of_two(addresses, voter) && is_former_voter(addresses, voter)))
-            return true;
-    }
-    return false;
-}
-
 const struct peer *voting_find_missing(const struct addresses *addresses,
                                        const struct held_vip *vip, node_id node)
 {
@@ -200,9 +152,7 @@ const struct peer *voting_find_missing(const struct addresses *addresses,
 
     if (late == NULL || flock_present(late))
         return NULL;
-    return follows_stage(addresses, node) && (vip->strict || is_former_voter(addresses, node))
-               ? NULL
-               : late;
+    return vip->strict || is_former_voter(addresses, node) ? NULL : late;
 }
 
 /* ---- choosing and adopting sets ---- */
@@ -261,9 +211,6 @@ void voting_seen(struct addresses *addresses)
     } else if (voters_leave_joint(&addresses->voters, addresses->core->now,
                                   node_id_none(find_late_voter(addresses)), &state)) {
         store_voters(addresses, &state);
-    } else if (has_missed_stage(addresses)) {
-        voters_enter_late(&addresses->voters, &state);
-        store_voters(addresses, &state);
     } else if (chooses_voters(addresses)) {
         choose_next_set(addresses);
     } else {
@@ -290,7 +237,9 @@ void voting_stored(struct addresses *addresses, const struct voters_state *store
     }
     addresses->voters_storing = false;
     if (stored->current.number == addresses->adopted.number) {
-        step.type = step.on ? LEASES_JOINT_BEGIN : LEASES_JOINT_END;
+        if (step.on) /* a repeated store changes nothing */
+            return;
+        step.type = LEASES_JOINT_END;
         addresses->voters.state = *stored;
     } else {
         voters_init(&addresses->voters, stored);
@@ -300,7 +249,7 @@ void voting_stored(struct addresses *addresses, const struct voters_state *store
     lease_run(addresses, &step);
     /* Rule 11: a node reports a set only once it grants under no older one. */
     assert(leases_voters_number(addresses->leases) == addresses->adopted.number);
-    publish_stage(addresses); /* first, so that nobody takes this node for an older release */
+    publish_stage(addresses); /* first, because Covey 0.7 waits for it */
     publish_set(addresses);
     publish_number(addresses);
     voting_seen(addresses);

@@ -117,21 +117,11 @@ static const char *find_known_head(const struct commits *commits)
     return head[0] != '\0' ? head : commits->marks.good[0];
 }
 
-static void tell_known_head(struct commits *commits, bool reload)
+static void tell_known_head(struct commits *commits)
 {
     struct effect_follow *effect = &outbox_add(commits->outbox, EFFECT_FOLLOW)->follow;
 
     memcpy(effect->since, find_known_head(commits), COMMIT_TEXT);
-    effect->reload = reload;
-}
-
-/* Forgets the revisions, and reads the marks. */
-static void begin_again(struct commits *commits)
-{
-    revisions_free(&commits->revisions);
-    groups_update(commits);
-    commits->head = NULL;
-    tell_known_head(commits, true);
 }
 
 /* Where Git cannot tell what has changed, the head changes everything. NULL: no memory. */
@@ -247,9 +237,6 @@ void commits_loaded(struct commits *commits, const struct node_event_desired *ev
     fetch_loaded(commits, event->desired->commit, place);
     if (event->is_older) {
         desired_free(event->desired);
-    } else if (migration_is_due_again(commits, event->changes)) {
-        desired_free(event->desired);
-        begin_again(commits);
     } else {
         take_head(commits, event, place);
     }
@@ -548,7 +535,7 @@ void commits_create(struct commits *commits, const struct core *core, struct out
     commits_suspend_create(commits);
     app_releases_create(commits);
     migration_create(commits);
-    tell_known_head(commits, false);
+    tell_known_head(commits);
 }
 
 void commits_free(struct commits *commits)

@@ -280,21 +280,6 @@ static void take_marks(struct commits *commits, const char *commit, bool has_run
     }
 }
 
-bool migration_is_due_again(const struct commits *commits, const struct changes *changes)
-{
-    const struct value_revisions *summary = &commits->revisions.summary;
-    const char *good = commits->marks.good[0];
-
-    if (commits->head != NULL || summary->head[0] == '\0')
-        return false;
-    if (changes == NULL)
-        return strcmp(good, summary->passed) != 0;
-    for (const struct change *c = changes->items; c < changes->items + changes->count; c++)
-        if (strcmp(c->commit, good) == 0 || commits_is_bad(commits, c->commit))
-            return true;
-    return false;
-}
-
 void migration_run(struct commits *commits, const struct node_event_desired *event,
                    const struct changes *changes)
 {

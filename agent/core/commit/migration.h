@@ -27,9 +27,6 @@ void standings_free(struct standings *all);
 
 void migration_create(struct commits *commits);
 
-/* Whether an earlier release has run here since the revisions were stored, and has judged one of
- * the @changes, which may be NULL, that lead to the first head. */
-bool migration_is_due_again(const struct commits *commits, const struct changes *changes);
 /* Fills the empty revisions. @changes lead from the last good commit to the head of @event. */
 void migration_run(struct commits *commits, const struct node_event_desired *event,
                    const struct changes *changes);

@@ -50,25 +50,12 @@ void commits_suspend_seen(struct commits *commits, const struct record_view *rec
         (void)merge_suspension(commits, app, &value);
 }
 
-/* The commit from which a member before 0.5 is to read the suspended app @name. */
-static const char *find_source(const struct commits *commits, const char *name)
-{
-    const struct app *app = revisions_find(&commits->revisions, name);
-    bool is_behind_head = app != NULL && app->value.count > 0 && app_choose(app)[0] != '\0';
-
-    return is_behind_head ? app_choose(app) : commits->own.commit;
-}
-
 void commits_suspend(struct commits *commits, const struct node_event_suspend *event)
 {
-    const struct suspension *known = suspend_find(&commits->suspensions, event->app);
     struct value_suspend value = {.on = event->on, .until = event->on ? event->until : 0};
 
     value.stamp = suspend_stamp(&commits->suspensions, event->app, commits->core->wall * 1000);
     snprintf(value.by, sizeof value.by, "%s", commits->core->config.head.name);
-    if (event->on || known != NULL) /* 0.4 may take a resumed app back there */
-        memcpy(value.commit, event->on ? find_source(commits, event->app) : known->value.commit,
-               sizeof value.commit);
     snprintf(value.reason, sizeof value.reason, "%s", event->on ? event->reason : "");
     if (merge_suspension(commits, event->app, &value) == ERR_FULL)
         outbox_event(

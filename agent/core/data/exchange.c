@@ -66,8 +66,7 @@ static void check_progress(struct data *data)
         agrees = flock_present(peer) && has_summary && summary.known == data->known;
         data->synced = data->synced || (agrees && summary.synced);
         all_agree = all_agree && agrees && summary.members == members;
-        /* A new card must not guess. A member of release 0.1 has no claims to tell. */
-        must_hear = must_hear || flock_schema(data->flock, peer) >= SCHEMA_0_2;
+        must_hear = true; /* a new card must not guess */
         if (!agrees && waited < (flock_present(peer) ? DATA_PRESENT_WAIT_MS : DATA_ABSENT_WAIT_MS))
             caught_up = false;
     }

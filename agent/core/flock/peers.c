@@ -74,17 +74,6 @@ bool flock_present(const struct peer *peer)
     return peer->state == MEMBER_ALIVE || peer->state == MEMBER_SUSPECT;
 }
 
-/* Two releases call themselves 0.1.0. Only the later one publishes "own", at its start. */
-unsigned flock_schema(const struct flock *flock, const struct peer *peer)
-{
-    unsigned schema = versions_schema(peer->head.version);
-
-    if (schema == SCHEMA_0_1 && flock_has_record(flock, peer->id, "node") &&
-        !flock_has_record(flock, peer->id, "own"))
-        return SCHEMA_FIRST;
-    return schema;
-}
-
 void flock_architecture(const struct flock *flock, const struct peer *peer, char *name, size_t size)
 {
     struct record_view view;

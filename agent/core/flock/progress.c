@@ -1,5 +1,4 @@
-/* Decodes what a peer says of its commits when that arrives, from the record "progress" or from
- * those that it replaces, which release 0.6 publishes while it knows an older member. */
+/* Decodes what a peer says of its commits when that arrives. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,8 +7,7 @@
 
 bool flock_is_progress_key(const char *key)
 {
-    return strcmp(key, VALUE_PROGRESS_KEY) == 0 || strcmp(key, VALUE_COMMIT_KEY) == 0 ||
-           strcmp(key, VALUE_REVISIONS_KEY) == 0 || text_starts_with(key, VALUE_REVISION_KEY);
+    return strcmp(key, VALUE_PROGRESS_KEY) == 0 || text_starts_with(key, VALUE_REVISION_KEY);
 }
 
 static void keep_open_apps(struct flock *flock, struct peer *peer,
@@ -41,14 +39,8 @@ void flock_read_progress(struct flock *flock, node_id author)
 
     if (peer == NULL || peer->self)
         return;
-    if (records_get(flock->records, author, VALUE_PROGRESS_KEY, &record) == ERR_NONE) {
-        has_commit = value_progress_decode(record.value, record.value_len, &progress) == ERR_NONE;
-    } else {
-        has_commit =
-            flock_read(flock, author, VALUE_COMMIT_KEY, &value_commit_codec, &progress.commit);
-        (void)flock_read(flock, author, VALUE_REVISIONS_KEY, &value_revisions_codec,
-                         &progress.revisions);
-    }
+    has_commit = records_get(flock->records, author, VALUE_PROGRESS_KEY, &record) == ERR_NONE &&
+                 value_progress_decode(record.value, record.value_len, &progress) == ERR_NONE;
     if (has_commit) /* the last one stands while the peer restarts */
         peer->commit = progress.commit;
     peer->revisions = progress.revisions;

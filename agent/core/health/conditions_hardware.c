@@ -93,7 +93,7 @@ static void advise_on_card(const struct status *status, const struct status_node
     }
 }
 
-/* The report of what takes the room knows the better command, unless its node runs Covey 0.5. */
+/* The report of what takes the room knows the better command, once it has arrived. */
 static void advise_on_room(const struct status *status, const char *node, struct advice *next)
 {
     static const struct advice general = {"To see the sizes of the apps' data, run: {}",

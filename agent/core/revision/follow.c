@@ -95,7 +95,7 @@ static enum request find_request(const struct revisions *all, const struct chang
 }
 
 /* It is below the number of the commit's own group. By rule 10 the lower number wins, so a node
- * with release 0.5, which does not know the trailer, takes this group over. */
+ * that has not split the commit takes this group over. */
 static uint64_t number_later_group(const char *commit, const struct app *app)
 {
     uint64_t rest = hash64_string(commit);

@@ -18,18 +18,14 @@ const struct system_member *members_find_self(const struct system_view *view)
     return &view->members[i];
 }
 
+/* Covey 0.7 must come to the same digest. */
 uint64_t members_digest(const struct system_view *view)
 {
     uint64_t digest = 0;
 
     for (size_t i = 0; i < view->count; i++)
-        digest = hash64_mix(hash64_mix(digest, view->members[i].id.v), view->members[i].takes_part);
+        digest = hash64_mix(hash64_mix(digest, view->members[i].id.v), 1);
     return digest;
-}
-
-bool members_is_partner(const struct system_member *member)
-{
-    return !member->self && member->takes_part;
 }
 
 bool members_has_joined(const struct system_member *member, const struct value_system *own)
@@ -53,9 +49,9 @@ const struct system_member *members_find_missing(const struct value_system *own,
 {
     for (size_t i = 0; i < view->count; i++) {
         const struct system_member *member = &view->members[i];
-        bool is_unknown = members_is_partner(member) && !members_has_joined(member, own);
-        bool is_needed = !members_is_through(own) ||
-                         (members_is_partner(member) && !members_is_through(&member->record));
+        bool is_unknown = !member->self && !members_has_joined(member, own);
+        bool is_needed =
+            !members_is_through(own) || (!member->self && !members_is_through(&member->record));
 
         if (is_unknown || (is_needed && !member->is_present))
             return member;
@@ -68,7 +64,7 @@ bool members_are_all_through(const struct value_system *own, const struct system
     for (size_t i = 0; i < view->count; i++) {
         const struct system_member *member = &view->members[i];
 
-        if (members_is_partner(member) &&
+        if (!member->self &&
             !(members_has_joined(member, own) && members_is_through(&member->record)))
             return false;
     }
@@ -92,7 +88,7 @@ bool members_is_next(const struct value_system *own, const struct system_view *v
     for (size_t i = 0; i < view->count; i++) {
         const struct system_member *member = &view->members[i];
 
-        if (!members_is_partner(member) || members_is_through(&member->record))
+        if (member->self || members_is_through(&member->record))
             continue;
         if (member->record.phase != SYSTEM_WAITING || comes_before(member, self, own->last))
             return false;

@@ -11,9 +11,6 @@ const struct system_member *members_find_self(const struct system_view *view);
 
 uint64_t members_digest(const struct system_view *view);
 
-/* Another member that takes part in updates. */
-bool members_is_partner(const struct system_member *member);
-
 /* Two nodes may have given one number to different updates. Neither then gets all members. */
 bool members_has_joined(const struct system_member *member, const struct value_system *own);
 

@@ -95,8 +95,7 @@ static const struct value_system *find_newest(const struct value_system *own,
     const struct value_system *newest = own;
 
     for (size_t i = 0; i < view->count; i++)
-        if (members_is_partner(&view->members[i]) &&
-            view->members[i].record.number > newest->number)
+        if (!view->members[i].self && view->members[i].record.number > newest->number)
             newest = &view->members[i].record;
     return newest;
 }
@@ -130,7 +129,7 @@ static void join_newest(struct system_update *update, const struct system_view *
     for (size_t i = 0; i < view->count; i++) {
         const struct system_member *member = &view->members[i];
 
-        if (members_is_partner(member) && members_has_joined(member, newest) &&
+        if (!member->self && members_has_joined(member, newest) &&
             !members_is_through(&member->record))
             is_in_progress = true;
     }
@@ -146,7 +145,7 @@ int system_check_begin(const struct system_update *update, const struct system_v
     for (size_t i = 0; i < view->count; i++) {
         const struct system_member *member = &view->members[i];
 
-        if (members_is_partner(member) && member->is_present && system_is_in_turn(&member->record))
+        if (!member->self && member->is_present && system_is_in_turn(&member->record))
             is_busy = true;
     }
     if (is_busy || system_is_in_turn(&update->value))
@@ -204,7 +203,7 @@ static void copy_outcome(struct value_system *own, const struct system_view *vie
     for (size_t i = 0; i < view->count; i++) {
         const struct system_member *member = &view->members[i];
 
-        if (!members_is_partner(member) || !members_has_joined(member, own) ||
+        if (member->self || !members_has_joined(member, own) ||
             member->record.outcome <= own->outcome)
             continue;
         own->outcome = member->record.outcome;

@@ -33,7 +33,6 @@ struct system_member {
     const char *name;
     bool self;
     bool is_present;
-    bool takes_part; /* its release has system updates */
     bool is_witness;
     bool is_draining;
     struct value_system record; /* all zero if it has none; that of self is not used */

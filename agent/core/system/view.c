@@ -114,7 +114,6 @@ int system_view_fill(const struct node *node, const struct value_system *own, bo
             .name = peer->head.name,
             .self = peer->self,
             .is_present = peer->self || (peer->state == MEMBER_ALIVE && !peer->quarantined),
-            .takes_part = peer->self || flock_schema(flock, peer) >= SCHEMA_0_6,
             .is_witness = peer->head.role == VALUE_ROLE_WITNESS,
             .is_draining = peer->facts.draining};
         (void)flock_read(flock, peer->id, VALUE_SYSTEM_KEY, &value_system_codec,

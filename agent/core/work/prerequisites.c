@@ -463,7 +463,7 @@ static bool installs_for(const struct work *work, const struct peer *peer,
         !prerequisites_peer_installs(work, peer))
         return false;
     if (!flock_read(work->flock, peer->id, INSTALLING_FOR_KEY, &value_installing_codec, &delayed))
-        return true; /* a member before 0.6 does not say for which workloads */
+        return true; /* that record may be on its way */
     return value_installing_has(&delayed, w->name);
 }
 

@@ -144,8 +144,7 @@ static bool outlasts_dependents(const struct work *work, const struct desired_wo
 }
 
 /* A request sent to a stopping process is lost or must be retried. So the reverse proxys are
- * notified first, if they have another replica to use. Those before release 0.4 do not say when
- * they have switched, and get a fixed time. */
+ * notified first, if they have another replica to use. */
 static int64_t choose_fixed_notice(const struct work *work, const struct process *process)
 {
     const struct desired_workload *w;

@@ -188,7 +188,7 @@ static void forward(struct api *api, struct http_request *request, const char *v
 {
     const char *name = json_string_value(json_object_get(arguments, "node"));
     node_id node = api->self->identity.id;
-    char line[LINK_REQUEST_0_4_MAX] = "data ";
+    char line[LINK_QUERY_MAX] = "data ";
     size_t used = strlen(line), room = sizeof line - used - 1, size = 0;
     struct err err;
 

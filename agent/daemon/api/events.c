@@ -101,15 +101,11 @@ struct source { /* the events of a node, oldest first */
     size_t next;
 };
 
-/* Release 0.1 sends only the time. */
 static json_int_t order_of(const json_t *item)
 {
     json_int_t order = json_integer_value(json_object_get(item, "order"));
-    json_int_t time = json_integer_value(json_object_get(item, "timeMs"));
 
-    if (order > 0 && order < ORDER_MAX)
-        return order;
-    return time > 0 && time < ORDER_MAX / 1000 ? time * 1000 : 0;
+    return order > 0 && order < ORDER_MAX ? order : 0;
 }
 
 /* Returns the source whose next event is oldest. Each node's order is kept even if clocks

@@ -47,14 +47,13 @@ static void report_kubeconfig_access(const struct api *api)
                        peer != NULL ? peer->name : "a member");
 }
 
-/* The argument "for" is "token" (to join k3s) or "kubeconfig". An older agent omits it and gets
- * both. With "optional", a missing token is null instead of an error. Any member may ask, because
- * members run k3s as root anyway. */
+/* The argument "for" is "token" (to join k3s) or "kubeconfig". With "optional", a missing token is
+ * null instead of an error. Any member may ask, because members run k3s as root anyway. */
 json_t *api_answer_k3s(struct api *api, const json_t *arguments, struct err *err)
 {
     const char *what = json_string_value(json_object_get(arguments, "for"));
-    bool token = what == NULL || strcmp(what, "token") == 0;
-    bool kubeconfig = what == NULL || strcmp(what, "kubeconfig") == 0;
+    bool token = text_equals(what, "token");
+    bool kubeconfig = text_equals(what, "kubeconfig");
     json_t *answer = json_object();
     char restored[32] = "";
 

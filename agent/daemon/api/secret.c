@@ -11,13 +11,9 @@
 /* Nodes that run workloads; the revoked are no members. */
 json_t *api_secret_keys(struct api *api, const struct status *status)
 {
-    struct outdated_members outdated = {0};
-    json_t *items = json_array(), *list;
-    bool knows_scope = true;
+    json_t *items = json_array();
 
-    self_outdated(api->self, &outdated);
-    for (size_t i = 0; i < outdated.count; i++)
-        knows_scope = knows_scope && outdated.items[i].schema >= SCHEMA_0_5;
+    (void)api;
     for (size_t i = 0; i < status->node_count; i++) {
         char key[SEAL_PUBLIC_TEXT];
         if (status->nodes[i].role == VALUE_ROLE_WITNESS)
@@ -26,9 +22,7 @@ json_t *api_secret_keys(struct api *api, const struct status *status)
         json_array_append_new(items,
                               json_pack("{s:s, s:s}", "node", status->nodes[i].name, "key", key));
     }
-    list = status_json_list("NodeKeyList", items);
-    json_object_set_new(list, "supportsScope", json_boolean(knows_scope));
-    return list;
+    return status_json_list("NodeKeyList", items);
 }
 
 /* ---- sealing anew ---- */

@@ -23,11 +23,11 @@ static json_t *describe_member(const struct system_member *member, const struct 
     const struct value_system *value = member->self ? own : &member->record;
     bool is_known = value->number == own->number;
 
-    return json_pack(
-        "{s:s, s:b, s:b, s:b, s:s, s:b, s:s}", "name", member->name, "self", (int)member->self,
-        "present", (int)member->is_present, "takesPart", (int)member->takes_part, "phase",
-        is_known ? system_phase_name(value->phase) : "unknown", "rebooted",
-        (int)(is_known && value->has_rebooted), "needs", find_need(status, member->name));
+    return json_pack("{s:s, s:b, s:b, s:s, s:b, s:s}", "name", member->name, "self",
+                     (int)member->self, "present", (int)member->is_present, "phase",
+                     is_known ? system_phase_name(value->phase) : "unknown", "rebooted",
+                     (int)(is_known && value->has_rebooted), "needs",
+                     find_need(status, member->name));
 }
 
 json_t *system_json(const struct system_view *view, const struct value_system *own,

@@ -164,8 +164,7 @@ static void on_done(void *context, const struct copy_result *result)
 {
     struct backup_task *b = context;
     const struct desired_backup *settings = backups_find_settings(b);
-    /* A node of release 0.6 takes no empty folder, and a job without backup.restore may dump
-     * elsewhere. */
+    /* A job without backup.restore may dump elsewhere. */
     bool needs_files = b->is_dump && settings != NULL && settings->restore.command != NULL;
     bool is_empty = result->err.code == ERR_TRUNCATED && !needs_files;
     bool failed = result->err.code != ERR_NONE && !is_empty;

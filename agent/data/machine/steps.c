@@ -229,12 +229,6 @@ static void on_copied(void *context, const struct copy_result *result)
     job->transfer = NULL;
     if (may_recover && job->uses_current && go_on_without_round(job, result->err.code))
         return;
-    /* A source of release 0.6 may lack the room for snapshots, which a move can do without. */
-    if (may_recover && !job->uses_current && result->err.code == ERR_NOSPACE) {
-        job->attempts++;
-        data_job_run(job);
-        return;
-    }
     memcpy(job->copy, result->id, sizeof job->copy);
     data_job_finish_step(job, result->err.code, &result->err);
 }
@@ -454,7 +448,7 @@ static void on_confirmed(void *context, int code, uint8_t *data, size_t size, co
 
     (void)size;
     free(data);
-    if (code == ERR_NONE || code == ERR_INVALID) /* release 0.2 does not know the request */
+    if (code == ERR_NONE)
         data_job_finish_step(job, ERR_NONE, NULL);
     else
         data_job_finish_step(job,

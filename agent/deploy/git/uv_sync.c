@@ -239,7 +239,7 @@ void uv_sync_branch(struct uv_sync *sync)
 void uv_sync_follow(struct uv_sync *sync, const struct effect_follow *effect)
 {
     memcpy(sync->next_since, effect->since, sizeof sync->next_since);
-    sync->must_reload = effect->reload || sync->busy;
+    sync->must_reload = sync->busy;
     if (sync->must_reload)
         uv_sync_branch(sync);
 }

@@ -16,8 +16,8 @@
 /* Bytes of log that are read for one page, of all instances together, and that are searched for the
  * last lines of each. An SD card delivers them in half a second. */
 #define SCAN_MAX (8 << 20)
-#define PAGE_BYTES "=%zu,"   /* before the cursor; release 0.1 takes it for an unknown instance */
-#define NO_PROBES "!probes," /* after that; releases up to 0.6 ignore it in the same way */
+#define PAGE_BYTES "=%zu,"   /* before the cursor */
+#define NO_PROBES "!probes," /* after that */
 
 /* ---- queries ---- */
 

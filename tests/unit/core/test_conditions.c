@@ -58,7 +58,7 @@ static const struct example examples[] = {
      .pair = {"db", PAIR_PAIRED, .serves = true, .text = "no witness"}},
     {"CardCloned", STATUS_FAILED, .node.state = STATUS_QUARANTINED},
     {"PiAway", STATUS_DEGRADED, .node.state = STATUS_DEAD},
-    {"PiTooOld", STATUS_DEGRADED, .node.version = "0.5.0"},
+    {"PiTooOld", STATUS_DEGRADED, .node.version = "0.6.0"},
     {"PiNotHeard", STATUS_DEGRADED, .node.deaf = true},
     {"CommitNotApplied", STATUS_DEGRADED, .node.commit.state = VALUE_COMMIT_DIVERGED},
     {"CommitNotApplied", STATUS_DEGRADED, .node.role = VALUE_ROLE_WITNESS,

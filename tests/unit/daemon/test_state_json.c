@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "agent/daemon/api/deploy/deployments.h"
 #include "agent/daemon/api/deploy/state_json.h"
 #include "agent/daemon/web/status_json.h"
 #include "tests/unit/golden.h"
@@ -95,12 +96,14 @@ static void history(void **state)
                     .subject = "the first state",
                     .applied_at = NOW - 100 * MINUTE}},
     };
+    const size_t count = sizeof list / sizeof list[0];
+    const char *running = list[1].commit.commit;
+    json_t *document =
+        status_json_list("HistoryList", state_json_history(list, count, running, true));
 
     (void)state;
-    expect_golden(
-        status_json_list("HistoryList", state_json_history(list, sizeof list / sizeof list[0],
-                                                           list[1].commit.commit, true)),
-        "history");
+    json_object_set_new(document, "deployments", deployments_list(list, count, running, count));
+    expect_golden(document, "history");
 }
 
 int main(void)

@@ -157,7 +157,7 @@ static void boot(void)
                                        .claims = &(struct claims){&claim, 1}};
     const struct value_head head = {.name = "pi2",
                                     .role = VALUE_ROLE_AGENT,
-                                    .version = "0.6.0",
+                                    .version = "0.7.0",
                                     .addr = {.family = 4, .ip = {10, 0, 0, 2}}};
 
     assert_int_equal(node_create(&config, &node, NULL), ERR_NONE);

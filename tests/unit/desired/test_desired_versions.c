@@ -107,8 +107,8 @@ static void an_outdated_member_is_named(void **state)
     versions_add_member(&members, "pi1", COVEY_VERSION, SCHEMA_CURRENT);
     versions_add_member(&members, "pi2", "0.1.0", SCHEMA_0_1);
     assert_int_equal(versions_check_members(plain, newer, &members, NULL, &err), ERR_NONE);
-    versions_add_member(&members, "pi3", "0.1.0", SCHEMA_FIRST);
-    versions_add_member(&members, "pi4", "0.1.0", SCHEMA_FIRST);
+    versions_add_member(&members, "pi3", "0.1.0", 0);
+    versions_add_member(&members, "pi4", "0.1.0", 0);
     assert_int_equal(versions_check_members(newer, plain, &members, NULL, &err), ERR_NONE);
     assert_int_equal(versions_check_members(newer, newer, &members, &report, &err), ERR_VERSION);
     assert_non_null(
@@ -126,7 +126,7 @@ static void an_unknown_version_blocks_only_what_is_new(void **state)
     struct err err;
 
     (void)state;
-    versions_add_member(&members, "pi2", "", SCHEMA_FIRST);
+    versions_add_member(&members, "pi2", "", 0);
     assert_int_equal(versions_check_members(plain, newer, &members, NULL, &err), ERR_VERSION);
     assert_non_null(strstr(err.text, "pi2 has not reported its version"));
     assert_int_equal(versions_check_members(newer, newer, &members, NULL, &err), ERR_NONE);
@@ -141,7 +141,7 @@ static void a_full_list_keeps_the_oldest_member(void **state)
     (void)state;
     for (int i = 0; i < VERSIONS_MEMBERS_MAX + 1; i++)
         versions_add_member(&members, "pi", "0.1.0", SCHEMA_0_1);
-    versions_add_member(&members, "oldest", "0.1.0", SCHEMA_FIRST);
+    versions_add_member(&members, "oldest", "0.1.0", 0);
     assert_int_equal(members.count, VERSIONS_MEMBERS_MAX);
     assert_string_equal(members.items[0].name, "oldest");
 }
@@ -154,11 +154,11 @@ static void a_downgrade_skips_no_version_and_needs_the_fields_in_use(void **stat
 
     (void)state;
     assert_int_equal(versions_check_downgrade(&newer, COVEY_VERSION, &err), ERR_NONE);
-    assert_int_equal(versions_check_downgrade(NULL, "0.6.0", &err), ERR_NONE);
-    assert_int_equal(versions_check_downgrade(&newer, "0.6.0", &err), ERR_VERSION);
+    assert_int_equal(versions_check_downgrade(NULL, "0.7.0", &err), ERR_NONE);
+    assert_int_equal(versions_check_downgrade(&newer, "0.7.0", &err), ERR_VERSION);
     assert_non_null(strstr(err.text, "spec.next, which a.yaml:"));
-    assert_int_equal(versions_check_downgrade(NULL, "0.5.0", &err), ERR_VERSION);
-    assert_non_null(strstr(err.text, "Go back to Covey 0.6"));
+    assert_int_equal(versions_check_downgrade(NULL, "0.6.0", &err), ERR_VERSION);
+    assert_non_null(strstr(err.text, "Go back to Covey 0.7"));
 }
 
 static void a_member_that_is_too_old_gets_its_next_version(void **state)
@@ -166,13 +166,14 @@ static void a_member_that_is_too_old_gets_its_next_version(void **state)
     static const char *const cases[][2] = {{"0.1.0", "Install Covey 0.2 "},
                                            {"0.3.0+1234567", "Install Covey 0.4 "},
                                            {"0.4.0", "Install Covey 0.6 "},
-                                           {"0.5.1", "Install Covey 0.6 "}};
+                                           {"0.5.1", "Install Covey 0.6 "},
+                                           {"0.6.0", "Install Covey 0.7 "}};
     struct outdated_members members = {0};
     struct err err;
 
     (void)state;
     assert_false(versions_is_too_old("9"));
-    versions_add_member(&members, "pi1", "0.6.0", SCHEMA_0_6);
+    versions_add_member(&members, "pi1", "0.7.0", SCHEMA_0_7);
     versions_add_member(&members, "pi2", "", SCHEMA_0_1);
     assert_int_equal(versions_check_ages(&members, &err), ERR_NONE);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

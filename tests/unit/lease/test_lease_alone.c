@@ -245,17 +245,6 @@ static void rule_20_the_gateway_and_the_new_voter_replace_a_dead_peer(void **sta
     assert_true(view(now).state == LEASE_HELD && view(now).solo);
 }
 
-static void rule_21_a_joint_stage_can_begin_late(void **state)
-{
-    (void)state;
-
-    make(one, 3, true, START);
-    assert_int_equal(step(START, (struct leases_event){.type = LEASES_JOINT_BEGIN}), ERR_NONE);
-    want(START, LEASE_SOLO);
-    reply(START, three, requested(), MSG_GRANT);
-    assert_int_not_equal(view(START).state, LEASE_HELD);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
@@ -273,7 +262,6 @@ int main(void)
         TEST(rule_20_a_frame_of_a_newer_set_ends_solo_leases),
         TEST(rule_20_the_joint_stage_needs_the_former_pair),
         TEST(rule_20_the_gateway_and_the_new_voter_replace_a_dead_peer),
-        TEST(rule_21_a_joint_stage_can_begin_late),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -112,39 +112,6 @@ static void test_node(void **state)
     assert_int_equal(len, 0);
 }
 
-static void test_commit(void **state)
-{
-    struct value_commit v, back;
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
-    (void)state;
-    memset(&v, 0, sizeof v);
-    strcpy(v.commit, COMMIT);
-    v.state = VALUE_COMMIT_FAILED;
-    v.health = VALUE_HEALTH_BACK;
-    strcpy(v.bad, COMMIT);
-    strcpy(v.next, COMMIT);
-    v.applied = -1;
-    strcpy(v.subject, "shop: two replicas");
-    strcpy(v.reason, "apps/shop/api.yaml:7: \"replicas\" must be a number");
-    ROUND_TRIP(commit, v, back);
-    assert_memory_equal(&back, &v, sizeof v);
-    memset(v.reason, 'r', sizeof v.reason - 1); /* the largest value fits */
-    memset(v.subject, 's', sizeof v.subject - 1);
-    assert_int_equal(value_commit_encode(&v, bytes, sizeof bytes, &len), ERR_NONE);
-    strcpy(v.reason, "red \x1b[31m");
-    assert_int_equal(value_commit_encode(&v, bytes, sizeof bytes, &len), ERR_NONE);
-    assert_int_equal(value_commit_decode(bytes, len, &back), ERR_NONE);
-    assert_string_equal(back.reason, "red  [31m");
-    v.commit[3] = 'X';
-    assert_int_equal(value_commit_encode(&v, bytes, sizeof bytes, &len), ERR_INVALID);
-    v.commit[3] = '\0';
-    assert_int_equal(value_commit_encode(&v, bytes, sizeof bytes, &len), ERR_INVALID);
-    v.commit[0] = '\0';
-    assert_int_equal(value_commit_encode(&v, bytes, sizeof bytes, &len), ERR_NONE);
-}
-
 static void test_instance(void **state)
 {
     struct value_instance v, back;
@@ -536,16 +503,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_head),           cmocka_unit_test(test_node),
-        cmocka_unit_test(test_commit),         cmocka_unit_test(test_instance),
-        cmocka_unit_test(test_small_ones),     cmocka_unit_test(test_clients),
-        cmocka_unit_test(test_admission),      cmocka_unit_test(test_turn),
-        cmocka_unit_test(test_service),        cmocka_unit_test(test_services),
-        cmocka_unit_test(test_suspend),        cmocka_unit_test(test_cron),
-        cmocka_unit_test(test_copy_before),    cmocka_unit_test(test_cron_process),
-        cmocka_unit_test(test_pool),           cmocka_unit_test(test_drift),
-        cmocka_unit_test(test_trouble),        cmocka_unit_test(test_revision),
-        cmocka_unit_test(test_revisions),      cmocka_unit_test(test_current_copies),
-        cmocka_unit_test(test_released_bytes),
+        cmocka_unit_test(test_instance),       cmocka_unit_test(test_small_ones),
+        cmocka_unit_test(test_clients),        cmocka_unit_test(test_admission),
+        cmocka_unit_test(test_turn),           cmocka_unit_test(test_service),
+        cmocka_unit_test(test_services),       cmocka_unit_test(test_suspend),
+        cmocka_unit_test(test_cron),           cmocka_unit_test(test_copy_before),
+        cmocka_unit_test(test_cron_process),   cmocka_unit_test(test_pool),
+        cmocka_unit_test(test_drift),          cmocka_unit_test(test_trouble),
+        cmocka_unit_test(test_revision),       cmocka_unit_test(test_revisions),
+        cmocka_unit_test(test_current_copies), cmocka_unit_test(test_released_bytes),
     };
 
     if (keys_start(NULL) != ERR_NONE)

@@ -64,6 +64,16 @@ static void fill_longest(struct rng *rng, size_t choices, struct value_progress 
 
 static void a_full_record_fits_and_loses_nothing(void **state)
 {
+    static const struct field value_commit_fields[] = {
+        {FIELD(value_commit, commit), .form = TEXT_COMMIT},
+        {FIELD(value_commit, state), .max = VALUE_COMMIT_DIVERGED},
+        {FIELD(value_commit, health), .max = VALUE_HEALTH_HELD},
+        {FIELD(value_commit, bad), .form = TEXT_COMMIT},
+        {FIELD(value_commit, next), .form = TEXT_COMMIT},
+        {FIELD(value_commit, applied), .min = INT64_MIN},
+        {FIELD(value_commit, subject)},
+        {FIELD(value_commit, reason)},
+    };
     static const struct value_codec commit_codec = CODEC_OF(value_commit, NULL);
 
     (void)state;

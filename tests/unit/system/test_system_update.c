@@ -25,7 +25,7 @@ struct pi {
     enum system_action helper;  /* that is running */
     int64_t helper_ends, off_until;
     uint64_t boot;
-    bool is_older, is_drained, has_packages, needs_reboot, needs_restart;
+    bool is_drained, has_packages, needs_reboot, needs_restart;
     bool never_returns, breaks_apps, fails_to_install, is_broken, has_failed_agent;
     bool is_broken_for_others; /* the workloads of a drained Pi fail on it */
     unsigned kills;            /* of agent-system, that are still to come */
@@ -93,7 +93,6 @@ static struct system_view make_view(const struct pi *pi)
                                                   .name = other->name,
                                                   .self = other == pi,
                                                   .is_present = is_on(other),
-                                                  .takes_part = !other->is_older,
                                                   .is_draining = other->is_drained,
                                                   .record = pi->known[i]};
         view.health.failing += other->is_broken_for_others && pi->is_drained;
@@ -172,7 +171,7 @@ static bool step_world(void)
     for (size_t i = 0; i < world.count; i++) {
         struct pi *pi = &world.pis[i];
 
-        if (is_on(pi) && !pi->is_older)
+        if (is_on(pi))
             step_pi(pi);
         in_turn += system_is_in_turn(&pi->stored) || pi->is_drained;
         is_active = is_active || (is_on(pi) && system_is_active(&pi->update.value));
@@ -278,21 +277,6 @@ static void test_a_repeated_command_does_not_accept_the_damage(void **state)
     expect_installs("111");
 }
 
-static void test_an_older_pi_is_left_out_but_must_be_on(void **state)
-{
-    (void)state;
-    make_world(2, 5);
-    world.pis[1].is_older = true;
-    assert_int_equal(begin(&world.pis[0]), ERR_NONE);
-    world.pis[1].off_until = 300;
-    while (world.time < 300)
-        step_world();
-    expect_installs("00");
-    run_to_end();
-    assert_int_equal(world.pis[0].stored.outcome, SYSTEM_FINISHED);
-    expect_installs("10");
-}
-
 static void test_a_drain_ends_when_the_other_pi_fails(void **state)
 {
     (void)state;
@@ -385,7 +369,6 @@ int main(void)
         cmocka_unit_test(test_each_pi_is_updated_once),
         cmocka_unit_test(test_it_stops_at_the_first_failure),
         cmocka_unit_test(test_a_repeated_command_does_not_accept_the_damage),
-        cmocka_unit_test(test_an_older_pi_is_left_out_but_must_be_on),
         cmocka_unit_test(test_a_drain_ends_when_the_other_pi_fails),
         cmocka_unit_test(test_a_new_pi_takes_no_turn_in_an_old_update),
         cmocka_unit_test(test_a_window_has_one_update),

@@ -77,10 +77,10 @@ static int plan_change(const struct context *context, const char *path, const ch
     return rc;
 }
 
-/* Whether the document needs its own data setting, and every member would understand it. */
+/* Whether the document needs its own data setting. */
 static bool needs_data_setting(const struct context *context, const struct run_spec *spec)
 {
-    bool needs = spec->replicas <= 1 && cluster_knows(context, SCHEMA_0_2);
+    bool needs = spec->replicas <= 1;
     struct desired *now = needs ? fetch_desired(context, "/v1/files?rev=branch", NULL, NULL) : NULL;
 
     if (now != NULL)

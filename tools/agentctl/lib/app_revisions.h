@@ -1,5 +1,5 @@
-/* The record of what runs: the member "revisions" of the answer to GET /v1/status. An agent before
- * 0.5 has none. All results are borrowed. */
+/* The record of what runs: the member "revisions" of the answer to GET /v1/status.
+ * All results are borrowed. */
 #ifndef COVEY_AGENTCTL_LIB_APP_REVISIONS_H
 #define COVEY_AGENTCTL_LIB_APP_REVISIONS_H
 

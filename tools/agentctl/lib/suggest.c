@@ -10,7 +10,7 @@ const char *suggest_program(void)
     static char login[sizeof "ssh covey@.local" + NODE_NAME_MAX];
     const char *node = getenv(LOGIN_VARIABLE);
 
-    if (node == NULL || !name_valid(node)) /* an agent before 0.6 does not name its node */
+    if (node == NULL || !name_valid(node))
         return "agentctl";
     snprintf(login, sizeof login, "ssh covey@%s.local", node);
     return login;

@@ -46,11 +46,7 @@ static int replace_card(const struct context *context, const json_t *card, json_
     rc = client_post(context, "/v1/tokens", body, token, err);
     if (rc != ERR_NONE && revoked)
         return err_wrap(err, "the node is revoked. Repeat this command to get a token");
-    if (rc != ERR_NONE)
-        return rc;
-    /* An agent before 0.6 has ignored "revokes". */
-    rc = client_post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", id), NULL, err);
-    return rc == ERR_NOTFOUND ? ERR_NONE : rc;
+    return rc;
 }
 
 static void print_steps(const struct context *context, const char *node, const json_t *token)

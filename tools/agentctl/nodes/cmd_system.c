@@ -14,8 +14,6 @@
 
 static const char *describe_phase(const json_t *node)
 {
-    if (!member_true(node, "takesPart"))
-        return "left out";
     if (!member_true(node, "present") && !member_is(node, "phase", "rebooting"))
         return "not responding";
     return member_string(node, "phase");
@@ -73,8 +71,7 @@ static void print_progress(const json_t *update, json_t *shown)
 
 static int report(const struct context *context, const json_t *update)
 {
-    const json_t *nodes = json_object_get(update, "nodes"), *node;
-    size_t i;
+    const json_t *nodes = json_object_get(update, "nodes");
 
     if (context->json)
         print_json(context, update);
@@ -85,14 +82,6 @@ static int report(const struct context *context, const json_t *update)
                          "the system update has stopped: %s. No further Pi is updated. Fix the "
                          "cause, and run this command again",
                          member_string(update, "reason"));
-    json_array_foreach(nodes, i, node)
-    {
-        if (!member_true(node, "takesPart"))
-            return fail_with(ERR_DEGRADED,
-                             "%s was left out, because its Covey is older than 0.6. Upgrade Covey "
-                             "there (docs/reference/upgrading.md), and run this command again",
-                             member_string(node, "name"));
-    }
     if (!context->json && !context->quiet)
         printf("all %zu are upgraded\n", json_array_size(nodes));
     return 0;
@@ -146,6 +135,8 @@ static int begin_update(const struct context *context)
 
     if (limit != NULL && (limit_s < 1 || limit_s > LIMIT_MAX_S))
         return usage("system", "--limit needs a time of at most a day, such as 30m");
+    if (cluster_check_ages(context, &err) != ERR_NONE)
+        return fail(&err);
     rc = client_post(context, PATH "/update",
                      limit != NULL ? json_pack("{s:I}", "limitSeconds", limit_s) : json_object(),
                      &update, &err);

@@ -5,7 +5,7 @@
 #include "tools/agentctl/lib/agentctl.h"
 
 /* Gives this node a new cluster key, unless a responding node has the present one. The same step
- * revokes @node and sets *@revoked, except in an agent before 0.6. With @replaces, its next card
+ * revokes @node and sets *@revoked. With @replaces, its next card
  * gets its secrets. Errors: the agent's refusal, and those of new_key_activate. */
 int new_key_create_if_lost(const struct context *context, const char *node, bool replaces,
                            bool *revoked, struct err *err);

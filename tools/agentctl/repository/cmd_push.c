@@ -94,8 +94,8 @@ static int judge_push(const struct context *context, const struct push_result *r
     if (result->was_followed)
         return verdict_exit_status(result->verdict);
     fprintf(stderr,
-            "agentctl: the repository gave no verdict: nothing was new, or it is not on a Pi "
-            "with Covey 0.3. To get one: agentctl sync --wait\n");
+            "agentctl: the repository gave no verdict: nothing was new, or it is not on a Pi. "
+            "To get one: agentctl sync --wait\n");
     return option_given(context, "--wait") ? err_exit_status(ERR_TIMEOUT) : 0;
 }
 

@@ -20,15 +20,6 @@ struct context remote_extend_timeout(const struct context *context)
     return patient;
 }
 
-static json_t *get_remote(const struct context *context, struct err *err)
-{
-    json_t *remote = client_get(context, "/v1/remote", err);
-
-    if (remote == NULL && err->code == ERR_NOTFOUND)
-        err_set(err, ERR_VERSION, "this Pi's agent is older than 0.6: upgrade it first");
-    return remote;
-}
-
 static void print_connection(const json_t *remote)
 {
     const char *next = login_choose_next(remote, member_string(remote, "next"));
@@ -88,7 +79,7 @@ static enum wait_state check_exchange(struct wait *wait, struct err *err)
     json_decref(exchange->remote);
     exchange->remote = NULL;
     if (client_post(&patient, "/v1/sync?remotes=1", NULL, NULL, err) == ERR_NONE)
-        exchange->remote = get_remote(wait->context, err);
+        exchange->remote = client_get(wait->context, "/v1/remote", err);
     if (exchange->remote == NULL)
         return WAIT_FAILED;
     if (member_is(exchange->remote, "state", "Syncing") ||
@@ -163,7 +154,7 @@ static int cmd_remote(const struct context *context, int argc, char **argv)
     /* The agent must have read a connection that has just been committed. */
     if (argc > 0 && branch_await_load(context, &err) != ERR_NONE)
         return fail(&err);
-    remote = get_remote(context, &err);
+    remote = client_get(context, "/v1/remote", &err);
     if (remote == NULL)
         return fail(&err);
     if (connects)

@@ -24,9 +24,8 @@ struct sealing {
     const char *lists[DESIRED_SECRET_KEYS_MAX]; /* files of lines KEY=VALUE */
     const char *nodes[NODES_MAX + 1];           /* ends with NULL */
     size_t file_count, list_count, node_count;
-    bool all;            /* nodes; what seal does without --node */
-    bool keep;           /* the data key */
-    bool supports_scope; /* every member knows spec.scope */
+    bool all;  /* nodes; what seal does without --node */
+    bool keep; /* the data key */
     uint8_t key[SEAL_KEY];
     json_t *given; /* values by name, as secret_seal_values takes them; or NULL */
     json_t *data;  /* values by name, sealed */
@@ -249,7 +248,6 @@ static int get_keys(const struct context *context, struct sealing *s, json_t **k
     if (document == NULL)
         return err->code;
     *keys = json_incref(json_object_get(document, "items"));
-    s->supports_scope = member_true(document, "supportsScope");
     json_decref(document);
     return ERR_NONE;
 }
@@ -259,7 +257,7 @@ static void set_scope(const struct sealing *s, json_t *secret)
 {
     bool is_for_all = s->all || s->node_count == 0;
 
-    if (s->supports_scope)
+    if (s->keys == NULL) /* a file of keys need not have all nodes */
         json_object_set_new(secret, "scope", json_string(is_for_all ? "Cluster" : "Recipients"));
     else
         json_object_del(secret, "scope");

@@ -229,8 +229,6 @@ static void put_result(struct table *table, const json_t *entry)
 {
     const char *result = member_string(entry, "result");
 
-    if (result[0] == '\0')
-        result = member_string(entry, "state");
     table_cell(table, strcmp(result, "not ready") == 0 ? TABLE_BAD : state_color(result), "%s",
                result);
     table_integer(table, json_object_get(entry, "seconds"), "s");
@@ -244,8 +242,6 @@ static void print_history(const struct context *context, const json_t *document)
     const json_t *entry;
     size_t i;
 
-    if (entries == NULL) /* an agent of release 0.2 */
-        entries = json_object_get(document, "items");
     json_array_foreach(entries, i, entry)
     {
         table_cell(table, TABLE_PLAIN, "%s", member_true(entry, "running") ? "*" : " ");

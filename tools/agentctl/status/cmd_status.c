@@ -301,7 +301,7 @@ static void print_summary_line(const char *label, const char *text)
         printf("%-9s %s\n", label, text);
 }
 
-/* A node outside a cluster, or of an older release, has only a headline. */
+/* A node outside a cluster has only a headline. */
 static void print_summary(const struct context *context, const json_t *document)
 {
     static const char *const colors[] = {[TABLE_GOOD] = TERMINAL_GREEN,

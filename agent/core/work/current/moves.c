@@ -30,8 +30,8 @@ static bool can_store(const struct work *work, const struct peer *peer,
                       const struct data_claim *claim, const struct desired_workload *w)
 {
     bool is_member = peer->head.role != VALUE_ROLE_WITNESS && !peer->quarantined;
-    bool knows_rounds = versions_schema(peer->head.version) >=
-                        (w->backup.is_current_default ? SCHEMA_0_8 : SCHEMA_0_6);
+    bool knows_rounds =
+        !w->backup.is_current_default || versions_schema(peer->head.version) >= SCHEMA_0_8;
 
     if (node_id_equal(peer->id, claim->node) || !is_member || !knows_rounds)
         return false;

@@ -306,7 +306,7 @@ static const struct desired_workload *find_with_step(const struct desired *desir
 }
 
 /* Stores what a peer has done, so that it still counts when that peer is gone. A needless step is
- * stored as done too, which is how a peer with release 0.5 learns of it. */
+ * stored as done too. */
 static void remember(struct work *work, struct release *release, const struct desired_workload *w,
                      size_t among_first)
 {

@@ -97,11 +97,6 @@ static int find_base(const struct context *context, const struct file_change *ch
         return rc;
     }
     withdrawn = member_string(attempt->withdrawal, "commit");
-    if (withdrawn[0] == '\0')
-        return err_set(err, ERR_CONFLICT,
-                       "the last push of %s has failed, and this Pi's agent is older than 0.6. "
-                       "First run: rollback %s",
-                       change->app, change->app);
     rc = check_parent(attempt->withdrawal, attempt->head, err);
     return rc == ERR_NONE ? fetch_files(context, withdrawn, &attempt->base, err) : rc;
 }

@@ -392,10 +392,6 @@ int image_change(const struct context *context, enum image_verb verb, const char
                  ? err_set(&err, ERR_NOTFOUND,
                            "the cluster has no commit yet. Run agentctl bootstrap on a Pi")
                  : err.code;
-    if (rc == ERR_NONE && !cluster_knows(context, SCHEMA_0_7))
-        rc = err_set(&err, ERR_VERSION,
-                     "images need Covey 0.7 on every Pi, and one is older or has not reported its "
-                     "version. Upgrade first: agentctl upgrade --all");
     if (rc != ERR_NONE)
         status = fail(&err);
     else if (verb == IMAGE_UPDATE && image == NULL && is_plain && find_compose_app(&r) != NULL)

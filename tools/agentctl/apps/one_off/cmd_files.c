@@ -48,9 +48,6 @@ static int run_transfer(const struct context *context, const char *app, const ch
         app_workloads_suggest(context, app, &err);
         return fail(&err);
     }
-    if (status == err_exit_status(ERR_USAGE))
-        return fail_with(ERR_VERSION, "files needs Covey 0.6 on the Pi that has the data of %s",
-                         app);
     if (status == 0 && is_put && !context->quiet)
         printf("%s has %s now.\nIf it reads that only at its start: %s restart %s (or start, if it "
                "does not run)\n",

@@ -190,12 +190,6 @@ static bool is_cancelled(void)
     return sigpending(&pending) == 0 && sigismember(&pending, SIGINT) == 1;
 }
 
-static bool lacks_operations(const json_t *first_answer)
-{
-    return member_is(first_answer, "state", "starting") &&
-           !member_true(first_answer, "hasOperations");
-}
-
 /* Leaves the node's last answer in *@answer. */
 static int run_on_node(struct client *c, const json_t *order, json_t **answer, struct err *err)
 {
@@ -210,8 +204,6 @@ static int run_on_node(struct client *c, const json_t *order, json_t **answer, s
     rc = exchange(c, json_deep_copy(order), 0, answer, err);
     if (rc != ERR_NONE)
         return err_wrap(err, "the command was not started");
-    if (c->command->backup != NULL && lacks_operations(*answer))
-        rc = err_set(err, ERR_VERSION, "the agent is too old to fetch a backup for a command");
     while (rc == ERR_NONE &&
            (member_is(*answer, "state", "starting") || member_is(*answer, "state", "running"))) {
         pause_ms = choose_pause(*answer, pause_ms);

@@ -248,8 +248,7 @@ static void choose_way(struct container_push *push, const struct compose_input *
     facts.names_processes = patch_first(push->platform->processes) != NULL ||
                             json_object_get(input->listing, "Procfile") != NULL;
     if (push->manifest[0] == '\0' && (facts.has_compose_file || facts.has_dockerfile)) {
-        facts.can_run_images =
-            import->context != NULL && cluster_knows(import->context, SCHEMA_0_7);
+        facts.can_run_images = import->context != NULL;
         facts.has_only_servers = facts.has_compose_file && compose_has_only_servers(input);
     }
     choice = way_choose(&facts);

@@ -33,7 +33,7 @@ struct way_choice way_choose(const struct way_facts *facts)
     if (facts->manifest[0] != '\0')
         return (struct way_choice){way_of_manifest(facts->manifest), "it has run so before"};
     if (!facts->can_run_images)
-        return (struct way_choice){WAY_BY_LANGUAGE, "containers need a push to Pis with Covey 0.7"};
+        return (struct way_choice){WAY_BY_LANGUAGE, "containers need a push to a Pi"};
     if (facts->names_processes)
         return (struct way_choice){WAY_BY_LANGUAGE,
                                    "a Procfile or its settings name its processes"};

@@ -15,7 +15,7 @@ extern const char *const way_names[]; /* as the setting source.way has them; end
 struct way_facts {
     const char *setting;  /* source.way, or NULL */
     const char *manifest; /* that the app has; "": it is new */
-    bool can_run_images;  /* every Pi has Covey 0.7, and a registry can be asked */
+    bool can_run_images;  /* a registry can be asked */
     bool names_processes; /* it has a Procfile, or settings in its place */
     bool has_compose_file, has_dockerfile;
     bool has_language;     /* a recipe can run it */

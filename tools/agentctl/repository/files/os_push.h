@@ -7,7 +7,7 @@
 
 struct push_result {
     bool accepted;
-    bool was_followed;    /* by a hook; another repository, or an old Pi, does not do that */
+    bool was_followed;    /* by a hook; another repository does not do that */
     enum verdict verdict; /* of that hook */
 };
 

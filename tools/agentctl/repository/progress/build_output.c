@@ -86,8 +86,7 @@ static bool put_part(struct build_output *output, const json_t *build, json_int_
     snprintf(path, sizeof path, "/v1/builds/log?node=%.64s&id=%.128s&from=%lld", node, id,
              (long long)*offset);
     part = client_get(output->context, path, NULL);
-    /* Release 0.4 has no such member, and cannot be followed. */
-    is_new = json_object_get(part, "next") != NULL && member_integer(part, "next") != *offset;
+    is_new = part != NULL && member_integer(part, "next") != *offset;
     if (is_new) {
         if (strcmp(output->last, id) != 0)
             text_put(out, VERDICT_PREFIX "  the build of %s on %s:\n",
