@@ -239,10 +239,10 @@ check_sleeps() {
 }
 
 check_failures() {
-    sources | { grep -E '^agent/(core/health|daemon)/' || true; } |
-        { grep -v '^agent/daemon/web/status_json\.c$' || true; } |
-        refuse 'status->(failure|culprit)\b|VALUE_HEALTH_|(commit\.|commit->)(health|bad|next)\b' \
-            "only the JSON judges a whole commit: read status->pushes or status->failed_push"
+    sources | { grep -E '^(agent|tools)/' || true; } |
+        { grep -Ev '^agent/(daemon/web/status_json|core/commit/report)\.c$' || true; } |
+        refuse '(commit\.|commit->|own\.)(health|bad)\b|"givenUp"' \
+            "the verdict on a whole commit is only published: read the revisions of the apps"
 }
 
 check_lengths() {

@@ -354,9 +354,6 @@ struct status {
     const struct desired_foreign *foreign; /* waiting for k3s */
     size_t foreign_count;
     struct status_failed_push failed_push;
-    /* Only the JSON has these two, for programs that were written for earlier releases. */
-    const struct value_failure *failure; /* of a rolled back or unhealthy commit; NULL: not known */
-    struct value_culprit culprit;        /* of .failure; without a commit, it is not known */
     struct status_revision *revisions;
     size_t revision_count;
     struct status_push *pushes; /* the newest first */

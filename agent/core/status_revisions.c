@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "agent/core/commit/commits.h"
-#include "agent/core/commit/failure.h"
 #include "agent/core/commit/release_view.h"
 #include "agent/core/status_parts.h"
 
@@ -126,9 +125,6 @@ int status_fill_revisions(const struct commits *commits, mono_t now, struct stat
 {
     const struct revisions *all = &commits->revisions;
 
-    status->failure = failure_current(commits);
-    if (status->failure == NULL || !failure_read_culprit(commits, &status->culprit))
-        status->culprit = (struct value_culprit){0};
     if (fetch_is_under_way(commits))
         status->behind = status->self_name;
     if (commits->head == NULL)

@@ -40,10 +40,10 @@ class Advice(unittest.TestCase):
         """new.0 has failed on pi1."""
         self.addCleanup(documents.clear)
         nodes = [{"name": f"pi{n}", "state": "alive", "address": f"10.77.0.1{n}:8801",
-                  "commit": {"commit": GOOD, "givenUp": FAILED}} for n in (1, 2)]
+                  "commit": {"commit": GOOD}} for n in (1, 2)]
         documents.update({
             "/v1/status": {
-                "nodes": nodes, "failure": {"commit": FAILED, "node": "pi1", "log": "new.0"}},
+                "nodes": nodes, "failedPush": {"commit": FAILED}},
             "/v1/data": {"items": [
                 {"name": f"{name}.0", "workload": name, "node": node, "data": "keep", "claim": {}}
                 for name, node in (("db", "pi2"), ("new", "pi1"))]},

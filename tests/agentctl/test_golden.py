@@ -485,23 +485,22 @@ class Golden(unittest.TestCase):
         self.assertIn("nothing to watch", self.run_program("version", "-w").stderr)
 
     def test_sync_waits_for_the_health_check(self):
-        def sync(*healths):
-            nodes = [{"state": "alive", "role": "agent", "commit": {"commit": "1" * 40, "health": health}}
-                     for health in healths]
+        def sync(state, **app):
+            nodes = 2 * [{"state": "alive", "role": "agent", "commit": {"commit": "1" * 40}}]
             nodes.append({"state": "alive", "role": "witness", "commit": {"commit": ""}})
-            documents["/v1/status"] = {"health": "ok", "headline": "All good", "nodes": nodes}
+            documents["/v1/status"] = {"health": "ok", "headline": "All good", "nodes": nodes,
+                                       "revisions": [{"app": "web", **app}]}
             documents[f"/v1/verdict?commit={'1' * 40}"] = {
-                "kind": "Verdict", "commit": "1" * 40, "agreed": True,
-                "state": "ready" if set(healths) == {"good"} else "trying"}
+                "kind": "Verdict", "commit": "1" * 40, "agreed": True, "state": state}
             # The agent answers at once; only a command that must time out gets a short limit.
-            done = self.run_program("--timeout", "30" if set(healths) == {"good"} else "1", "sync", "--wait")
+            done = self.run_program("--timeout", "1" if app else "30", "sync", "--wait")
             return done.returncode, done.stdout
 
         documents["/v1/sync?remotes=1"] = {"commit": "1" * 40}
         self.addCleanup(documents.clear)
-        self.assertEqual(sync("good", "trying"), (7, ""))
-        self.assertEqual(sync("ready", "good"), (7, ""))
-        self.assertEqual(sync("good", "good"), (0, "All good\n"))
+        self.assertEqual(sync("ready", waitsFor="pi2"), (7, ""))
+        self.assertEqual(sync("checking", candidate={"commit": "1" * 40, "state": "checking"}), (7, ""))
+        self.assertEqual(sync("ready"), (0, "All good\n"))
 
     def test_a_value_may_follow_an_equals_sign(self):
         for option in (["--socket", self.agent.server_address], [f"--socket={self.agent.server_address}"]):

@@ -65,7 +65,8 @@ class Push(Verdict):
         result = self.agentctl_push()
         said = result.stderr
         self.assertEqual(result.returncode, 3, said)
-        cause = self.pi2.status()["failure"]["cause"]
+        cause = next(app["candidate"]["cause"] for app in self.pi2.status()["revisions"]
+                     if app["candidate"])
         self.assertRegex(cause, r"^worker.0 on pi1 failed \d+ times \(exited with code 7\)$")
         self.assertIn(f"covey: failed: {cause}", said)
         self.assertEqual(said.count("covey:   | config.ini:3: no such key"), 1, said)

@@ -84,7 +84,7 @@ enum cluster_outcome cluster_outcome(const struct cluster *c)
         const struct node *n = c->machines[i].node;
         if (n == NULL)
             continue;
-        good = good && !commits_on_trial(&n->commits) && !commits_is_back(&n->commits) &&
+        good = good && !commits_on_trial(&n->commits) && commits_find_failed(&n->commits) == NULL &&
                strcmp(n->commits.own.commit, commit) == 0;
         given_up = given_up && commits_is_bad(&n->commits, commit);
     }

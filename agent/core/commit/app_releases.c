@@ -74,7 +74,7 @@ static bool has_failed_with(const struct app_release *release, const char *commi
            strcmp(release->value.commit, commit) == 0;
 }
 
-/* The record "failure" is all that a member before 0.6 says. It names a commit and no group. */
+/* A peer may know the cause better. Its record "failure" names a commit and no group. */
 static void take_latest_failure(struct commits *commits)
 {
     struct release_log *log = &commits->releases.log;

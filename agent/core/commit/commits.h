@@ -125,7 +125,6 @@ bool commits_are_stale(const struct commits *commits);    /* commits_choose is d
 bool commits_is_switching(const struct commits *commits); /* another state is about to run */
 bool commits_is_busy(const struct commits *commits);      /* a group is at a gate or on trial */
 bool commits_is_bad(const struct commits *commits, const char *commit);
-bool commits_is_back(const struct commits *commits); /* a later commit than .own's has failed */
 /* The newest commit that has failed, unless a later one runs; else NULL. */
 const char *commits_find_failed(const struct commits *commits);
 bool commits_runs_on_peer(const struct commits *commits, const struct group *group);

@@ -217,6 +217,49 @@ bool exchange_is_trying(const struct commits *commits, const struct peer *peer, 
     return c != NULL && (c->state == CANDIDATE_TRYING || c->state == CANDIDATE_READY);
 }
 
+static void view_part(const struct commits *commits, const struct peer *peer, const char *name,
+                      struct peer_release *view)
+{
+    const struct app theirs = exchange_read_app(commits, peer, name);
+    const struct app *own = revisions_find(&commits->revisions, name);
+    const struct candidate *running = app_running(&theirs), *failed = app_failed(&theirs);
+    const struct candidate *at_gate = app_at_gate(&theirs);
+    const struct value_revisions *summary = &peer->revisions;
+
+    if (running != NULL) {
+        const struct candidate *same = own != NULL ? app_find(own, running->commit) : NULL;
+        /* A trial may wait for days for a node that is off, while later commits pass. */
+        bool is_latest = running->place >= summary->passed_place;
+
+        view->is_on_trial |= running->state == CANDIDATE_TRYING ||
+                             (running->state == CANDIDATE_READY && is_latest) ||
+                             (same != NULL && same->state == CANDIDATE_FAILED);
+    }
+    if (failed != NULL && failed->place >= summary->passed_place) {
+        view->has_failed = true;
+        view->is_going_back |= failed->place > summary->passed_place &&
+                               strcmp(failed->commit, peer->commit.commit) == 0;
+    }
+    if (at_gate != NULL && own != NULL)
+        view->is_at_gate |= strcmp(at_gate->revision, app_choose(own)) == 0;
+}
+
+struct peer_release exchange_view_workload(const struct commits *commits, const struct peer *peer,
+                                           const struct desired_workload *w)
+{
+    struct peer_release view = {0};
+
+    view_part(commits, peer, w->app, &view);
+    view_part(commits, peer, PART_CLUSTER, &view);
+    for (size_t i = 0; w->secrets != NULL && w->secrets[i] != NULL; i++) {
+        const struct desired_secret *secret = desired_secret(commits->core->desired, w->secrets[i]);
+
+        if (secret != NULL && strcmp(secret->app, w->app) != 0)
+            view_part(commits, peer, secret->app, &view);
+    }
+    return view;
+}
+
 bool exchange_runs_elsewhere(const struct commits *commits, const struct app *app,
                              const struct candidate *c)
 {
@@ -244,28 +287,45 @@ uint64_t exchange_untried(const struct commits *commits, const struct app *app,
     return untried;
 }
 
-static void note_unhealthy(const struct app *theirs, char commit[COMMIT_TEXT])
+static bool find_in_app(const struct commits *commits, const struct peer *peer, const char *name,
+                        uint8_t state, char commit[COMMIT_TEXT])
 {
-    const struct candidate *c = app_running(theirs);
+    const struct app theirs = exchange_read_app(commits, peer, name);
+    const struct candidate *c =
+        candidate_is_at_gate(state) ? app_at_gate(&theirs) : app_running(&theirs);
 
-    if (c != NULL && c->state == CANDIDATE_UNHEALTHY)
-        memcpy(commit, c->commit, COMMIT_TEXT);
+    if (c == NULL || c->state != state)
+        return false;
+    memcpy(commit, c->commit, COMMIT_TEXT);
+    return true;
+}
+
+/* Sets @commit if a candidate of @peer is in @state. */
+static bool find_in_state(const struct commits *commits, const struct peer *peer, uint8_t state,
+                          char commit[COMMIT_TEXT])
+{
+    struct records_walk walk = records_walk(commits->flock->records, peer->id, VALUE_REVISION_KEY);
+
+    for (size_t i = 0; i < peer->open_count; i++)
+        if (find_in_app(commits, peer, peer->open_apps[i].name, state, commit))
+            return true;
+    while (records_next(&walk))
+        if (find_in_app(commits, peer, walk.record.key + strlen(VALUE_REVISION_KEY), state, commit))
+            return true;
+    return false;
+}
+
+bool exchange_has_state(const struct commits *commits, const struct peer *peer, uint8_t state)
+{
+    char commit[COMMIT_TEXT];
+
+    return find_in_state(commits, peer, state, commit);
 }
 
 void exchange_find_unhealthy(const struct commits *commits, const struct peer *peer,
                              char commit[COMMIT_TEXT])
 {
-    struct records_walk walk = records_walk(commits->flock->records, peer->id, VALUE_REVISION_KEY);
-    struct app theirs;
-
-    for (size_t i = 0; i < peer->open_count; i++) {
-        theirs = exchange_read_app(commits, peer, peer->open_apps[i].name);
-        note_unhealthy(&theirs, commit);
-    }
-    while (records_next(&walk)) {
-        theirs = exchange_read_app(commits, peer, walk.record.key + strlen(VALUE_REVISION_KEY));
-        note_unhealthy(&theirs, commit);
-    }
+    (void)find_in_state(commits, peer, CANDIDATE_UNHEALTHY, commit);
 }
 
 bool exchange_is_behind(const struct commits *commits, const struct peer *peer,

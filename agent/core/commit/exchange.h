@@ -9,6 +9,15 @@ struct peer_progress { /* of a peer with a group */
     bool tries_other;  /* it tries another revision of one of the group's apps instead */
 };
 
+/* What a peer does with the parts that define a workload: its app, cluster.yaml, and the apps of
+ * its secrets. */
+struct peer_release {
+    bool is_on_trial;   /* it runs a revision that may yet fail, or that has failed here */
+    bool has_failed;    /* a revision has failed there, and no later commit has passed */
+    bool is_going_back; /* it still runs that revision */
+    bool is_at_gate;    /* with a revision that runs here */
+};
+
 static inline bool peer_has_tried(struct peer_progress progress)
 {
     return progress.state == CANDIDATE_READY || progress.state == CANDIDATE_UNTRIED;
@@ -43,6 +52,10 @@ struct peer_progress exchange_progress(const struct commits *commits, const stru
 struct peer_progress exchange_app_progress(const struct commits *commits, const struct peer *peer,
                                            const struct group *group, const char *name);
 bool exchange_is_trying(const struct commits *commits, const struct peer *peer, const char *app);
+struct peer_release exchange_view_workload(const struct commits *commits, const struct peer *peer,
+                                           const struct desired_workload *w);
+/* Whether a candidate of any app is in @state on @peer. False for this node. */
+bool exchange_has_state(const struct commits *commits, const struct peer *peer, uint8_t state);
 /* Whether any peer runs the candidate @c of @app, or has proven it. */
 bool exchange_runs_elsewhere(const struct commits *commits, const struct app *app,
                              const struct candidate *c);

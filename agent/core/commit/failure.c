@@ -87,29 +87,6 @@ void failure_seen(struct commits *commits, const struct record_view *record)
         marks_note_cause(commits, failure.commit, failure.cause);
 }
 
-const struct value_failure *failure_current(const struct commits *commits)
-{
-    const struct value_failure *failure = &commits->marks.failure;
-
-    for (size_t i = 0; failure->number > 0 && i < commits->revisions.count; i++) {
-        const struct app *app = &commits->revisions.apps[i];
-        const struct candidate *c = app_failed(app);
-
-        if (c != NULL && strcmp(c->commit, failure->commit) == 0 &&
-            strcmp(app->name, PART_OTHER) != 0)
-            return failure;
-    }
-    for (size_t i = 0; failure->number > 0 && i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-        const struct value_commit *c = &peer->commit;
-        if (flock_present(peer) &&
-            ((c->health == VALUE_HEALTH_BACK && strcmp(c->bad, failure->commit) == 0) ||
-             (c->health == VALUE_HEALTH_UNHEALTHY && strcmp(c->commit, failure->commit) == 0)))
-            return failure;
-    }
-    return NULL;
-}
-
 /* ---- the verdict ---- */
 
 /* The group of @commit as this node had it before the verdict, or NULL. */

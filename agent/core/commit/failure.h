@@ -19,8 +19,5 @@ void failure_publish(struct commits *commits);
 void failure_seen(struct commits *commits, const struct record_view *record);
 /* The codes of the latest failure. False: the node that found it has restarted, or is older. */
 bool failure_read_culprit(const struct commits *commits, struct value_culprit *culprit);
-/* The latest failure, while an app runs something older because of it, or a present node shows its
- * commit as rolled back or unhealthy; else NULL. */
-const struct value_failure *failure_current(const struct commits *commits);
 
 #endif

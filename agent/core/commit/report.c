@@ -1,5 +1,5 @@
-/* Sums up the revisions in the record "commit", which speaks of one commit that runs, one that
- * waits and one that has failed, and reports the apps that run something older than Git has. */
+/* Reports the commit that runs, the one that waits, and the apps that run something older than Git
+ * has. The verdict on one whole commit (.health and .bad) is published only for Covey 0.7. */
 #include <stdio.h>
 #include <string.h>
 
@@ -26,18 +26,32 @@ static const struct candidate *find_rolled_back(const struct commits *commits)
     return newest;
 }
 
+/* Whether a candidate of the commit that runs has failed, and an earlier commit is to run. */
+static bool is_going_back(const struct commits *commits)
+{
+    const struct revisions *all = &commits->revisions;
+
+    if (all->summary.passed[0] == '\0' || strcmp(all->summary.passed, commits->own.commit) == 0)
+        return false;
+    for (const struct app *app = all->apps; app < all->apps + all->count; app++) {
+        const struct candidate *c = app_failed(app);
+
+        if (c != NULL && c->commit[0] != '\0' && strcmp(c->commit, commits->own.commit) == 0)
+            return true;
+    }
+    return false;
+}
+
 const char *commits_find_failed(const struct commits *commits)
 {
     const struct candidate *c = find_rolled_back(commits);
-    bool is_going_back = commits_is_bad(commits, commits->own.commit) &&
-                         commits->revisions.summary.passed[0] != '\0';
 
-    if (is_going_back)
+    if (is_going_back(commits))
         return commits->own.commit;
     return c != NULL ? c->commit : NULL;
 }
 
-bool commits_is_back(const struct commits *commits)
+static bool is_back(const struct commits *commits)
 {
     const struct candidate *c = find_rolled_back(commits);
 
@@ -152,7 +166,7 @@ static uint8_t find_health(const struct commits *commits, const struct group *ne
         return health;
     if (commits_is_switching(commits) || strcmp(commit, passed) != 0)
         return VALUE_HEALTH_TRYING;
-    return commits_is_back(commits) ? VALUE_HEALTH_BACK : VALUE_HEALTH_GOOD;
+    return is_back(commits) ? VALUE_HEALTH_BACK : VALUE_HEALTH_GOOD;
 }
 
 static const char *find_bad(const struct commits *commits)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/exchange.h"
 #include "agent/core/flock/waits.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/trial.h"
@@ -288,17 +289,13 @@ void instance_end(struct work *work, struct instance *instance)
     process_dismiss(work, instance->process);
 }
 
-/* Whether @peer is trying a commit or rolling one back, so that what is ready there may yet fail.
- * Its record of the instance @name can arrive before its record of the commit. */
-static bool is_unsettled(const struct work *work, const struct peer *peer, const char *name)
+/* Whether what is ready on @peer, whose release is @theirs, may yet fail or be rolled back. Its
+ * record of the instance @name can arrive before its record of the release. */
+static bool may_yet_fail(const struct work *work, const struct peer *peer,
+                         struct peer_release theirs, const char *name)
 {
-    return commits_awaits_verdict(work->commits) ||
-           commits_is_bad(work->commits, peer->commit.commit) ||
-           peer->commit.health == VALUE_HEALTH_TRYING ||
-           peer->commit.health == VALUE_HEALTH_READY ||
-           (peer->commit.health == VALUE_HEALTH_BACK &&
-            (strcmp(peer->commit.commit, peer->commit.bad) == 0 ||
-             outdated_read(work, peer, name)));
+    return commits_awaits_verdict(work->commits) || theirs.is_on_trial || theirs.is_going_back ||
+           (theirs.has_failed && outdated_read(work, peer, name));
 }
 
 /* Whether a moving instance may stop: the new node has it ready, or the time is up. A cron run is
@@ -308,6 +305,7 @@ static bool is_move_done(struct work *work, struct instance *instance)
 {
     const struct peer *peer = flock_find(work->flock, instance->moved_to);
     bool is_present = peer != NULL && flock_present(peer);
+    struct peer_release theirs = {0};
     struct value_instance value;
 
     assert(instance->placement == PLACEMENT_AWAY && instance->workload != NULL);
@@ -321,14 +319,16 @@ static bool is_move_done(struct work *work, struct instance *instance)
         return unsaved_may_leave(work, instance);
     if (!is_present || !instance_read(work, instance->moved_to, instance->name, &value))
         value = (struct value_instance){.state = VALUE_WAITING};
+    if (is_present)
+        theirs = exchange_view_workload(work->commits, peer, instance->workload);
     if (is_present && process_counts(instance->process) && handover_starts_first(instance) &&
-        (is_unsettled(work, peer, instance->name) ||
+        (may_yet_fail(work, peer, theirs, instance->name) ||
          mono_before(work->core->now, work->flock->stale_until))) {
         instance->away_since = work->core->now;
         return instance_reached(work, instance, mono_add(work->core->now, MOVE_CHECK_MS));
     }
     /* Just after a rollback, the record may still be that of the failed version. */
-    if (is_present && peer->commit.health == VALUE_HEALTH_BACK && handover_starts_first(instance) &&
+    if (theirs.has_failed && handover_starts_first(instance) &&
         !instance_reached(work, instance, mono_add(instance->away_since, WORK_PROVE_AGAIN_MS)))
         return false;
     return value.state == VALUE_READY ||

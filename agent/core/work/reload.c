@@ -269,7 +269,7 @@ void reload_update_pair(struct work *work, struct process *process)
 void reload_clear_backoff(struct work *work)
 {
     const struct desired *desired = work->core->desired;
-    bool rolled_back = commits_is_back(work->commits);
+    bool rolled_back = commits_find_failed(work->commits) != NULL;
 
     for (size_t i = 0; desired != NULL && i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];

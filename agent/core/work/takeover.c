@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/exchange.h"
 #include "agent/core/flock/waits.h"
 #include "agent/core/work/trial/trial.h"
 
@@ -142,8 +143,7 @@ bool takeover_is_being_prepared(const struct work *work, const struct instance *
 
     if (peer == NULL || !flock_present(peer))
         return false;
-    is_at_gate =
-        peer->commit.next[0] != '\0' && strcmp(peer->commit.commit, work->commits->own.commit) != 0;
+    is_at_gate = exchange_view_workload(work->commits, peer, instance->workload).is_at_gate;
     return prerequisites_peer_delays(work, peer, instance->workload) ||
            (is_at_gate && instance->workload->result_count > 0);
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/exchange.h"
 #include "agent/core/work/work.h"
 
 #define CHECK_MS 250     /* interval between checks whether the new node is ready for a move */
@@ -138,9 +139,9 @@ bool unsaved_ran_throughout(const struct work *work, const struct desired_worklo
            has_process(work, peer, name);
 }
 
-static bool holds_commit(const struct peer *peer)
+static bool holds_commit(const struct work *work, const struct peer *peer)
 {
-    return peer != NULL && !peer->self && peer->commit.health == VALUE_HEALTH_HELD;
+    return peer != NULL && exchange_has_state(work->commits, peer, CANDIDATE_AWAITING_CANARY);
 }
 
 bool unsaved_awaits_canary(const struct work *work, const struct desired_workload *w,
@@ -155,7 +156,7 @@ bool unsaved_awaits_canary(const struct work *work, const struct desired_workloa
         return false;
     effect_folder_name(w, name, folder);
     return holds_commit(
-        find_blocker(work, data_workload(work->data, folder, &replica), folder, &awaited));
+        work, find_blocker(work, data_workload(work->data, folder, &replica), folder, &awaited));
 }
 
 int64_t unsaved_since(const struct work *work, const char *name)
@@ -225,7 +226,7 @@ void unsaved_update(struct work *work)
         work->dirty = true;
     }
     for (size_t i = 0; i < work->flock->peer_count; i++)
-        held = held || holds_commit(&work->flock->peers[i]);
+        held = held || holds_commit(work, &work->flock->peers[i]);
     if (held != work->peer_held || (held && concern_is_pending(work)))
         work->place_dirty = true;
     work->peer_held = held;

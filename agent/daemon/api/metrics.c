@@ -55,12 +55,14 @@ static void write_agent(struct exposition *e, const struct api *api, const struc
     const struct wire_counters *wire = channel_counters(api->wire->channel);
     size_t alive = 0;
     size_t held = 0;
-    bool refused = false;
+    bool refused = status->failed_push.commit != NULL;
 
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *n = &status->nodes[i];
         alive += n->state == STATUS_ALIVE;
-        refused = refused || (n->self && status_json_is_commit_refused(n));
+        if (n->self &&
+            (n->commit.state == VALUE_COMMIT_FAILED || n->commit.state == VALUE_COMMIT_DIVERGED))
+            refused = true;
     }
     for (size_t i = 0; i < status->vip_count; i++)
         held += status->vips[i].here;

@@ -196,10 +196,12 @@ static struct history_query make_query(struct api *api, size_t limit)
                                   .is_ready = true};
 
     for (size_t i = 0; status != NULL && i < status->node_count; i++)
-        if (status->nodes[i].self) {
+        if (status->nodes[i].self)
             memcpy(query.running, status->nodes[i].commit.commit, COMMIT_TEXT);
-            query.is_ready = status_json_is_commit_ready(&status->nodes[i]);
-        }
+    for (size_t i = 0; status != NULL && i < status->push_count; i++)
+        if (status->pushes[i].state != PUSH_WAITING &&
+            strcmp(status->pushes[i].commit, query.running) == 0)
+            query.is_ready = false;
     status_free(status);
     return query;
 }

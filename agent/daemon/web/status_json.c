@@ -71,6 +71,7 @@ static json_t *address(const struct addr *addr, bool with_port)
     return json_string(buffer);
 }
 
+/* "health" and "givenUp" are what the node publishes for Covey 0.7, whose agentctl reads them. */
 static json_t *commit(const struct value_commit *value)
 {
     static const char *const states[] = {[VALUE_COMMIT_NONE] = "none",
@@ -92,17 +93,6 @@ static json_t *commit(const struct value_commit *value)
                      "state", state, "health", health, "givenUp", text(value->bad), "next",
                      text(value->next), "applied", status_json_time(value->applied), "subject",
                      text(value->subject), "reason", text(value->reason));
-}
-
-bool status_json_is_commit_ready(const struct status_node *n)
-{
-    return n->commit.health != VALUE_HEALTH_TRYING && n->commit.health != VALUE_HEALTH_UNHEALTHY;
-}
-
-bool status_json_is_commit_refused(const struct status_node *n)
-{
-    return n->commit.state == VALUE_COMMIT_FAILED || n->commit.state == VALUE_COMMIT_DIVERGED ||
-           n->commit.health == VALUE_HEALTH_BACK;
 }
 
 static json_t *node_commit(const struct status_node *n)
@@ -473,25 +463,6 @@ json_t *status_json_pairs(const struct status *status)
     return items;
 }
 
-static json_t *culprit(const struct value_culprit *c)
-{
-    static const char *const stages[] = {[VALUE_CULPRIT_HEALTH] = "Health",
-                                         [VALUE_CULPRIT_FIT] = "Fit",
-                                         [VALUE_CULPRIT_BUILD] = "Build",
-                                         [VALUE_CULPRIT_START] = "Start"};
-
-    return json_pack("{s:o, s:s, s:b, s:o}", "workload", text(c->workload), "stage",
-                     stages[c->stage], "applied", (int)c->applied, "failedBefore", text(c->before));
-}
-
-static json_t *failure(const struct value_failure *f, const struct value_culprit *c)
-{
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "commit", text(f->commit), "node",
-                     text(f->node), "cause", text(f->cause), "log", text(f->log), "since",
-                     status_json_time(f->since), "until", status_json_time(f->until), "culprit",
-                     c->commit[0] != '\0' ? culprit(c) : NULL);
-}
-
 json_t *status_json(const struct status *status)
 {
     char id[NODE_ID_TEXT];
@@ -513,8 +484,10 @@ json_t *status_json(const struct status *status)
         json_object_set_new(document, "summary", status_json_summary(status, &summary));
         json_object_set_new(document, "findings", status_json_findings(status));
     }
-    if (document != NULL && status->failure != NULL)
-        json_object_set_new(document, "failure", failure(status->failure, &status->culprit));
+    if (document != NULL && status->failed_push.commit != NULL)
+        json_object_set_new(document, "failedPush",
+                            json_pack("{s:o, s:o}", "commit", text(status->failed_push.commit),
+                                      "undone", text(status->failed_push.undone)));
     if (document != NULL && status->revision_count > 0)
         json_object_set_new(document, "revisions", status_json_revisions(status));
     if (document != NULL && status->trouble_count > 0)

@@ -46,8 +46,4 @@ json_t *status_json_time(int64_t seconds);
 const char *status_json_run_state(const struct status_run *run); /* "succeeded" */
 const char *status_health_name(enum status_health health);       /* "ok" */
 
-/* What the history's items and a metric say of the whole commit of @n, as earlier releases did. */
-bool status_json_is_commit_ready(const struct status_node *n);
-bool status_json_is_commit_refused(const struct status_node *n);
-
 #endif

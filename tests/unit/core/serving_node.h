@@ -126,9 +126,13 @@ static bool says(const char *text)
 
 static bool has_failed(const char *cause)
 {
-    const struct value_failure *failure = failure_current(&node->commits);
+    const struct value_failure *failure = &node->commits.marks.failure;
+    char unhealthy[COMMIT_TEXT] = "";
 
-    return failure != NULL && strstr(failure->cause, cause) != NULL;
+    commits_find_unhealthy(&node->commits, flock_self(&node->flock), unhealthy);
+    if (commits_find_failed(&node->commits) == NULL && unhealthy[0] == '\0')
+        return false;
+    return strstr(failure->cause, cause) != NULL;
 }
 
 static int set_up(void **state)

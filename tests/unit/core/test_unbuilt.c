@@ -165,7 +165,6 @@ static struct peer *add_peer(void)
         0);
     peer = flock_find(&node->flock, pi2);
     peer->state = MEMBER_ALIVE;
-    peer->commit.health = VALUE_HEALTH_GOOD;
     memcpy(peer->commit.commit, id_of(1), COMMIT_TEXT);
     peer_shows(1, 1, CANDIDATE_NONE);
     return peer;
@@ -296,7 +295,7 @@ static void a_failed_build_does_not_undo_the_push_before_it(void **state)
     push(3, 2, WEB(""));
     report(seen.key, PREREQUISITE_FAILED);
     assert_true(runs(2) && is_bad(3));
-    assert_non_null(failure_current(&node->commits)); /* the push shows its cause */
+    assert_non_null(commits_find_failed(&node->commits)); /* the push shows its cause */
     wait_s(30);
     assert_string_equal(marks.good[0], id_of(2));
 }

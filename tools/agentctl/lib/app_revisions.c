@@ -26,6 +26,16 @@ bool app_revisions_are_open(const json_t *status)
            app_revisions_find_state(status, "checking") != NULL;
 }
 
+bool app_revisions_await_node(const json_t *status)
+{
+    const json_t *apps = json_object_get(status, "revisions");
+
+    for (size_t i = 0; i < json_array_size(apps); i++)
+        if (!member_is(json_array_get(apps, i), "waitsFor", ""))
+            return true;
+    return false;
+}
+
 static void put_commit(struct table *table, const json_t *object, const char *member)
 {
     const char *commit = member_string(object, member);

@@ -118,8 +118,7 @@ static bool holds(const struct condition *c, const json_t *status, const json_t 
     }
     if (find_held_back(c, status, record) != NULL || (c->healthy && app_revisions_are_open(status)))
         return false;
-    if ((c->members > 0 && alive < c->members) ||
-        (c->healthy && verdict_on_probation(status) != NULL))
+    if ((c->members > 0 && alive < c->members) || (c->healthy && app_revisions_await_node(status)))
         return false;
     return !c->healthy || strcmp(member_string(status, "health"), "ok") == 0;
 }

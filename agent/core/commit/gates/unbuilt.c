@@ -48,11 +48,11 @@ bool unbuilt_awaits(const struct commits *commits, const struct group *group,
 static void show_awaited(struct commits *commits, struct group *group, const struct peer *peer)
 {
     struct value_holdup holdup;
-    const char *progress = commits_read_holdup(commits, peer, &holdup) ? holdup.progress : "";
+    bool is_for_group =
+        commits_read_holdup(commits, peer, &holdup) && strcmp(holdup.commit, group->commit) == 0;
+    const char *progress = is_for_group ? holdup.progress : "";
     char text[2 * VALUE_REASON_MAX];
 
-    if (strcmp(peer->commit.next, group->commit) != 0)
-        progress = "";
     snprintf(text, sizeof text, "built here, but not on %s%s%s", peer->head.name,
              progress[0] != '\0' ? ": " : "", progress);
     gates_show(group, VALUE_HOLDUP_WAITING, text);

@@ -69,17 +69,14 @@ static void report_failing(struct work *work, const struct desired_workload *w)
 
 static bool is_any_trial(const struct work *work)
 {
-    bool found = commits_awaits_verdict(work->commits);
-
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
-        bool is_trying =
-            peer->commit.health == VALUE_HEALTH_TRYING || peer->commit.health == VALUE_HEALTH_READY;
 
-        if (!peer->self && flock_present(peer) && is_trying)
-            found = true;
+        if (flock_present(peer) && (exchange_has_state(work->commits, peer, CANDIDATE_TRYING) ||
+                                    exchange_has_state(work->commits, peer, CANDIDATE_READY)))
+            return true;
     }
-    return found;
+    return commits_awaits_verdict(work->commits);
 }
 
 /* Whether any node may be trying a new version of @w. */

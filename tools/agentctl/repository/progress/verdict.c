@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/text.h"
+#include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/repeats.h"
@@ -129,30 +130,19 @@ json_t *verdict_fetch(const struct context *context, const char *commit, struct 
 
 const char *verdict_on_probation(const json_t *status)
 {
-    const json_t *node;
-    size_t i;
+    const json_t *app = app_revisions_find_state(status, "checking");
 
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        const json_t *state = verdict_state(node);
-        if (member_is(state, "health", "trying") || member_is(state, "health", "ready"))
-            return member_string(state, "commit");
-    }
-    return NULL;
+    return app != NULL ? member_string(json_object_get(app, "candidate"), "commit") : NULL;
 }
 
 const char *verdict_replaced(const json_t *status, const char *commit)
 {
-    const json_t *node;
-    size_t i;
+    const json_t *failed = json_object_get(status, "failedPush");
+    const char *self = member_string(json_object_get(status, "self"), "name");
 
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        const json_t *state = verdict_state(node);
-        if (member_is(state, "health", "rolled back") && verdict_names(state, "commit", commit))
-            return member_string(state, "givenUp");
-    }
-    return NULL;
+    if (failed == NULL || !verdict_names(verdict_find_state(status, self), "commit", commit))
+        return NULL;
+    return member_string(failed, "commit");
 }
 
 /* ---- the report of a failure ---- */
@@ -317,9 +307,9 @@ static void print_outcome(const struct context *context, const json_t *status, c
         verdict_has_earlier_version(status, record) ? member_string(record, "runs") : "";
     const char *runs = name_valid(app) ? previous : member_string(own, "commit");
     bool was_applied = member_true(record, "applied");
-    /* While a commit waits at a gate, the reason is about that one. */
-    bool has_note = was_applied && verdict_names(own, "givenUp", commit) &&
-                    member_is(own, "next", "") && !member_is(own, "reason", "");
+    const json_t *failed = json_object_get(status, "failedPush");
+    bool has_note =
+        was_applied && verdict_names(failed, "commit", commit) && !member_is(failed, "undone", "");
     char rest[ERR_TEXT_MAX];
 
     if (json_object_get(record, "waitsFor") != NULL) {
@@ -338,7 +328,7 @@ static void print_outcome(const struct context *context, const json_t *status, c
     if (runs[0] != '\0' && !is_stopped(status, app))
         text_join(rest, sizeof rest, " ", "%s", was_applied ? "runs again" : "keeps running");
     if (has_note)
-        text_join(rest, sizeof rest, ". ", "%s", member_string(own, "reason"));
+        text_join(rest, sizeof rest, ". ", "%s", member_string(failed, "undone"));
     fprintf(stderr, "%scommit %.10s was %s, and %s%s\n", prefix, commit,
             was_applied ? "rolled back" : "not applied", rest,
             verdict_is_of_push(context) ? ". Push a fix on top of it" : "");

@@ -35,9 +35,9 @@ const json_t *verdict_find_state(const json_t *status, const char *name); /* of 
 /* Whether the member @name of such a state, such as "next", is @commit. */
 bool verdict_names(const json_t *state, const char *name, const char *commit);
 
-/* A commit that a live node has on probation, or NULL. It is borrowed from @status. */
+/* A commit that this node has on probation, or NULL. It is borrowed from @status. */
 const char *verdict_on_probation(const json_t *status);
-/* The rolled back commit in whose place a live node runs @commit, or NULL. Likewise borrowed. */
+/* The rolled back commit in whose place this node runs @commit, or NULL. Likewise borrowed. */
 const char *verdict_replaced(const json_t *status, const char *commit);
 
 /* Appends the text from @at to @end as a quoted line. Leaves out colours and cursor movements, of
