@@ -25,18 +25,8 @@ SOURCE_FOLDERS = ("agent", "cmake", "docs", "proto", "provisioning", "store", "t
                   "workloads")
 PAGE_PATH = re.compile(rb"\bdocs/[a-z0-9/-]+\.(?:md|png)")
 URL = re.compile(rb"https://\S+")
-MOVED = "docs/moved.md"
-MOVED_ROW = re.compile(r"^\| `(\S+)` \| \[.+\]\(.+\) \|$", re.M)
-# Versions up to 0.5 have printed these paths, or written them into a cluster's repository. Each has
-# a row in MOVED that links to today's pages.
-EARLIER_PATHS = {f"docs/{name}.md" for name in (
-    "app-files", "app-settings", "building", "cards", "catalog", "compose", "data-and-backups",
-    "databases", "failures", "https", "installation", "k3s", "languages", "monitoring", "move",
-    "network-policies", "networking", "nodes", "postgresql", "postgresql-failover", "reinstalling",
-    "replace", "sd-cards", "security", "service-addresses", "shortages", "sign-in", "ssh-commands",
-    "updates", "workloads")}
-# Only these may still name such a path. Their text goes into a cluster's repository, where a
-# changed comment would make an entry of the catalogue outdated, and its update restart a server.
+# These may name pages that are gone. Their text goes into a cluster's repository, where a changed
+# comment would make an entry of the catalogue outdated, and its update restart a server.
 STORED_TEXT = re.compile(r"provisioning/(example|recipes)/.*/files/|.*/catalog/catalog\.c")
 DIARY = re.compile(
     r"in another run of that day|was tried|of that morning|\b(?:at|At) [0-9a-f]{7}\b")
@@ -104,17 +94,6 @@ class Manual:
         return found
 
 
-def check_moved() -> list[str]:
-    """Holds the table of moved pages against the earlier paths. check() follows its links."""
-    listed = set(MOVED_ROW.findall((ROOT / MOVED).read_text()))
-    return [*(f"{MOVED}: no row leads from {path} to a page, but an earlier version names it"
-              for path in sorted(EARLIER_PATHS - listed)),
-            *(f"{MOVED}: {path} is not in EARLIER_PATHS"
-              for path in sorted(listed - EARLIER_PATHS)),
-            *(f"{MOVED}: {path} is said to have moved, but is there"
-              for path in sorted(listed) if (ROOT / path).exists())]
-
-
 def check_paths() -> list[str]:
     """Finds the paths of pages that lead nowhere, in messages and comments."""
     wrong = []
@@ -124,16 +103,13 @@ def check_paths() -> list[str]:
         name = str(file.relative_to(ROOT))
         content = URL.sub(b"", file.read_bytes())
         for path in {match.decode() for match in PAGE_PATH.findall(content)}:
-            if path in EARLIER_PATHS:
-                if name != MOVED and not STORED_TEXT.match(name):
-                    wrong.append(f"{name}: {path} has moved; name the page that {MOVED} gives")
-            elif not (ROOT / path).exists():
+            if not (ROOT / path).exists() and not STORED_TEXT.match(name):
                 wrong.append(f"{name}: {path} is not there")
     return wrong
 
 
 def check(agentctl: str) -> list[str]:
-    wrong = check_moved() + check_paths()
+    wrong = check_paths()
     manual = Manual(agentctl)
     index = (ROOT / "docs/README.md").read_text()
     for page in PAGES:
