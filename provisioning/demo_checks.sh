@@ -475,9 +475,13 @@ check_back() {
 }
 
 check_source() {
-    local output
-    output=$(COVEY_SOURCE=$(demo_sources) "$dir/desired/switch-on.sh" rest-api --source 2>&1) ||
-        fail_with "switch-on.sh: $output" || return
+    local output packages
+    packages=$(sed 's/ /, /g' "$(demo_sources)/rest-api.packages")
+    mkdir "$dir/desired/src"
+    cp -R "$(demo_sources)/rest-api" "$dir/desired/src/"
+    sed -i "s|^  command: .*|  command: [\"\${self:buildDir}/rest-api\"]\\
+  build: {source: /src/rest-api, command: [make, -j4], packages: [$packages]}|" \
+        "$dir/desired/apps/web/rest-api.yaml"
     sed -i 's|^ *{"GET", "/health", handle_health, 0},|&\n        {"GET", "/mine", handle_health, 0},|' \
         "$dir/desired/src/rest-api/main.c"
     ! API=/mine answers "$vip:5000" || fail_with "/mine answers before the push" || return

@@ -60,8 +60,7 @@ ${bold}It runs. What to try next:${plain}
                          curl --resolve api.local:80:$vip http://api.local/ready
 $(say_apps)
 $more  change the state       edit $dir/desired/apps/web/rest-api.yaml, then: $again push
-  change a program       COVEY_SOURCE=$(demo_sources) $dir/desired/switch-on.sh rest-api --source
-                         edit $dir/desired/src/rest-api/main.c, then: $again push
+  change a program       as docs/reference/building.md shows, with the source in $(demo_sources)
   run a recipe           cp -r $here/recipes/mqtt $dir/desired/apps/, then: $again push
                          it installs packages on this machine; pi1's /media/usb is $dir/pi1/usb
   a power cut            $again kill pi2          and back: $again start pi2

@@ -101,12 +101,12 @@ has_grafana() {
 }
 
 # In the demo's copy of the example, as a user would. PostgreSQL is a pair, and pi2 gets whatever else has data.
-# Scrapes come faster, so that nobody waits for the first curves. switch-on.sh must not log in anywhere.
+# Scrapes come faster, so that nobody waits for the first curves.
 switch_on_monitoring() {
     local apps=("${MONITORING_APPS[@]}")
     ! has_grafana || apps+=(grafana)
-    PATH=$bin:$PATH COVEY_SOCKET=$dir/pi1/run/agent.sock COVEY_SSH=false \
-        "$dir/desired/switch-on.sh" "${apps[@]}" --pair >"$dir/logins" || return
+    PATH=$bin:$PATH COVEY_SOCKET=$dir/pi1/run/agent.sock \
+        "$here/demo_enable.sh" "$dir/desired" "${apps[@]}" --pair >"$dir/logins" || return
     sed -i '/name: pi2/,/labels/s/labels: {/labels: {data: "true", /' "$dir/desired/cluster.yaml"
     sed -i 's/_interval: 30s/_interval: 5s/' "$dir/desired/apps/monitoring/files/prometheus.yml"
 }

@@ -164,7 +164,7 @@ on_pc() {
         sh -ec "$MOUNT_ETC"'; shift; exec "$@"' sh "$dir/pc" \
         env -u COVEY_HOST -u COVEY_SOCKET -u COVEY_SSH PATH="$dir/pc/bin:$dir/commands:$PATH" DEMO="$dir" \
         GIT_SSH_COMMAND="$dir/commands/ssh" CURL_CA_BUNDLE="$dir/pc/ca.crt" no_proxy='*' \
-        COVEY_SOURCE="$(demo_sources)" REGISTRY="$(registry_address)" "$@"
+        REGISTRY="$(registry_address)" "$@"
 }
 
 # The shell belongs to the user who called sudo, as do their repositories.

@@ -19,7 +19,7 @@ UNQUOTED = (
     (NATIVE + r"[*?]", "a program gets wildcards unexpanded", "scp build/*.deb pi1:"),
     (NATIVE + r"(?<= )~", "a program gets ~ unexpanded", "scp ~/.ssh/id.pub pi1:"),
     (r"\b(tar|gzip|zcat|archive|backup)\b.*\|", "a pipe carries only text", "tar -c . | ssh pi1"),
-    (r"^(\w+=|export |eval )| \\$|[$`]", "this is POSIX syntax", "KEYS=keys sh switch-on.sh"),
+    (r"^(\w+=|export |eval )| \\$|[$`]", "this is POSIX syntax", "KEYS=keys sh setup.sh"),
     (r" -\w+\.\w| @|\w,\w", "the argument is split or expanded", "git archive -ocovey.tar.gz"),
     (r"(^|[|;] *|sudo |pi\d\S* )\S+\.(sh|py)\b", "a script needs its interpreter",
      "ssh -t pi1 sudo ./setup.sh"),

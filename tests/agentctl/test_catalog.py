@@ -294,12 +294,12 @@ class Catalog(unittest.TestCase):
         self.assertNotIn("the password", self.add("smartbiz", succeeds=False))
         self.assertEqual(self.read("smartbiz/settings.yaml"), "mine")
 
-    def test_it_uses_a_server_of_switch_on(self):
+    def test_it_uses_a_server_of_the_owners(self):
         shutil.copytree(PROVISIONING / "example/apps/postgres", self.clone / "apps/postgres")
-        self.commit({"switch-on.sh": (PROVISIONING / "example/switch-on.sh").read_text()})
-        self.assertIn("switch-on.sh", self.add("smartbiz", succeeds=False))
-        self.call("env", f"PATH={PROGRAM.parent}:{os.environ['PATH']}", "KEYS=../keys", "sh",
-                  "switch-on.sh", "postgres")
+        self.commit({})
+        self.assertIn("the name postgres is taken", self.add("smartbiz", succeeds=False))
+        self.call("env", f"PATH={PROGRAM.parent}:{os.environ['PATH']}", "KEYS=../keys",
+                  PROVISIONING / "demo_enable.sh", ".", "postgres")
         self.commit({})
         self.add("smartbiz")
         self.assertNotIn("apps/postgres", self.call("git", "diff", "--name-only", "HEAD~"))

@@ -20,6 +20,7 @@ import deploy_app
 import deploy_small
 import flock as flocks
 from flock import Failed, await_true
+from own_source import use_source
 from report import SMOKE, Report, median, parse_options, run_main
 
 MANIFEST = "apps/web/rest-api.yaml"
@@ -128,9 +129,7 @@ class Bench:
                 for path in Path(pi.disk, "state/builds/results").iterdir()}
 
     def use_source(self):
-        sources = os.path.join(self.flock.bin, "workloads-dev/share/covey/source")
-        subprocess.run([Path(self.flock.work, "switch-on.sh"), "rest-api", "--source"], check=True,
-                       env={**os.environ, "COVEY_SOURCE": sources}, stdout=subprocess.DEVNULL)
+        use_source(Path(self.flock.bin), Path(self.flock.work), "apps/web/rest-api.yaml", "rest-api")
         return self.deploy_version("first")
 
     def deploy_version(self, version):

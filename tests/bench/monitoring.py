@@ -63,11 +63,10 @@ def rates(flock: Flock, seconds: int) -> dict[str, float]:
 
 
 def switch_on(flock: Flock, *apps: str) -> None:
-    """As a user does."""
     keys = Path(flock.disk, "flock.keys")
     keys.write_text(flock.pis["pi1"].agentctl("secret", "keys"))
     subprocess.run(
-        [Path(flock.work, "switch-on.sh"), *apps],
+        [Path(ROOT, "provisioning/demo_enable.sh"), flock.work, *apps],
         check=True,
         stdout=subprocess.DEVNULL,
         env={**os.environ, "PATH": f"{flock.bin}:{os.environ['PATH']}", "KEYS": str(keys)},

@@ -392,18 +392,17 @@ class Flock:
         return result
 
     def switch_on(self, *apps):
-        """Copies apps of the example into the working copy and switches them on as a user would."""
+        """Copies apps of the example into the working copy and switches them on."""
         example = ROOT / "provisioning/example"
         for app in apps:
             shutil.copytree(example / "apps" / app, self.desired / "apps" / app)
-        shutil.copy(example / "switch-on.sh", self.desired)
         self.keys = self.folder / "flock.keys"
         self.keys.write_text(self.must(self.pi1, "secret", "keys").stdout)
         return self.run_switch_on(*apps)
 
     def run_switch_on(self, *apps):
         """Returns what the script prints. self.logins gets "user:password" by NAME of NAME.local."""
-        said = run(self.desired / "switch-on.sh", *apps, env={
+        said = run(ROOT / "provisioning/demo_enable.sh", self.desired, *apps, env={
             **os.environ, "PATH": f"{programs}:{os.environ['PATH']}", "KEYS": str(self.keys)}).stdout
         for name, user, password in re.findall(r"//(\w+)\.local/ asks for user (\w+), password (\S+)", said):
             self.logins[name] = f"{user}:{password}"

@@ -1,4 +1,4 @@
-"""The example as switch-on.sh leaves it: what a guest gets, and what is on the card."""
+"""The example with its apps switched on: what a guest gets, and what is on the card."""
 
 import json
 import re

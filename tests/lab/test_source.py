@@ -1,10 +1,10 @@
 """A service of the example that its owner changes."""
 
-import os
 import shutil
 
 import flock
-from flock import ROOT, eventually, run
+from flock import ROOT, eventually
+from own_source import use_source
 
 EXAMPLE = ROOT / "provisioning/example"
 
@@ -25,17 +25,15 @@ class Source(flock.FlockTest):
 
     def test_rest_api_is_changed_and_changed_back(self):
         desired = self.flock.desired
-        shutil.copy(EXAMPLE / "switch-on.sh", desired)
         shutil.copy(EXAMPLE / "apps/web/rest-api.yaml", desired / "apps/web")
-        env = {**os.environ, "COVEY_SOURCE": f"{flock.programs}/workloads-dev/share/covey/source"}
-        run(desired / "switch-on.sh", "rest-api", "--source", env=env)
+        use_source(flock.programs, desired, "apps/web/rest-api.yaml", "rest-api")
         # As Git for Windows commits it without core.autocrlf.
         for path in (desired / "src/rest-api").iterdir():
             text = path.read_text().replace('"/openapi.json", openapi', '"/mine", openapi')
             path.write_text(text, newline="\r\n")
         self.deploy({})
         eventually(lambda: '"openapi"' in self.get(5000, "/mine"), "the changed line is not served")
-        run(desired / "switch-on.sh", "rest-api", "--packaged")
+        shutil.copy(EXAMPLE / "apps/web/rest-api.yaml", desired / "apps/web")
         self.deploy({})
         eventually(lambda: '"openapi"' in self.get(5000, "/openapi.json"), "the change stays")
 

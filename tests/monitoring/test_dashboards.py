@@ -126,13 +126,11 @@ class Sources(unittest.TestCase):
             "n\\ew $1", f"server --homepath {self.home}"])
 
     def test_switching_on_leads_logs_there(self) -> None:
-        copy = self.home / "example"
-        shutil.copytree(APPS.parent, copy)
-        for app, server in (("logs", "victorialogs"), ("loki", "loki"), ("logs", "victorialogs")):
-            said = subprocess.check_output([copy / "switch-on.sh", app], text=True)
+        for app, server in (("logs", "victorialogs"), ("loki", "loki")):
+            copy = shutil.copytree(APPS.parent, self.home / app)
+            subprocess.check_output([APPS.parents[1] / "demo_enable.sh", copy, app])
             cluster = yaml.safe_load((copy / "cluster.yaml").read_text())
             self.assertEqual(cluster["spec"]["logsTo"], server)
-            self.assertIn(f"logs go to {server}", said)
             grafana = next(yaml.safe_load_all((copy / "apps/grafana/grafana.yaml").read_text()))
             documents = yaml.safe_load_all((copy / f"apps/{app}/{server}.yaml").read_text())
             spec = next(documents)["spec"]
@@ -141,15 +139,6 @@ class Sources(unittest.TestCase):
             self.assertIn({"name": server.upper(), "value": f"127.0.0.1:{port}"},
                           grafana["spec"]["env"])
             self.assertEqual(grafana["spec"]["replicas"], 0)
-
-    def test_a_server_of_ones_own_stays(self) -> None:
-        copy = self.home / "example"
-        shutil.copytree(APPS.parent, copy)
-        own = "spec:\n  logsTo: http://nas.invalid:3100\n  # logsTo: loki # with loki\n"
-        (copy / "cluster.yaml").write_text(own)
-        said = subprocess.check_output([copy / "switch-on.sh", "loki"], text=True)
-        self.assertEqual((copy / "cluster.yaml").read_text(), own)
-        self.assertIn("no logs go to loki", said)
 
     def test_grafana_waits_for_nobody(self) -> None:
         """A reference to a service holds a start until that is ready."""

@@ -78,16 +78,13 @@ class Cluster(test_secret.Flock):
     def copy_example(self, *apps: str) -> None:
         for app in apps:
             shutil.copytree(EXAMPLE / "apps" / app, self.desired / "apps" / app)
-        shutil.copy(EXAMPLE / "switch-on.sh", self.desired)
 
-    def type_switch_on(self, *words: str, ssh: str = "false") -> subprocess.CompletedProcess:
-        """On pi1. The lab's Pis have no ssh server, so @ssh stands in for the client."""
+    def type_switch_on(self, *words: str) -> subprocess.CompletedProcess:
         return run(
-            *self.pi1.inside(self.desired / "switch-on.sh", *words),
+            *self.pi1.inside(ROOT / "provisioning/demo_enable.sh", self.desired, *words),
             check=False,
             env={
                 "PATH": f"{flock.programs}:/usr/sbin:/usr/bin:/bin",
-                "COVEY_SSH": ssh,
                 "COVEY_SOCKET": str(self.pi1.run / "agent.sock"),
             },
         )

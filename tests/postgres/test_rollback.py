@@ -43,7 +43,7 @@ class Troubles(flock.FlockTest):
         other.mkdir(parents=True)
         run("cp", PSQL, PSQL.with_name("postgres"), other)
         self.restart_pi2(other.parents[1])
-        self.assertEqual(self.flock.type_switch_on("postgres", "--pair", "--force").returncode, 0)
+        self.assertEqual(self.flock.type_switch_on("postgres", "--pair").returncode, 0)
         # The commit stays on probation, because one of its workloads never gets ready.
         self.flock.push(
             {

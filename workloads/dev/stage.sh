@@ -4,7 +4,7 @@
 #   stage.sh PREFIX ARCHIVE LIBDIR VERSION [SANITIZERS]
 #
 # Each program gets a folder in share/covey/source that builds by itself, and beside it a list of the
-# Debian packages that the build needs. switch-on.sh --source copies such a folder.
+# Debian packages that the build needs. An owner copies such a folder.
 set -euo pipefail
 
 prefix=$1 archive=$2 libdir=$3 version=$4 sanitizers=${5:-}

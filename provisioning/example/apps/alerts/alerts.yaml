@@ -3,7 +3,7 @@
 # that it runs on dies, another one goes on. Take away the "#" before the ways that you use; what is secret
 # is sealed first, such as
 #   agentctl secret seal alerts ntfy <FILE >apps/alerts/secret.yaml
-# then ./switch-on.sh alerts, push, and see that it reaches you: agentctl alerts test
+# It is off in this copy. To install it, run: agentctl add alerts
 apiVersion: covey.dev/v1
 kind: Workload
 metadata:

@@ -1,6 +1,6 @@
 # Grafana with its dashboards: the web servers, the order pipeline, SmartBiz and the flock itself. It comes
 # from its vendor's packages: run agentctl software install grafana on the Pi first, then
-# ./switch-on.sh monitoring grafana. The user is "admin", with the password that the script prints.
+# agentctl add grafana. The user is "admin", with the password that the command prints.
 # It finds Prometheus (files/sources.conf) and the logs on its own Pi, the one with the label, and starts
 # without them. For one on another Pi write ${service:NAME/http}: Grafana then waits until that is ready.
 apiVersion: covey.dev/v1

@@ -1,7 +1,7 @@
 # All logs in one place, searchable at logs.local/select/vmui: VictoriaLogs, which needs less memory
 # than Loki (apps/loki). Debian has neither: run agentctl software install victoria-logs on the Pi, then
-# ./switch-on.sh logs. It also writes "logsTo: victorialogs" into cluster.yaml: every Pi then sends the logs
-# of its workloads there, and Grafana, if it is in your copy, shows them.
+# agentctl add logs. It also writes "logsTo: victorialogs" into cluster.yaml: every Pi then sends the logs
+# of its workloads there, and Grafana shows them.
 apiVersion: covey.dev/v1
 kind: Workload
 metadata:

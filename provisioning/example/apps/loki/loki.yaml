@@ -1,6 +1,6 @@
 # All logs in one place, for those who know Loki and its queries; apps/logs does the same with half of the
-# memory. Debian's package of that name is another program: run agentctl software install loki on the Pi that
-# has the label data: "true", then ./switch-on.sh loki.
+# memory. Debian's package of that name is another program: run agentctl software install loki on its Pi,
+# then agentctl add loki.
 apiVersion: covey.dev/v1
 kind: Workload
 metadata:

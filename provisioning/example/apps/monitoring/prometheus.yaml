@@ -1,7 +1,7 @@
 # Prometheus from Debian's package, as one instance on one Pi: two days of
 # data in its own folder, /var/lib/covey/instances/prometheus.0/data. It scrapes what the agents name, so
-# nothing has to be edited when another workload is pushed. It is off until you choose the Pi: give one Pi
-# the label data: "true" in cluster.yaml, and run ./switch-on.sh monitoring.
+# nothing has to be edited when another workload is pushed. It is off in this copy.
+# To install it, run: agentctl add monitoring
 apiVersion: covey.dev/v1
 kind: Workload
 metadata:

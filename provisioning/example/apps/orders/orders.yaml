@@ -1,5 +1,5 @@
 # The order pipeline on the RabbitMQ of apps/rabbitmq: orders, payments, fulfillment, notifications. It
-# is off like that one; ./switch-on.sh rabbitmq orders switches both on.
+# is off like that one; agentctl add orders installs both.
 apiVersion: covey.dev/v1
 kind: Workload
 metadata:

@@ -1,7 +1,6 @@
 # PostgreSQL from Debian's package, as one instance on one Pi. Its data lie
 # in the instance's own folder, /var/lib/covey/instances/postgres.0/data, and are made at the first
-# start. It is off until you choose the Pi and a password: give one Pi the label data: "true" in
-# cluster.yaml, and run ./switch-on.sh postgres. With --pair it runs on two Pis. See docs/reference/databases.md.
+# start. It is off in this copy. To install it, run agentctl add postgres. See docs/reference/databases.md.
 apiVersion: covey.dev/v1
 kind: Workload
 metadata:

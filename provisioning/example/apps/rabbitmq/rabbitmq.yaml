@@ -1,6 +1,6 @@
 # RabbitMQ from Debian's package, as one instance on one Pi. Its data
-# lie in the instance's own folder, /var/lib/covey/instances/rabbitmq.0. It is off until you choose the
-# Pi and a password: give one Pi the label data: "true" in cluster.yaml, and run ./switch-on.sh rabbitmq.
+# lie in the instance's own folder, /var/lib/covey/instances/rabbitmq.0. It is off in this copy.
+# To install it, run: agentctl add rabbitmq
 # The management page is then on port 15672 of that Pi, for the user "covey" with the sealed password.
 apiVersion: covey.dev/v1
 kind: Workload

@@ -1,6 +1,6 @@
 # SmartBiz: articles, customers and orders on the PostgreSQL of apps/postgres. Off as it is shipped, like
-# that one; ./switch-on.sh postgres smartbiz switches both on. The page is then at http://smartbiz.local/,
-# behind the password that the script prints.
+# that one; agentctl add smartbiz installs both. The page is then at http://smartbiz.local/,
+# behind the password that the command prints.
 apiVersion: covey.dev/v1
 kind: Workload
 metadata:

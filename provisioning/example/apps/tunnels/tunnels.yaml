@@ -1,7 +1,7 @@
 # Ways in from the internet, without an open port in the router: cloudflared, from its vendor's package
 # (agentctl software install cloudflared, on the Pis that have the label data: "true"). Off as it is
 # shipped: who knows the name gets in, so the Route behind it needs a password (spec.auth).
-# ./switch-on.sh tunnels switches the first one on and gives Grafana's Route one. A tunnel leads to the reverse
+# agentctl add tunnel installs the first one. A tunnel leads to the reverse
 # proxy of its own Pi, 127.0.0.1:15000, which bounds how often each client may ask.
 #
 # A quick tunnel needs no account and gets a new public name at each start: agentctl status shows it.

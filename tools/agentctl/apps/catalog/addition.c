@@ -202,8 +202,7 @@ static int check_own(const struct addition *a, const char *name, struct err *err
         return ERR_NONE;
     return err_set(err, ERR_EXISTS,
                    "the name %s is taken by apps/%s, which does not come from add or whose "
-                   "manifest you maintain. If it is from the example, use switch-on.sh; otherwise "
-                   "keep it, or remove it first: destroy %s",
+                   "manifest you maintain. Keep it, or remove it first: destroy %s",
                    name, own != NULL ? own->app : name, own != NULL ? own->app : name);
 }
 
