@@ -40,6 +40,8 @@ ALLOWED = {
         "returned error, retrying after ",
         "unable to open config file",
     },
+    # It only rewords the commands in a message as that is printed.
+    "tools/agentctl/login/reader.c": {"ssh covey@", "log in to"},
     # Fixed values and formats, which are no sentences.
     # How agent-image marks its message; its exit status is the code.
     "agent/deploy/builds/": {"error: "},
