@@ -1,9 +1,10 @@
 """What a release has left on the disks of two Pis opens whole in this version.
 
-tests/released has the state folders of two Pis, as release b555b41 wrote them: copies start here.
-Health alone would prove little, as a store that cannot be read is rebuilt from Git and the peers:
-each thing that only these folders knew is looked for."""
+tests/released has the state folders of two Pis, as each release wrote them: copies start here.
+record_release.py adds a release. Health alone would prove little, as a store that cannot be read is
+rebuilt from Git and the peers: each thing that only these folders knew is looked for."""
 
+import json
 import time
 from datetime import UTC, datetime
 from pathlib import Path
@@ -11,6 +12,7 @@ from typing import Any
 
 import flock
 from flock import eventually, run, workload
+from record_release import SECRET, describe_data
 
 
 class Flock(flock.Flock):
@@ -20,13 +22,13 @@ class Flock(flock.Flock):
 
     def form(self) -> None:
         run("tar", "-C", self.folder, "-xzf", flock.ROOT / "tests/released" / self.archive,
-            "--exclude=*/run", "--exclude=agent.yaml")
+            "--numeric-owner", "--exclude=*/run", "--exclude=agent.yaml")
         for pi in self.pis:
             pi.start()
 
 
 class Whole:
-    """What holds for every archive."""
+    """What holds for both archives of 0.1."""
 
     commit = ""
     ids: dict[str, str] = {}  # of the members
@@ -133,6 +135,57 @@ class Used(Whole, flock.FlockTest):
     def test_6_the_secret_opens(self) -> None:
         pid = dict(self.pi1.processes())["sealed.0"]
         self.assertIn(b"PW=dummy-value", Path(f"/proc/{pid}/environ").read_bytes().split(b"\0"))
+
+
+class Recorded:
+    """An archive of record_release.py."""
+
+    archive = ""
+
+    @classmethod
+    def make(cls, found: bool) -> Flock:
+        return type("Archived", (Flock,), {"archive": cls.archive})(found)
+
+    @classmethod
+    def prepare(cls) -> None:
+        cls.known = json.loads((cls.flock.folder / "known.json").read_text())
+        cls.flock.settle(cls.known["commit"])
+
+    def home(self) -> flock.Pi:
+        return eventually(lambda: next(
+            (pi for pi in self.flock.pis if "notes.0" in dict(pi.processes())), None),
+            self.pi1.headline)
+
+    def read_note(self) -> str:
+        return (self.home().state / "instances/notes.0/note").read_text()
+
+    def test_1_members_and_the_secret(self) -> None:
+        for pi in self.flock.pis:
+            self.assertEqual({m["name"]: m["id"] for m in pi.items("members")}, self.known["ids"])
+            self.assertEqual(list(pi.state.glob("*corrupt*")), [])
+        pid = dict(self.home().processes())["notes.0"]
+        self.assertIn(f"PASSWORD={SECRET}", Path(f"/proc/{pid}/environ").read_text().split("\0"))
+
+    def test_2_the_folder_and_its_copies(self) -> None:
+        stored, now = self.known["data"], describe_data(self.pi2)
+        self.assertEqual((self.home().name, now["folder"]), (stored["node"], stored["folder"]))
+        self.assertEqual(self.read_note(), "live")
+        for kind in ("copies", "others"):
+            self.assertLessEqual(set(stored[kind]), set(now[kind]))
+
+    def test_3_each_can_be_restored(self) -> None:
+        (aside,) = self.known["data"]["others"]
+        for source, note in ((self.known["copy"], "copied"), (aside, "set aside")):
+            self.flock.settle()
+            self.flock.must(self.pi1, "restore", "notes", source)
+            self.assertEqual(self.read_note(), note)
+
+
+RELEASES = {"0_2": "c305fcdb", "0_3": "b39fcf96", "0_4": "27ad2f3c", "0_5": "0377163a",
+            "0_6": "d4d9c1c1", "0_7": "36ec00ab"}
+for version, commit in RELEASES.items():
+    globals()[f"Release_{version}"] = type(f"Release_{version}", (Recorded, flock.FlockTest),
+                                           {"archive": f"{commit}.tar.gz"})
 
 
 if __name__ == "__main__":
