@@ -6,7 +6,6 @@ import argparse
 import contextlib
 import ctypes
 import http.client
-import os
 import re
 import shutil
 import socket
@@ -129,7 +128,8 @@ class Bench:
                 for path in Path(pi.disk, "state/builds/results").iterdir()}
 
     def use_source(self):
-        use_source(Path(self.flock.bin), Path(self.flock.work), "apps/web/rest-api.yaml", "rest-api")
+        use_source(Path(self.flock.bin), Path(self.flock.work), "apps/web/rest-api.yaml",
+                   "rest-api")
         return self.deploy_version("first")
 
     def deploy_version(self, version):

@@ -1,4 +1,5 @@
-"""A conversion or a new recipe repeats no release step, and rollback and config work across it."""
+"""Rollback and config work across a newly generated manifest and a new recipe, and run no release
+step of older code."""
 
 import upgrade_lab
 from app_lab import server
@@ -29,23 +30,23 @@ class FromRelease4(GoingBack):
 
     def roll_back_before_and_after_a_conversion(self):
         self.generate_again("blog", "env: [{name: A, value: a}]")
-        self.runs("blog", 2, "a", "122")
+        self.runs("blog", 2, "a", "1222")
         self.shell("rollback", "blog", pi="pi2")
-        self.runs("blog", 1, "a", "122")
+        self.runs("blog", 1, "a", "1222")
         self.assertIn("backup:", self.manifest("blog"))
         self.push("blog", version(3))
-        self.runs("blog", 3, "a", "1223")
+        self.runs("blog", 3, "a", "12223")
 
     def go_back_to_a_commit_that_was_never_deployed(self):
         self.commit("blog", version(4))
         self.push("blog", version(5))
         self.push("blog", None, "-f", "HEAD~1:refs/heads/main")
-        self.runs("blog", 4, "a", "12235")
+        self.runs("blog", 4, "a", "122235")
         self.push("blog", None)
         self.config("blog", "set", "A=b")
-        self.runs("blog", 5, "b", "122355")
+        self.runs("blog", 5, "b", "1222355")
         self.shell("rollback", "blog")
-        self.runs("blog", 4, "b", "122355")
+        self.runs("blog", 4, "b", "1222355")
 
 
 class FromRelease5(GoingBack):
