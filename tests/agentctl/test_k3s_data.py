@@ -63,21 +63,10 @@ class Holders(unittest.TestCase):
     def test_pods_are_left_alone_while_no_pi_can_take_the_copy(self):
         output, calls = back_up({})
         self.assertIn("get pods", calls, output)
-        for other in ({"state": "dead"}, {"role": "witness"}, {"version": "0.1.0"}):
+        for other in ({"state": "dead"}, {"role": "witness"}):
             output, calls = back_up(other)
             self.assertIn("no other Pi is available", output)
             self.assertEqual(len(calls.splitlines()), 1, calls)
-
-
-class OlderAgent(unittest.TestCase):
-    def test_its_jobs_are_refused_with_the_next_step(self):
-        for words in (["k3s-data", "restore", "k3s", "1@pi2"], ["offsite-work"],
-                      ["-q", "page-work", "shop"]):
-            job = subprocess.run([AGENTCTL, "--socket", "/nonexistent", *words],
-                                 capture_output=True, text=True, check=False)
-            self.assertNotEqual(job.returncode, 0)
-            self.assertEqual(job.stdout, "")
-            self.assertIn("agentctl upgrade", job.stderr)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/lib/jobs/work.h"
 
 extern const struct command status_command, members_command, net_command, apps_command,
     describe_command, top_command, cron_command, vip_command, routes_command, names_command,
@@ -87,7 +86,7 @@ const struct command *command_named(const char *name)
     for (size_t i = 0; i < SLOTS; i++)
         if (get_slot(i) != NULL && strcmp(get_slot(i)->name, name) == 0)
             return get_slot(i);
-    return job_work_find_retired(name);
+    return NULL;
 }
 
 const char *command_heading(const struct command *command)

@@ -6,7 +6,6 @@
 
 #include "agent/core/data/data.h"
 #include "agent/desired/versions.h"
-#include "proto/wire/points.h"
 
 #define SUMMARY_KEY "data"
 #define PAGE_KEY "claims/"
@@ -155,14 +154,9 @@ enum data_flag data_flag_of(const struct data *data, const struct peer *peer,
                       : find_peer_flag(data, peer, data_instance_hash(claim->instance));
 }
 
-/* A node with Covey 0.6 only reports its hold as a trouble. */
 bool data_peer_holds_app(const struct data *data, const struct peer *peer, const char *app)
 {
-    char key[RECORD_KEY_MAX];
-
-    snprintf(key, sizeof key, "trouble/" POINTS_TROUBLE "%.63s", app);
-    return flock_has_record(data->flock, peer->id, key) ||
-           find_peer_flag(data, peer, data_instance_hash(app)) == DATA_FLAG_HELD;
+    return find_peer_flag(data, peer, data_instance_hash(app)) == DATA_FLAG_HELD;
 }
 
 /* Whether a node may be waiting for all to agree on the members (check_progress,

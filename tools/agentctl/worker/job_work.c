@@ -50,26 +50,3 @@ const struct command job_work_command = {
     .hidden = true,
     .run = cmd_job_work,
 };
-
-/* Between the installation of a package and the restart of agentd, release 0.6 runs these. It
- * reports the failure, and whatever is due or stored is done by the new agentd. */
-static int refuse_older_agent(const struct context *context, int argc, char **argv)
-{
-    (void)context;
-    (void)argc;
-    (void)argv;
-    return fail_with(ERR_VERSION, "nothing was done, because the running agentd is older than this "
-                                  "agentctl. To restart it, run: agentctl upgrade");
-}
-
-const struct command *job_work_find_retired(const char *name)
-{
-    static const struct command retired = {.name = JOBS_COMMAND,
-                                           .arguments = "",
-                                           .summary = "",
-                                           .hidden = true,
-                                           .run = refuse_older_agent};
-    static const char *const names[] = {"k3s-data", "offsite-work", "page-work", NULL};
-
-    return text_list_has(names, name) ? &retired : NULL;
-}

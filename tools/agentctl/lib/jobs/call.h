@@ -1,5 +1,5 @@
 /* Submits long work to an agent, and follows it to its end. The work does not depend on agentctl.
- * Each kind keeps the route that release 0.6 has for it, so a Pi of either release can do it. */
+ * Each kind keeps the route that Covey 0.7 has for it, so a Pi of either release can do it. */
 #ifndef COVEY_AGENTCTL_LIB_JOBS_CALL_H
 #define COVEY_AGENTCTL_LIB_JOBS_CALL_H
 

@@ -9,9 +9,6 @@
 typedef int job_work(const struct context *context, const char *id, json_t *order);
 job_work points_work, offsite_work, offsite_backup_work, k3s_work, page_work, openings_work;
 
-/* The command for a @name by which agentd 0.6 starts a job, or NULL. */
-const struct command *job_work_find_retired(const char *name);
-
 /* Adds the object @members, which it releases, to the job's result. */
 void job_report_result(json_t *members);
 /* Adds one member, whose @text need not be UTF-8 and is cut to JOBS_TEXT_MAX. */

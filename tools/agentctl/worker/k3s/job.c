@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "agent/desired/backup.h"
-#include "agent/desired/versions.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -101,8 +100,7 @@ static int64_t find_newest(const struct job *job, const char *name, const char *
 
 bool job_can_hold(const struct job *job, const json_t *node)
 {
-    return !member_is(node, "name", job->node) && !member_is(node, "role", "witness") &&
-           versions_schema(member_string(node, "version")) >= SCHEMA_0_2;
+    return !member_is(node, "name", job->node) && !member_is(node, "role", "witness");
 }
 
 /* Asks the scheduler for the node that gets a copy now; NULL: none does. */

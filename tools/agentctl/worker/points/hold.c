@@ -39,8 +39,8 @@ static int check_nodes(const struct job *job, const char *app, const json_t *sta
 
     if (node != NULL)
         rc = err_set(err, ERR_CONFLICT,
-                     "%s runs on %s, which cannot stop it for a restore: it has Covey 0.5, or does "
-                     "not answer. See: agentctl members",
+                     "%s runs on %s, which does not answer, and so cannot stop it for a "
+                     "restore. See: agentctl members",
                      app, node);
     json_decref(status);
     return rc;

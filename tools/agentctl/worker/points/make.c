@@ -102,7 +102,6 @@ int make_store(const struct job *job, const json_t *label, struct err *err)
     return store_on(job, job->node, label, err);
 }
 
-/* A node with release 0.5 does not answer, and could not list the point. */
 int make_store_elsewhere(const struct job *job, const json_t *label)
 {
     json_t *states, *state;
@@ -209,7 +208,7 @@ static int add_parts(const struct job *job, json_t *label, struct err *err)
     return rc;
 }
 
-/* A node with release 0.5 refuses the label, and keeps the copy only as long as any other. */
+/* A copy without the label is kept only as long as any other. */
 static void keep_copies(const struct job *job, json_t *label)
 {
     const struct timeline *timeline = &job->survey.timeline;
