@@ -22,6 +22,7 @@ NOT_UNDER_QEMU=(unit.git unit.trial unit.cron unit.port_redirect)
 ON_DEBIAN_13=(
     lab.{proxy,https,forward_auth}                          # HAProxy
     postgres.{archive_pair,rewind,dumps,query_limits,links} # PostgreSQL and its tools
+    lab.postgres_instants                                   # its pg_control
     smartbiz.api                                           # libpq and libmicrohttpd
     lab.links_queues                                       # Redis and RabbitMQ
     lab.offsite_fire                                       # restic

@@ -256,7 +256,11 @@ static int try_instant(struct attempt *a, struct err *err)
     if (rc != ERR_NONE || a->verdict == WRITERS_BAD)
         return rc;
     check_documents(a);
-    return a->rule.first != NULL && !a->has_looked_in_pause ? check_plain_files(a, err) : ERR_NONE;
+    if (a->rule.first == NULL)
+        return ERR_NONE;
+    if (!os_look_has_same_checkpoints(a->look, search->source, a->rule.first))
+        object(a, WRITERS_BAD, NULL);
+    return a->has_looked_in_pause ? ERR_NONE : check_plain_files(a, err);
 }
 
 /* ---- the search ---- */

@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/data/copy/instant/os_postgres.h"
 #include "agent/data/copy/instant/os_sqlite.h"
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/sys/os_clock.h"
@@ -17,7 +18,8 @@
 /* In a small scope, small files are staged even if they are not recent. That saves a session. */
 #define SMALL_SCOPE_BYTES 4096
 #define SMALL_FILE_BYTES (256 << 10)
-#define FUTURE_NS 1000000000 /* a later time is from before the clock was set back */
+#define TABLE_MIN_BYTES (4 << 20) /* a smaller one is staged as any file */
+#define FUTURE_NS 1000000000      /* a later time is from before the clock was set back */
 
 const char *const look_log_suffixes[LOOK_LOGS] = {"-wal", "-journal"};
 static const char *const companions[] = {"-wal", "-journal", "-shm"};
@@ -30,6 +32,16 @@ uint64_t os_look_stamp(void)
 
     (void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
     return now.tv_sec > 0 ? (uint64_t)fingerprint_nanoseconds(now) : 0;
+}
+
+bool os_look_is_born_before(int dir, const char *name, uint64_t stamp)
+{
+    struct statx found;
+
+    if (statx(dir, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW, STATX_BTIME, &found) != 0 ||
+        (found.stx_mask & STATX_BTIME) == 0)
+        return false;
+    return found.stx_btime.tv_sec * 1000 * NS_PER_MS + found.stx_btime.tv_nsec < (int64_t)stamp;
 }
 
 static bool has_changed_since(const struct stat *st, uint64_t stamp)
@@ -252,6 +264,21 @@ static enum look_role choose_recent_role(struct walk *walk, const struct tree_en
     return LOOK_STAGED;
 }
 
+/* A second instant can leave a table if the receiver has it as at the first look, or later. */
+static enum look_role choose_table_role(const struct walk *walk, const struct tree_entry *entry,
+                                        int64_t checkpoint)
+{
+    const struct look *first = walk->rule->first;
+    bool is_received;
+
+    if (first == NULL)
+        return LOOK_PLAIN;
+    /* One with an earlier change has come by a rename. */
+    is_received = os_look_is_born_before(entry->dir, entry->name, first->stamp) &&
+                  has_changed_since(&entry->stat, first->stamp);
+    return is_received && checkpoint < (int64_t)first->stamp ? LOOK_TABLE : LOOK_STAGED;
+}
+
 static enum look_role choose_role(struct walk *walk, const struct tree_entry *entry, bool changed,
                                   bool is_recent)
 {
@@ -301,7 +328,12 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
     bool changed = is_changed(walk, entry);
     bool is_changed_file = changed && S_ISREG(entry->stat.st_mode);
     bool is_recent = is_changed_file && may_hide_change(&entry->stat, recent);
-    enum look_role role = choose_role(walk, entry, changed, is_recent);
+    int64_t checkpoint;
+    bool is_table = is_changed_file && walk->rule->staging == LOOK_STAGES_ALL &&
+                    entry->stat.st_size >= TABLE_MIN_BYTES &&
+                    os_postgres_logs_table(walk->source->path, entry->path, &checkpoint);
+    enum look_role role = is_table ? choose_table_role(walk, entry, checkpoint)
+                                   : choose_role(walk, entry, changed, is_recent);
     bool is_read_in_place = role == LOOK_PLAIN || role == LOOK_LARGE;
     /* Without a stamp every file has changed, and the receiver needs no list of them. */
     bool is_listed =
@@ -310,6 +342,8 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
     if (walk->rule->first == NULL && walk->databases + walk->staged_files > LOOK_DATABASES_MAX)
         return err_set(err, ERR_LIMIT, "it has more than %d SQLite files: set backup.stop: true",
                        LOOK_DATABASES_MAX);
+    if (is_table && role == LOOK_STAGED && walk->rule->may_decline)
+        return err_set(err, ERR_CONFLICT, "%.200s must be read again", entry->path);
     if (role == LOOK_PLAIN)
         hashes_add(&look->versions, hash_version(entry));
     else
@@ -472,6 +506,18 @@ bool os_look_has_same_names(const struct look *look, const struct look_source *s
         if (e->role == LOOK_DIRECTORY && !is_same_directory(look, source->top, e->path, &e->stat))
             return false;
     return is_same_directory(look, source->top, ".", &look->top);
+}
+
+bool os_look_has_same_checkpoints(const struct look *look, const struct look_source *source,
+                                  const struct look *first)
+{
+    int64_t checkpoint;
+
+    for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++)
+        if (e->role == LOOK_TABLE && (!os_postgres_logs_table(source->path, e->path, &checkpoint) ||
+                                      checkpoint >= (int64_t)first->stamp))
+            return false;
+    return true;
 }
 
 struct comparison {

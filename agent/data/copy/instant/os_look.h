@@ -61,7 +61,8 @@ struct look_rule {
     const void *context;
     /* For the second instant: the look of the first. All that differs from it is staged. */
     const struct look *first;
-    mono_t deadline; /* MONO_ZERO: none */
+    bool may_decline; /* rather than stage one of PostgreSQL, that look fails with ERR_CONFLICT */
+    mono_t deadline;  /* MONO_ZERO: none */
 };
 
 enum look_role {
@@ -71,6 +72,7 @@ enum look_role {
     LOOK_STAGED,
     LOOK_DATABASE, /* a SQLite file that is staged together with its logs */
     LOOK_SNAPSHOT,
+    LOOK_TABLE, /* of PostgreSQL, which a second instant leaves as it was read: see os_postgres.h */
 };
 
 struct look_entry {
@@ -107,6 +109,8 @@ struct look {       /* starts as {0} */
 };
 
 uint64_t os_look_stamp(void);
+/* Of @name in the directory @dir, or with "" of @dir itself. False if its disk does not tell. */
+bool os_look_is_born_before(int dir, const char *name, uint64_t stamp);
 uint64_t look_hash_name(const char *path, mode_t mode);
 bool look_is_same_version(const struct stat *a, const struct stat *b);
 
@@ -129,7 +133,7 @@ static inline bool look_is_followed(const struct look *look)
 }
 
 /* Replaces @look, which the caller frees after an error too. Errors: ERR_LIMIT, ERR_NOMEM,
- * ERR_TIMEOUT, and those of os_folder_walk and os_scope_ask. */
+ * ERR_TIMEOUT, ERR_CONFLICT, and those of os_folder_walk and os_scope_ask. */
 int os_look_take(struct look *look, const struct look_source *source, const struct look_rule *rule,
                  struct err *err);
 void look_free(struct look *look); /* leaves {0} */
@@ -138,6 +142,10 @@ void look_free(struct look *look); /* leaves {0} */
  * for the watcher until @deadline, which may be MONO_ZERO. */
 bool os_look_has_same_names(const struct look *look, const struct look_source *source,
                             mono_t deadline);
+
+/* Whether no checkpoint has ended for the tables of the second look @look since @first began. */
+bool os_look_has_same_checkpoints(const struct look *look, const struct look_source *source,
+                                  const struct look *first);
 
 struct look_review {
     bool holds;        /* the directories and plain files are as in the look */

@@ -1,5 +1,4 @@
-/* Both ends of the socket are on one machine. A question is a uint64_t, and an answer is a struct
- * answer and the paths. */
+/* Both ends of the socket are on one machine. An answer is a struct answer and the paths. */
 #include "agent/data/copy/instant/os_scope.h"
 
 #include <errno.h>
@@ -7,6 +6,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -19,7 +19,7 @@
 
 struct answer {
     uint64_t stamp; /* 0: there is no scope */
-    uint64_t namings, size;
+    uint64_t number, namings, size;
     struct scope_rest rest;
 };
 
@@ -124,41 +124,57 @@ int os_scope_find_socket(const char *run_dir, const char *instance, struct socka
     return dir;
 }
 
-static int receive(int watcher, void *bytes, size_t size, mono_t deadline)
+static bool await_input(int watcher, mono_t deadline)
 {
-    for (size_t done = 0; done < size;) {
-        int64_t left_ms = mono_diff(deadline, os_clock_now());
-        struct pollfd input = {.fd = watcher, .events = POLLIN};
-        ssize_t count;
+    int64_t left_ms = mono_diff(deadline, os_clock_now());
 
-        if (left_ms <= 0 || poll(&input, 1, (int)left_ms) <= 0) {
-            (void)shutdown(watcher, SHUT_RDWR); /* a late answer must not pass for the next one */
-            return ERR_TIMEOUT;
-        }
-        count = read(watcher, (char *)bytes + done, size - done);
+    return left_ms > 0 &&
+           poll(&(struct pollfd){.fd = watcher, .events = POLLIN}, 1, (int)left_ms) > 0;
+}
+
+static bool receive(int watcher, void *bytes, size_t size)
+{
+    mono_t deadline = mono_add(os_clock_now(), SCOPE_WAIT_MS);
+
+    for (size_t done = 0; done < size;) {
+        ssize_t count =
+            await_input(watcher, deadline) ? read(watcher, (char *)bytes + done, size - done) : -1;
+
         if (count <= 0)
-            return ERR_BUSY;
+            return false;
         done += (size_t)count;
     }
-    return ERR_NONE;
+    return true;
+}
+
+static int receive_answer(int watcher, mono_t deadline, struct answer *answer, struct text *paths)
+{
+    if (!await_input(watcher, deadline))
+        return ERR_TIMEOUT;
+    if (receive(watcher, answer, sizeof *answer) && text_reserve(paths, (size_t)answer->size) &&
+        receive(watcher, paths->data, (size_t)answer->size))
+        return ERR_NONE;
+    (void)shutdown(watcher, SHUT_RDWR); /* its rest must not pass for the next answer */
+    return ERR_BUSY;
 }
 
 int os_scope_ask(int watcher, uint64_t known, mono_t deadline, struct scope *scope, struct err *err)
 {
+    struct scope_question question = {.known = known};
     struct answer answer = {0};
     int rc = ERR_BUSY;
 
     *scope = (struct scope){0};
     if (mono_is_zero(deadline))
-        deadline = mono_add(os_clock_now(), SCOPE_WAIT_MS);
-    if (os_send_all(watcher, &known, sizeof known))
-        rc = receive(watcher, &answer, sizeof answer, deadline);
-    if (rc == ERR_NONE && (answer.stamp == 0 || !text_reserve(&scope->paths, (size_t)answer.size)))
-        rc = ERR_BUSY;
-    if (rc == ERR_NONE)
-        rc = receive(watcher, scope->paths.data, (size_t)answer.size, deadline);
-    if (rc != ERR_NONE)
-        return err_set(err, rc,
+        deadline = mono_add(os_clock_now(), SCOPE_ANSWER_MS);
+    if (getentropy(&question.number, sizeof question.number) == 0 &&
+        os_send_all(watcher, &question, sizeof question)) {
+        do
+            rc = receive_answer(watcher, deadline, &answer, &scope->paths);
+        while (rc == ERR_NONE && answer.number != question.number);
+    }
+    if (rc != ERR_NONE || answer.stamp == 0)
+        return err_set(err, rc == ERR_TIMEOUT ? rc : ERR_BUSY,
                        "its changes could not be followed. The next try compares all files");
     scope->paths.size = (size_t)answer.size;
     scope->stamp = answer.stamp;
@@ -185,12 +201,13 @@ int os_scope_open(const char *run_dir, const char *instance, uint64_t known, boo
     return watcher;
 }
 
-bool os_scope_answer(int sender, const struct scope *scope)
+bool os_scope_answer(int sender, const struct scope_question *question, const struct scope *scope)
 {
-    struct answer answer = {0};
+    struct answer answer = {.number = question->number};
 
     if (scope != NULL)
-        answer = (struct answer){scope->stamp, scope->namings, scope->paths.size, scope->rest};
+        answer = (struct answer){scope->stamp, question->number, scope->namings, scope->paths.size,
+                                 scope->rest};
     return os_send_all(sender, &answer, sizeof answer) &&
            (scope == NULL || os_send_all(sender, scope->paths.data, scope->paths.size));
 }

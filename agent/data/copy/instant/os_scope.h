@@ -13,7 +13,8 @@
 
 #define SCOPE_PATHS_MAX 20000 /* at a round's start; with more, it takes the whole folder */
 #define SCOPE_PATH_MAX (PATH_MAX - 32) /* bytes, so that a message holds a path and its stamp */
-#define SCOPE_WAIT_MS 30000            /* for the other end of the watcher's socket */
+#define SCOPE_WAIT_MS 30000            /* for the rest of an answer that has begun */
+#define SCOPE_ANSWER_MS 1800000        /* for its beginning: the watcher may be scanning */
 #define SCOPE_NOW UINT64_MAX           /* a stamp since which nothing has changed */
 
 struct scope_rest { /* the sums of all other entries */
@@ -42,6 +43,11 @@ int os_scope_walk(int top, const struct text *paths, scope_visitor *visit, void 
 
 /* ---- the watcher's socket. A transfer has one connection, and each question is a stamp ---- */
 
+struct scope_question {
+    uint64_t known;
+    uint64_t number; /* its answer repeats it, because the answer to an earlier one may be late */
+};
+
 /* Sets @address. That is valid until the caller closes the result, which is -1 after a failure. */
 int os_scope_find_socket(const char *run_dir, const char *instance, struct sockaddr_un *address);
 
@@ -57,6 +63,6 @@ int os_scope_ask(int watcher, uint64_t known, mono_t deadline, struct scope *sco
                  struct err *err);
 
 /* For the watcher. A @scope of NULL says that there is none. False: the transfer has ended. */
-bool os_scope_answer(int sender, const struct scope *scope);
+bool os_scope_answer(int sender, const struct scope_question *question, const struct scope *scope);
 
 #endif

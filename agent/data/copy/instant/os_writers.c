@@ -12,6 +12,7 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "agent/data/copy/instant/os_postgres.h"
 #include "agent/data/copy/request.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/id.h"
@@ -21,7 +22,6 @@
                      */
 #define NOTE_MAX 64 /* bytes of the line "PATH-HASH INODE SIZE LASTING" */
 #define POLL_MS 2
-#define NS_PER_S INT64_C(1000000000)
 #define SPIN_MS 20   /* after a file was closed: the kernel reports that before it is complete */
 #define MISSES_MAX 3 /* of its closed moments, after which there is no more sleep in between */
 
@@ -185,39 +185,19 @@ static void note_size(struct file *file, const struct stat *st)
     file->size = (uint64_t)st->st_size;
 }
 
-/* PostgreSQL recovers from any instant. Its many processes keep closing its files, so each copy
- * would wait for them anew. */
-static bool is_of_postgres(const struct look_source *source, const char *path)
-{
-    char control[PATH_MAX];
-    struct stat st;
-
-    for (const char *name = path; name != NULL; name = strchr(name + 1, '/')) {
-        int length = (int)(name - path) + (name != path);
-
-        if (os_path_format(control, NULL, "%.*sglobal/pg_control", length, path) == ERR_NONE &&
-            os_tree_stat(source->path, control, &st))
-            return true;
-    }
-    return false;
-}
-
 /* A look at a scope lacks most names, so the time of the file's creation must tell too. */
 static bool is_new(const struct writers *w, int fd, const char *path)
 {
-    struct statx found;
-    bool has_birth = statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &found) == 0 &&
-                     (found.stx_mask & STATX_BTIME) != 0;
-    bool is_older = has_birth && found.stx_btime.tv_sec * NS_PER_S + found.stx_btime.tv_nsec <
-                                     (int64_t)w->first_stamp;
-
-    return !is_older && !hashes_have(&w->first_names, look_hash_name(path, S_IFREG));
+    return !hashes_have(&w->first_names, look_hash_name(path, S_IFREG)) &&
+           !os_look_is_born_before(fd, "", w->first_stamp);
 }
 
 static enum writers_verdict judge_open(struct writers *w, struct file *file, int fd,
                                        const struct look_entry *entry)
 {
-    if (w->takes_any_moment || is_of_postgres(w->source, entry->path))
+    /* PostgreSQL recovers from any instant. Its many processes keep closing its files, so each copy
+     * would wait for them anew. */
+    if (w->takes_any_moment || os_postgres_owns(w->source->path, entry->path))
         return WRITERS_GOOD;
     /* A new file replaces nothing, and uploads may follow each other without a pause. */
     if (is_new(w, fd, entry->path))

@@ -440,16 +440,11 @@ static int serve_sessions(struct sender *s, struct err *err)
     return rc == ERR_NONE ? check_same_source(s, err) : rc;
 }
 
-/* Everything that differs from the first look is staged now, so nothing can change under rsync. */
 static int send_second_instant(struct sender *s, struct err *err)
 {
     const struct look *look = &s->second;
-    int rc;
+    int rc = s->source.has_scope ? send_scope(s, look, err) : ERR_NONE;
 
-    s->rule.first = &s->look;
-    rc = find_instant(s, &s->second, err);
-    if (rc == ERR_NONE && s->source.has_scope)
-        rc = send_scope(s, look, err);
     for (size_t i = 0; rc == ERR_NONE && i < look->count; i++)
         if (look_is_staged(&look->entries[i]))
             rc = relay_send(s->transfer->relay, RELAY_CHANGED, look->entries[i].path, err);
@@ -485,23 +480,36 @@ static int review_look(struct sender *s, bool *is_instant, struct err *err)
 }
 
 /* Limits the next look to what has changed since the last one, if the watcher can tell that.
- * Returns the number of those paths, or else 0. */
-static size_t narrow_scope(struct sender *s)
+ * Then sets the number of those paths. */
+static bool narrow_scope(struct sender *s, size_t *count)
 {
     /* A write through a mapping can hide behind one that the watcher has found just before. */
     uint64_t since = s->look.scope.stamp - 1;
     struct scope scope = {0};
-    size_t count = 0;
-
     /* A database without a snapshot must be staged, even if it has not changed. */
-    if (look_is_followed(&s->look) && !s->look.lacks_snapshot &&
-        os_scope_ask(s->source.watcher, since, MONO_ZERO, &scope, NULL) == ERR_NONE) {
+    bool is_narrowed = look_is_followed(&s->look) && !s->look.lacks_snapshot &&
+                       os_scope_ask(s->source.watcher, since, MONO_ZERO, &scope, NULL) == ERR_NONE;
+
+    if (is_narrowed) {
         s->source.has_scope = true;
         s->source.known = since;
-        count = scope_count_paths(&scope);
+        *count = scope_count_paths(&scope);
     }
     text_free(&scope.paths);
-    return count;
+    return is_narrowed;
+}
+
+/* It stages all that differs from the last look, so nothing can change under rsync. With
+ * @may_decline, ERR_CONFLICT says that this is too much for a pause. */
+static int find_second_instant(struct sender *s, bool may_decline, struct err *err)
+{
+    size_t count = 0;
+
+    s->rule.first = &s->look;
+    s->rule.may_decline = narrow_scope(s, &count) && may_decline;
+    if (s->rule.may_decline && count > LOOK_PAUSE_PATHS_MAX)
+        return err_set(err, ERR_CONFLICT, "%zu paths have changed", count);
+    return find_instant(s, &s->second, err);
 }
 
 static int send_next_look(struct sender *s, struct err *err)
@@ -510,21 +518,22 @@ static int send_next_look(struct sender *s, struct err *err)
 
     s->rule.known = s->source.known;
     s->rule.twin = 0;
+    s->rule.first = NULL;
     if (rc == ERR_NONE)
         rc = find_instant(s, &s->look, err);
     return rc == ERR_NONE ? send_look(s, err) : rc;
 }
 
-/* A second instant stages all that has changed, in a pause. While that is much, another plan brings
- * the receiver closer first. */
+/* While too much has changed for a second instant, another plan brings the receiver closer. */
 static int complete_instant(struct sender *s, struct err *err)
 {
     bool is_instant;
     int rc = review_look(s, &is_instant, err);
 
     for (unsigned plans = 1; rc == ERR_NONE && !is_instant; plans++) {
-        if (narrow_scope(s) <= LOOK_PAUSE_PATHS_MAX || plans == PLANS_MAX)
-            return send_second_instant(s, err);
+        rc = find_second_instant(s, plans < PLANS_MAX, err);
+        if (rc != ERR_CONFLICT || !s->rule.may_decline)
+            return rc == ERR_NONE ? send_second_instant(s, err) : rc;
         rc = send_next_look(s, err);
         if (rc == ERR_NONE)
             rc = review_look(s, &is_instant, err);

@@ -161,10 +161,10 @@ static void answer_sender(struct watcher *w, struct sender *sender)
     struct scope scope = {.stamp = os_look_stamp()};
     size_t paths_max = sender->has_asked ? TABLE_ROWS_MAX : SCOPE_PATHS_MAX;
     char path[PATH_MAX];
-    uint64_t known;
+    struct scope_question question;
     bool is_tracked, has_scope;
 
-    if (recv(sender->fd, &known, sizeof known, MSG_DONTWAIT) != sizeof known) {
+    if (recv(sender->fd, &question, sizeof question, MSG_DONTWAIT) != sizeof question) {
         end_sender(w, sender);
         return;
     }
@@ -172,12 +172,12 @@ static void answer_sender(struct watcher *w, struct sender *sender)
     if (!sender->has_asked) {
         sender->has_asked = true;
         sender->first = is_tracked ? scope.stamp : 0;
-        if (known != SCOPE_NOW)
-            begin_round(w, sender, known);
+        if (question.known != SCOPE_NOW)
+            begin_round(w, sender, question.known);
     }
-    has_scope = is_tracked && knows_changes_since(sender, known) &&
-                tracker_list(&w->tracker, known, paths_max, &scope);
-    if (!os_scope_answer(sender->fd, has_scope ? &scope : NULL))
+    has_scope = is_tracked && knows_changes_since(sender, question.known) &&
+                tracker_list(&w->tracker, question.known, paths_max, &scope);
+    if (!os_scope_answer(sender->fd, &question, has_scope ? &scope : NULL))
         end_sender(w, sender);
     text_free(&scope.paths);
 }
