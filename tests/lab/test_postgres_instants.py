@@ -6,8 +6,8 @@ import signal
 import subprocess
 import threading
 import time
-from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import flock
 from test_data_transfer import MIB
@@ -17,6 +17,7 @@ PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"))
 SCALE = 1  # the accounts take 13 MB
 BALANCED = """select sum(abalance) = (select sum(delta) from pgbench_history), count(*)
               from pgbench_accounts"""
+TRANSFERS = "select count(*) from pgbench_history"
 # It writes to most pages, and leaves the sum of the balances as it is.
 REWRITE = "update pgbench_accounts set abalance = abalance + aid % 200 - 50 where aid % 100 = 0"
 # Few buffers, so that the table's file changes all the time.
@@ -73,7 +74,7 @@ class Tables(InstantTest):
         self.watch()
         return server
 
-    def copy_amid(self, server: Server, statement: str, **options: Callable[..., str] | int) -> bool:
+    def copy_amid(self, server: Server, statement: str, **options: Any) -> bool:
         """Makes a copy. When rsync has read the table, that is written and `statement` runs.
         Returns whether the table was in a stage."""
         name = f"read last/{time.monotonic()}"
@@ -100,13 +101,13 @@ class Tables(InstantTest):
         self.assertTrue(once.locked())
         return bool(stages)
 
-    def expect_whole(self, files: Path, transfers: str) -> None:
+    def expect_whole(self, files: Path, transfers: int) -> None:
         opened = self.top / "opened"
         flock.run("cp", "--archive", files / "pgdata", opened)
         (opened / "postmaster.pid").unlink()
         with Server(opened, self.top / "other sockets", "fsync=off") as server:
             self.assertEqual(server.ask(BALANCED), f"t|{SCALE * 100000}")
-            self.assertEqual(server.ask(f"select count(*) >= {transfers} from pgbench_history"), "t")
+            self.assertGreaterEqual(int(server.ask(TRANSFERS)), transfers)
             flock.run(*server.client("pg_amcheck", "--install-missing", "--heapallindexed",
                                      "--table=pgbench_accounts", "postgres"))
         shutil.rmtree(opened)
@@ -115,7 +116,7 @@ class Tables(InstantTest):
         server = self.serve()
         # After a checkpoint, the log would not repair what was read before it.
         for statement in ("select 1", "checkpoint"):
-            transfers = server.ask("select count(*) from pgbench_history")
+            transfers = int(server.ask(TRANSFERS))
             self.assertFalse(self.copy_amid(server, statement, make_order=self.order_round))
             self.expect_whole(self.whole(), transfers)
         self.assertFalse(self.copy_amid(server, "checkpoint", live=1))
@@ -124,7 +125,7 @@ class Tables(InstantTest):
     def test_a_table_is_staged_if_the_log_may_lack_its_changes(self) -> None:
         server = self.serve("wal_level=minimal", "max_wal_senders=0")
         self.assertTrue(self.copy_amid(server, "select 1", make_order=self.order_round))
-        self.expect_whole(self.whole(), "1")
+        self.expect_whole(self.whole(), 1)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/instant/json_shape.h"
+#include "agent/data/copy/instant/os_review.h"
 #include "agent/supervisor/process/os_freezer.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/backoff.h"

@@ -50,7 +50,7 @@ static bool has_changed_since(const struct stat *st, uint64_t stamp)
 }
 
 /* The clock moves in ticks, so a second change within one tick leaves the same time. */
-static bool may_hide_change(const struct stat *st, uint64_t stamp)
+bool os_look_may_hide_change(const struct stat *st, uint64_t stamp)
 {
     return has_changed_since(st, stamp) && !has_changed_since(st, os_look_stamp() + FUTURE_NS);
 }
@@ -112,7 +112,7 @@ static bool is_database(const struct tree_entry *entry)
 }
 
 /* Whether @entry is a log of a SQLite file, or the index of one. It goes with that file. */
-static bool is_companion(const struct tree_entry *entry)
+bool os_look_is_companion(const struct tree_entry *entry)
 {
     char name[NAME_MAX + 1] = "";
     struct tree_entry database = {.dir = entry->dir, .name = name, .path = entry->path};
@@ -127,17 +127,17 @@ static bool is_companion(const struct tree_entry *entry)
 
 /* A database in WAL mode changes without a change of its own file. The log is looked for first, so
  * that no upload is opened. */
-static bool is_database_with_log(const struct tree_entry *entry)
+bool os_look_is_database_with_log(const struct tree_entry *entry)
 {
     return os_sqlite_has_pages(entry) && os_sqlite_has_log(entry) && is_database(entry);
 }
 
-static uint64_t hash_version(const struct tree_entry *entry)
+uint64_t look_hash_version(const struct tree_entry *entry)
 {
     return hash64_mix(hash64_string(entry->path), hash_status(&entry->stat));
 }
 
-static bool is_left_out(const struct look_source *source, const struct tree_entry *entry)
+bool os_look_leaves_out(const struct look_source *source, const struct tree_entry *entry)
 {
     return os_layer_is_cache(&source->caches, entry->path) || S_ISCHR(entry->stat.st_mode) ||
            S_ISBLK(entry->stat.st_mode);
@@ -219,8 +219,8 @@ static bool is_changed(struct walk *walk, const struct tree_entry *entry)
     bool has_older_time = fingerprint_nanoseconds(st->st_mtim) < (int64_t)rule->twin;
 
     if (rule->first != NULL)
-        return !hashes_have(&rule->first->versions, hash_version(entry)) ||
-               may_hide_change(st, rule->first->stamp);
+        return !hashes_have(&rule->first->versions, look_hash_version(entry)) ||
+               os_look_may_hide_change(st, rule->first->stamp);
     if (S_ISREG(st->st_mode) &&
         (is_in_moved || (has_changed_at_path(walk, entry, rule->twin) && has_older_time)))
         walk->look->twin_misleads = true;
@@ -289,7 +289,7 @@ static enum look_role choose_role(struct walk *walk, const struct tree_entry *en
 
     if (staging == LOOK_STAGES_NOTHING)
         return LOOK_PLAIN;
-    if (changed ? is_database(entry) : is_database_with_log(entry)) {
+    if (changed ? is_database(entry) : os_look_is_database_with_log(entry)) {
         walk->databases++;
         return choose_database_role(walk, entry);
     }
@@ -327,7 +327,7 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
     uint64_t recent = look->stamp - (uint64_t)LOOK_RECENT_MS * NS_PER_MS;
     bool changed = is_changed(walk, entry);
     bool is_changed_file = changed && S_ISREG(entry->stat.st_mode);
-    bool is_recent = is_changed_file && may_hide_change(&entry->stat, recent);
+    bool is_recent = is_changed_file && os_look_may_hide_change(&entry->stat, recent);
     int64_t checkpoint;
     bool is_table = is_changed_file && walk->rule->staging == LOOK_STAGES_ALL &&
                     entry->stat.st_size >= TABLE_MIN_BYTES &&
@@ -345,7 +345,7 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
     if (is_table && role == LOOK_STAGED && walk->rule->may_decline)
         return err_set(err, ERR_CONFLICT, "%.200s must be read again", entry->path);
     if (role == LOOK_PLAIN)
-        hashes_add(&look->versions, hash_version(entry));
+        hashes_add(&look->versions, look_hash_version(entry));
     else
         hashes_add(&look->apart, hash64_string(entry->path));
     if (changed && is_read_in_place)
@@ -387,14 +387,14 @@ static int take_entry(void *context, const struct tree_entry *entry, struct err 
     if (!mono_is_zero(walk->rule->deadline) && mono_reached(os_clock_now(), walk->rule->deadline))
         return err_set(err, ERR_TIMEOUT, "the folder has too many files");
     count_entry(walk, entry);
-    if (is_left_out(walk->source, entry) ||
-        (walk->rule->staging != LOOK_STAGES_NOTHING && is_companion(entry)))
+    if (os_look_leaves_out(walk->source, entry) ||
+        (walk->rule->staging != LOOK_STAGES_NOTHING && os_look_is_companion(entry)))
         return ERR_NONE;
     hashes_add(&look->names, look_hash_name(entry->path, st->st_mode));
     if (S_ISDIR(st->st_mode)) {
         if (!walk->source->has_scope)
             note_directory(walk, entry);
-        hashes_add(&look->versions, hash_version(entry));
+        hashes_add(&look->versions, look_hash_version(entry));
         look->has_plain_changes |= has_changed_since(st, walk->rule->known);
         return add_entry(walk, entry, LOOK_DIRECTORY, false, err);
     }
@@ -473,171 +473,4 @@ void look_free(struct look *look)
     hashes_free(&look->apart);
     hashes_free(&look->finished);
     *look = (struct look){0};
-}
-
-/* ---- comparing the folder with a look ---- */
-
-static bool is_same_directory(const struct look *look, int top, const char *path,
-                              const struct stat *before)
-{
-    struct stat now;
-
-    return os_fstatat(top, path, &now, AT_SYMLINK_NOFOLLOW) == 0 && now.st_ino == before->st_ino &&
-           fingerprint_nanoseconds(now.st_ctim) == fingerprint_nanoseconds(before->st_ctim) &&
-           !may_hide_change(&now, look->stamp);
-}
-
-static bool has_same_namings(const struct look *look, const struct look_source *source,
-                             mono_t deadline)
-{
-    struct scope now;
-    int rc = os_scope_ask(source->watcher, SCOPE_NOW, deadline, &now, NULL);
-
-    text_free(&now.paths);
-    return rc == ERR_NONE && now.namings == look->scope.namings;
-}
-
-bool os_look_has_same_names(const struct look *look, const struct look_source *source,
-                            mono_t deadline)
-{
-    if (look_is_followed(look))
-        return has_same_namings(look, source, deadline);
-    for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++)
-        if (e->role == LOOK_DIRECTORY && !is_same_directory(look, source->top, e->path, &e->stat))
-            return false;
-    return is_same_directory(look, source->top, ".", &look->top);
-}
-
-bool os_look_has_same_checkpoints(const struct look *look, const struct look_source *source,
-                                  const struct look *first)
-{
-    int64_t checkpoint;
-
-    for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++)
-        if (e->role == LOOK_TABLE && (!os_postgres_logs_table(source->path, e->path, &checkpoint) ||
-                                      checkpoint >= (int64_t)first->stamp))
-            return false;
-    return true;
-}
-
-struct comparison {
-    const struct look *look;
-    const struct look_source *source;
-    struct look_review *review;
-    size_t unchanged;
-};
-
-static int compare_entry(void *context, const struct tree_entry *entry, struct err *err)
-{
-    struct comparison *c = context;
-    bool is_directory = S_ISDIR(entry->stat.st_mode);
-    bool is_same = hashes_have(&c->look->versions, hash_version(entry));
-
-    (void)err;
-    if (is_left_out(c->source, entry) || is_companion(entry))
-        return WALK_SKIP;
-    if (!is_directory && hashes_have(&c->look->apart, hash64_string(entry->path)))
-        return ERR_NONE;
-    if (is_same && !is_directory)
-        is_same = !may_hide_change(&entry->stat, c->look->stamp) && !is_database_with_log(entry);
-    if (is_same) {
-        c->unchanged++;
-        return ERR_NONE;
-    }
-    c->review->holds = false;
-    snprintf(c->review->changed, sizeof c->review->changed, "%.100s", entry->path);
-    return ERR_NONE;
-}
-
-static int compare_change(void *context, const struct tree_entry *entry, uint64_t changed_at,
-                          struct err *err)
-{
-    (void)changed_at;
-    return compare_entry(context, entry, err);
-}
-
-/* A scope only grows. So if the rest has as many entries as before, none of them has changed. */
-static int review_scope(struct comparison *c, struct err *err)
-{
-    const struct look_source *source = c->source;
-    struct scope now;
-    int rc = os_scope_ask(source->watcher, source->known, MONO_ZERO, &now, err);
-
-    c->review->holds = now.rest.entries == c->look->scope.rest.entries;
-    if (rc == ERR_NONE)
-        rc = os_scope_walk(source->top, &now.paths, compare_change, c, err);
-    text_free(&now.paths);
-    return rc;
-}
-
-int os_look_review(const struct look *look, const struct look_source *source,
-                   struct look_review *review, struct err *err)
-{
-    struct comparison c = {look, source, review, 0};
-    int rc;
-
-    *review = (struct look_review){.holds = true};
-    rc = source->has_scope ? review_scope(&c, err)
-                           : os_folder_walk(source->top, 0, compare_entry, &c, err);
-    review->holds = review->holds && c.unchanged == look->versions.count;
-    return rc;
-}
-
-/* ---- large files ---- */
-
-/* Reads as many bytes as @entry had in the look. False: it is another file now, or shorter. */
-static bool read_large(const struct look_source *source, const struct look_entry *entry,
-                       struct tree_digest *content)
-{
-    int fd = os_tree_open(source->path, entry->path);
-    struct stat now;
-    bool is_read;
-
-    if (fd < 0)
-        return false;
-    is_read = os_fstat(fd, &now) == 0 && now.st_ino == entry->stat.st_ino &&
-              now.st_size >= entry->stat.st_size &&
-              os_tree_hash_file(fd, entry->stat.st_size, content);
-    close(fd);
-    return is_read;
-}
-
-void os_look_read_large(struct look *look, const struct look_source *source)
-{
-    for (struct look_entry *e = look->entries; e < look->entries + look->count; e++)
-        if (e->role == LOOK_LARGE)
-            (void)read_large(source, e, &e->content); /* else the review finds another content */
-}
-
-static bool has_only_grown(const struct look_source *source, const struct look_entry *entry,
-                           const struct stat *now)
-{
-    struct tree_digest content = {{0}};
-
-    return now->st_size > entry->stat.st_size && read_large(source, entry, &content) &&
-           memcmp(&content, &entry->content, sizeof content) == 0;
-}
-
-bool os_look_review_large(struct look *look, const struct look_source *source)
-{
-    bool are_whole = true;
-
-    for (const struct look_entry *e = look->entries; e < look->entries + look->count; e++) {
-        const struct tree_entry as_seen = {.path = e->path, .stat = e->stat};
-        struct stat now;
-        bool exists;
-
-        if (e->role != LOOK_LARGE)
-            continue;
-        exists = os_tree_stat(source->path, e->path, &now);
-        if (exists && look_is_same_version(&now, &e->stat) && !may_hide_change(&now, look->stamp))
-            hashes_add(&look->versions, hash_version(&as_seen));
-        else if (exists && has_only_grown(source, e, &now))
-            hashes_add(&look->finished, hash64_string(e->path));
-        else
-            are_whole = false;
-    }
-    hashes_sort(&look->versions);
-    hashes_sort(&look->finished);
-    return are_whole;
 }

@@ -138,28 +138,12 @@ int os_look_take(struct look *look, const struct look_source *source, const stru
                  struct err *err);
 void look_free(struct look *look); /* leaves {0} */
 
-/* Whether no directory has gained or lost an entry since @look. It reads no directory, and waits
- * for the watcher until @deadline, which may be MONO_ZERO. */
-bool os_look_has_same_names(const struct look *look, const struct look_source *source,
-                            mono_t deadline);
-
-/* Whether no checkpoint has ended for the tables of the second look @look since @first began. */
-bool os_look_has_same_checkpoints(const struct look *look, const struct look_source *source,
-                                  const struct look *first);
-
-struct look_review {
-    bool holds;        /* the directories and plain files are as in the look */
-    char changed[128]; /* unless it holds: the beginning of a path, or "" for a removal */
-};
-
-/* Errors: those of os_folder_walk and os_scope_ask. */
-int os_look_review(const struct look *look, const struct look_source *source,
-                   struct look_review *review, struct err *err);
-
-/* The first reads the large files before they are sent. The second does so again afterwards, if
- * they have changed, and returns whether all have only grown. It notes those as finished. */
-void os_look_read_large(struct look *look, const struct look_source *source);
-bool os_look_review_large(struct look *look, const struct look_source *source);
+/* How a look judges one entry. */
+uint64_t look_hash_version(const struct tree_entry *entry); /* as in .versions */
+bool os_look_may_hide_change(const struct stat *st, uint64_t stamp);
+bool os_look_leaves_out(const struct look_source *source, const struct tree_entry *entry);
+bool os_look_is_companion(const struct tree_entry *entry);
+bool os_look_is_database_with_log(const struct tree_entry *entry);
 
 /* Makes the next write through a mapping of @fd change the times of that file. */
 void os_look_clean_pages(int fd);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/instant/os_instant.h"
+#include "agent/data/copy/instant/os_review.h"
 #include "agent/data/copy/os_bases.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_current.h"
