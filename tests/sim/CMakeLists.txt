@@ -61,6 +61,12 @@ target_link_libraries(sim_restore PRIVATE covey_restore)
 add_test(NAME sim.restore-steps COMMAND sim_restore)
 set_tests_properties(sim.restore-steps PROPERTIES LABELS sim TIMEOUT 300)
 
+add_executable(sim_relocation sim_relocation.c ${PROJECT_SOURCE_DIR}/agent/data/roots/plan.c
+               ${PROJECT_SOURCE_DIR}/agent/data/roots/steps.c)
+target_link_libraries(sim_relocation PRIVATE covey_base)
+add_test(NAME sim.relocation-steps COMMAND sim_relocation)
+set_tests_properties(sim.relocation-steps PROPERTIES LABELS sim TIMEOUT 300)
+
 # Whole nodes.
 add_executable(covey-sim covey_sim.c scenario_table.c scenarios.c faults.c cluster.c cluster_agent.c
   cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c scenarios_pushes.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c cluster_store.c cluster_data.c scenarios_data.c

@@ -7,6 +7,7 @@
 
 #include "agent/data/copy/os_relocation.h"
 #include "agent/data/roots/plan.h"
+#include "agent/data/roots/steps.h"
 #include "agent/desired/hardware/storage.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_data_root.h"
@@ -16,26 +17,17 @@
 #define RETRY_MS 60000
 #define STEP_MS 100 /* between checks while one is running */
 
-enum relocation_step {
-    RELOCATION_AWAIT_TRANSFERS,
-    RELOCATION_PREPARE, /* the new root gets the backups and the current copies */
-    RELOCATION_COPY,    /* each folder, while its workload runs */
-    RELOCATION_STOP,
-    RELOCATION_COPY_AGAIN,
-    RELOCATION_SWITCH,
-};
-
 struct relocation {
     struct relocator *relocator;
     char workload[NODE_NAME_MAX + 1];
     char place[NODE_NAME_MAX + sizeof "the disk "]; /* its target, for messages */
     char order[RELOCATION_ORDER_MAX];
     enum root_change change;
-    enum relocation_step step;
+    struct relocation_steps steps;
     bool is_working; /* agent-data is */
     bool is_holding;
     struct data_folder *folders; /* of the workload, on this node */
-    size_t folder_count, copied;
+    size_t folder_count;
 };
 
 struct failed_relocation {
@@ -160,27 +152,35 @@ static void finish(struct relocation *r, const struct err *err)
 static void on_step(void *context, const struct copy_result *result)
 {
     struct relocation *r = context;
-    bool is_copying = r->step == RELOCATION_COPY || r->step == RELOCATION_COPY_AGAIN;
 
     r->is_working = false;
     if (r->relocator->self->stopping) /* the next agent begins it again */
         return;
-    if (result->err.code != ERR_NONE || r->step == RELOCATION_SWITCH) {
-        finish(r, result->err.code != ERR_NONE ? &result->err : NULL);
+    if (result->err.code != ERR_NONE) {
+        finish(r, &result->err);
         return;
     }
-    if (is_copying)
-        r->copied++;
+    relocation_advance(&r->steps);
+    if (r->steps.step == RELOCATION_DONE)
+        finish(r, NULL);
     else
-        r->step++;
-    advance(r);
+        advance(r);
+}
+
+/* The folder number @index among those that are copied; or NULL. */
+static const struct data_folder *find_copied(const struct relocation *r, size_t index)
+{
+    for (size_t i = 0; r->change == ROOT_IS_COPIED && i < r->folder_count; i++)
+        if (r->folders[i].exists && index-- == 0)
+            return &r->folders[i];
+    return NULL;
 }
 
 static int copy_next_folder(struct relocation *r, const struct copy_watcher *watcher,
                             struct err *err)
 {
-    const char *instance = r->folders[r->copied].instance;
-    struct copy_request request = {.kind = COPY_STAGED, .live = r->step == RELOCATION_COPY};
+    const char *instance = find_copied(r, r->steps.copied)->instance;
+    struct copy_request request = {.kind = COPY_STAGED, .live = r->steps.step == RELOCATION_COPY};
     node_id self = r->relocator->self->identity.id;
 
     snprintf(request.source, sizeof request.source, "instances/%s", instance);
@@ -196,12 +196,10 @@ static bool is_stopped(const struct relocation *r)
     return true;
 }
 
-/* False: all folders of this pass are copied. */
-static bool find_next_folder(struct relocation *r)
+static struct relocation_view look(const struct relocation *r)
 {
-    while (r->copied < r->folder_count && !r->folders[r->copied].exists)
-        r->copied++;
-    return r->change == ROOT_IS_COPIED && r->copied < r->folder_count;
+    return (struct relocation_view){copier_has_transfer(r->relocator->data->copier, r->workload),
+                                    is_stopped(r)};
 }
 
 /* Goes on until agent-data works, or something must be waited for. */
@@ -214,22 +212,13 @@ static void advance(struct relocation *r)
 
     if (r->is_working)
         return;
-    if (r->step == RELOCATION_AWAIT_TRANSFERS && !copier_has_transfer(copier, r->workload))
-        r->step = RELOCATION_PREPARE;
-    if (r->step == RELOCATION_COPY && !find_next_folder(r)) {
-        r->step = RELOCATION_STOP;
-        r->copied = 0;
-        set_holds(r, true);
-    }
-    if (r->step == RELOCATION_STOP && is_stopped(r))
-        r->step = RELOCATION_COPY_AGAIN;
-    if (r->step == RELOCATION_COPY_AGAIN && !find_next_folder(r))
-        r->step = RELOCATION_SWITCH;
-    if (r->step == RELOCATION_AWAIT_TRANSFERS || r->step == RELOCATION_STOP)
+    while (relocation_pass(&r->steps, look(r)))
+        set_holds(r, relocation_needs_hold(&r->steps));
+    if (relocation_is_waiting(&r->steps))
         return;
-    if (r->step == RELOCATION_PREPARE)
+    if (r->steps.step == RELOCATION_PREPARE)
         rc = copier_run(copier, "root-prepare", r->order, &watcher, &err);
-    else if (r->step == RELOCATION_SWITCH)
+    else if (r->steps.step == RELOCATION_SWITCH)
         rc = copier_run(copier, "root-switch", r->order, &watcher, &err);
     else
         rc = copy_next_folder(r, &watcher, &err);
@@ -402,6 +391,8 @@ static void begin_if_due(struct relocator *relocator, const char *workload)
         free_relocation(relocator);
         return;
     }
+    while (find_copied(r, r->steps.folders) != NULL)
+        r->steps.folders++;
     write_order(r, plan.target != NULL ? disks->items[plan.target - places] : NULL,
                 plan.target != NULL ? plan.target->other_root : NULL);
     memcpy(relocator->data->copier->relocating, r->workload, sizeof r->workload);
