@@ -4,11 +4,11 @@
  * A request has a verb and an app. It goes to its node, or else to all present ones. The answer's
  * items are {node, answer} or {node, problem}, and a refusal is the answer {code, error}.
  *
- *   start     {type, ...}: begins a job, or joins the same one. The request is its ORDER
+ *   start     {type, ...}: begins a job, or joins the same one. The request is its order
  *   progress  {id}: answers {id, done, output}, and in the end result, or code and error
  *   cancel    {force}: kills the job, whose restore is then resumed. With force the app runs
  *   state     answers {job, hold, stopped, digest, lastError, keeps}; the first two are ids, or "".
- *             Covey 0.6 lacks keeps: it has no job of that type, and no backup forUndo
+ *             With takesFolders, which Covey 0.7 lacks, the order of a restore may name a folder
  *
  * Only for root, and so for a job:
  *
@@ -31,10 +31,10 @@
 #define POINTS_AREA "data/points" /* in the state directory: APP.hold, and a job's folder APP */
 #define POINTS_NEW "new"          /* in a job's folder: what an import stores as a point */
 #define POINTS_FIRST_LABEL "point.json" /* in there: the copy's label until it gets another one */
-#define POINTS_REPLACED                                                                            \
-    "replaced"                /* the label of a copy of the files that data restore replaces       \
-                               */
+/* The label of a copy of the files that a restore has replaced, and a part of that of its point. */
+#define POINTS_REPLACED "replaced"
+#define POINTS_OF_RESTORE "\"reason\":\"restore\""
 #define POINTS_LABEL_MAX 4096 /* bytes */
-#define POINTS_KEEP 20        /* of one app on one node */
+#define POINTS_KEEP 20        /* of one app on one node, and as many from before its restores */
 
 #endif

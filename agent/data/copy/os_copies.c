@@ -421,14 +421,21 @@ static int note_short(const char *dir, const struct retention *retention,
     return rc;
 }
 
-/* The copies that hold the points' dumps are a series already. */
-static bool is_of_point(const char *dir, const struct copy_info *copy)
+/* The copies that hold the points' dumps are a series already, apart from those of restores. */
+static struct retained describe_retained(const char *dir, const struct copy_info *copy)
 {
-    char path[PATH_MAX];
+    struct retained retained = {copy->time, copy->bytes, copy->added, .damaged = copy->damaged};
+    bool holds_dumps = strstr(dir, POINTS_SUFFIX "/") != NULL;
+    char path[PATH_MAX], label[POINTS_LABEL_MAX];
 
-    return strstr(dir, POINTS_SUFFIX "/") == NULL &&
-           os_path_format(path, NULL, "%s/%s/label", dir, copy->id) == ERR_NONE &&
-           access(path, F_OK) == 0;
+    if (os_path_format(path, NULL, "%s/%s/%s", dir, copy->id,
+                       holds_dumps ? "files/" POINTS_FIRST_LABEL : "label") != ERR_NONE ||
+        os_file_read_into(AT_FDCWD, path, O_NOFOLLOW, label, sizeof label) < 0)
+        return retained;
+    retained.is_replaced = holds_dumps ? strstr(label, POINTS_OF_RESTORE) != NULL
+                                       : text_equals(label, POINTS_REPLACED);
+    retained.is_of_point = !holds_dumps && !retained.is_replaced;
+    return retained;
 }
 
 int os_copies_prune(const char *dir, const struct retention *retention, struct copy_salvage salvage,
@@ -446,8 +453,7 @@ int os_copies_prune(const char *dir, const struct retention *retention, struct c
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     while (copies != NULL && rc == ERR_NONE) {
         for (size_t i = 0; i < count; i++)
-            copies[i] = (struct retained){list[i].time, list[i].bytes, list[i].added,
-                                          list[i].damaged, is_of_point(dir, &list[i])};
+            copies[i] = describe_retained(dir, &list[i]);
         at = retention_choose(retention, copies, count);
         rc = note_short(dir, retention, copies, count, err);
         if (at == 0 || rc != ERR_NONE)

@@ -64,7 +64,7 @@ bool os_copies_asks_for_test(const char *state_dir, const struct copy_info *copy
 /* Whether the size limit has shortened the history of the folder id of @copy. */
 bool os_copies_are_short(const char *state_dir, const struct copy_info *copy);
 
-/* The label of a copy is a text of agentctl points. False: @copy has none that fits. */
+/* The label of a copy is a text of agentctl. False: @copy has none that fits. */
 bool os_copies_read_label(const char *state_dir, const struct copy_info *copy, char *label,
                           size_t size);
 

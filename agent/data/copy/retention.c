@@ -34,15 +34,24 @@ static size_t place_in_series(size_t rank, size_t *seen, uint32_t kept)
     return place < kept && place < rank ? place : rank;
 }
 
+/* A restore that is tried again and again must not push out what it is to go back to. */
+static size_t rank_replaced(size_t place)
+{
+    if (place == 0)
+        return 0;
+    return place < POINTS_KEEP ? UNWANTED - 1 : UNWANTED;
+}
+
 size_t retention_choose(const struct retention *retention, const struct retained *copies,
                         size_t count)
 {
-    size_t days = 0, weeks = 0, points = 0, worst = 0, worst_rank = 0;
+    size_t recent = 0, days = 0, weeks = 0, points = 0, restores = 0, worst = 0, worst_rank = 0;
     uint64_t bytes = 0;
 
     assert(retention->newest >= 1);
     for (size_t i = 0; i < count; i++) {
-        size_t rank = i < retention->newest ? i : UNWANTED;
+        size_t rank = copies[i].is_replaced ? rank_replaced(restores++)
+                                            : place_in_series(UNWANTED, &recent, retention->newest);
 
         if (is_first(copies, count, i, DAY_S))
             rank = place_in_series(rank, &days, retention->daily);

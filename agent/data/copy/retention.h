@@ -26,11 +26,12 @@ struct retained {
     uint64_t added; /* of those, what it does not share with the next older copy */
     bool damaged;
     bool is_of_point; /* as many of these stay as there are restore points */
+    bool is_replaced; /* it has what a restore has replaced. These are a series of their own */
 };
 
 /* Returns the index of the next copy to remove from @copies, which are sorted newest first; 0:
  * none. The newest copy always stays. Beyond max_bytes the three series are shortened in turn, so
- * that some copies of each age remain. */
+ * that some copies of each age remain; but first that of restores, down to its newest. */
 size_t retention_choose(const struct retention *retention, const struct retained *copies,
                         size_t count);
 

@@ -10,6 +10,7 @@
 #include "agent/data/copy/request.h"
 #include "agent/data/copy/retention.h"
 #include "agent/data/copy/transfer/window.h"
+#include "proto/wire/points.h"
 
 #define HOUR INT64_C(3600)
 #define NOON (20000 * 24 * HOUR + 12 * HOUR)
@@ -108,9 +109,9 @@ static void history_is_kept_within_the_size(void **state)
 
 static void a_short_history_is_reported_until_it_has_grown(void **state)
 {
-    const struct retained copies[] = {{NOON + 2, 10, 10, false, false},
-                                      {NOON + 1, 10, 10, false, false},
-                                      {NOON, 10, 10, false, false}};
+    const struct retained copies[] = {{NOON + 2, 10, 10, false, false, false},
+                                      {NOON + 1, 10, 10, false, false, false},
+                                      {NOON, 10, 10, false, false, false}};
 
     (void)state;
     assert_false(retention_is_short(&(struct retention){2, 0, 0, 20, {0}}, copies, 3, false));
@@ -141,9 +142,9 @@ static void a_damaged_copy_does_not_stand_for_its_day(void **state)
 
 static void a_pinned_copy_outlasts_newer_ones(void **state)
 {
-    const struct retained copies[] = {{NOON + 2, 10, 10, false, false},
-                                      {NOON + 1, 10, 10, false, false},
-                                      {NOON, 10, 10, false, false}};
+    const struct retained copies[] = {{NOON + 2, 10, 10, false, false, false},
+                                      {NOON + 1, 10, 10, false, false, false},
+                                      {NOON, 10, 10, false, false, false}};
 
     (void)state;
     assert_int_equal(retention_choose(&(struct retention){2, 0, 0, 30, {0}}, copies, 3), 2);
@@ -158,6 +159,21 @@ static void the_copy_of_a_restore_point_outlasts_its_schedule(void **state)
 
     (void)state;
     assert_int_equal(retention_choose(&(struct retention){1, 0, 0, 1, {0}}, copies, 3), 1);
+}
+
+static void restores_push_out_no_other_copy(void **state)
+{
+    struct retention retention = {POINTS_KEEP, 0, 0, UINT64_MAX, {0}};
+    struct retained copies[POINTS_KEEP + 2];
+    const size_t asked_for = POINTS_KEEP + 1;
+
+    (void)state;
+    for (size_t i = 0; i <= asked_for; i++)
+        copies[i] = (struct retained){NOON - (int64_t)i, 1, 1, .is_replaced = i < asked_for};
+    assert_int_equal(retention_choose(&retention, copies, asked_for + 1), asked_for - 1);
+    assert_int_equal(retention_choose(&retention, copies + 1, asked_for), 0);
+    retention.max_bytes = 2;
+    assert_int_equal(retention_choose(&retention, copies + asked_for - 2, 3), 1);
 }
 
 /* Two seconds on a network of @rate bytes a millisecond, whose idle round trip takes 4 ms at best
@@ -253,6 +269,7 @@ int main(void)
         cmocka_unit_test(a_damaged_copy_does_not_stand_for_its_day),
         cmocka_unit_test(a_pinned_copy_outlasts_newer_ones),
         cmocka_unit_test(the_copy_of_a_restore_point_outlasts_its_schedule),
+        cmocka_unit_test(restores_push_out_no_other_copy),
         cmocka_unit_test(the_window_fills_the_network_but_not_its_queue),
     };
 
