@@ -1,6 +1,6 @@
 #!/bin/bash
 # Checks the rules of CONTRIBUTING.md that a machine can see: which folder may include which, where each
-# library is used, what pure files may not call, what a 32-bit time_t forbids, where agentctl sleeps, and
+# library is used, what pure files may not call, what a 32-bit time_t forbids, where agentctl sleeps and decides, and
 # how long a file may be.
 #
 #   tests/check_layers.sh [ROOT]       prints each breach as file:line: what; 1 if there is one
@@ -120,6 +120,11 @@ TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/age
 
 # agentctl waits in wait_until. These pause once, to measure: between two samples, and for ARP's answers.
 SLEEPERS='tools/agentctl/(lib/wait|status/cmd_top|repository/os_address)'
+
+# agentctl's data commands: these files decide, from structs. They neither print, ask the agent nor read options.
+DECIDERS='tools/agentctl/data/(.*decide_[a-z_]*|restore/order|choose)'
+# And these get the agent's answers as structs, so that a mistyped name cannot read as "absent".
+TYPED="$DECIDERS|tools/agentctl/data/(restore/[a-z_]*|points/undo)"
 
 sources() {
     { find proto agent store workloads tools -name '*.[ch]' 2>/dev/null || true; } | sort
@@ -245,6 +250,15 @@ check_failures() {
             "the verdict on a whole commit is only published: read the revisions of the apps"
 }
 
+check_decisions() {
+    sources | { grep -E "^($DECIDERS)\.c$" || true; } |
+        refuse '(^|[^A-Za-z0-9_.>])(f?printf|f?puts|fail|fail_with|usage|confirm|(print|client|os)_[a-z_]+|option_(given|value))\(' \
+            "this file only decides: return the decision, and let the command print it"
+    sources | { grep -E "^($TYPED)\.c$" || true; } |
+        refuse '(^|[^A-Za-z0-9_])(member_[a-z]+|json_object_get|listing_text)\(' \
+            "decode the answer into a struct, as tools/agentctl/data/job_order.c does"
+}
+
 check_lengths() {
     local file count
     {
@@ -267,7 +281,8 @@ check_lengths() {
 check_tree() {
     local breaches
     cd "$1"
-    breaches=$(check_sources && check_time_t && check_sleeps && check_failures && check_lengths)
+    breaches=$(check_sources && check_time_t && check_sleeps && check_failures && check_decisions &&
+        check_lengths)
     if [[ -n $breaches ]]; then
         echo "$breaches"
         return 1
@@ -316,6 +331,8 @@ self_test() {
     breaks agent/network/proxy/plan/plan.c '    x = time(NULL);'
     breaks agent/k3s/rules/x.c '#include "agent/k3s/client/os_api.h"'
     breaks agent/k3s/reconcile/x.c '    os_api_get(api);'
+    breaks tools/agentctl/data/restore/decide_x.c '    printf("x");'
+    breaks tools/agentctl/data/restore/x.c '    if (member_is(label, "reason", "push"))'
     breaks agent/daemon/x.c '#include "agent/k3s/uv_k3s.h"'
     breaks tools/agentctl/data/x.c '#include "agent/k3s/storage/os_storage.h"'
     breaks agent/network/vip/uv_x.c '#include "agent/daemon/agent.h"'

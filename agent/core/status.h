@@ -293,6 +293,7 @@ struct status_data {
     struct debian system;         /* that has written it; unknown without spec.dataFormat */
     const char *upgraded_by;      /* the node that is upgrading it, or NULL */
     char disk[NODE_NAME_MAX + 1]; /* on which it is; "": the card */
+    const char *found_on;         /* the node to which that disk was moved, or NULL */
 };
 
 struct status_added_disk { /* of cluster.yaml */

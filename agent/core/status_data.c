@@ -312,6 +312,7 @@ int status_fill_data(const struct work *work, struct status *status)
         struct status_data *out = &status->data[status->data_count];
         uint32_t replica;
         const struct desired_workload *w = data_workload(data, claim->instance, &replica);
+        const struct peer *finder;
         struct value_disk disk;
 
         if (claim->state == DATA_RELEASED || (w == NULL && claim->state == DATA_RENAMED))
@@ -326,6 +327,8 @@ int status_fill_data(const struct work *work, struct status *status)
         describe_current(work, out);
         if (w != NULL && disks_find_used(work->flock, claim->node, w->name, &disk))
             memcpy(out->disk, disk.name, sizeof out->disk);
+        finder = data_find_moved_disk(data, claim, &disk);
+        out->found_on = finder != NULL ? finder->head.name : NULL;
         if (w == NULL) {
             out->problem = STATUS_DATA_ORPHAN;
             problem_describe(&out->details,

@@ -287,6 +287,8 @@ static json_t *note_waiting(const struct listing_item *item)
 
     if (item->standby_size.known && item->standby != NULL)
         return json_sprintf("%s. Its standby's folder is on %s", reason, item->standby);
+    if (item->found_on != NULL)
+        return json_sprintf("%s. To start it there: agentctl restore %s", reason, name);
     if (item->current.is_newest_data)
         return json_sprintf("%s. To start it from its current copy: agentctl restore %s", reason,
                             name);
@@ -297,8 +299,12 @@ static json_t *note_waiting(const struct listing_item *item)
         return json_sprintf("%s. To restore its data: agentctl restore %s. To start empty: "
                             "agentctl restore %s --empty",
                             reason, name, name);
-    if (item->others != NULL || listing_newest_copy(item, NULL) != NULL)
+    if (item->others != NULL || item->copies != NULL || item->current.node != NULL)
         return json_sprintf("%s. To restore its data: agentctl restore %s", reason, name);
+    if (item->backup == LISTING_BACKUP_DUMP && !item->offsite)
+        return json_sprintf("%s. It has no dump, but restore points may have its databases: "
+                            "agentctl restore %s",
+                            reason, name);
     if (item->offsite)
         return json_sprintf("%s. To restore its data: agentctl restore --offsite", reason);
     return json_sprintf("%s. No copy was found. To start empty: agentctl restore %s --empty",

@@ -114,6 +114,7 @@ struct listing_item {
     const char *awaited_by;        /* a renamed instance */
     const char *dumps_of;          /* the instance that this job backs up */
     const char *files_on;          /* the node that last had files of an instance without a claim */
+    const char *found_on;          /* the node to which its folder has come with a disk */
     const char *standby;           /* of a pair: the node, or "" */
     const char *unreadable_secret; /* one of its secrets that a present node cannot open */
     const char *dump_node;         /* where backup.exec runs */

@@ -139,6 +139,7 @@ struct listing_item listing_read_item(json_t *json)
         .dumps_of = get_optional(json, "dumpsOf"),
         .unreadable_secret = get_optional(json, "unreadableSecret"),
         .files_on = get_optional(json, "filesOn"),
+        .found_on = get_optional(json, "foundOn"),
         .standby = get_optional(json, "standby"),
         .dump_node = get_optional(json, "dumpNode"),
         .last_backup = get_optional(json, "lastBackup"),
@@ -280,6 +281,7 @@ json_t *listing_write_item(const struct listing_item *item)
     put_text(json, "dumpsOf", item->dumps_of);
     put_text(json, "unreadableSecret", item->unreadable_secret);
     put_text(json, "filesOn", item->files_on);
+    put_text(json, "foundOn", item->found_on);
     put_text(json, "standby", item->standby);
     put_text(json, "dumpNode", item->dump_node);
     put_flag(json, "beforeUpdate", item->before_update);

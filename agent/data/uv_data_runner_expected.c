@@ -167,10 +167,12 @@ static void add_workload(struct listing_item *item, const struct self *self,
     for (size_t i = 0; i < status->data_count; i++) {
         const struct status_current *current = &status->data[i].current;
 
-        if (strcmp(status->data[i].claim->instance, item->name) == 0)
-            item->current = (struct listing_current){
-                current->is_wanted,      current->node_name,   current->time, current->behind_s,
-                current->is_newest_data, current->is_restored, current->stays};
+        if (strcmp(status->data[i].claim->instance, item->name) != 0)
+            continue;
+        item->current = (struct listing_current){
+            current->is_wanted,      current->node_name,   current->time, current->behind_s,
+            current->is_newest_data, current->is_restored, current->stays};
+        item->found_on = status->data[i].found_on;
     }
     if (item->backup != LISTING_BACKUP_NONE)
         add_backup(item, self, status, workload);

@@ -82,13 +82,13 @@ static const struct access_row rows[] = {
     /* It can fill another app, and works on a server that other apps share. An option that needs
      * another right must be missing from the last of these rows. */
     {"restore", .selector = "--accept-loss", .right = RIGHT_ADMIN, .implied = "--app",
-     .options = "--app --accept-loss --all --node --force"},
+     .options = "--app --accept-loss --all --node --force --dry-run"},
     {"restore", .selector = "--sheet", .is_like_root = true, .implied = "--app",
      .options = "--app --sheet --snapshot --dry-run"},
     {"restore", .selector = "--offsite", .is_like_root = true, .implied = "--app",
-     .options = "--app --offsite --snapshot --node"},
+     .options = "--app --offsite --snapshot --node --force --dry-run"},
     {"restore", .selector = "--snapshot", .is_like_root = true, .implied = "--app",
-     .options = "--app --snapshot --node"},
+     .options = "--app --snapshot --node --force --dry-run"},
     {"restore", .selector = "--list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .implied = "--app",
      .options = "--app --list --all",
      .usage = "APP --list", .summary = "list what it can go back to"},
@@ -132,7 +132,6 @@ static const struct access_row rows[] = {
     {"offsite", .verb = "list", .is_like_root = true,
      .usage = "", .summary = "list the off-site snapshots"},
     {"offsite", .verb = "backup", .is_like_root = true, .options = "--new --unlock --repair"},
-    {"offsite", .verb = "restore", .is_like_root = true, .options = "--snapshot --node"},
     {"offsite", .verb = "remove", .is_like_root = true},
 
     {"remote", .verb = "", .right = RIGHT_VIEW},

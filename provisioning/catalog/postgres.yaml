@@ -54,3 +54,7 @@ link:
   url: "postgresql://@USER@:@PASSWORD@@${service:postgres/postgres}/@USER@"
   script: db.sh
   dump: backups/server/databases/@USER@.dump
+  # Prints when an import has replaced the database of the app $1. It must work with the scripts of every release.
+  importTime: >-
+    sh "$CONFIG_DIR/db.sh" open "$1" -qAtc
+    "SELECT substring(shobj_description(oid, 'pg_authid') FROM '^imported .* ([0-9]+)\$') FROM pg_roles WHERE rolname = current_user"

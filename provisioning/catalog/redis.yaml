@@ -35,5 +35,6 @@ link:
   url: "redis://default:@PASSWORD@@${service:@SERVER@/redis}"
   script: redis.sh
   dump: dump.rdb
+  importTime: '[ ! -s "$HOME/imported" ] || stat -c %Y "$HOME/imported"'
   refuses:
     remove: "the app has a Redis of its own. To remove it: destroy @SERVER@"

@@ -81,9 +81,9 @@ class Commands(data_lab.DataTest):
         stored = self.pi(copy["node"]).state / copy["path"] / "files/note"
         stored.unlink()  # it may be a hard link to that of an older copy
         stored.write_text("sec0nd")
-        before = self.pi1.processes()
         self.refused("Nothing has changed", "restore", "notes", f"{copy['id']}@{copy['node']}")
-        self.assertEqual((self.pi1.processes(), self.file().read_text()), (before, "second"))
+        self.assertEqual(self.file().read_text(), "second")
+        eventually(lambda: "notes.0" in dict(self.pi1.processes()), self.pi1.headline)
         self.assertRegex(self.must("data", "list", "notes").stdout, f"{copy['id']} .* damaged")
         # A new backup replaces the damaged one. It locks the folder of the copies until it has
         # ended, which is after its copy is listed.

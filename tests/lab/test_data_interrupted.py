@@ -139,10 +139,11 @@ class Interrupted(data_lab.DataTest):
         (self.folder / "slow").touch()
         copy = self.item("rows")["copies"][0]
         command = self.start(self.target, "restore", "rows", f"{copy['id']}@{copy['node']}")
-        self.reaches("stop")
+        eventually(lambda: self.source.instances("rows")["rows.0"]["state"] == "stopping",
+                   self.source.instances)
         self.power_off(self.source)
         self.power_on(self.source)
-        self.assertIn("interrupted, and no data is lost", command.communicate()[0])
+        self.assertIn("finishes or undoes the work by itself", command.communicate()[0])
         self.ends_on(self.source)
 
     def test_the_target_disk_is_full(self):

@@ -40,7 +40,9 @@ class Moments(PointsTest):
         self.shell("data", "backup", "shop")
         west = time.strftime("%F %T -0500", time.gmtime(self.next_second() - 5 * 3600)).split()
 
-        for words in (["--dry-run"], []):
+        self.refused("different moments, so choose", "restore", "shop", "--at", *west)
+        self.assertEqual(self.inside("shop", NOTES).split(), ["b", "b"])
+        for words in (["--dry-run"], ["--yes"]):
             said = self.restore("shop", "--at", *west, *words)
             self.assertIn("back to different moments", said)
             self.assertNotIn("Taking shop back to", said)

@@ -27,14 +27,22 @@ class Restore(PointsTest):
         self.assertEqual(self.state(), ["b"] * 3)
 
     def test_2_a_renamed_app_gets_its_files_and_databases(self):
+        before = self.create()
+        self.inside("shop", write("last"))
         self.shell("destroy", "shop", "--yes")
         self.shell("add", "postgres", "--for", "store")
         self.push("store", FIRST)
-        said = self.restore("store", "shop")
-        self.assertNotIn("leaves out", said)
-        self.assertIn("--undo now takes back only those", said)
-        self.assertRegex(self.restore("shop", "--at=0 minutes ago", "--into=store", "--dry-run"),
-                         "postgres +left as it is now: shop has no such part")
+        self.assertIn("would get what shop has", self.restore("store", "shop", "--dry-run"))
+        self.assertNotIn("leaves out", self.restore("store", "shop"))
+        self.assertEqual(self.state("store"), ["last"] * 3)
+
+        self.assertIn("which went to the data of shop", self.restore("store", "--undo"))
+        self.assertNotIn("last", self.state("store"))
+        self.restore("store", "--undo")
+        self.assertEqual(self.state("store"), ["last"] * 3)
+
+        self.assertIn(before, [point["id"] for point in self.listed("store")])
+        self.restore("store", before)
         self.assertEqual(self.state("store"), ["b"] * 3)
         self.inside("store", write("c"))
         self.refused("name the one to take", "restore", "store", "shop", "--yes")
@@ -65,11 +73,15 @@ class Restore(PointsTest):
         self.inside("notes", 'echo kept >"$HOME/note"')
         home = next(pi for pi in self.flock.pis if "notes.0" in dict(pi.processes()))
         other = self.flock.other(home)
-        eventually(lambda: re.search(r"notes\.0 .*up to date", self.shell("data").stdout),
+        eventually(lambda: "kept\n" in [note.read_text() for note in
+                                        other.state.glob("data/current/notes.0/**/note")]
+                   and re.search(r"notes\.0 .*up to date", self.shell("data").stdout),
                    lambda: self.shell("data").stdout, 120)
         self.flock.await_votes()
         self.flock.power_off(home)
         eventually(lambda: "restore" in other.headline(), other.headline)
+        self.assertIn("from its current copy", self.restore("notes", "--dry-run", pi=other.name))
+        self.assertNotIn("notes.0", dict(other.processes()))
         self.restore("notes", pi=other.name)
         self.assertEqual((other.state / "instances/notes.0/note").read_text(), "kept\n")
         self.assertIn("notes.0", dict(other.processes()))

@@ -2,9 +2,11 @@
 app's files are on pi1. The tests run in the order of their names."""
 
 import re
+import time
 from pathlib import Path
 
 import flock
+from flock import eventually
 from points_lab import FIRST, PointsTest, advice, write
 
 NOTES = "CREATE TABLE notes AS SELECT '%s'::text AS note;"
@@ -129,6 +131,33 @@ class Undo(PointsTest):
         self.restore("shop", self.a)
         self.undo()
         self.assertEqual(self.state(), ["d"] * 3)
+
+    def test_6_an_empty_start_is_undone(self) -> None:
+        self.assertIn("from an empty folder", self.restore("shop", "--empty", "--dry-run"))
+        self.assertEqual(self.state(), ["b"] * 3)
+        self.restore("shop", "--empty")
+        self.assertEqual(self.inside("shop", 'test -e "$HOME/note" || echo none'), "none")
+        self.assertRegex(self.restore("shop", "--undo", "--dry-run"),
+                         r"Taking back the empty start of shop at \d{4}-")
+        self.undo()
+        self.assertEqual(self.state(), ["b"] * 3)
+
+    def test_7_an_import_without_a_point_is_not_passed_over(self) -> None:
+        """Covey 0.6 stored none."""
+        dump = self.db_with_bytes("export", "shop", "--in", "redis").stdout
+        for entry, data, imported in (("postgres", (NOTES % "new").encode(), ["a", "new", "a"]),
+                                      ("redis", dump, ["a", "a", "b"])):
+            self.restore("shop", self.a)
+            second = int(time.time()) + 1
+            eventually(lambda second=second: time.time() > second, "the clock stands still")
+            known = {point["id"] for point in self.kept()}
+            done = self.db_with_bytes("import", "shop", "--in", entry, "--yes", dump=data)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            for point in {point["id"] for point in self.kept()} - known:
+                self.shell("data", "remove", "shop", point, "--points", "--yes")
+            self.assertEqual(self.state(), imported)
+            self.assertIn("Taking back the db import of shop at", self.restore("shop", "--undo"))
+            self.assertEqual(self.state(), ["a"] * 3)
 
 
 if __name__ == "__main__":

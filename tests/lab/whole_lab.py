@@ -35,7 +35,9 @@ class Point:
     hold: Callable[["Lab"], object] = lambda lab: None
 
 
-ASKED = Point("its first request", lambda lab: lab.relay.posts)
+# The question for the state of an app's jobs is posted too, but asks for nothing to be done.
+ASKED = Point("its first request",
+              lambda lab: any(post.get("verb") != "state" for post in lab.relay.posts))
 ACCEPTED = Point("its first request", ASKED.is_reached, takes_effect=True)
 COMMITTED = Point("its first commit", lambda lab: lab.head() != lab.head_before, takes_effect=True)
 

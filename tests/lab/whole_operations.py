@@ -236,7 +236,7 @@ FOR_COVEY = [
     Row("cron run", "cron run chore --wait", "cron run twins",
         **changes(lambda lab: lab.pi2.app("chore").get("runs"), after_commands())),
     on_notes("data move", "data move notes pi2", "data move notes pi9", ("pi2", "old")),
-    on_notes("restore, a copy", "restore notes {copy}", "restore notes none", ("pi1", "new")),
+    on_notes("restore, a copy", "restore notes {copy}@pi2", "restore notes none", ("pi1", "new")),
     on_notes("restore, empty", "restore notes --empty", "restore notes --empty --node pi9",
              ("pi1", "")),
     Row("data backup", "data backup notes", "data backup none",

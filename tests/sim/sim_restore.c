@@ -5,7 +5,10 @@
  * - What was replaced can be brought back with its last write, from either Pi that is on.
  * - Nothing is replaced while the app runs, and the result that the restore reports is true.
  * - No part is restored from a damaged backup or a later one, and a refused plan changes nothing.
- * - Once the faults are over, the restore ends and the app runs. */
+ * - Once the faults are over, the restore ends and the app runs.
+ *
+ * It does so for each kind of source. A folder that is replaced alone has one more invariant: its
+ * restore needs neither a journal, a hold nor a point, so it works on a card that has failed. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -62,6 +65,7 @@ struct world {
     struct restore_parts parts;
     bool is_other_on;
     enum damage damage;
+    enum restore_kind kind; /* of the source at NEWER_S */
     struct restore machine;
 
     int contents[PARTS]; /* the databases, the folders, and the file */
@@ -86,6 +90,8 @@ static void require(const struct world *w, bool holds, const char *rule)
         return;
     fprintf(stderr, "broken: %s\n%zu databases, %zu folders, %d file; the other Pi is %s\n", rule,
             w->parts.databases, w->parts.folders, w->parts.has_file, w->is_other_on ? "on" : "off");
+    fprintf(stderr, "the source is of the kind %d%s\n", w->kind,
+            w->parts.is_alone ? ", alone" : "");
     for (size_t i = 0; i < w->trace_count; i++)
         fprintf(stderr, "  step %d %s\n", w->trace[i].step, fault_names[w->trace[i].fault]);
     exit(1);
@@ -111,6 +117,8 @@ static size_t count_restored(const struct world *w)
 
 static bool is_all_restored(const struct world *w)
 {
+    if (w->parts.is_alone)
+        return count_restored(w) == 1;
     return count_restored(w) == w->parts.databases + w->parts.folders + w->parts.has_file &&
            w->is_code_restored && w->is_recorded;
 }
@@ -125,7 +133,7 @@ static bool is_all_as_before(const struct world *w)
 
 static void run_app(struct world *w)
 {
-    if (w->is_held || w->is_overruled)
+    if (w->is_held || w->is_overruled || w->parts.is_alone) /* its operation stops the app */
         return;
     require(w, is_all_as_before(w) || is_all_restored(w), "the app never runs on a mix");
     if (is_all_restored(w))
@@ -143,6 +151,10 @@ static bool can_undo(const struct world *w, const struct point *point, size_t pa
 static void replace(struct world *w, size_t part, int content)
 {
     require(w, has_part(w, part), "only the planned parts are replaced");
+    if (w->parts.is_alone) {
+        w->contents[part] = content;
+        return;
+    }
     require(w, w->is_held && !w->is_overruled, "nothing is replaced while the app runs");
     require(w, can_undo(w, &w->here, part) && (!w->is_other_on || can_undo(w, &w->there, part)),
             "what is replaced can be brought back from either Pi");
@@ -150,6 +162,17 @@ static void replace(struct world *w, size_t part, int content)
 }
 
 /* ---- the planner ---- */
+
+static bool needs_name(enum restore_kind kind)
+{
+    return kind == RESTORE_FROM_FOLDER || kind == RESTORE_FROM_ASIDE;
+}
+
+/* A source that is named has no substitute. */
+static bool is_refused(const struct world *w)
+{
+    return w->damage == DAMAGE_BOTH || (w->damage == DAMAGE_NEWER && needs_name(w->kind));
+}
 
 /* Asks for @point or @time. @kept, which may be NULL, is the point that one Pi has stored. */
 static enum restore_refusal make_plan(const struct world *w, const struct point *kept,
@@ -174,7 +197,13 @@ static enum restore_refusal make_plan(const struct world *w, const struct point 
                                                              .origin = &kept->contents[part]};
         items[sources.count++] =
             (struct restore_source){RESTORE_FROM_BACKUP, part, .time = LATER_S};
-        items[sources.count++] = (struct restore_source){RESTORE_FROM_BACKUP, part, .time = NEWER_S,
+        if (kept == NULL && needs_name(w->kind))
+            request.parts[part].id = "named";
+        items[sources.count++] = (struct restore_source){w->kind,
+                                                         part,
+                                                         .id = "named",
+                                                         .time = NEWER_S,
+                                                         .needs_name = needs_name(w->kind),
                                                          .is_damaged = damage >= DAMAGE_NEWER};
         items[sources.count++] = (struct restore_source){RESTORE_FROM_BACKUP, part, .time = OLDER_S,
                                                          .is_damaged = damage == DAMAGE_BOTH};
@@ -186,7 +215,7 @@ static enum restore_refusal make_plan(const struct world *w, const struct point 
 /* Gives the machine the parts of the plan. False: the planner has refused. */
 static bool plan_restore(struct world *w)
 {
-    struct restore_parts parts = {0};
+    struct restore_parts parts = {.is_alone = w->parts.is_alone};
     struct restore_plan plan;
 
     if (make_plan(w, NULL, NULL, WANTED_S, &plan) != RESTORE_ACCEPTED)
@@ -198,6 +227,7 @@ static bool plan_restore(struct world *w)
             continue;
         require(w, !source->is_damaged && source->time <= WANTED_S,
                 "a source is sound, and not too new");
+        require(w, w->damage != DAMAGE_NONE || source->kind == w->kind, "it is the best one");
         parts.databases += part < EACH_MAX;
         parts.folders += part >= EACH_MAX && part != FILE_PART;
         parts.has_file = part == FILE_PART;
@@ -350,11 +380,11 @@ static void check_end(const struct world *w)
     bool was_reported = w->machine.is_kept || !w->machine.is_settling;
 
     require(w, !w->is_held && !w->has_journal, "the app runs in the end");
-    require(w, w->damage != DAMAGE_BOTH || (is_all_as_before(w) && !w->here.exists),
+    require(w, !is_refused(w) || (is_all_as_before(w) && !w->here.exists),
             "a refused plan changes nothing");
-    require(w, w->faults > 0 || w->damage == DAMAGE_BOTH || result == RESTORE_COMPLETE,
+    require(w, w->faults > 0 || is_refused(w) || result == RESTORE_COMPLETE,
             "without a fault, it is complete");
-    if (count_restored(w) > 0)
+    if (count_restored(w) > 0 && !w->parts.is_alone)
         check_undo(w, w->is_other_on ? &w->there : &w->here);
     require(w, result != RESTORE_COMPLETE || is_all_restored(w), "a complete restore is so");
     require(w, result != RESTORE_UNCHANGED || !was_reported || is_all_as_before(w),
@@ -384,15 +414,17 @@ static unsigned long explore(const struct world *before)
         w.faults += fault != FAULT_NONE;
         w.calm_steps = fault == FAULT_NONE ? w.calm_steps + 1 : 0;
         perform(&w, fault);
+        require(&w, !w.parts.is_alone || (!w.has_journal && !w.is_held && !w.here.exists),
+                "a folder that is replaced alone needs no card that can store");
         run_app(&w);
         courses += explore(&w);
     }
     return courses;
 }
 
-static unsigned long explore_parts(struct restore_parts parts)
+static unsigned long explore_parts(struct restore_parts parts, enum restore_kind kind)
 {
-    struct world w = {.parts = parts, .machine = restore_begin(), .pending = NO_PART};
+    struct world w = {.parts = parts, .kind = kind, .machine = restore_begin(), .pending = NO_PART};
     unsigned long courses = 0;
 
     for (w.damage = DAMAGE_NONE; w.damage < DAMAGES; w.damage++) {
@@ -406,11 +438,24 @@ static unsigned long explore_parts(struct restore_parts parts)
 
 int main(void)
 {
-    unsigned long courses = explore_parts((struct restore_parts){.has_file = true});
+    /* An export becomes a backup first. */
+    static const enum restore_kind of_folders[] = {
+        RESTORE_FROM_EMPTY,  RESTORE_FROM_FOLDER, RESTORE_FROM_ASIDE,   RESTORE_FROM_CURRENT,
+        RESTORE_FROM_BACKUP, RESTORE_FROM_POINT,  RESTORE_FROM_SNAPSHOT};
+    unsigned long courses =
+        explore_parts((struct restore_parts){.has_file = true}, RESTORE_FROM_BACKUP);
 
     for (size_t databases = 0; databases <= EACH_MAX; databases++)
         for (size_t folders = databases == 0; folders <= EACH_MAX; folders++)
-            courses += explore_parts((struct restore_parts){databases, folders, false});
+            courses += explore_parts((struct restore_parts){databases, .folders = folders},
+                                     RESTORE_FROM_BACKUP);
+    for (size_t i = 0; i < sizeof of_folders / sizeof of_folders[0]; i++) {
+        courses += explore_parts((struct restore_parts){.folders = 1}, of_folders[i]);
+        courses +=
+            explore_parts((struct restore_parts){.folders = 1, .is_alone = true}, of_folders[i]);
+    }
+    /* After a rename, the folder and the databases are those of the former name. */
+    courses += explore_parts((struct restore_parts){1, .folders = 1}, RESTORE_FROM_FOLDER);
     printf("%lu courses of a restore keep the invariants\n", courses);
     return 0;
 }

@@ -14,7 +14,7 @@ extern const struct command status_command, members_command, net_command, apps_c
     secret_command, suspend_command, resume_command, trust_command, explain_command,
     software_command, upgrade_command, validate_command, completion_command, version_command,
     hook_command, data_command, builds_command, offsite_command, renew_command;
-extern const struct command points_command, system_command, remote_command;
+extern const struct command system_command, remote_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
 extern const struct command job_work_command, page_command, timeout_command, dismiss_command;
@@ -48,7 +48,7 @@ static const struct {
         &bootstrap_command, &import_command, &rebuild_command, &pool_command, &remote_command,
         &timeout_command, &dismiss_command}},
     {"Operate workloads and data", {
-        &exec_command, &suspend_command, &resume_command, &points_command, &offsite_command,
+        &exec_command, &suspend_command, &resume_command, &offsite_command,
         &disk_command, &decline_command}},
     {"Manage nodes", {
         &init_command, &token_command, &join_command, &node_command, &drain_command,

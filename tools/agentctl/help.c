@@ -5,7 +5,6 @@
 #include "agent/desired/yaml/report.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/login/older_verbs.h"
 #include "tools/agentctl/login/other_tools.h"
 
 #define COMMANDS_MAX 80
@@ -27,8 +26,8 @@ static int format_option(const struct command_option *option, char text[OPTION_T
                     option->value != NULL ? " " : "", option->value != NULL ? option->value : "");
 }
 
-/* Appends the options of the command @command as two aligned columns. */
-static void put_options(struct text *out, const char *command, const struct command_option *options)
+/* Appends @options as two aligned columns. */
+static void put_options(struct text *out, const struct command_option *options)
 {
     char name[OPTION_TEXT];
     int width = 0;
@@ -38,8 +37,6 @@ static void put_options(struct text *out, const char *command, const struct comm
         width = len > width ? len : width;
     }
     for (const struct command_option *option = options; option->name != NULL; option++) {
-        if (older_verbs_have(command, option->verb))
-            continue;
         format_option(option, name);
         text_put(out, "  %-*s  ", width, name);
         if (option->verb != NULL)
@@ -58,7 +55,7 @@ static void put_details(struct text *out, const struct command *command)
     if (command->options != NULL) {
         text_put(out, "\noptions:\n");
         /* Whoever asks for a hidden command has an older script, and needs all its options. */
-        put_options(out, command->hidden ? "" : command->name, command->options);
+        put_options(out, command->options);
     }
     if (command->examples != NULL)
         text_put(out, "\nexamples:\n%s", command->examples);
@@ -99,7 +96,7 @@ static void print_all(FILE *out)
     const struct command *c;
     struct text options = {0};
 
-    put_options(&options, "", global_options);
+    put_options(&options, global_options);
     fputs(introduction, out);
     for (size_t i = 0; (c = command_at(i)) != NULL; i++)
         print_command(out, c);
@@ -233,7 +230,7 @@ int help_manual(void)
           "Talks to the agent on this machine, which knows the state of the whole cluster.\n"
           ".SH OPTIONS\n",
           stdout);
-    put_options(&text, "", global_options);
+    put_options(&text, global_options);
     put_paragraphs(text.data);
     fputs(".SH COMMANDS\n", stdout);
     for (size_t i = 0; (c = command_at(i)) != NULL; i++) {

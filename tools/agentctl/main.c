@@ -7,7 +7,6 @@
 
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/login/older_verbs.h"
 #include "tools/agentctl/login/os_reader.h"
 
 static int execute(const struct context *context, const struct command *command, int argc,
@@ -78,22 +77,6 @@ static int run(struct context *context, const struct command_line *line)
                                  : execute(context, command, line->argc, line->argv);
 }
 
-static int run_older(struct context *context, const struct command_line *line)
-{
-    struct command_line older;
-    int status;
-
-    if (!older_verbs_translate(line, &older))
-        status = no_memory();
-    else if (older.unknown != NULL)
-        status = usage(line->name, "cannot use %s with the other options", older.unknown);
-    else
-        status = run(context, &older);
-    context->line = line;
-    command_line_free(&older);
-    return status;
-}
-
 int main(int argc, char **argv)
 {
     struct context context = {.socket = AGENTCTL_SOCKET, .timeout_s = AGENTCTL_TIMEOUT_S};
@@ -120,8 +103,6 @@ int main(int argc, char **argv)
         return help_manual();
     if (!command_line_parse(&line, argc - 1, argv + 1))
         status = no_memory();
-    else if (older_verbs_apply_to(&line))
-        status = run_older(&context, &line);
     else
         status = run(&context, &line);
     command_line_free(&line);

@@ -6,6 +6,7 @@
 #include "agent/core/data/current.h"
 #include "agent/core/data/disks.h"
 #include "agent/core/data/replaced.h"
+#include "agent/desired/points.h"
 #include "proto/base/text.h"
 
 #define MINUTE_S INT64_C(60)
@@ -72,15 +73,37 @@ static const struct peer *find_absent_member(const struct data *data,
     return NULL;
 }
 
-static bool has_other_waiting(const struct data *data, const struct data_claim *claim)
+/* Whether others wait for the node of @claim too, and restore --all would start each of them. It
+ * takes only folders that have a current copy. */
+static bool is_one_of_all(const struct data *data, const struct data_claim *claim)
 {
+    bool has_other = false;
+
     for (size_t i = 0; i < data->claims.count; i++) {
         const struct data_claim *other = &data->claims.items[i];
+        uint32_t replica;
+        const struct desired_workload *w = data_workload(data, other->instance, &replica);
 
-        if (other != claim && node_id_equal(other->node, claim->node) &&
-            current_find(data, other).is_newest_data)
-            return true;
+        if (other == claim || !node_id_equal(other->node, claim->node) || w == NULL ||
+            replica >= w->replicas || !data_binds(data, other, w))
+            continue;
+        if (current_find(data, other).holder == NULL)
+            return false;
+        has_other = true;
     }
+    return has_other;
+}
+
+/* Whether the folder of @claim is a server's, whose databases are in the points of some app. */
+static bool is_in_points(const struct data *data, const struct data_claim *claim)
+{
+    const struct desired *desired = data->core->desired;
+    uint32_t replica;
+    const struct desired_workload *server = data_workload(data, claim->instance, &replica);
+
+    for (size_t i = 0; desired != NULL && server != NULL && i < desired->workload_count; i++)
+        if (points_include_server(desired, desired->workloads[i].app, server))
+            return true;
     return false;
 }
 
@@ -134,12 +157,12 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
     if (current.holder != NULL && has_condition && replaced_stops_other(data, "")) {
         advice_set(&why->next, "%s run: {}", condition);
         advice_add_command(&why->next, REPLACED_COMMAND);
-    } else if (current.is_newest_data && has_other_waiting(data, claim)) {
+    } else if (current.is_newest_data && is_one_of_all(data, claim)) {
         advice_set(&why->next, "%s%s: {}. For all apps: {}", condition,
                    has_condition ? " run" : "Run");
         advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
         advice_add_command(&why->next, "agentctl restore --all");
-    } else if (current.is_newest_data || peer != NULL) {
+    } else if (current.holder != NULL || peer != NULL) {
         advice_set(&why->next, "%s%s: {}", condition, has_condition ? " run" : "Run");
         advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
     } else if (absent != NULL) {
@@ -159,6 +182,11 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
         advice_set(&why->next, "%s%s: {}", condition,
                    has_condition ? " replace it and run" : "Run");
         advice_add_command(&why->next, "agentctl restore --offsite");
+    } else if (is_in_points(data, claim)) {
+        text_join(why->what, sizeof why->what, "; ", "it has no dump");
+        advice_set(&why->next, "%s%s its apps' restore points: {}", condition,
+                   has_condition ? " use" : "To use");
+        advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
     } else {
         text_join(why->what, sizeof why->what, "; ", "no copy is known");
         advice_set(&why->next, "%s%s empty: {}", condition, has_condition ? " begin" : "To begin");
@@ -241,14 +269,13 @@ static bool find_lost_disk(const struct data *data, const struct data_claim *cla
            disk->state != VALUE_DISK_SOUND;
 }
 
-/* Says if the folder of @claim, which its own node lacks, has come to another one with its disk. */
-static bool describe_moved_disk(const struct data *data, const struct data_claim *claim,
-                                struct problem *why)
+const struct peer *data_find_moved_disk(const struct data *data, const struct data_claim *claim,
+                                        struct value_disk *found)
 {
     const struct peer *owner = flock_find(data->flock, claim->node);
     uint32_t replica;
     const struct desired_workload *w = data_workload(data, claim->instance, &replica);
-    struct value_disk own, found;
+    struct value_disk own;
     bool is_known = w != NULL && disks_find_used(data->flock, claim->node, w->name, &own);
     const char *name = is_known ? own.name : storage_of(w).disk;
     const struct peer *finder =
@@ -257,14 +284,24 @@ static bool describe_moved_disk(const struct data *data, const struct data_claim
                            data_flag_of(data, owner, claim) == DATA_FLAG_MISSING;
 
     if (w == NULL || finder == NULL || !is_out_of_reach ||
-        !disks_find_used(data->flock, finder->id, w->name, &found) ||
-        strcmp(found.name, name) != 0 || data_flag_of(data, finder, claim) != DATA_FLAG_UNUSED)
+        !disks_find_used(data->flock, finder->id, w->name, found) ||
+        strcmp(found->name, name) != 0 || data_flag_of(data, finder, claim) != DATA_FLAG_UNUSED)
+        return NULL;
+    return finder;
+}
+
+static bool describe_moved_disk(const struct data *data, const struct data_claim *claim,
+                                struct problem *why)
+{
+    struct value_disk disk;
+    const struct peer *finder = data_find_moved_disk(data, claim, &disk);
+
+    if (finder == NULL)
         return false;
-    problem_describe(why, "has its data on the disk %s, which is now on %s", name,
+    problem_describe(why, "has its data on the disk %s, which is now on %s", disk.name,
                      finder->head.name);
     advice_set(&why->next, "To run it there: {}");
-    advice_add_command(&why->next, "agentctl restore %s folder-on-%s --node %s",
-                       find_name(data, claim), finder->head.name, finder->head.name);
+    advice_add_command(&why->next, "agentctl restore %s", find_name(data, claim));
     return true;
 }
 

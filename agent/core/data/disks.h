@@ -37,4 +37,11 @@ bool disks_can_store(const struct flock *flock, node_id member, const struct des
 bool disks_allow_run(const struct flock *flock, const struct desired_workload *w, char *reason,
                      size_t size);
 
+/* describe.c: the node to which the folder of @claim, which its own node lacks, has come with the
+ * disk @found; or NULL. */
+struct data;
+struct data_claim;
+const struct peer *data_find_moved_disk(const struct data *data, const struct data_claim *claim,
+                                        struct value_disk *found);
+
 #endif

@@ -237,6 +237,9 @@ void api_post_points(struct api *api, struct http_request *request)
     const char *verb = listing_text(api->body, "verb");
     bool is_root = request->uid == 0 || request->uid == geteuid();
     bool fetches_snapshot = strcmp(listing_text(api->body, "type"), "fetch") == 0;
+    /* These can do no more than /v1/data/operations can. */
+    bool is_open = text_equals(verb, "state") || text_equals(verb, "progress") ||
+                   point_runner_is_order_alone(api->body);
 
     if (fetches_snapshot && !api_admit_to_offsite(api, request))
         return;
@@ -244,7 +247,7 @@ void api_post_points(struct api *api, struct http_request *request)
         uv_http_text(request, 400, "expected a JSON object with a verb and an app\n");
     else if (!is_root && !text_list_has(of_users, verb))
         uv_http_text(request, 403, "only the agent's own jobs may send that request\n");
-    else if (strcmp(verb, "state") == 0 || api_admit_to_data(api, request))
+    else if (is_open || api_admit_to_data(api, request))
         api_query_nodes(api, request, "points", json_incref(api->body),
                         json_string_value(json_object_get(api->body, "node")), reply_points);
 }

@@ -250,6 +250,13 @@ void point_runner_close(struct point_runner *runner)
 
 /* ---- requests ---- */
 
+bool point_runner_is_order_alone(const json_t *request)
+{
+    return text_equals(listing_text(request, "verb"), "start") &&
+           text_equals(listing_text(request, "type"), "restore") &&
+           json_is_true(json_object_get(request, "isAlone"));
+}
+
 struct call {
     struct point_runner *runner;
     const json_t *request;
@@ -280,10 +287,10 @@ static json_t *verb_state(const struct call *call, struct err *err)
     if (agent_job_is_running(ended))
         ended = next_job(call->runner, ended, call->app);
     return json_pack(
-        "{s:s, s:s, s:b, s:s, s:s, s:b}", "job", is_working(call->job) ? call->job->id : "", "hold",
-        hold != NULL ? hold->id : "", "stopped",
+        "{s:s, s:s, s:b, s:s, s:s, s:b, s:b}", "job", is_working(call->job) ? call->job->id : "",
+        "hold", hold != NULL ? hold->id : "", "stopped",
         hold != NULL && hold->is_stored && node_has_stopped_app(node, call->app), "digest", digest,
-        "lastError", ended != NULL ? ended->err.text : "", "keeps", true);
+        "lastError", ended != NULL ? ended->err.text : "", "keeps", true, "takesFolders", true);
 }
 
 static json_t *describe_job(const struct agent_job *job)
@@ -297,6 +304,17 @@ static json_t *describe_job(const struct agent_job *job)
 
     free(output);
     return answer;
+}
+
+/* Nothing else that is under way for its app must keep a lost folder from being restored. */
+static const struct agent_job *start_alone(const struct call *call, struct err *err)
+{
+    struct agent_job_spec spec = specify_job(call->runner, json_deep_copy(call->request));
+
+    spec.subject =
+        listing_text(json_array_get(json_object_get(call->request, "folders"), 0), "name");
+    spec.keeps_output = true;
+    return job_table_start(call->runner->table, &spec, err);
 }
 
 static const struct agent_job *start_for_client(const struct call *call, struct err *err)
@@ -323,6 +341,8 @@ static json_t *verb_start(const struct call *call, struct err *err)
 
     if (!text_list_has(types, listing_text(call->request, "type")))
         err_set(err, ERR_INVALID, "expected the type create, fetch, keep or restore");
+    else if (point_runner_is_order_alone(call->request))
+        job = start_alone(call, err);
     else if (is_working(call->job) && json_equal(call->job->spec.order, call->request))
         job = call->job;
     else if (call->hold != NULL)

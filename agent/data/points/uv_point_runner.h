@@ -29,4 +29,7 @@ bool point_runner_is_busy(const struct point_runner *runner);
 
 json_t *point_runner_answer(struct point_runner *runner, const json_t *request); /* or NULL */
 
+/* Whether @request starts a restore that does no more than one operation on one folder. */
+bool point_runner_is_order_alone(const json_t *request);
+
 #endif

@@ -18,6 +18,8 @@ bool restore_needs_journal(const struct restore *restore)
 {
     enum restore_step step = restore->step;
 
+    if (restore->parts.is_alone)
+        return false;
     return (step >= RESTORE_LOAD && step <= RESTORE_RECORD) || step == RESTORE_PUT_BACK;
 }
 
@@ -37,6 +39,9 @@ static void check_rules(const struct restore *restore)
     enum restore_step step = restore->step;
 
     assert(restore_journal_fits(restore->parts, journal));
+    assert(!restore->parts.is_alone ||
+           (restore->parts.folders == 1 && restore->parts.databases == 0 &&
+            !restore->parts.has_file && (step == RESTORE_INSTALL || step == RESTORE_DONE)));
     assert(!restore_needs_journal(restore) || restore->is_kept);
     assert(step != RESTORE_LOAD || (restore->part < journal->begun && !restore->is_settling));
     assert(step != RESTORE_INSTALL || (journal->installs && restore->part == journal->installed));
@@ -105,10 +110,10 @@ static void go_back(struct restore *restore)
     restore->part = restore->journal.begun - 1;
 }
 
-static void end_unchanged(struct restore *restore)
+static void end_with(struct restore *restore, enum restore_result result)
 {
     restore->step = RESTORE_DONE;
-    restore->result = RESTORE_UNCHANGED;
+    restore->result = result;
 }
 
 /* A job makes one attempt to settle a failure. Its node makes the later ones, with pauses. */
@@ -119,7 +124,9 @@ static void follow_failure(struct restore *restore, enum restore_outcome outcome
     if (step == RESTORE_LOAD && outcome == RESTORE_REFUSED)
         restore->journal.begun--;
     if (step == RESTORE_FETCH)
-        end_unchanged(restore);
+        end_with(restore, RESTORE_UNCHANGED);
+    else if (restore->parts.is_alone)
+        end_with(restore, RESTORE_OPEN);
     else if (restore->is_settling)
         restore->step = RESTORE_WAIT;
     else if (step <= RESTORE_SHARE)
@@ -136,10 +143,12 @@ static void follow_success(struct restore *restore, enum restore_outcome outcome
 
     switch (restore->step) {
     case RESTORE_FETCH:
-        if (parts->databases + parts->folders > 0 || parts->has_file)
+        if (parts->is_alone)
+            go_forward(restore);
+        else if (parts->databases + parts->folders > 0 || parts->has_file)
             restore->step = RESTORE_HOLD;
         else
-            end_unchanged(restore);
+            end_with(restore, RESTORE_UNCHANGED);
         break;
     case RESTORE_HOLD:
     case RESTORE_KEEP:
@@ -158,7 +167,10 @@ static void follow_success(struct restore *restore, enum restore_outcome outcome
     case RESTORE_INSTALL:
         journal->installed++;
         journal->forward = true;
-        go_forward(restore);
+        if (parts->is_alone)
+            end_with(restore, RESTORE_COMPLETE);
+        else
+            go_forward(restore);
         break;
     case RESTORE_ROLL_BACK:
         release(restore, RESTORE_COMPLETE);

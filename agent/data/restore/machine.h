@@ -10,7 +10,10 @@
  * - The databases come first, because the dumps of that point can undo their loads. From the first
  *   change of the files on, the restore is finished instead.
  * - The app runs again only when all parts are restored, or all are as before. Only the owner can
- *   overrule that, and nothing is replaced afterwards. */
+ *   overrule that, and nothing is replaced afterwards.
+ *
+ * A folder that is replaced alone needs none of this, because its operation takes effect in one
+ * step and sets the present folder aside. Such a restore writes nothing to the card of its job. */
 #ifndef COVEY_DATA_RESTORE_MACHINE_H
 #define COVEY_DATA_RESTORE_MACHINE_H
 
@@ -53,6 +56,8 @@ enum restore_result {
 struct restore_parts {
     size_t databases, folders;
     bool has_file; /* one path of a folder, and then nothing else */
+    bool is_alone; /* one folder of which no point can be made: it is lost, a pair's, or on a failed
+                    * card. If its operation fails, the result stays RESTORE_OPEN */
 };
 
 struct restore_journal {

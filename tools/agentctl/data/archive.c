@@ -1,4 +1,4 @@
-/* agentctl data export, and data restore --from. An export is a .tar.gz that any tar unpacks: the
+/* agentctl data export, and restore --from. An export is a .tar.gz that any tar unpacks: the
  * directory "files", then a description. gzip's checksum detects damage, and the description comes
  * last, so that a truncated archive lacks it. */
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* agentctl data: lists, moves, restores, exports and removes the data folders of workloads. */
+/* agentctl data: lists, moves, backs up, exports and removes the data folders of workloads. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,7 +10,6 @@
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/offsite/file_versions.h"
 #include "tools/agentctl/data/points/points.h"
-#include "tools/agentctl/data/points/undo.h"
 #include "tools/agentctl/lib/os_hangup.h"
 
 struct call {
@@ -21,7 +20,7 @@ struct call {
     const char *argument; /* after NAME, or NULL */
 };
 
-/* ---- operations that give an instance a folder ---- */
+/* ---- the verbs ---- */
 
 static int run_move(const struct call *call, struct err *err)
 {
@@ -32,112 +31,6 @@ static int run_move(const struct call *call, struct err *err)
         return data_switch_over(call->context, item->workload, err);
     return data_move(call->context, item, call->argument, err);
 }
-
-/* @before is the copy to take instead, or NULL. */
-static int restore_from(const struct call *call, const struct listing_entry *source,
-                        const char *before, struct err *err)
-{
-    const char *node =
-        choose_node(call->item, option_value(call->context, "--node"), source->node, err);
-    char outcome[ERR_TEXT_MAX], text[24];
-    struct undo_point point;
-    int rc;
-
-    if (node == NULL)
-        return err->code;
-    if (call->argument == NULL && !option_given(call->context, "--from") &&
-        data_refuse_as_upgrade(call->context, call->item, node, err))
-        return err->code;
-    if (!option_given(call->context, "--node") &&
-        data_refuse_other_system(call->context, call->item, source, node, err))
-        return err->code;
-    if (option_given(call->context, "--from"))
-        snprintf(outcome, sizeof outcome, "was restored from the export");
-    else
-        snprintf(outcome, sizeof outcome, "was restored from %s (%s old)", source->id,
-                 age_of(source->time, text, sizeof text));
-    if (undo_point_keep_folder(call->context, call->item, "data restore", &point, err) != ERR_NONE)
-        return err->code;
-    rc = data_install_and_wait(call->context, call->item,
-                               data_make_restore_request(call->item, source, node), outcome, err);
-    undo_point_settle(call->context, &point, rc == ERR_NONE);
-    if ((rc == ERR_DEGRADED || rc == ERR_TIMEOUT) && before != NULL)
-        text_join(err->text, sizeof err->text, ". ",
-                  "For the copy before this one: agentctl restore %s %s", call->name, before);
-    if (rc != ERR_NONE)
-        return rc;
-    data_report_newer_writes(call->context, call->item, source);
-    return source->kind == LISTING_DUMP ? data_check_restored(call->context, call->name, err)
-                                        : ERR_NONE;
-}
-
-static bool has_name(const struct restore_source *source, const char *name)
-{
-    const struct listing_entry *entry = source->origin;
-
-    return entry != NULL && text_equals(entry->name, name);
-}
-
-static int restore_chosen(const struct call *call, struct err *err)
-{
-    const struct source_query query = {call->list, call->item, call->argument,
-                                       .use = SOURCE_TO_RESTORE};
-    struct restore_choice choice;
-    int rc = source_choose(&query, &choice, err);
-    bool is_own;
-
-    if (rc == ERR_NONE && choice.source.kind == RESTORE_FROM_CURRENT)
-        return data_restore_current(call->context, call->item, err);
-    /* The points of this app have nothing from the time under a former name. */
-    if (rc != ERR_NONE || has_name(&choice.source, call->name))
-        data_note_database(call->context, call->item->workload, false);
-    if (rc != ERR_NONE)
-        return rc;
-    if (call->argument == NULL) {
-        data_warn_incomplete(call->list);
-        data_warn_predates(call->item, choice.source.origin);
-    }
-    source_warn(&choice);
-    /* The copies of another name are not known by their ids alone. */
-    is_own = has_name(&choice.before, call->name);
-    return restore_from(call, choice.source.origin, is_own ? choice.before.id : NULL, err);
-}
-
-static int run_restore(const struct call *call, struct err *err)
-{
-    const char *from = option_value(call->context, "--from");
-    struct listing_entry imported;
-    int rc;
-
-    if (data_require_kept(call->item, err) != ERR_NONE)
-        return err->code;
-    if (from == NULL)
-        return restore_chosen(call, err);
-    data_note_database(call->context, call->item->workload, false);
-    os_hangup_ignore(); /* an archive that is cut off does not unpack */
-    rc = data_import(call->context, call->item, data_unpack_archive, (void *)call->context, from,
-                     &imported, err);
-    if (rc == ERR_NONE)
-        rc = restore_from(call, &imported, NULL, err);
-    json_decref(imported.json);
-    return rc;
-}
-
-static int run_new(const struct call *call, struct err *err)
-{
-    const char *node =
-        data_require_kept(call->item, err) == ERR_NONE
-            ? choose_node(call->item, option_value(call->context, "--node"), NULL, err)
-            : NULL;
-
-    if (node == NULL)
-        return err->code;
-    return data_install_and_wait(call->context, call->item,
-                                 data_make_request(call->item, "new", node),
-                                 "has a new, empty folder", err);
-}
-
-/* ---- the other verbs ---- */
 
 /* An app without files may have all its data in a linked database. */
 static void point_to_database(const struct call *call, struct err *err)
@@ -185,27 +78,6 @@ static int run_backup(const struct call *call, struct err *err)
     json_decref(operation);
     if (rc == ERR_NONE && call->item->backup == LISTING_BACKUP_DUMP)
         rc = data_check_new_dump(call->context, call->name, err);
-    return rc;
-}
-
-static int run_verify(const struct call *call, struct err *err)
-{
-    const struct listing_entry *copy = choose_verified_copy(call->item);
-    json_t *operation;
-    int rc;
-
-    if (copy == NULL)
-        return err_set(err, ERR_NOTFOUND,
-                       "no reachable Pi has a copy of %s. To make one: agentctl data backup %s",
-                       call->name, call->name);
-    rc = data_perform(call->context, data_make_request(call->item, "verify", copy->node),
-                      &operation, err);
-    if (rc == ERR_NONE && call->context->json)
-        print_json(call->context, operation);
-    else if (rc == ERR_NONE && !call->context->quiet)
-        data_print_verified(call->context, call->item, copy,
-                            member_string(json_object_get(operation, "copy"), "id"));
-    json_decref(operation);
     return rc;
 }
 
@@ -344,21 +216,6 @@ static int run_remove(const struct call *call, struct err *err)
     return remove_entries(call, entry, err);
 }
 
-static int run_cancel(const struct call *call, struct err *err)
-{
-    const json_t *operation = call->item->operation;
-
-    if (operation == NULL)
-        return err_set(err, ERR_NOTFOUND, "no operation on %s is running", call->name);
-    if (data_cancel(call->context, operation, err) != ERR_NONE)
-        return err->code;
-    if (call->context->json)
-        print_member(call->context, "DataCancel", "name", call->name);
-    else if (!call->context->quiet)
-        printf("The operation is cancelled, and %s stays as it was.\n", call->name);
-    return ERR_NONE;
-}
-
 /* ---- the command ---- */
 
 static const struct verb {
@@ -368,47 +225,25 @@ static const struct verb {
     int (*run)(const struct call *call, struct err *err);
 } verbs[] = {
     {"move", "a workload and a node", 2, 2, run_move},
-    {"restore", "a workload, and at most one copy", 1, 2, run_restore},
-    {"new", "one workload", 1, 1, run_new},
     {"backup", "one workload", 1, 1, run_backup},
-    {"verify", "one workload", 1, 1, run_verify},
     {"export", "a workload, and at most one copy", 1, 2, run_export},
     {"remove", "a name, and at most one copy", 1, 2, run_remove},
-    {"cancel", "one workload", 1, 1, run_cancel},
 };
-
-/* A backup and a verification cannot be cancelled. */
-static int refuse_busy(const struct call *call, struct err *err)
-{
-    const char *type = call->item->operation_type, *note = call->item->note;
-
-    if (strcmp(type, "backup") == 0 || strcmp(type, "verify") == 0)
-        return err_set(err, ERR_BUSY, "%s: %s. Wait for it", call->name, note);
-    return err_set(err, ERR_BUSY, "%s: %s. Wait for it, or: agentctl restore %s --cancel",
-                   call->name, note, call->name);
-}
-
-static bool replaces_folder(const struct verb *verb)
-{
-    return verb->run == run_restore || verb->run == run_new;
-}
 
 static int run_verb(const struct context *context, const struct verb *verb, char **argv)
 {
     struct call call = {.context = context, .argument = argv[1]};
+    bool is_for_k3s =
+        k3s_is_data_name(argv[0]) && verb->run != run_export && verb->run != run_remove;
     struct listing list = {0};
     struct err err;
-    bool needs_owner = verb->run != run_export && verb->run != run_cancel;
     int rc;
 
-    if (needs_owner && data_await_first_commit(context, &err) != ERR_NONE)
+    if (verb->run != run_export && data_await_first_commit(context, &err) != ERR_NONE)
         return fail(&err);
-    rc = replaces_folder(verb) ? data_fetch_settled(context, argv[0], &list, &err)
-                               : client_get_data(context, "/v1/data?all=1", &list, &err);
-
+    rc = client_get_data(context, "/v1/data?all=1", &list, &err);
     call.list = &list;
-    if (rc == ERR_NONE && k3s_is_data_name(argv[0]) && verb->run != run_export &&
-        verb->run != run_remove && verb->run != run_cancel && verb->run != run_verify) {
+    if (rc == ERR_NONE && is_for_k3s) {
         rc = data_k3s(context, &list, verb->name, argv[0], argv[1], &err);
         listing_free(&list);
         return rc == ERR_NONE ? 0 : fail(&err);
@@ -417,41 +252,28 @@ static int run_verb(const struct context *context, const struct verb *verb, char
         call.item = choose_sole_item(&list, argv[0], &err);
     else if (rc == ERR_NONE)
         call.item = choose_item(&list, argv[0], &err);
-    if (call.item != NULL && replaces_folder(verb) &&
-        !confirm_instance_is_gone(context, call.item)) {
-        listing_free(&list);
-        return err_exit_status(ERR_CONFLICT);
-    }
-    call.name = call.item != NULL ? call.item->name : "";
-    if (call.item == NULL)
+    if (call.item == NULL) {
         data_warn_incomplete(&list);
-    if (call.item == NULL)
         rc = err.code;
-    else if (call.item->operation != NULL && verb->run != run_cancel)
-        rc = refuse_busy(&call, &err);
-    else
-        rc = verb->run(&call, &err);
+    } else {
+        call.name = call.item->name;
+        rc = call.item->operation != NULL ? data_refuse_busy(call.item, &err)
+                                          : verb->run(&call, &err);
+    }
     listing_free(&list);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
 
-/* Checks the options of an archive. With --host the command runs on that Pi, as root. Returns -1 to
- * go on, or else the exit status. */
-static int check_archive(const struct context *context, const struct verb *verb, int argc)
+/* With --host, an export runs on that Pi, as root. */
+static int run_archive(const struct context *context, const struct verb *verb, char **argv)
 {
-    const char *from = option_value(context, "--from");
     const char *to = option_value(context, "--to");
 
-    if (from != NULL && argc > 2)
-        return usage("data", "restore takes either a copy or --from");
-    if (verb->run == run_export && to == NULL && isatty(STDOUT_FILENO))
+    if (to == NULL && isatty(STDOUT_FILENO))
         return usage("data", "export needs --to PATH, or its output redirected to a file");
-    if (context->host == NULL || (verb->run != run_export && from == NULL))
-        return -1;
-    if (to != NULL || (from != NULL && strcmp(from, "-") != 0))
-        return usage("data",
-                     "with --host, use export NAME > FILE and restore NAME --from - < FILE");
-    return remote_run(context);
+    if (context->host == NULL)
+        return run_verb(context, verb, argv);
+    return to == NULL ? remote_run(context) : usage("data", "with --host, use export NAME > FILE");
 }
 
 /* Without a node, the data goes to the one with the newest system. */
@@ -468,7 +290,7 @@ static int cmd_data(const struct context *context, int argc, char **argv)
 {
     bool has_file = option_given(context, "--file");
 
-    if (!has_file && !text_equals(argv[0], "restore") && file_versions_has_option(context))
+    if (!has_file && file_versions_has_option(context))
         return usage("data", "reads the off-site snapshots only with --file");
     if (!has_file && (argc == 0 || (strcmp(argv[0], "list") == 0 && argc <= 2)))
         return data_list(context, argc == 2 ? argv[1] : NULL);
@@ -483,29 +305,17 @@ static int cmd_data(const struct context *context, int argc, char **argv)
         return (argc == 2 || argc == 3) && name_valid(argv[1])
                    ? data_remove_points_if_confirmed(context, argv[1], argv[2])
                    : usage("data", "remove --points needs an app, and at most one id");
-    if (strcmp(argv[0], "promote") == 0 && option_given(context, "--all") &&
-        option_given(context, "--accept-loss"))
-        return data_restore_all(context, argc);
-    if (strcmp(argv[0], "promote") == 0)
-        return argc == 2 ? data_promote(context, argv[1])
-                         : usage("restore", "--accept-loss needs one name, or --all");
-    if (strcmp(argv[0], "restore") == 0 && option_given(context, "--all"))
-        return data_restore_all(context, argc);
     if (strcmp(argv[0], "move") == 0 && option_given(context, "--convert"))
         return move_and_convert(context, argc - 1, argv + 1);
     if (strcmp(argv[0], "move") == 0 && option_given(context, "--all"))
         return argc == 2 ? data_move_all(context, argv[1])
                          : usage("data", "move --all needs one node");
     for (const struct verb *verb = verbs; verb < verbs + sizeof verbs / sizeof verbs[0]; verb++) {
-        int status;
         if (strcmp(argv[0], verb->name) != 0)
             continue;
         if (argc - 1 < verb->arguments_min || argc - 1 > verb->arguments_max)
             return usage("data", "%s needs %s", verb->name, verb->needs);
-        if (replaces_folder(verb) && !confirm_node_is_gone(context))
-            return err_exit_status(ERR_CONFLICT);
-        status = check_archive(context, verb, argc);
-        return status >= 0 ? status : run_verb(context, verb, argv + 1);
+        return (verb->run == run_export ? run_archive : run_verb)(context, verb, argv + 1);
     }
     return usage("data", "needs a verb: list, backup, move, export or remove. To get data back: "
                          "agentctl restore APP");
@@ -519,11 +329,6 @@ static const struct command_option data_options[] = {
      .verb = "move"},
     {"--with-db", .help = "make a restore point of an app, with its databases", .verb = "backup"},
     {"--points", .help = "the dumps in an app's restore points, or in one", .verb = "remove"},
-    {"--node", "NODE", .help = "restore it on this node", .verb = "restore"},
-    {"--all", .help = "start all workloads that wait from their current copies", .verb = "restore"},
-    {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder",
-     .verb = "restore"},
-    {"--node", "NODE", .help = "start it on this node", .verb = "new"},
     {"--to", "PATH", .help = "the file or directory to write to; - is standard output",
      .verb = "export"},
     {"--file", "PATH", .help = "list, export: the versions of this file or directory; needs root"},
@@ -531,16 +336,6 @@ static const struct command_option data_options[] = {
     {"--password-file", "FILE", .help = "with --file: read its password from this file"},
     {"--ssh-key", "FILE", .help = "with --file: log in to its SFTP server with this key"},
     {"--yes", .help = "delete without asking", .verb = "remove"},
-    {"--accept-loss", .help = "confirm that the other copy's newer data may be lost",
-     .verb = "promote"},
-    {"--all", .help = "start all that wait for a Pi that is off for good", .verb = "promote"},
-    {"--node", "NODE", .help = "use the copy on this node", .verb = "promote"},
-    {"--force",
-     .help = "go on although a silent node is still running, or the\nother Pi cannot store what is "
-             "replaced",
-     .verb = "restore"},
-    {"--force", .help = "go on although a silent node is still running", .verb = "new"},
-    {"--force", .help = "go on although a silent node is still running", .verb = "promote"},
     {0},
 };
 

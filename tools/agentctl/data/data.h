@@ -5,12 +5,14 @@
 
 #include "proto/base/mono.h"
 #include "tools/agentctl/data/choose.h"
+#include "tools/agentctl/data/job_order.h"
 #include "tools/agentctl/data/source.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* How long a command waits for a card that has just joined, or for a commit that was just pushed.
  */
 #define DATA_SETTLE_MS 20000
+#define DATA_DRY_RUN "This was a dry run, so nothing has changed."
 
 /* ---- list.c ---- */
 
@@ -43,27 +45,41 @@ int data_fetch_settled(const struct context *context, const char *name, struct l
 int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
                  struct err *err);
 
-/* Gives @item a folder on @node, from the entry @source or, if that is NULL, an empty one. It does
- * not wait for the workload to start. */
-int data_install(const struct context *context, const struct listing_item *item,
-                 const struct listing_entry *source, const char *node, struct err *err);
-
-/* The request by which @item gets a folder on @node from @source. */
-json_t *data_make_restore_request(const struct listing_item *item,
-                                  const struct listing_entry *source, const char *node);
-
+int data_refuse_busy(const struct listing_item *item, struct err *err); /* it has an operation */
 int data_require_kept(const struct listing_item *item, struct err *err);
 json_t *data_make_request(const struct listing_item *item, const char *type, const char *node);
 
-/* Performs @request (taken over), waits for the instance, and prints "NAME @outcome". */
+/* Waits for the instance after @operation has given it a folder, and prints "NAME @outcome". */
+int data_report_installed(const struct context *context, const struct listing_item *item,
+                          const json_t *operation, const char *outcome, struct err *err);
+/* The same, but it first performs @request, which it takes over. */
 int data_install_and_wait(const struct context *context, const struct listing_item *item,
                           json_t *request, const char *outcome, struct err *err);
 int data_move(const struct context *context, const struct listing_item *item, const char *node,
               struct err *err);
 
-/* Says where the writes are that the restore of @source has left out. @item is from before it. */
-void data_report_newer_writes(const struct context *context, const struct listing_item *item,
-                              const struct listing_entry *source);
+/* ---- ask.c ---- */
+
+#define POINTS_POLL_MS 100
+
+/* Sends @request, which it releases, and sets *@answers to an object with the answer of each node
+ * that gave one. The caller releases that in any case; @answers may be NULL. A refusal is an error,
+ * and so is the silence of a node that the request names. */
+int points_ask(const struct context *context, const char *verb, const char *app, json_t *request,
+               json_t **answers, struct err *err);
+
+/* Has the agent on the order's "node" run a job, and prints what the job says. Releases @order. The
+ * caller releases *@result, which is NULL after a failure. */
+int points_run_job(const struct context *context, const char *app, json_t *order, json_t **result,
+                   struct err *err);
+
+/* ---- replace.c ---- */
+
+/* Has the job of a restore give @item the folder of @order, whose .is_alone it decides. It does not
+ * wait for the workload to start. *@operation, unless @operation is NULL, is the state of the
+ * operation that has replaced the folder, which the caller releases; NULL after a failure. */
+int data_replace_folder(const struct context *context, const struct listing_item *item,
+                        struct job_order order, json_t **operation, struct err *err);
 
 /* ---- upgrade.c: the first two return the exit status ---- */
 
@@ -85,19 +101,12 @@ bool data_refuse_other_system(const struct context *context, const struct listin
 /* Says on standard error what follows if this node has another system than the others. */
 void data_warn_of_system(const struct context *context);
 
-/* ---- current.c ---- */
-
-int data_restore_current(const struct context *context, const struct listing_item *item,
-                         struct err *err);
-int data_restore_all(const struct context *context, int argc); /* returns the exit status */
-
 /* ---- loading.c: ERR_DEGRADED says what is wrong with the instance @name ---- */
 
 /* Waits for the verification of its newest dump, if that has asked for one. */
 int data_check_new_dump(const struct context *context, const char *name, struct err *err);
-/* Says what the verification of the copy @id, which is of the same kind as @copy, has checked. */
-void data_print_verified(const struct context *context, const struct listing_item *item,
-                         const struct listing_entry *copy, const char *id);
+/* Tests the newest copy of the item @name now. Returns the exit status. */
+int data_verify(const struct context *context, const struct listing *list, const char *name);
 /* Only a server can tell whether a failed card has damaged its files, and a dump makes it read
  * them.
  * @item is from before the move. Errors: ERR_DEGRADED. */
@@ -127,6 +136,20 @@ bool data_find_warning(const char *instance, const char *type, char warning[ERR_
  * frees, also after a failure. */
 int data_perform(const struct context *context, json_t *request, json_t **operation,
                  struct err *err);
+
+/* The same, and calls @began with the operation's first state. */
+typedef void data_observer(const json_t *operation);
+int data_perform_observed(const struct context *context, json_t *request, data_observer *began,
+                          json_t **operation, struct err *err);
+
+struct progress {  /* of an operation, on standard error; begins as {0} */
+    char step[32]; /* the last one that was printed */
+    int64_t printed_ms;
+    bool open; /* the terminal's line has no newline yet */
+};
+
+void data_print_progress(struct progress *progress, const json_t *operation);
+void data_end_progress(struct progress *progress);
 
 /* Replaces *@operation by its present state. Errors: ERR_NOTFOUND (its agent was restarted). */
 int data_refresh(const struct context *context, json_t **operation, struct err *err);
@@ -173,9 +196,10 @@ void data_print_pairs(const struct context *context, const json_t *pairs);
 bool data_pair_is_whole(const struct context *context,
                         const char *name); /* with a current standby */
 int data_switch_over(const struct context *context, const char *name, struct err *err);
-int data_promote(const struct context *context, const char *name); /* returns the exit status */
+/* Starts @name on the folder that the node @chosen, or any, has of it. Returns the exit status. */
+int data_promote(const struct context *context, const char *name, const char *chosen, bool is_dry);
 /* The same for each folder and pair that waits because an absent Pi may have newer data. */
-int data_promote_waiting(const struct context *context);
+int data_promote_waiting(const struct context *context, bool is_dry);
 /* Says if such a folder waits, and returns whether one does. */
 bool data_report_doubts(const struct context *context);
 

@@ -21,20 +21,14 @@
 #define OLD_STATE_MS 5000 /* for so long, the status may be from before the restore */
 #define READY_S 300       /* the default of --timeout for the start afterwards */
 
-struct progress {
-    char step[32]; /* the last one that was printed */
-    int64_t printed_ms;
-    bool open; /* the terminal's line has no newline yet */
-};
-
-static void end_line(struct progress *progress)
+void data_end_progress(struct progress *progress)
 {
     if (progress->open)
         fputc('\n', stderr);
     progress->open = false;
 }
 
-static void print_progress(struct progress *progress, const json_t *operation)
+void data_print_progress(struct progress *progress, const json_t *operation)
 {
     json_int_t total = member_integer(operation, "totalBytes");
     json_int_t bytes = member_integer(operation, "bytes");
@@ -47,7 +41,7 @@ static void print_progress(struct progress *progress, const json_t *operation)
         (!changed && (total == 0 || (!terminal && now - progress->printed_ms < LINE_MS))))
         return;
     if (changed)
-        end_line(progress);
+        data_end_progress(progress);
     if (terminal)
         (void)os_write_all(STDERR_FILENO, CLEAR_LINE, strlen(CLEAR_LINE));
     fputs(member_string(operation, "doing"), stderr);
@@ -89,15 +83,24 @@ static int submit_operation(struct job_call *call, struct err *err)
     return job_call_ask(call, "POST", "/v1/data/operations", call->order, err);
 }
 
+struct follower {
+    struct progress progress;
+    data_observer *began;
+};
+
 static int read_operation(struct job_call *call, struct err *err)
 {
+    struct follower *follower = call->own;
+
     if (call->asked > 0 && data_refresh(call->context, &call->state, err) != ERR_NONE)
         return err_wrap(err, "the operation was interrupted, and no data is lost. See agentctl "
                              "data, and run this again if it is needed. The cause");
     call->is_done =
         member_is(call->state, "step", "done") || member_is(call->state, "step", "offer");
+    if (call->asked == 0 && follower->began != NULL)
+        follower->began(call->state);
     if (!call->is_done && !call->context->quiet)
-        print_progress(call->own, call->state);
+        data_print_progress(&follower->progress, call->state);
     return ERR_NONE;
 }
 
@@ -119,28 +122,28 @@ bool data_find_warning(const char *instance, const char *type, char warning[ERR_
     return warning[0] != '\0';
 }
 
-int data_perform(const struct context *context, json_t *request, json_t **operation,
-                 struct err *err)
+int data_perform_observed(const struct context *context, json_t *request, data_observer *began,
+                          json_t **operation, struct err *err)
 {
     static const struct job_route route = {submit_operation, read_operation,  cancel_operation,
                                            POLL_MS,          ERR_UNREACHABLE, DATA_SETTLE_MS,
                                            SILENCE_MS};
-    struct progress progress = {0};
-    struct job_call call = {context, &route, request, .own = &progress};
-    const char *type = member_string(request, "type");
-    bool replaces = strcmp(type, "restore") == 0 || strcmp(type, "new") == 0;
-    char warning[ERR_TEXT_MAX];
-    int rc;
+    struct follower follower = {.began = began};
+    struct job_call call = {context, &route, request, .own = &follower};
+    int rc = job_call_run(&call, err);
 
-    if (replaces && data_find_warning(member_string(request, "name"), type, warning))
-        fprintf(stderr, "warning: %s\n", warning);
-    rc = job_call_run(&call, err);
-    end_line(&progress);
+    data_end_progress(&follower.progress);
     json_decref(request);
     *operation = call.state;
     if (rc == ERR_NONE && !member_is(*operation, "error", ""))
         return err_set(err, ERR_IO, "%s", member_string(*operation, "error"));
     return rc;
+}
+
+int data_perform(const struct context *context, json_t *request, json_t **operation,
+                 struct err *err)
+{
+    return data_perform_observed(context, request, NULL, operation, err);
 }
 
 /* NULL unless @node is alive and has the instance @name. */

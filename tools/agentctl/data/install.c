@@ -5,6 +5,17 @@
 
 #include "tools/agentctl/data/data.h"
 
+/* A backup and a verification cannot be cancelled. */
+int data_refuse_busy(const struct listing_item *item, struct err *err)
+{
+    const char *type = item->operation_type;
+
+    if (strcmp(type, "backup") == 0 || strcmp(type, "verify") == 0)
+        return err_set(err, ERR_BUSY, "%s: %s. Wait for it", item->name, item->note);
+    return err_set(err, ERR_BUSY, "%s: %s. Wait for it, or: agentctl restore %s --cancel",
+                   item->name, item->note, item->name);
+}
+
 int data_require_kept(const struct listing_item *item, struct err *err)
 {
     if (item->workload[0] == '\0')
@@ -28,33 +39,6 @@ json_t *data_make_request(const struct listing_item *item, const char *type, con
                      "epoch", item->claim.exists ? json_integer(item->claim.epoch) : NULL);
 }
 
-json_t *data_make_restore_request(const struct listing_item *item,
-                                  const struct listing_entry *source, const char *node)
-{
-    json_t *request =
-        data_make_request(item, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
-
-    json_object_set_new(request, "sourceNode", json_string(source->node));
-    json_object_set_new(request, "source", json_string(source->path));
-    /* The folder keeps its identity, and with it its copies. Another instance's gets a new one. */
-    if (strcmp(source->name, item->name) == 0)
-        json_object_set_new(request, "folder", json_string(source->folder));
-    return request;
-}
-
-int data_install(const struct context *context, const struct listing_item *item,
-                 const struct listing_entry *source, const char *node, struct err *err)
-{
-    json_t *operation;
-    int rc = data_perform(context,
-                          source != NULL ? data_make_restore_request(item, source, node)
-                                         : data_make_request(item, "new", node),
-                          &operation, err);
-
-    json_decref(operation);
-    return rc;
-}
-
 int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
                  struct err *err)
 {
@@ -63,29 +47,37 @@ int data_back_up(const struct context *context, const struct listing_item *item,
     return data_perform(context, data_make_request(item, "backup", node), operation, err);
 }
 
-int data_install_and_wait(const struct context *context, const struct listing_item *item,
-                          json_t *request, const char *outcome, struct err *err)
+int data_report_installed(const struct context *context, const struct listing_item *item,
+                          const json_t *operation, const char *outcome, struct err *err)
 {
-    bool off = item->off;
-    json_t *operation;
-    int rc = data_perform(context, request, &operation, err);
     const char *node = member_string(operation, "node");
 
-    if (rc == ERR_NONE && !off && !context->quiet)
+    if (!item->off && !context->quiet)
         fprintf(stderr, "Starting %s on %s\n", item->name, node);
-    if (rc == ERR_NONE && !off)
-        rc = data_wait_started(context, operation, err);
-    if (rc == ERR_NONE && context->json) {
+    if (!item->off && data_wait_started(context, operation, err) != ERR_NONE)
+        return err->code;
+    if (context->json) {
         print_json(context, operation);
-    } else if (rc == ERR_NONE && !context->quiet) {
+    } else if (!context->quiet) {
         printf("%s %s and %s %s.\n", item->name, outcome,
-               off ? "is switched off. It will run on" : "is ready on", node);
+               item->off ? "is switched off. It will run on" : "is ready on", node);
         if (member_true(operation, "keepsCopy"))
             printf("Its previous folder on %s is its current copy now.\n", item->node);
         else if (item->state == LISTING_IN_USE && !item->empty)
             printf("Its previous folder is kept on %s: agentctl data list %s\n", item->node,
                    item->name);
     }
+    return ERR_NONE;
+}
+
+int data_install_and_wait(const struct context *context, const struct listing_item *item,
+                          json_t *request, const char *outcome, struct err *err)
+{
+    json_t *operation;
+    int rc = data_perform(context, request, &operation, err);
+
+    if (rc == ERR_NONE)
+        rc = data_report_installed(context, item, operation, outcome, err);
     json_decref(operation);
     return rc;
 }
@@ -117,14 +109,4 @@ int data_move(const struct context *context, const struct listing_item *item, co
     rc = data_install_and_wait(context, item, data_make_request(item, "move", node), "was moved",
                                err);
     return rc == ERR_NONE && needs_check ? data_check_moved(context, item, err) : rc;
-}
-
-void data_report_newer_writes(const struct context *context, const struct listing_item *item,
-                              const struct listing_entry *source)
-{
-    bool is_copy = source->kind == LISTING_FILES || source->kind == LISTING_DUMP;
-
-    if (!is_copy || item->state != LISTING_IN_USE || item->empty || context->json || context->quiet)
-        return;
-    printf("What it wrote after that copy was made is only in that previous folder.\n");
 }

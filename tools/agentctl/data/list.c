@@ -294,7 +294,7 @@ size_t data_warn_only_on(const struct context *context, const char *node)
             fputs(" It waits for: agentctl restore --offsite", stderr);
         else if (item->state == LISTING_WAITING)
             fprintf(stderr, " It waits for: agentctl restore %s%s", name,
-                    has_source ? "" : " --empty");
+                    has_source || item->backup == LISTING_BACKUP_DUMP ? "" : " --empty");
         fputc('\n', stderr);
     }
     listing_free(&list);

@@ -20,8 +20,8 @@ static bool is_verified_on_schedule(const struct context *context, const char *w
     return is_verified;
 }
 
-void data_print_verified(const struct context *context, const struct listing_item *item,
-                         const struct listing_entry *copy, const char *id)
+static void print_verified(const struct context *context, const struct listing_item *item,
+                           const struct listing_entry *copy, const char *id)
 {
     struct desired *desired = fetch_desired(context, "/v1/files", NULL, NULL);
     const struct desired_workload *w = desired_workload(desired, item->workload);
@@ -30,6 +30,39 @@ void data_print_verified(const struct context *context, const struct listing_ite
     backup_describe_checks(w != NULL ? &w->backup : NULL, copy->kind == LISTING_DUMP, checks);
     printf("The copy %s of %s restores.\nChecked: %s.\n", id, item->name, checks);
     desired_free(desired);
+}
+
+static int verify_item(const struct context *context, const struct listing_item *item,
+                       struct err *err)
+{
+    const struct listing_entry *copy = choose_verified_copy(item);
+    json_t *operation;
+    int rc;
+
+    if (item->operation != NULL)
+        return data_refuse_busy(item, err);
+    if (copy == NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "no reachable Pi has a copy of %s. To make one: agentctl data backup %s",
+                       item->name, item->name);
+    rc = data_perform(context, data_make_request(item, "verify", copy->node), &operation, err);
+    if (rc == ERR_NONE && context->json)
+        print_json(context, operation);
+    else if (rc == ERR_NONE && !context->quiet)
+        print_verified(context, item, copy,
+                       member_string(json_object_get(operation, "copy"), "id"));
+    json_decref(operation);
+    return rc;
+}
+
+int data_verify(const struct context *context, const struct listing *list, const char *name)
+{
+    struct err err;
+    const struct listing_item *item = choose_item(list, name, &err);
+
+    if (item == NULL)
+        data_warn_incomplete(list);
+    return item != NULL && verify_item(context, item, &err) == ERR_NONE ? 0 : fail(&err);
 }
 
 int data_check_new_dump(const struct context *context, const char *name, struct err *err)

@@ -139,6 +139,15 @@ int data_switch_over(const struct context *context, const char *name, struct err
     return rc;
 }
 
+static int describe_promotion(const struct context *context, const char *name, const char *node)
+{
+    if (!context->quiet)
+        fprintf(context->json ? stderr : stdout,
+                "%s would start on its folder on %s, without what only another Pi has.\n", name,
+                node != NULL && node[0] != '\0' ? node : "this Pi");
+    return 0;
+}
+
 /* An app with files waits like a pair, if the other Pi may have newer data. */
 static int promote_folder(const struct context *context, const char *name, const char *node)
 {
@@ -206,7 +215,7 @@ bool data_report_doubts(const struct context *context)
     return is_found;
 }
 
-int data_promote_waiting(const struct context *context)
+int data_promote_waiting(const struct context *context, bool is_dry)
 {
     struct context each = *context; /* the caller prints the only JSON document */
     json_t *status = NULL;
@@ -221,40 +230,50 @@ int data_promote_waiting(const struct context *context)
         return fail(&err);
     json_array_foreach(json_object_get(status, "data"), i, item)
     {
-        rc = is_folder_in_doubt(status, item)
-                 ? promote_folder(&each, member_string(item, "instance"),
-                                  member_string(item, "node"))
-                 : 0;
+        if (!is_folder_in_doubt(status, item))
+            continue;
+        rc = (is_dry ? describe_promotion : promote_folder)(&each, member_string(item, "instance"),
+                                                            member_string(item, "node"));
         result = rc != 0 ? rc : result;
     }
     json_array_foreach(json_object_get(status, "pairs"), i, item)
     {
         bool lacks_copy = member_is(item, "primary", "") || member_is(item, "standby", "");
 
-        rc = member_is(item, "state", "waiting") && lacks_copy
-                 ? promote_copy(&each, item, find_leading_node(item))
-                 : 0;
+        if (!member_is(item, "state", "waiting") || !lacks_copy)
+            continue;
+        rc = is_dry
+                 ? describe_promotion(&each, member_string(item, "name"), find_leading_node(item))
+                 : promote_copy(&each, item, find_leading_node(item));
         result = rc != 0 ? rc : result;
     }
     json_decref(status);
     return result;
 }
 
-int data_promote(const struct context *context, const char *name)
+static int end_dry_run(const struct context *context, const char *name, const char *node)
 {
-    const char *chosen = option_value(context, "--node");
+    (void)describe_promotion(context, name, node);
+    if (context->json)
+        print_document(context, "Restore", json_pack("{s:b}", "dryRun", true));
+    else if (!context->quiet)
+        puts(DATA_DRY_RUN);
+    return 0;
+}
+
+int data_promote(const struct context *context, const char *name, const char *chosen, bool is_dry)
+{
     struct err err;
     json_t *pair;
     int status;
 
-    if (!option_given(context, "--accept-loss"))
-        return usage("data", "promote loses any writes that only the other copy has. If its node "
-                             "is off for good, add --accept-loss");
-    if (!confirm_node_is_gone(context))
+    if (!is_dry && !confirm_node_is_gone(context))
         return err_exit_status(ERR_CONFLICT);
     pair = fetch_pair(context, name, &err);
+    if (pair == NULL && err.code != ERR_NOTFOUND)
+        return fail(&err);
     if (pair == NULL)
-        return err.code == ERR_NOTFOUND ? promote_folder(context, name, chosen) : fail(&err);
+        return (is_dry ? end_dry_run : promote_folder)(context, name, chosen);
     if (chosen == NULL && member_is(pair, "state", "split")) {
         json_decref(pair);
         return usage("restore", "needs --node here, to say which copy is to be used");
@@ -270,7 +289,8 @@ int data_promote(const struct context *context, const char *name)
         json_decref(pair);
         return fail(&err);
     }
-    status = promote_copy(context, pair, chosen != NULL ? chosen : find_leading_node(pair));
+    chosen = chosen != NULL ? chosen : find_leading_node(pair);
+    status = is_dry ? end_dry_run(context, name, chosen) : promote_copy(context, pair, chosen);
     json_decref(pair);
     return status;
 }

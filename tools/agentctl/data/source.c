@@ -84,6 +84,10 @@ static struct restore_part add_entries(struct restore_sources *sources,
 
         if (offers_folder && entry->kind == LISTING_FOLDER && !is_outdated(item, entry))
             source.needs_name = false;
+        /* It was in use until its disk was unplugged, so no copy has more. */
+        if (entry->kind == LISTING_FOLDER && text_equals(entry->node, item->found_on) &&
+            strcmp(entry->folder, item->folder) == 0 && !entry->emptied)
+            source.needs_name = false;
         restore_sources_add(sources, source);
     }
     if (item->standby != NULL && item->standby_size.known)
@@ -170,7 +174,7 @@ static int refuse_without_copy(const struct source_query *query, const char *pre
     bool is_in_use = query->item->state == LISTING_IN_USE;
     const char *name = query->item->name;
 
-    if (folder->kind != RESTORE_FROM_NOTHING && query->use != SOURCE_TO_LOAD)
+    if (folder->kind != RESTORE_FROM_NOTHING)
         return err_set(err, ERR_NOTFOUND, "%s has no copy, but a folder that is not in use: %s%s",
                        name, prefix, folder->id);
     if (silent != NULL && (is_in_use || query->use != SOURCE_TO_RESTORE))
@@ -180,9 +184,6 @@ static int refuse_without_copy(const struct source_query *query, const char *pre
                        name, silent->node);
     if (k3s_is_data_name(name))
         return err_set(err, ERR_NOTFOUND, "no reachable Pi has a copy of %s", name);
-    if (query->use == SOURCE_TO_LOAD)
-        return err_set(err, ERR_NOTFOUND, "there is no backup of the present %s. See: data list %s",
-                       query->item->workload, query->item->workload);
     if (query->use == SOURCE_TO_EXPORT && is_in_use)
         return err_set(err, ERR_NOTFOUND,
                        "%s has no copy to export yet. To make one: agentctl data backup %s", name,
@@ -194,7 +195,7 @@ static int refuse_without_copy(const struct source_query *query, const char *pre
                        name, silent->node, silent->problem, name);
     return err_set(err, ERR_NOTFOUND,
                    "%s has no copy. Restore an export with --from FILE, or start without the data: "
-                   "agentctl restore %s --empty. For a linked database, see agentctl help points",
+                   "agentctl restore %s --empty",
                    name, name);
 }
 
@@ -290,8 +291,7 @@ static int plan_item(const struct source_query *query, const struct listing_item
         .part_count = 1,
         .only_reads = query->use == SOURCE_TO_EXPORT || query->use == SOURCE_TO_UPLOAD,
         .accepts_failed = query->use == SOURCE_TO_UPLOAD,
-        .wants_present_folder =
-            reads_present || query->use == SOURCE_TO_LOAD || reach == REACH_IDENTITY};
+        .wants_present_folder = reads_present || reach == REACH_IDENTITY};
     char prefix[SOURCE_COMMAND_TEXT] = "";
     struct restore_plan plan;
 

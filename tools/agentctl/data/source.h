@@ -11,7 +11,6 @@
 
 enum source_use {
     SOURCE_TO_RESTORE, /* it replaces the folder */
-    SOURCE_TO_LOAD,    /* one database is taken from it */
     SOURCE_TO_EXPORT,
     SOURCE_TO_UPLOAD, /* by a schedule, which cannot answer a refusal */
 };

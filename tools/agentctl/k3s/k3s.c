@@ -78,7 +78,12 @@ int data_k3s(const struct context *context, const struct listing *list, const ch
         return err->code;
     if (node[0] == '\0')
         return err_set(err, ERR_NOTFOUND, "%s was not found on any reachable Pi", name);
-    return run_job(context, node, verb, name, entry, err);
+    if (!option_given(context, "--dry-run"))
+        return run_job(context, node, verb, name, entry, err);
+    if (!context->quiet)
+        fprintf(context->json ? stderr : stdout, "%s would start on %s from %s. " DATA_DRY_RUN "\n",
+                name, node, entry != NULL ? entry->id : "an empty folder");
+    return ERR_NONE;
 }
 
 int data_k3s_remove(const struct context *context, const struct listing_entry *entry,

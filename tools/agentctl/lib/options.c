@@ -156,44 +156,6 @@ void command_line_free(struct command_line *line)
     free((void *)line->remote_argv);
 }
 
-static int add_words(const char **argv, int count, const char *const *words)
-{
-    while (words != NULL && *words != NULL)
-        argv[count++] = *words++;
-    return count;
-}
-
-bool command_line_derive(struct command_line *line, const char *const *words,
-                         const struct command_line *from, const char *const *dropped,
-                         char *const *rest)
-{
-    const char *const *arguments = (const char *const *)rest;
-    size_t option_count = from != NULL ? from->option_count : 0;
-    size_t size = text_list_count(words) + 2 * option_count + 1 + text_list_count(arguments);
-    const char **argv = (const char **)calloc(size + 1, sizeof *argv);
-    bool is_parsed;
-    int count;
-
-    *line = (struct command_line){0};
-    if (argv == NULL)
-        return false;
-    count = add_words(argv, 0, words);
-    for (size_t i = 0; i < option_count; i++) {
-        const struct parsed_option *parsed = &from->options[i];
-
-        if (text_list_has(dropped, parsed->option->name))
-            continue;
-        argv[count++] = parsed->option->name;
-        if (parsed->option->value != NULL)
-            argv[count++] = parsed->value;
-    }
-    argv[count++] = "--"; /* a word of a time may begin with a minus */
-    count = add_words(argv, count, arguments);
-    is_parsed = command_line_parse(line, count, (char *const *)argv);
-    free((void *)argv);
-    return is_parsed;
-}
-
 /* ---- global options ---- */
 
 static int set_form(struct context *context, const char *name)

@@ -50,12 +50,6 @@ struct command_line {
 bool command_line_parse(struct command_line *line, int argc, char *const *argv);
 void command_line_free(struct command_line *line);
 
-/* Likewise parses the command @words, the options of @from but those in @dropped, and the arguments
- * @rest. The lists end with NULL, and all but @words may be NULL. */
-bool command_line_derive(struct command_line *line, const char *const *words,
-                         const struct command_line *from, const char *const *dropped,
-                         char *const *rest);
-
 /* Applies the global options to @context and reports the first mistake in @line, whose command
  * must be known. Returns 0 or the exit status. */
 int command_line_apply(const struct command_line *line, struct context *context);

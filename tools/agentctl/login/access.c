@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/login/older_verbs.h"
 
 /* A forced command is "[allow RIGHTS] [push-only APP]". Release 0.4 knows only the second part, and
  * refuses a key with the first. */
@@ -200,7 +199,7 @@ static int refuse_verb(const char *name, struct err *err)
 
     for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
         if (strcmp(row->name, name) == 0 && row->verb != NULL && row->verb[0] != '\0' &&
-            row->selector == NULL && !older_verbs_have(name, row->verb))
+            row->selector == NULL)
             text_join(verbs, sizeof verbs, ", ", "%s", row->verb);
     if (verbs[0] == '\0')
         return err_set(err, ERR_DENIED,

@@ -12,7 +12,6 @@
 
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/login/older_verbs.h"
 #include "tools/agentctl/login/os_reader.h"
 #include "tools/agentctl/login/other_tools.h"
 
@@ -60,7 +59,7 @@ static int list_commands(const struct context *context, const struct access_key 
 
     printf("usage: ssh covey@%s.local COMMAND\n\n", pi);
     for (size_t i = 0; (row = access_row_at(i)) != NULL; i++)
-        if (access_allows(key, needs_signatures, row) && !older_verbs_have(row->name, row->verb))
+        if (access_allows(key, needs_signatures, row))
             print_row(row, &others);
     if (others.size > 0)
         printf("\nAlso: %s\n", others.data);

@@ -8,6 +8,7 @@
 #include "agent/data/os_offsite.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/data/offsite/recovery/recovery.h"
+#include "tools/agentctl/data/offsite/request.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/login/access.h"
@@ -30,8 +31,7 @@ static int run_words(struct context context, const json_t *words)
     for (; argc < LOGIN_WORDS_MAX && json_is_string(json_array_get(words, argc)); argc++)
         argv[argc] = (char *)json_string_value(json_array_get(words, argc));
     context.line = &line;
-    if (!command_line_parse(&line, (int)argc, argv) || line.command != command ||
-        text_equals(line.argv[0], "recover"))
+    if (!command_line_parse(&line, (int)argc, argv) || line.command != command)
         status = usage(JOBS_COMMAND, "does not take that command");
     else if (access_check(&access, &workload, &err) != ERR_NONE)
         status = fail_with(err.code, "only root may run offsite with those arguments: use sudo");
@@ -108,6 +108,8 @@ int offsite_work(const struct context *given, const char *id, json_t *request)
     context.form = context.json ? (enum form)form : FORM_TABLE;
     if (member_is(request, "verb", "command"))
         return run_words(context, json_object_get(request, "words"));
+    if (member_is(request, "verb", OFFSITE_RESTORE_DATA))
+        return offsite_serve_restore(&context, request);
     return run_request(&context, request);
 }
 

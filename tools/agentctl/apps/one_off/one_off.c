@@ -279,14 +279,6 @@ static int run_with_signals_held(struct client *c, const json_t *order, int *sta
     return rc;
 }
 
-static json_t *describe_backup(const struct one_off *command)
-{
-    const struct listing_entry *backup = command->backup;
-
-    return json_pack("{s:s, s:s, s:s, s:s}", "dumpOf", backup->name, "dumpNode", backup->node,
-                     "dumpCopy", backup->path, "dumpFile", command->backup_file);
-}
-
 static int make_order(const struct one_off *command, json_t **order, struct err *err)
 {
     json_t *words = json_array();
@@ -299,8 +291,6 @@ static int make_order(const struct one_off *command, json_t **order, struct err 
     if (!is_text || *order == NULL)
         return err_set(err, ERR_INVALID, "the command must be UTF-8");
     if (command->is_beside_image && json_object_set_new(*order, "besideImage", json_true()) != 0)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (command->backup != NULL && json_object_update_new(*order, describe_backup(command)) != 0)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (command->file != NULL) /* if this fails, the streams carry it */
         json_object_set_new(*order, command->input >= 0 ? "inputFile" : "outputFile",

@@ -13,15 +13,13 @@ struct one_off {
     const char *file;        /* NULL, or the absolute path of .input, or without one, of .output */
     /* A name makes it an operation, which the agent finishes alone once the input is complete. */
     const char *operation;
-    const struct listing_entry *backup; /* an operation may read a file of it instead of .input */
-    const char *backup_file;
     bool is_beside_image; /* it is a program of the Pi, even if the workload has an image */
 };
 
 /* Returns when the command has ended and its output is written. *@status is then its exit status,
  * as a shell has it. After an error it has not started, or is stopped, unless it is an operation.
- * Errors: ERR_NOTFOUND, ERR_CONFLICT (it cannot run now, or was interrupted), ERR_VERSION (an agent
- * is too old to read a backup), ERR_LIMIT, ERR_IO, and those of client_request. */
+ * Errors: ERR_NOTFOUND, ERR_CONFLICT (it cannot run now, or was interrupted), ERR_LIMIT, ERR_IO,
+ * and those of client_request. */
 int one_off_run(const struct context *context, const struct one_off *command, int *status,
                 struct err *err);
 

@@ -25,14 +25,6 @@ static int run_script(const struct call *call, int input)
     return db_run_script(call->context, &call->link, &script);
 }
 
-static int run_operation(const struct call *call, int input)
-{
-    const struct db_script script = {
-        .verb = call->verb, .operation = call->verb, .input = input, .output = STDOUT_FILENO};
-
-    return db_run_script(call->context, &call->link, &script);
-}
-
 static int run_open(const struct call *call)
 {
     return run_script(call, STDIN_FILENO);
@@ -45,48 +37,24 @@ static int run_export(const struct call *call)
     return run_script(call, -1);
 }
 
-static int import_input(const struct call *call)
+/* The point that undoes it is stored before, and settled afterwards. */
+static int run_import(const struct call *call)
 {
-    return run_operation(call, STDIN_FILENO);
-}
-
-static int import_backup(const struct call *call)
-{
-    return db_restore(call->context, &call->link, call->arguments[0]);
-}
-
-/* Runs @replace between storing and settling the point that undoes it. */
-static int run_undoably(const struct call *call, const char *by,
-                        int (*replace)(const struct call *call))
-{
+    const struct db_script script = {
+        .verb = "import", .operation = "import", .input = STDIN_FILENO, .output = STDOUT_FILENO};
     struct undo_point point;
     struct err err;
     int status;
 
-    if (undo_point_keep_database(call->context, &call->link, by, &point, &err) != ERR_NONE)
-        return fail(&err);
-    status = replace(call);
-    undo_point_settle(call->context, &point, status == 0);
-    return status;
-}
-
-static int run_import(const struct call *call)
-{
     if (isatty(STDIN_FILENO))
         return usage(
             "db",
             "import reads the dump from standard input: add < FILE, in PowerShell inside cmd /c");
-    return run_undoably(call, "db import", import_input);
-}
-
-static int run_restore(const struct call *call)
-{
-    return run_undoably(call, "db restore", import_backup);
-}
-
-static int run_undo(const struct call *call)
-{
-    return points_undo_database(call->context, &call->link);
+    if (undo_point_keep_database(call->context, &call->link, "db import", &point, &err) != ERR_NONE)
+        return fail(&err);
+    status = db_run_script(call->context, &call->link, &script);
+    undo_point_settle(call->context, &point, status == 0);
+    return status;
 }
 
 static int run_remove(const struct call *call)
@@ -113,8 +81,7 @@ static const struct verb {
     int arguments_max; /* after the app's name */
 } verbs[] = {
     {"open", run_open, INT_MAX}, {"export", run_export, 0}, {"import", run_import, 0},
-    {"restore", run_restore, 1}, {"undo", run_undo, 0},     {"unlink", run_unlink, 0},
-    {"remove", run_remove, 0},
+    {"unlink", run_unlink, 0},   {"remove", run_remove, 0},
 };
 
 static const struct verb *find_verb(const char *name)

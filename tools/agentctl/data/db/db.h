@@ -12,7 +12,6 @@ struct db_script {
     const int *errors;      /* NULL: standard error */
     const char *file;       /* as in struct one_off */
     const char *operation;  /* the user's verb, if it changes the database and has no arguments */
-    const struct listing_entry *backup; /* of the server: the app's dump in it is the input */
 };
 
 /* script.c: runs the script of @link beside its server. Returns the exit status. */
@@ -32,10 +31,6 @@ int db_list(const struct context *context, const struct catalog *catalog,
 
 /* Sets *@exists to whether the server has a database of the app, linked or not. Likewise. */
 int db_check_exists(const struct context *context, const struct app_link *link, bool *exists);
-
-/* restore.c: imports the app's part of the server's backup @copy, or with NULL of its newest one.
- * Returns the exit status. */
-int db_restore(const struct context *context, const struct app_link *link, const char *copy);
 
 /* unlink.c: removes the app's variables and its login. Returns the exit status. */
 int db_unlink(const struct context *context, const struct app_link *link,

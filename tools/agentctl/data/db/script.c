@@ -45,7 +45,6 @@ int db_try_script(const struct context *context, const struct app_link *link,
                           .file = script->file,
                           .errors = script->errors};
     char operation[OPERATION_TEXT];
-    struct text file = {0};
     int rc;
 
     text_join(app, sizeof app, "", "%s", link->app);
@@ -60,15 +59,9 @@ int db_try_script(const struct context *context, const struct app_link *link,
         if (option_given(context, "--yes"))
             argv[FIXED_WORDS] = "--yes";
     }
-    if (script->backup != NULL) {
-        db_name_dump(link, script->backup, &file);
-        run.backup = script->backup;
-        run.backup_file = file.data;
-    }
     rc = one_off_run(context, &run, status, err);
     if (rc == ERR_NONE && *status != 0)
         explain_failure(context, link, script->errors != NULL ? *script->errors : STDERR_FILENO);
-    text_free(&file);
     return rc;
 }
 

@@ -325,7 +325,7 @@ static int perform_step(void *run, enum routine_step step, struct err *err)
 }
 
 /* The data that is there is saved even if other data is missing. Without any, as just after
- * agentctl offsite recover, a snapshot would only hide the good ones in the list. */
+ * restore --identity, a snapshot would only hide the good ones in the list. */
 static int back_up(struct run *run, bool repairs, struct err *err)
 {
     const struct gathering *gathering = &run->gathering;

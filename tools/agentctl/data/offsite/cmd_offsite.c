@@ -142,9 +142,6 @@ static int run_as_root(const struct context *context, int argc, char **argv)
         rc = run_backup(&offsite, context, option_given(context, "--repair"), &err);
     } else if (strcmp(verb, "remove") == 0 && argc == 2) {
         rc = run_remove(&offsite, context, argument, &err);
-    } else if (strcmp(verb, "restore") == 0 && argc <= 2) {
-        rc = offsite_open_to_read(&offsite, context, &err);
-        rc = rc == ERR_NONE ? offsite_restore(&offsite, argument, &err) : rc;
     } else if (strcmp(verb, "get") == 0 && argc == 2 && option_given(context, "--to")) {
         rc = offsite_open_to_read(&offsite, context, &err);
         offsite.snapshot = option_value(context, "--snapshot");
@@ -166,8 +163,6 @@ static int cmd_offsite(const struct context *context, int argc, char **argv)
     bool is_login = getenv(LOGIN_VARIABLE) != NULL;
     bool names_repository = argc > 1 && text_equals(argv[0], "list");
 
-    if (text_equals(argv[0], "recover") && argc <= 2)
-        return offsite_request_recover(context, argv[1]);
     if (is_login && names_repository)
         return usage("offsite", "lists another destination with: restore --sheet --dry-run");
     if (text_equals(argv[0], "get") && (is_login || geteuid() != 0))
@@ -190,14 +185,8 @@ static const struct command_option offsite_options[] = {
      .verb = "backup"},
     {"--scheduled", .help = "as on schedule: at idle priority, from the existing dumps and copies",
      .verb = "backup"},
-    {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "recover"},
-    {"--dry-run", .help = "only list the snapshots that the recovery sheet opens",
-     .verb = "recover"},
-    {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "restore"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "get"},
     {"--to", "NEW-NAME", .help = "write it there", .verb = "get"},
-    {"--from", "REPOSITORY", .help = "the repository is here now", .verb = "restore"},
-    {"--node", "NODE", .help = "restore the data on this node", .verb = "restore"},
     {0},
 };
 

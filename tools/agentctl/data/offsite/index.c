@@ -86,6 +86,19 @@ json_t *offsite_fetch_index(const struct context *context)
     return client_get(context, "/v1/offsite/index", NULL);
 }
 
+bool offsite_index_may_have(const struct context *context, const char *name)
+{
+    json_t *index = offsite_fetch_index(context);
+    const json_t *snapshots = json_object_get(index, "items");
+    bool found = index == NULL;
+
+    for (size_t i = 0; i < json_array_size(snapshots) && !found; i++)
+        found =
+            json_object_get(json_object_get(json_array_get(snapshots, i), "data"), name) != NULL;
+    json_decref(index);
+    return found;
+}
+
 int offsite_fetch_export(const struct context *context, const char *id, const char *name,
                          const char *only, const char *folder, struct err *err)
 {

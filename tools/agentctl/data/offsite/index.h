@@ -10,6 +10,9 @@
  * snapshot of another card or an earlier release, it is the snapshot's. */
 json_t *offsite_fetch_index(const struct context *context);
 
+/* False: the index is known, and none of its snapshots has the data @name. */
+bool offsite_index_may_have(const struct context *context, const char *name);
+
 /* Writes the data @name of the snapshot @id into the empty @folder, as a data_unpacker does. @only
  * is the one path that is needed, or NULL. It needs root on the index's node, and leaves this
  * process in a private mount namespace. Errors: ERR_NOTFOUND, ERR_CORRUPT (a file is damaged), and

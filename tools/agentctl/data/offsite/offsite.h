@@ -23,6 +23,12 @@
 #define OFFSITE_MEMORY "/run/covey-offsite"     /* a tmpfs that only this process and restic see */
 #define OFFSITE_TREE OFFSITE_MEMORY "/snapshot" /* what restic reads */
 
+struct snapshot_order { /* each text may be NULL */
+    const char *name;   /* NULL: all that have lost their data */
+    const char *snapshot, *node;
+    bool is_dry, is_forced;
+};
+
 struct offsite {
     const struct context *context;
     json_t *settings;       /* of GET /v1/offsite; NULL on a card that is in no cluster */
@@ -36,6 +42,7 @@ struct offsite {
     FILE *outer_mounts;          /* NULL before that */
     int outer_root;              /* is open with .outer_mounts */
     const char *snapshot, *node; /* that a restore is to use; borrowed, or NULL */
+    bool is_dry, is_forced;      /* of a restore */
     bool may_ask;                /* for the password, because the user has given none */
 };
 
@@ -223,9 +230,10 @@ int offsite_open_archive(const struct offsite *offsite, const json_t *snapshots,
                          const json_t *snapshot, FILE **archive, struct err *err);
 int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct err *err);
 
-int offsite_backup(struct offsite *offsite, bool repairs, struct err *err);      /* backup.c */
-int offsite_forget(struct offsite *offsite, const char *id, struct err *err);    /* or "damaged" */
-int offsite_restore(struct offsite *offsite, const char *name, struct err *err); /* NULL: all */
+int offsite_backup(struct offsite *offsite, bool repairs, struct err *err);   /* backup.c */
+int offsite_forget(struct offsite *offsite, const char *id, struct err *err); /* or "damaged" */
+/* restore.c: needs root, and returns the exit status. */
+int offsite_restore(const struct context *context, const struct snapshot_order *order);
 /* restore.c: makes this card the node of a snapshot in @repository. Returns the exit status. */
 int offsite_restore_identity(const struct context *context, const char *repository);
 

@@ -2,14 +2,17 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "proto/base/encoding.h"
 #include "proto/base/id.h"
+#include "tools/agentctl/data/job_order.h"
 #include "tools/agentctl/data/offsite/sheet.h"
 #include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/login/os_login.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/files/secret_file.h"
 
@@ -174,12 +177,42 @@ int offsite_request_add(const struct context *context, int argc, char **argv)
 
 int offsite_request_recover(const struct context *context, const char *destination)
 {
-    const char *other =
-        find_other_option(context, (const char *const[]){"--snapshot", "--dry-run", NULL});
-
-    if (other != NULL)
-        return usage("restore", "takes no %s with --sheet", other);
     return submit_sheet(context, "recover", destination, "the recovery sheet");
+}
+
+int offsite_restore_data(const struct context *context, const struct snapshot_order *order)
+{
+    static const char *const of_root[] = {"--from", "--password-file", "--ssh-key"};
+    json_t *request;
+
+    if (getenv(LOGIN_VARIABLE) == NULL && geteuid() == 0)
+        return offsite_restore(context, order);
+    for (size_t i = 0; i < sizeof of_root / sizeof of_root[0]; i++)
+        if (option_given(context, of_root[i]))
+            return fail_with(ERR_DENIED, "only root may use %s for a snapshot: use sudo",
+                             of_root[i]);
+    request = json_pack("{s:s, s:b, s:b}", "verb", OFFSITE_RESTORE_DATA, "dryRun", order->is_dry,
+                        "force", order->is_forced);
+    if (job_order_add_text(request, "name", order->name) &&
+        job_order_add_text(request, "snapshot", order->snapshot) &&
+        job_order_add_text(request, "node", order->node))
+        return submit(context, request);
+    json_decref(request);
+    return usage("restore", "takes only arguments in UTF-8");
+}
+
+int offsite_serve_restore(const struct context *context, json_t *request)
+{
+    struct snapshot_order order = {0};
+    int is_dry, is_forced;
+
+    if (json_unpack(request, "{s?s, s?s, s?s, s:b, s:b}", "name", &order.name, "snapshot",
+                    &order.snapshot, "node", &order.node, "dryRun", &is_dry, "force",
+                    &is_forced) != 0)
+        return fail_with(ERR_INVALID, "the order of the restore is not valid");
+    order.is_dry = is_dry;
+    order.is_forced = is_forced;
+    return offsite_restore(context, &order);
 }
 
 /* The global options are this process's own. */

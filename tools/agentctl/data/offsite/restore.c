@@ -140,7 +140,12 @@ static int install_download(const struct listing_item *item, const struct listin
     const char *name = download->name, *id = member_string(download->snapshot, "id");
     size_t damaged = json_object_size(download->damaged);
     bool is_k3s = k3s_is_data_name(name);
-    char text[AGE_TEXT];
+    char text[AGE_TEXT], of[SOURCE_COMMAND_TEXT];
+    const struct job_order order = {
+        .by = "restore",
+        .of = of,
+        .folder = folder_order_make(item, download->entries > 0 ? copy : NULL, node),
+        .is_forced = download->offsite->is_forced};
 
     if (damaged > 0 &&
         (is_k3s || copy->kind == LISTING_DUMP || item->backup == LISTING_BACKUP_STOP))
@@ -148,8 +153,8 @@ static int install_download(const struct listing_item *item, const struct listin
                        "%s was not restored, because %zu of its files are damaged. To use the "
                        "others all the same: agentctl restore %s %s",
                        name, damaged, name, copy->id);
-    if (!is_k3s &&
-        data_install(context, item, download->entries > 0 ? copy : NULL, node, err) != ERR_NONE)
+    snprintf(of, sizeof of, "the snapshot %s", id);
+    if (!is_k3s && data_replace_folder(context, item, order, NULL, err) != ERR_NONE)
         return err->code;
     if (damaged > 0)
         return err_set(
@@ -179,6 +184,11 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
 
     if (node == NULL)
         return err->code;
+    if (offsite->is_dry) {
+        offsite_say(offsite, "%s would be restored from snapshot %s, of %.19sZ", name,
+                    member_string(snapshot, "id"), member_string(snapshot, "time"));
+        return ERR_NONE;
+    }
     offsite_say(offsite, "Reading %s from snapshot %s", name, member_string(snapshot, "id"));
     rc = data_import(context, item, download_unpack, &download, "the snapshot", &copy, err);
     if (rc == ERR_NONE)
@@ -308,6 +318,8 @@ static size_t restore_host_folders(const struct offsite *offsite, const json_t *
         if (!member_true(offsite->settings, "makesBackups")) { /* only that Pi has the folder */
             offsite_say(offsite, "If %s is lost, run this on %s too", path,
                         member_string(offsite->settings, "madeBy"));
+        } else if (offsite->is_dry) {
+            offsite_say(offsite, "%s would be restored if it has none of its files", path);
         } else if (host_folder_check_mounted(offsite, folder, &err) != ERR_NONE ||
                    host_folder_restore(offsite, snapshots, snapshot, path, true, &err) !=
                        ERR_NONE) {
@@ -351,7 +363,7 @@ static int restore_all(const struct offsite *offsite, const struct listing *list
     if (failures > 0)
         return err_set(err, ERR_IO, "%zu of %zu data folders were not restored completely",
                        failures, count + host_count);
-    if (!offsite->context->quiet && !offsite->context->json)
+    if (!offsite->context->quiet && !offsite->context->json && !offsite->is_dry)
         puts(count > 0        ? "The workloads are starting: agentctl --timeout 300 wait healthy"
              : host_count > 0 ? "No workload waits for a data folder."
                               : "No workload waits for its data, so nothing was restored.");
@@ -385,7 +397,7 @@ static int store_and_restore_all(const struct offsite *offsite, const struct lis
     json_t *request;
     int rc;
 
-    if (os_offsite_has_request(offsite->state_dir))
+    if (offsite->is_dry || os_offsite_has_request(offsite->state_dir))
         return restore_all(offsite, list, snapshots, err);
     request = json_pack("{s:s, s:s*, s:s*}", "verb", "restore", "snapshot", offsite->snapshot,
                         "node", offsite->node);
@@ -417,15 +429,13 @@ int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct
     return rc;
 }
 
-int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
+static int restore_data(struct offsite *offsite, const char *name, struct err *err)
 {
     struct listing list = {0};
     json_t *snapshots = NULL;
     const struct listing_item *item;
     int rc = offsite_lock(offsite, err);
 
-    offsite->snapshot = option_value(offsite->context, "--snapshot");
-    offsite->node = option_value(offsite->context, "--node");
     if (rc == ERR_NONE)
         rc = offsite_list(offsite, &snapshots, err);
     if (rc == ERR_NONE)
@@ -436,9 +446,29 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
         item = choose_item(&list, name, err);
         rc = item != NULL ? restore_chosen(offsite, &list, item, snapshots, true, err) : err->code;
     }
-    if (rc == ERR_NONE && offsite->context->json)
-        print_member(offsite->context, "OffsiteRestore", "repository", offsite->repository);
     listing_free(&list);
     json_decref(snapshots);
     return rc;
+}
+
+int offsite_restore(const struct context *context, const struct snapshot_order *order)
+{
+    struct offsite offsite = {.lock = -1};
+    struct err err;
+    int rc;
+
+    os_hangup_ignore();
+    rc = offsite_open_to_read(&offsite, context, &err);
+    offsite.snapshot = order->snapshot;
+    offsite.node = order->node;
+    offsite.is_dry = order->is_dry;
+    offsite.is_forced = order->is_forced;
+    if (rc == ERR_NONE)
+        rc = restore_data(&offsite, order->name, &err);
+    if (rc == ERR_NONE && context->json)
+        print_member(context, "OffsiteRestore", "repository", offsite.repository);
+    else if (rc == ERR_NONE && order->is_dry && !context->quiet)
+        puts(DATA_DRY_RUN);
+    offsite_close(&offsite);
+    return rc == ERR_NONE ? 0 : fail(&err);
 }

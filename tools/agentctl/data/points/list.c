@@ -1,11 +1,13 @@
 /* agentctl restore APP --list. */
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/stored_points.h"
 
 #define ROWS_MAX 5 /* for each reason, without --all */
@@ -119,7 +121,7 @@ size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index)
 
 /* Of too many parts, the first folders have no column. */
 static void print_table(const struct context *context, const struct timeline *timeline,
-                        const json_t *points)
+                        const json_t *points, bool shows_all)
 {
     size_t count =
         timeline->part_count < PART_COLUMNS_MAX ? timeline->part_count : PART_COLUMNS_MAX;
@@ -142,7 +144,7 @@ static void print_table(const struct context *context, const struct timeline *ti
     columns[used] = "MADE";
     table = table_new(context, columns);
     for (size_t i = 0; i < json_array_size(points); i++) {
-        if (option_given(context, "--all") || points_count_newer_of_kind(timeline, i) < ROWS_MAX)
+        if (shows_all || points_count_newer_of_kind(timeline, i) < ROWS_MAX)
             add_row(table, json_array_get(points, i), parts, count);
         else
             hidden++;
@@ -153,20 +155,22 @@ static void print_table(const struct context *context, const struct timeline *ti
 }
 
 /* The archive is the whole server's, so it may begin before the app. */
-static void print_spans(const struct timeline *timeline, const struct part *part)
+static void print_spans(const struct timeline *timeline, const struct part *part, int64_t until)
 {
+    bool is_on_one_card = part->item.standby == NULL && part->item.current.node == NULL;
     char from[POINT_TIME_TEXT], to[POINT_TIME_TEXT];
 
     for (size_t i = 0; i < part->span_count; i++) {
         int64_t first = part->spans[i].from;
+        int64_t last = part->spans[i].to < until ? part->spans[i].to : until;
 
         if (first < timeline->began)
             first = timeline->began;
-        if (first <= part->spans[i].to)
+        if (first <= last)
             printf("%s also goes back to any time from %s to %s.\n", part->name,
-                   point_time_format(first, from), point_time_format(part->spans[i].to, to));
+                   point_time_format(first, from), point_time_format(last, to));
     }
-    if (part->span_count > 0 && part->item.standby == NULL && part->item.current.node == NULL)
+    if (is_on_one_card && part->span_count > 0 && until == INT64_MAX)
         printf("Those times are only on the card of %s. To keep them on a second Pi too: agentctl "
                "add %s --update --pair\n",
                part->item.node, part->name);
@@ -205,50 +209,117 @@ static void print_restore(const struct context *context, const char *app)
     json_decref(states);
 }
 
-static void print_list(const struct context *context, const struct survey *survey)
+static json_t *describe_all(const struct timeline *timeline)
 {
-    const struct timeline *timeline = &survey->timeline;
     json_t *points = json_array();
 
     for (size_t i = 0; i < timeline->count; i++)
         json_array_append_new(points, points_describe(timeline, &timeline->points[i]));
+    return points;
+}
+
+struct listed { /* an app, and its former name unless that has no .app */
+    struct survey own, former;
+    bool shows_all;
+};
+
+static void print_former(const struct context *context, const struct listed *listed,
+                         const json_t *points)
+{
+    const struct timeline *timeline = &listed->former.timeline;
+
+    printf("\nFrom before it was renamed, as %s. These leave the code as it is:\n",
+           listed->former.app);
+    print_table(context, timeline, points, listed->shows_all);
+    for (size_t i = 0; i < timeline->part_count; i++)
+        print_spans(timeline, &timeline->parts[i], listed->own.timeline.renamed);
+}
+
+static void print_text(const struct context *context, const struct listed *listed,
+                       const json_t *points, const json_t *earlier)
+{
+    const struct timeline *timeline = &listed->own.timeline;
+    const char *app = listed->own.app;
+
+    if (timeline->count > 0)
+        print_table(context, timeline, points, listed->shows_all);
+    else
+        printf("%s has no restore point yet. To make one: agentctl data backup %s --with-db\n", app,
+               app);
+    for (size_t i = 0; i < timeline->part_count; i++) {
+        print_spans(timeline, &timeline->parts[i], INT64_MAX);
+        print_other_folders(app, &timeline->parts[i]);
+    }
+    if (json_array_size(earlier) > 0)
+        print_former(context, listed, earlier);
+    print_restore(context, app);
+}
+
+static void print_list(const struct context *context, const struct listed *listed)
+{
+    const struct survey *survey = &listed->own;
+    json_t *points = describe_all(&survey->timeline);
+    json_t *earlier = describe_all(&listed->former.timeline);
+
     data_warn_incomplete(&survey->list);
     if (survey->desired->offsite != NULL && survey->offsite == NULL && !context->quiet)
         fputs("No responding Pi has the list of off-site snapshots. See: agentctl offsite list\n",
               stderr);
     if (context->json) {
-        print_document(context, "RestorePointList", json_pack("{s:o}", "items", points));
-        return;
+        for (size_t i = 0; i < json_array_size(earlier); i++)
+            json_object_set_new(json_array_get(earlier, i), "formerName",
+                                json_string(listed->former.app));
+        json_array_extend(points, earlier);
+        print_document(context, "RestorePointList", json_pack("{s:O}", "items", points));
+    } else {
+        print_text(context, listed, points, earlier);
     }
-    if (timeline->count > 0)
-        print_table(context, timeline, points);
-    else
-        printf("%s has no restore point yet. To make one: agentctl data backup %s --with-db\n",
-               survey->app, survey->app);
-    for (size_t i = 0; i < timeline->part_count; i++) {
-        print_spans(timeline, &timeline->parts[i]);
-        print_other_folders(survey->app, &timeline->parts[i]);
-    }
-    print_restore(context, survey->app);
     json_decref(points);
+    json_decref(earlier);
 }
 
-int points_list(const struct context *context, const char *app)
+static void read_spans(const struct context *context, struct timeline *timeline)
 {
-    struct survey survey = {0};
-    struct timeline *timeline = &survey.timeline;
-    struct err err;
-    int rc = survey_read(context, app, &survey, &err);
+    struct err ignored;
 
-    if (rc == ERR_NONE && timeline->part_count == 0 && timeline->count == 0)
-        rc = err_set(&err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
-    for (size_t i = 0; i < timeline->part_count && rc == ERR_NONE; i++)
-        if (survey_read_spans(context, &timeline->parts[i], &err) != ERR_NONE && !context->quiet)
+    for (size_t i = 0; i < timeline->part_count; i++)
+        if (survey_read_spans(context, &timeline->parts[i], &ignored) != ERR_NONE &&
+            !context->quiet)
             fprintf(stderr,
                     "The log archive of %s cannot be asked, so this lists only its dumps.\n",
                     timeline->parts[i].name);
+}
+
+/* A new app may have that name by now, and a limited key sees no other app. */
+static int read_former(const struct context *context, struct listed *listed, struct err *err)
+{
+    const struct timeline *own = &listed->own.timeline;
+
+    if (own->former == NULL || getenv(LIMITED_KEY_VARIABLE) != NULL)
+        return ERR_NONE;
+    if (survey_read_source(context, own->former, &listed->former, err) != ERR_NONE)
+        return err->code;
+    timeline_end_at(&listed->former.timeline, own->renamed);
+    read_spans(context, &listed->former.timeline);
+    return ERR_NONE;
+}
+
+int points_list(const struct context *context, const char *app, bool shows_all)
+{
+    struct listed listed = {.shows_all = shows_all};
+    struct timeline *timeline = &listed.own.timeline;
+    struct err err;
+    int rc = survey_read(context, app, &listed.own, &err);
+
+    if (rc == ERR_NONE && timeline->part_count == 0 && timeline->count == 0)
+        rc = err_set(&err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
     if (rc == ERR_NONE)
-        print_list(context, &survey);
-    survey_free(&survey);
+        rc = read_former(context, &listed, &err);
+    if (rc == ERR_NONE) {
+        read_spans(context, timeline);
+        print_list(context, &listed);
+    }
+    survey_free(&listed.former);
+    survey_free(&listed.own);
     return rc == ERR_NONE ? 0 : fail(&err);
 }

@@ -1,12 +1,11 @@
-/* The parts of agentctl points that the command and the agent's jobs (job.h) share. */
+/* What agentctl restore and the agent's jobs (job.h) share. */
 #ifndef COVEY_AGENTCTL_POINTS_POINTS_H
 #define COVEY_AGENTCTL_POINTS_POINTS_H
 
 #include "proto/wire/points.h"
+#include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/points/timeline.h"
-#include "tools/agentctl/lib/agentctl.h"
 
-#define POINTS_POLL_MS 100
 #define POINT_TIME_TEXT 48
 #define SCRIPT_LACKS_VERB 2 /* the exit status of an older server's script */
 #define POINTS_NO_PARTS "%s is no app with kept files or a linked database. See: agentctl data"
@@ -15,6 +14,7 @@
 
 struct survey { /* what the cluster has of one app; begins as {0} */
     const char *app;
+    bool is_removed; /* by survey_read_source */
     struct timeline timeline;
     struct desired *desired; /* as applied */
     struct listing list;
@@ -26,26 +26,19 @@ struct survey { /* what the cluster has of one app; begins as {0} */
 /* Replaces @survey. Free it after a failure too. */
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err);
+/* The same for an app whose data another one gets. If it was removed, it has the parts of which
+ * there are backups. */
+int survey_read_source(const struct context *context, const char *app, struct survey *survey,
+                       struct err *err);
 /* Reads only the folders and copies again, which costs the agent much less. */
 int survey_read_data(const struct context *context, struct survey *survey, struct err *err);
 void survey_free(struct survey *survey);
-const struct part *survey_find_part(const struct survey *survey, const char *name); /* or NULL */
 
 /* Asks the server of @part what its log archive has. One without an archive is no error. */
 int survey_read_spans(const struct context *context, struct part *part, struct err *err);
 
-/* ---- ask.c ---- */
-
-/* Sends @request, which it releases, and sets *@answers to an object with the answer of each node
- * that gave one. The caller releases that in any case; @answers may be NULL. A refusal is an error,
- * and so is the silence of a node that the request names. */
-int points_ask(const struct context *context, const char *verb, const char *app, json_t *request,
-               json_t **answers, struct err *err);
-
-/* Has the agent on the order's "node" run a job, and prints what the job says. Releases @order. The
- * caller releases *@result, which is NULL after a failure. */
-int points_run_job(const struct context *context, const char *app, json_t *order, json_t **result,
-                   struct err *err);
+/* Asks it for .imported. One that does not run commands for this Pi is no error. */
+int survey_read_import(const struct context *context, struct part *part, struct err *err);
 
 /* Runs a verb of the script of the server of @part, and keeps its messages from the user. Any
  * *@status but 0 is an error too, with the command's last words. It is -1 if it is unknown. */
@@ -65,21 +58,30 @@ json_t *points_describe(const struct timeline *timeline, const struct point *poi
 const char *points_describe_reason(const char *reason); /* what follows "made" */
 size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index);
 
-/* ---- worker/points/keep.c ---- */
+/* ---- submit.c ---- */
 
-/* The first folder of @item that was set aside after a job had noted @folder; or NULL. */
-const struct listing_entry *keep_find_aside(const struct listing_item *item, const json_t *folder);
+/* Has an agent restore @app as @order says, and prints what the job says. The caller releases
+ * *@result. */
+int points_submit(const struct context *context, const char *app, const struct job_order *order,
+                  json_t **result, struct err *err);
+
+struct points_work { /* what the nodes had of an app */
+    bool has_job, is_held;
+};
+
+/* Ends the job of @app. With @is_forced, the app then runs on its data as it is. */
+int points_cancel(const struct context *context, const char *app, bool is_forced,
+                  struct points_work *work, struct err *err);
 
 /* ---- each returns the exit status ---- */
 
 int points_create(const struct context *context, const char *app); /* create.c */
-int points_list(const struct context *context, const char *app);   /* list.c */
-/* start.c: waits for @app after the job of the restore @order has ended with @result. */
-int points_await_start(const struct context *context, const char *app, const json_t *order,
-                       const json_t *result);
-/* cmd_points.c: restores @app as point, only and keepCode of @order say, which it releases. */
-int points_restore(const struct context *context, const char *app, json_t *order);
-/* job.c */
-int points_work_for_0_6(const struct context *context, const char *id, const char *text);
+/* list.c: without @shows_all, the table has only the newest few of each kind. */
+int points_list(const struct context *context, const char *app, bool shows_all);
+/* start.c: waits for @app after the job of @order has ended with @result. */
+int points_await_start(const struct context *context, const char *app,
+                       const struct job_order *order, const json_t *result);
+/* submit.c: as points_submit, and then waits for the app. */
+int points_restore(const struct context *context, const char *app, struct job_order order);
 
 #endif

@@ -102,11 +102,10 @@ static const struct point *find_before(const struct timeline *timeline, json_t *
     return NULL;
 }
 
-static void suggest_before(const struct context *context, const char *app, const json_t *order,
-                           const json_t *result)
+static void suggest_before(const struct context *context, const char *app,
+                           const struct job_order *order, const json_t *result)
 {
-    static const char *const options[] = {"only", "file"};
-    const char *from = member_string(order, "from");
+    const char *from = order->from;
     struct text command = {0};
     struct survey survey = {0};
     const struct point *point;
@@ -117,9 +116,10 @@ static void suggest_before(const struct context *context, const char *app, const
     point = find_before(&survey.timeline, json_object_get(result, "parts"));
     if (point != NULL) {
         text_put(&command, "agentctl restore %s %s", from, point->id);
-        for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
-            if (!member_is(order, options[i], ""))
-                text_put(&command, " --%s %s", options[i], member_string(order, options[i]));
+        if (order->only != NULL)
+            text_put(&command, " --only %s", order->only);
+        if (order->file != NULL)
+            text_put(&command, " --file %s", order->file);
         if (strcmp(from, app) != 0)
             text_put(&command, " --into %s", app);
     }
@@ -145,8 +145,8 @@ static int await_ready(const struct context *context, struct start *start)
     return 0;
 }
 
-int points_await_start(const struct context *context, const char *app, const json_t *order,
-                       const json_t *result)
+int points_await_start(const struct context *context, const char *app,
+                       const struct job_order *order, const json_t *result)
 {
     struct start start = {.app = app};
     struct err err;

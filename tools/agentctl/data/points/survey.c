@@ -9,13 +9,16 @@
 #include "agent/deploy/git/releases/os_git_releases.h"
 #include "agent/desired/points.h"
 #include "proto/base/rfc3339.h"
+#include "tools/agentctl/apps/one_off/one_off.h"
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/data/offsite/index.h"
+#include "tools/agentctl/data/points/label.h"
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/lib/stored_points.h"
 
 #define QUERY_MAX 128
 #define SPAN_TEXT 44
+#define LAST_WORDS_MAX 200 /* bytes */
 
 static int add_part(struct survey *survey, const struct part *part, struct err *err)
 {
@@ -30,6 +33,26 @@ static int add_part(struct survey *survey, const struct part *part, struct err *
     return ERR_NONE;
 }
 
+static bool is_left_folder(const struct survey *survey, const struct listing_item *item)
+{
+    return item_has_name(item, survey->app) && item->workload[0] == '\0' &&
+           strcmp(item->name, survey->stored_name) != 0 && item->copies != NULL;
+}
+
+static bool has_stored_dump(const struct survey *survey, const char *entry)
+{
+    bool found = false;
+
+    for (const struct listing_entry *copy = survey->timeline.stored.copies; copy != NULL && !found;
+         copy = copy->next) {
+        struct point_label label = label_read(copy);
+
+        found = label_has_dump(&label, entry);
+        json_decref(label.json);
+    }
+    return found;
+}
+
 static int add_folders(struct survey *survey, struct err *err)
 {
     int rc = ERR_NONE;
@@ -38,6 +61,8 @@ static int add_folders(struct survey *survey, struct err *err)
         const struct listing_item *item = &survey->list.items[i];
         const struct desired_workload *w = desired_workload(survey->desired, item->workload);
 
+        if (survey->is_removed && is_left_folder(survey, item))
+            rc = add_part(survey, &(struct part){.name = item->name, .item = *item}, err);
         if (w == NULL || strcmp(w->app, survey->app) != 0)
             continue;
         survey->timeline.has_step |= w->release.hook.command != NULL;
@@ -51,16 +76,18 @@ static int add_database(struct survey *survey, const struct tree_node *entry, st
 {
     struct part part = {.name = entry->key, .item = listing_new_item("")};
     const struct desired_workload *server;
+    bool is_linked;
 
     if (app_link_describe(entry, survey->app, &part.link, NULL) != ERR_NONE ||
         tree_get(part.link.spec, "dump") == NULL)
         return ERR_NONE;
     server = desired_workload(survey->desired, part.link.server);
-    if (server == NULL || !points_include_server(survey->desired, survey->app, server))
+    is_linked = server != NULL && points_include_server(survey->desired, survey->app, server);
+    if (!is_linked && !(survey->is_removed && has_stored_dump(survey, entry->key)))
         return ERR_NONE;
     app_link_find_shared(&part.link, survey->desired);
     for (size_t i = survey->list.count; i-- > 0;)
-        if (strcmp(survey->list.items[i].workload, server->name) == 0)
+        if (strcmp(survey->list.items[i].workload, part.link.server) == 0)
             part.item = survey->list.items[i];
     return add_part(survey, &part, err);
 }
@@ -78,7 +105,7 @@ static int read_history(const struct context *context, struct survey *survey, st
     survey->deployments = client_get(context, "/v1/history?limit=200", err);
     if (survey->deployments == NULL)
         return err->code;
-    if (survey->desired->offsite != NULL)
+    if (survey->desired->offsite != NULL && !survey->is_removed)
         survey->offsite = offsite_fetch_index(context);
     timeline->snapshots = json_object_get(survey->offsite, "items");
     timeline->deployments = json_object_get(survey->deployments, "items");
@@ -106,8 +133,8 @@ int survey_read_data(const struct context *context, struct survey *survey, struc
     return rc;
 }
 
-int survey_read(const struct context *context, const char *app, struct survey *survey,
-                struct err *err)
+static int read_app(const struct context *context, const char *app, bool may_be_removed,
+                    struct survey *survey, struct err *err)
 {
     int rc;
 
@@ -117,10 +144,26 @@ int survey_read(const struct context *context, const char *app, struct survey *s
     survey->desired = fetch_desired(context, "/v1/files", NULL, err);
     if (survey->desired == NULL)
         return err->code;
+    survey->is_removed = may_be_removed;
+    for (size_t i = 0; i < survey->desired->workload_count; i++)
+        if (strcmp(survey->desired->workloads[i].app, app) == 0)
+            survey->is_removed = false;
     rc = catalog_load(&survey->catalog, err);
     if (rc == ERR_NONE)
         rc = read_history(context, survey, err);
     return rc == ERR_NONE ? survey_read_data(context, survey, err) : rc;
+}
+
+int survey_read(const struct context *context, const char *app, struct survey *survey,
+                struct err *err)
+{
+    return read_app(context, app, false, survey, err);
+}
+
+int survey_read_source(const struct context *context, const char *app, struct survey *survey,
+                       struct err *err)
+{
+    return read_app(context, app, true, survey, err);
 }
 
 void survey_free(struct survey *survey)
@@ -135,12 +178,39 @@ void survey_free(struct survey *survey)
     *survey = (struct survey){0};
 }
 
-const struct part *survey_find_part(const struct survey *survey, const char *name)
+/* The last whole lines of @fd that fit, as one line. */
+static const char *read_last_words(int fd, char text[LAST_WORDS_MAX + 1])
 {
-    for (size_t i = 0; i < survey->timeline.part_count; i++)
-        if (strcmp(survey->timeline.parts[i].name, name) == 0)
-            return &survey->timeline.parts[i];
-    return NULL;
+    off_t size = lseek(fd, 0, SEEK_END), from = size > LAST_WORDS_MAX ? size - LAST_WORDS_MAX : 0;
+    ssize_t len = pread(fd, text, LAST_WORDS_MAX, from);
+    const char *first_end;
+
+    while (len > 0 && (text[len - 1] == '\n' || text[len - 1] == '.'))
+        len--;
+    text[len > 0 ? len : 0] = '\0';
+    first_end = strchr(text, '\n');
+    for (char *at = text; (at = strchr(at, '\n')) != NULL;)
+        *at = ' ';
+    return from > 0 && first_end != NULL ? first_end + 1 : text;
+}
+
+int points_run_script(const struct context *context, const struct part *part,
+                      const struct db_script *script, int *status, struct err *err)
+{
+    int messages = memfd_create("messages", MFD_CLOEXEC), rc;
+    struct db_script quiet = *script;
+    char text[LAST_WORDS_MAX + 1];
+
+    *status = -1;
+    if (messages < 0)
+        return err_errno(err, ERR_IO, errno, "make a file in memory");
+    quiet.errors = &messages;
+    quiet.output = script->output >= 0 ? script->output : messages;
+    rc = db_try_script(context, &part->link, &quiet, status, err);
+    if (rc == ERR_NONE && *status != 0)
+        rc = err_set(err, ERR_IO, "%s: %s", part->link.server, read_last_words(messages, text));
+    close(messages);
+    return rc;
 }
 
 int survey_read_spans(const struct context *context, struct part *part, struct err *err)
@@ -165,4 +235,27 @@ int survey_read_spans(const struct context *context, struct part *part, struct e
             break;
     }
     return status == SCRIPT_LACKS_VERB ? ERR_NONE : rc;
+}
+
+int survey_read_import(const struct context *context, struct part *part, struct err *err)
+{
+    const char *script = part_is_folder(part) ? "" : tree_text(part->link.spec, "importTime");
+    char app[NODE_NAME_MAX + 2] = {part->link.shared[0] != '\0' ? POINTS_SHARED_MARK : '\0'};
+    const char *const argv[] = {"/bin/sh", "-c", script, "sh", app, NULL};
+    struct one_off command = {.workload = part->link.server, .argv = argv, .input = -1};
+    char text[SPAN_TEXT] = "";
+    int status = 0, rc;
+
+    if (script[0] == '\0')
+        return ERR_NONE;
+    text_join(app, sizeof app, "", "%s", part->link.app);
+    command.output = memfd_create("time", MFD_CLOEXEC);
+    if (command.output < 0)
+        return err_errno(err, ERR_IO, errno, "make a file in memory");
+    rc = one_off_run(context, &command, &status, err);
+    if (rc == ERR_NONE && (status != 0 || pread(command.output, text, sizeof text - 1, 0) < 0))
+        rc = err_set(err, ERR_IO, "%s does not answer. See: agentctl status", part->link.server);
+    close(command.output);
+    part->imported = strtoll(text, NULL, 10);
+    return rc == ERR_DENIED ? ERR_NONE : rc;
 }

@@ -23,9 +23,17 @@ bool part_is_empty(const struct part *part)
 
 const struct point *timeline_find(const struct timeline *timeline, const char *id)
 {
-    for (size_t i = 0; i < timeline->count; i++)
+    for (size_t i = 0; id != NULL && i < timeline->count; i++)
         if (strcmp(timeline->points[i].id, id) == 0)
             return &timeline->points[i];
+    return NULL;
+}
+
+const struct part *timeline_find_part(const struct timeline *timeline, const char *name)
+{
+    for (size_t i = 0; name != NULL && i < timeline->part_count; i++)
+        if (strcmp(timeline->parts[i].name, name) == 0)
+            return &timeline->parts[i];
     return NULL;
 }
 
@@ -96,6 +104,19 @@ static void add_snapshot(struct timeline *timeline, const json_t *snapshot)
             add_point(timeline, point);
 }
 
+/* The server's dumps and its log archive have the app's data only from then on. */
+static void note_rename(struct timeline *timeline)
+{
+    for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++) {
+        if (member_is(p->label, "former", "") || member_is(p->label, "of", ""))
+            continue;
+        timeline->former = member_string(p->label, "former");
+        timeline->renamed = p->time;
+        timeline->began = p->time > timeline->began ? p->time : timeline->began;
+        return;
+    }
+}
+
 bool timeline_list_points(struct timeline *timeline)
 {
     size_t room = timeline->stored.copy_count + json_array_size(timeline->snapshots) + 1;
@@ -109,11 +130,22 @@ bool timeline_list_points(struct timeline *timeline)
     for (const struct listing_entry *copy = timeline->stored.copies; copy; copy = copy->next)
         if (!copy->damaged)
             add_stored(timeline, copy);
+    note_rename(timeline);
     for (size_t i = 0; i < timeline->part_count; i++)
         add_copies(timeline, &timeline->parts[i]);
     for (size_t i = 0; i < json_array_size(timeline->snapshots); i++)
         add_snapshot(timeline, json_array_get(timeline->snapshots, i));
     return true;
+}
+
+void timeline_end_at(struct timeline *timeline, int64_t time)
+{
+    size_t later = 0;
+
+    while (later < timeline->count && timeline->points[later].time > time)
+        json_decref(timeline->points[later++].label);
+    timeline->count -= later;
+    memmove(timeline->points, timeline->points + later, timeline->count * sizeof *timeline->points);
 }
 
 void timeline_free(struct timeline *timeline)
@@ -122,6 +154,7 @@ void timeline_free(struct timeline *timeline)
         json_decref(timeline->points[i].label);
     free(timeline->points);
     timeline->points = NULL;
+    timeline->former = NULL;
     timeline->count = timeline->part_count = 0;
 }
 
@@ -222,10 +255,12 @@ struct restore_request timeline_request(const struct timeline *timeline, const s
 
     for (size_t i = 0; i < timeline->part_count; i++) {
         const struct part *part = &timeline->parts[i];
+        bool is_left_by_removed_app = part->item.state == LISTING_ORPHANED;
 
         add_sources(timeline, i, sources);
         request.parts[i].folder = part->item.folder;
-        request.parts[i].never_had_files = part_is_empty(part) && !part->item.claim.exists;
+        request.parts[i].never_had_files =
+            part_is_empty(part) && !part->item.claim.exists && !is_left_by_removed_app;
         if (!has_own_parts && point->copy != NULL &&
             text_equals(point->copy->name, part->item.name))
             request.parts[i].id = point->id;

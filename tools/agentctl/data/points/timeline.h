@@ -8,6 +8,7 @@
  *   files              {INSTANCE: {id, time}}: a copy, or with node a folder aside; id "": empty
  *   dumps              {ENTRY: time}
  *   before, steps      of a push: its commit, and {ENTRY: when its step began, in milliseconds}
+ *   by, former         of a restore that is not of a point: its kind; the app whose data it took
  *   of, file           of a restore: what it has restored; its one path, which is in POINT_FILES
  *
  * Every other copy of the files, dump of a server and off-site snapshot is a point too. */
@@ -31,6 +32,7 @@ struct part {                 /* a data folder of the app, or a linked database 
         int64_t from, to;
     } spans[SPANS_MAX]; /* what the server's log archive has */
     size_t span_count;
+    int64_t imported; /* when an import has replaced the database, if nothing has since; or 0 */
 };
 
 struct point {
@@ -48,15 +50,19 @@ struct timeline {
     struct listing_item stored;
     const json_t *snapshots, *releases, *deployments; /* arrays, newest first; or NULL */
     bool has_step;                                    /* the app has a release step */
-    int64_t began; /* no dump of a server before this has the app */
+    int64_t began;      /* no dump of a server before this has the app */
+    const char *former; /* the app whose data it has taken over at .renamed; or NULL */
+    int64_t renamed;
 
     struct point *points; /* newest first */
     size_t count;
 };
 
-bool timeline_list_points(struct timeline *timeline); /* false: no memory */
-void timeline_free(struct timeline *timeline);        /* leaves it without parts and points */
+bool timeline_list_points(struct timeline *timeline);          /* false: no memory */
+void timeline_end_at(struct timeline *timeline, int64_t time); /* drops the later points */
+void timeline_free(struct timeline *timeline); /* leaves it without parts and points */
 const struct point *timeline_find(const struct timeline *timeline, const char *id); /* or NULL */
+const struct part *timeline_find_part(const struct timeline *timeline, const char *name);
 
 /* Fills @sources, which the caller frees, and returns the request for all parts of @point. The
  * .origin of a source is the listing's entry, or a snapshot. */

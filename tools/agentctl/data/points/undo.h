@@ -7,27 +7,21 @@
 
 #define UNDO_ID_TEXT 32
 
-/* ---- undo.c: each returns the exit status ---- */
+/* undo.c: takes back the newest restore, import or undo. Returns the exit status. */
+int points_undo(const struct context *context, const char *app, bool is_dry, bool is_forced);
 
-/* Takes back the newest of points restore, data restore, db import, db restore and an undo. */
-int points_undo(const struct context *context, const char *app);
-
-/* The same for the newest that has replaced the database of @link. It leaves the other parts. */
-int points_undo_database(const struct context *context, const struct app_link *link);
-
-/* ---- undo_point.c: for a command that replaces one part without the job of a restore ---- */
+/* ---- undo_point.c: for a command that has the server exchange a database, while the app runs ----
+ */
 
 struct undo_point {
     char app[NODE_NAME_MAX + 1], node[NODE_NAME_MAX + 1];
     char id[UNDO_ID_TEXT]; /* "": there is none */
 };
 
-/* These store the point for the command @by, such as "db import". What can have no point is no
+/* Stores the point for the command @by, such as "db import". What can have no point is no
  * error. After an error, nothing may be replaced. */
 int undo_point_keep_database(const struct context *context, const struct app_link *link,
                              const char *by, struct undo_point *point, struct err *err);
-int undo_point_keep_folder(const struct context *context, const struct listing_item *item,
-                           const char *by, struct undo_point *point, struct err *err);
 
 /* Notes in the point that its command has taken effect, or else removes it. */
 void undo_point_settle(const struct context *context, const struct undo_point *point,

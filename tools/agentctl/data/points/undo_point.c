@@ -1,4 +1,4 @@
-/* Has a job store what db import, db restore, db undo or data restore is about to replace. */
+/* Has a job store what db import, or its undo, is about to replace. */
 #include <stdio.h>
 #include <string.h>
 
@@ -27,24 +27,25 @@ static bool can_keep(const struct context *context, const char *app, const struc
     bool is_able;
 
     (void)points_ask(context, "state", app, json_object(), &states, &ignored);
-    is_able = member_true(json_object_get(states, node), "keeps");
-    if (!is_able && json_object_get(states, node) != NULL && !context->quiet)
-        fprintf(stderr, "%s has Covey 0.6, so what this replaces is kept only there.\n", node);
+    is_able = json_object_get(states, node) != NULL;
     json_decref(states);
     return is_able && !data_has_disk_failure(context, node);
 }
 
-static int keep(const struct context *context, const char *name, const char *by,
-                struct undo_point *point, struct err *err)
+int undo_point_keep_database(const struct context *context, const struct app_link *link,
+                             const char *by, struct undo_point *point, struct err *err)
 {
+    const char *name = link->entry;
     bool is_forced = option_given(context, "--force");
     struct survey survey = {0};
     const struct part *part;
     json_t *result = NULL;
     int rc = ERR_NONE;
 
+    *point = (struct undo_point){0};
+    snprintf(point->app, sizeof point->app, "%s", link->app);
     (void)survey_read(context, point->app, &survey, err); /* else the command itself fails */
-    part = survey_find_part(&survey, name);
+    part = timeline_find_part(&survey.timeline, name);
     if (part != NULL && can_keep(context, point->app, part)) {
         snprintf(point->node, sizeof point->node, "%s", part->item.node);
         rc = run_keep_job(context, point,
@@ -59,32 +60,6 @@ static int keep(const struct context *context, const char *name, const char *by,
     if (rc != ERR_NONE)
         fprintf(stderr, "No point has what this replaces: %s\n", err->text);
     return ERR_NONE;
-}
-
-int undo_point_keep_database(const struct context *context, const struct app_link *link,
-                             const char *by, struct undo_point *point, struct err *err)
-{
-    *point = (struct undo_point){0};
-    snprintf(point->app, sizeof point->app, "%s", link->app);
-    return keep(context, link->entry, by, point, err);
-}
-
-int undo_point_keep_folder(const struct context *context, const struct listing_item *item,
-                           const char *by, struct undo_point *point, struct err *err)
-{
-    json_t *status;
-    const json_t *workload;
-
-    *point = (struct undo_point){0};
-    if (item->state != LISTING_IN_USE)
-        return ERR_NONE;
-    status = client_get(context, "/v1/status", err);
-    if (status == NULL)
-        return err->code;
-    workload = member_find(json_object_get(status, "apps"), "name", item->workload);
-    snprintf(point->app, sizeof point->app, "%s", member_string(workload, "app"));
-    json_decref(status);
-    return name_valid(point->app) ? keep(context, item->name, by, point, err) : ERR_NONE;
 }
 
 void undo_point_settle(const struct context *context, const struct undo_point *point,

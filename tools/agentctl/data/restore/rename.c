@@ -1,80 +1,169 @@
-/* Takes the databases along when an app gets another name. */
-#include <errno.h>
-#include <fcntl.h>
+/* Gives an app the folder and the databases of its former name, in one restore. */
 #include <stdio.h>
-#include <unistd.h>
+#include <string.h>
 
 #include "agent/desired/points.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/data/db/db.h"
+#include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/data/restore/restore.h"
 
-#define SCRATCH "/var/tmp" /* on the card, because a dump may not fit the memory */
+#define ENTRIES_MAX 128
 
-/* The import keeps what it replaces, and runs a second time only with --yes. */
-static int copy_database(const struct context *context, const struct app_link *from,
-                         const struct app_link *to)
+struct renaming {
+    const struct restore_call *call;
+    const char *former;
+    struct catalog catalog;
+    char entries[ENTRIES_MAX]; /* in which the former name has a database, with commas between */
+};
+
+/* A link is a commit, which only agentctl add knows how to make. */
+static int add_link(const struct context *context, const struct app_link *link)
 {
-    int dump = open(SCRATCH, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    const struct db_script export = {.verb = "export", .input = -1, .output = dump};
-    char yes[] = "--yes";
-    char *const consent[] = {yes, NULL};
-    const struct db_script import = {.verb = "import",
-                                     .operation = "import",
-                                     .arguments = option_given(context, yes) ? consent : NULL,
-                                     .input = dump,
-                                     .output = STDERR_FILENO};
-    struct err err;
+    char add[] = "add", option[] = "--for";
+    char *const words[] = {add, (char *)link->entry, option, (char *)link->app};
+    struct context inner = *context;
+    struct command_line line;
     int status;
 
-    if (dump < 0) {
-        err_errno(&err, ERR_IO, errno, "create a file in " SCRATCH);
-        return fail(&err);
-    }
-    status = db_run_script(context, from, &export);
-    if (status == 0 && lseek(dump, 0, SEEK_SET) == 0)
-        status = db_run_script(context, to, &import);
-    close(dump);
+    inner.line = &line;
+    inner.quiet = context->quiet || context->json;
+    inner.json = false;
+    status = command_line_parse(&line, sizeof words / sizeof words[0], words)
+                 ? line.command->run(&inner, line.argc, line.argv)
+                 : fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    command_line_free(&line);
     return status;
 }
 
-static int take_over(const struct context *context, const struct desired *desired,
-                     const struct app_link *from, const struct app_link *to)
+/* Notes each database of the former name, and links the app to its server. Returns the exit status.
+ */
+static int find_databases(struct renaming *renaming)
 {
-    const struct desired_workload *server = desired_workload(desired, to->server);
-    const char *const link[] = {"add", to->entry, "--for", to->app, NULL};
+    const struct restore_call *call = renaming->call;
     int status = 0;
 
-    if (server == NULL || !points_include_server(desired, to->app, server))
-        status = restore_delegate(context, link, false, NULL);
-    if (status == 0)
-        status = copy_database(context, from, to);
-    if (status == 0 && !context->quiet)
-        fprintf(stderr, "%s has what %s had in %s. The original stays until you delete it.\n",
-                to->app, from->app, from->entry);
-    return status;
-}
-
-int restore_databases_of(const struct context *context, const struct desired *desired,
-                         const char *former, const char *name, unsigned *count)
-{
-    struct catalog catalog = {0};
-    struct err err;
-    int status = catalog_load(&catalog, &err) == ERR_NONE ? 0 : fail(&err);
-
-    for (const struct tree_node *entry = catalog.entries.node.first; entry != NULL && status == 0;
-         entry = entry->next) {
+    for (const struct tree_node *entry = renaming->catalog.entries.node.first;
+         entry != NULL && status == 0; entry = entry->next) {
+        const struct desired_workload *server;
         struct app_link from, to;
         bool exists = false;
 
-        if (app_link_describe(entry, former, &from, NULL) != ERR_NONE ||
-            app_link_describe(entry, name, &to, NULL) != ERR_NONE ||
-            tree_get(from.spec, "dump") == NULL || desired_workload(desired, from.server) == NULL)
+        if (app_link_describe(entry, renaming->former, &from, NULL) != ERR_NONE ||
+            app_link_describe(entry, call->order->name, &to, NULL) != ERR_NONE ||
+            tree_get(from.spec, "dump") == NULL ||
+            desired_workload(call->desired, from.server) == NULL)
             continue;
-        status = db_check_exists(context, &from, &exists);
-        if (status == 0 && exists)
-            status = take_over(context, desired, &from, &to);
-        *count += exists;
+        status = db_check_exists(call->context, &from, &exists);
+        if (status != 0 || !exists)
+            continue;
+        text_join(renaming->entries, sizeof renaming->entries, ",", "%s", entry->key);
+        server = desired_workload(call->desired, to.server);
+        if (!call->order->is_dry &&
+            (server == NULL || !points_include_server(call->desired, to.app, server)))
+            status = add_link(call->context, &to);
     }
-    catalog_free(&catalog);
+    return status;
+}
+
+/* The databases of the former name stay as they were, so a second time would take the app back. */
+static int check_first_time(const struct renaming *renaming, struct err *err)
+{
+    const struct restore_call *call = renaming->call;
+    struct survey survey = {0};
+    int rc = survey_read(call->context, call->order->name, &survey, err);
+
+    if (rc == ERR_NONE && text_equals(survey.timeline.former, renaming->former))
+        rc = err_set(err, ERR_CONFLICT,
+                     "%s has got the data of %s before, so nothing has changed. To replace what it "
+                     "has written since, add --yes",
+                     call->order->name, renaming->former);
+    survey_free(&survey);
+    return rc;
+}
+
+/* @plan is NULL if the former name has no folder. */
+static int carry_out(const struct renaming *renaming, const struct folder_plan *plan,
+                     struct err *err)
+{
+    const struct restore_call *call = renaming->call;
+    struct listing_item without_folder = listing_new_item(call->order->name);
+    struct job_order order = {.by = "restore", .is_forced = call->order->is_forced};
+    char of[SOURCE_COMMAND_TEXT];
+    json_t *operation;
+    int rc;
+
+    if (plan != NULL)
+        order = folder_plan_order(call, plan);
+    snprintf(of, sizeof of, "the data of %s", renaming->former);
+    without_folder.workload = call->order->name;
+    order.of = of;
+    order.former = renaming->former;
+    order.only = renaming->entries[0] != '\0' ? renaming->entries : NULL;
+    rc = data_replace_folder(call->context, plan != NULL ? plan->item : &without_folder, order,
+                             &operation, err);
+    if (rc == ERR_NONE && plan != NULL)
+        rc = folder_report(call, plan, operation, err);
+    else if (rc == ERR_NONE && call->context->json)
+        print_member(call->context, "Restore", "former", renaming->former);
+    json_decref(operation);
+    return rc;
+}
+
+static void describe_dry_run(const struct renaming *renaming, const struct folder_plan *plan)
+{
+    const struct restore_call *call = renaming->call;
+    json_t *folders = json_array();
+
+    if (renaming->entries[0] != '\0' && !call->context->quiet)
+        fprintf(call->context->json ? stderr : stdout, "%s would get what %s has in %s.\n",
+                call->order->name, renaming->former, renaming->entries);
+    if (plan != NULL)
+        folder_add_to_dry_run(call, plan, folders);
+    folder_end_dry_run(call, folders);
+}
+
+static int take_over(struct renaming *renaming, const struct folder_plan *plan)
+{
+    const struct order *order = renaming->call->order;
+    struct err err;
+    int status;
+
+    if ((!order->is_confirmed && check_first_time(renaming, &err) != ERR_NONE) ||
+        catalog_load(&renaming->catalog, &err) != ERR_NONE)
+        return fail(&err);
+    status = find_databases(renaming);
+    if (status != 0)
+        return status;
+    if (plan == NULL && renaming->entries[0] == '\0') /* which says that there is no such id */
+        return restore_folder(renaming->call, order->name);
+    if (order->is_dry)
+        describe_dry_run(renaming, plan);
+    else if (carry_out(renaming, plan, &err) != ERR_NONE)
+        return fail(&err);
+    return 0;
+}
+
+int restore_renamed(const struct restore_call *call, const char *former)
+{
+    struct renaming renaming = {.call = call, .former = former};
+    const struct listing_item *item = NULL;
+    struct folder_plan plan;
+    struct err err;
+    int status;
+
+    /* A workload that is renamed within its app leaves the databases where they are. */
+    if (route_is_app(call->desired, former))
+        return restore_folder(call, call->order->name);
+    if (route_has_folder(&call->list, former)) {
+        item = choose_item(&call->list, call->order->name, &err);
+        if (item == NULL || folder_check_replaceable(call, item, &err) != ERR_NONE ||
+            folder_plan_make(call, item, call->order->id, &plan, &err) != ERR_NONE)
+            return fail(&err);
+    }
+    if (item != NULL && item->standby != NULL) /* a pair is in no point */
+        return restore_folder(call, call->order->name);
+    status = take_over(&renaming, item != NULL ? &plan : NULL);
+    catalog_free(&renaming.catalog);
     return status;
 }

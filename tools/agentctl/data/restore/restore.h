@@ -1,27 +1,72 @@
-/* agentctl restore APP: the one command that brings an app's data back. */
+/* agentctl restore: the one command that brings an app's data back. order.c reads the command line,
+ * decide_route.c finds out what it means for this cluster, and the other files submit the job
+ * (tools/agentctl/worker/points) and print. */
 #ifndef COVEY_AGENTCTL_RESTORE_RESTORE_H
 #define COVEY_AGENTCTL_RESTORE_RESTORE_H
 
-#include "agent/desired/desired.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/restore/decide_route.h"
+
+struct restore_call {
+    const struct context *context;
+    const struct order *order;
+    struct desired *desired;
+    struct listing list;
+    struct route_facts facts; /* of the three above */
+};
 
 /* ---- cmd_restore.c ---- */
 
 /* Whether the command line restores an app, and not a node from its backup file. */
 bool restore_is_for_app(const struct context *context);
 
-/* ---- delegate.c ---- */
+/* ---- folder.c ---- */
 
-/* Runs the command @words with the further arguments @rest, and returns its exit status. Both end
- * with NULL, and @rest may be NULL. With @has_options, it also gets the options of this command. */
-int restore_delegate(const struct context *context, const char *const *words, bool has_options,
-                     char *const *rest);
+struct folder_plan { /* what one folder gets. It borrows from the list, and must not be copied */
+    const struct listing_item *item;
+    enum restore_kind kind;      /* RESTORE_FROM_EMPTY, RESTORE_FROM_CURRENT, or any other */
+    struct listing_entry source; /* unless it is to be empty */
+    const char *node;
+    const char *before;           /* the id of the copy to take if this one is bad, or NULL */
+    char of[SOURCE_COMMAND_TEXT]; /* what to call the source */
+    char path[sizeof "data/current/" + INSTANCE_MAX];
+};
 
-/* ---- rename.c ---- */
+/* Chooses the source @id of @item, or with NULL its newest, and warns of what is wrong with it. */
+int folder_plan_make(const struct restore_call *call, const struct listing_item *item,
+                     const char *id, struct folder_plan *plan, struct err *err);
+int folder_plan_empty(const struct restore_call *call, const struct listing_item *item,
+                      struct folder_plan *plan, struct err *err);
+struct job_order folder_plan_order(const struct restore_call *call, const struct folder_plan *plan);
 
-/* Gives the app @name the databases of the removed app @former, which keeps its own. Adds their
- * number to *@count, and returns the exit status. */
-int restore_databases_of(const struct context *context, const struct desired *desired,
-                         const char *former, const char *name, unsigned *count);
+/* Errors: ERR_BUSY (an operation on it is running), ERR_CONFLICT. */
+int folder_check_replaceable(const struct restore_call *call, const struct listing_item *item,
+                             struct err *err);
+
+/* Waits for the workload after @operation, and says what it has got. */
+int folder_report(const struct restore_call *call, const struct folder_plan *plan,
+                  json_t *operation, struct err *err);
+/* The same for a folder that was lost, with what it may lack. It prints no JSON. */
+int folder_report_loss(const struct restore_call *call, const struct folder_plan *plan, bool waits,
+                       json_t *operation, struct err *err);
+
+/* A dry run adds each folder to an array, which it then passes to folder_end_dry_run. */
+void folder_add_to_dry_run(const struct restore_call *call, const struct folder_plan *plan,
+                           json_t *folders);
+void folder_end_dry_run(const struct restore_call *call, json_t *folders); /* releases it */
+
+/* ---- each returns the exit status ---- */
+
+int restore_folder(const struct restore_call *call, const char *name); /* folder.c */
+/* lost.c: for @name, or with NULL for all that have lost their data. */
+int restore_snapshot(const struct context *context, const struct order *order, const char *name);
+int restore_lost(const struct restore_call *call);                        /* lost.c */
+int restore_all(const struct restore_call *call);                         /* lost.c */
+int restore_renamed(const struct restore_call *call, const char *former); /* rename.c */
+int restore_cancel(const struct restore_call *call);                      /* cancel.c */
+
+/* server.c: for the server @item, which has lost its folder and has no dump. It starts empty, and
+ * each app gets the dump of its newest point. -1: no app has one, and nothing has changed. */
+int restore_server_from_points(const struct restore_call *call, const struct listing_item *item);
 
 #endif

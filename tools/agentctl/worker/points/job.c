@@ -19,18 +19,16 @@
 
 #define DUMP_PATH "%s/%s.dump"
 #define LINE_MAX_BYTES 1024
-#define SAY_0_6 "say "
 
 void job_say(const char *format, ...)
 {
-    bool is_file = lseek(JOBS_OUTPUT_FD, 0, SEEK_CUR) >= 0; /* see points_work_for_0_6 */
     char line[LINE_MAX_BYTES];
     va_list args;
 
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    dprintf(JOBS_OUTPUT_FD, "%s%s\n", is_file ? "" : SAY_0_6, harmless(line));
+    dprintf(JOBS_OUTPUT_FD, "%s\n", harmless(line));
 }
 
 void job_print_result(const struct job *job)
@@ -181,7 +179,12 @@ static int run_in_folder(struct job *job, const json_t *status, struct err *err)
     job->node_id = member_string(json_object_get(status, "self"), "id");
     job->state_dir = member_string(json_object_get(status, "machine"), "stateDir");
     if (!name_valid(job->app) || job->state_dir[0] != '/')
-        return err_set(err, ERR_USAGE, "only the agent runs points work");
+        return err_set(err, ERR_USAGE, "only the agent runs this job");
+    if (member_is(job->order, "type", "restore") &&
+        job_order_decode(job->order, &job->restore, err) != ERR_NONE)
+        return err->code;
+    if (job->restore.is_alone) /* this card may have failed */
+        return restore_job_begin(job, err);
     rc = os_path_format(folder, err, "%s/" POINTS_AREA "/%s", job->state_dir, job->app);
     if (rc == ERR_NONE)
         rc = os_folder_make(folder, 0700, 0700, err);
@@ -211,19 +214,4 @@ int points_work(const struct context *context, const char *id, json_t *order)
     json_decref(job.result);
     json_decref(status);
     return job_report_end(rc, &err);
-}
-
-/* A release step waits for this, so it also works while an upgrade has not restarted agentd yet.
- * That agentd reads the same reports, and the output among them, each line after SAY_0_6. */
-int points_work_for_0_6(const struct context *context, const char *id, const char *text)
-{
-    json_t *order;
-    int status;
-
-    if (dup3(STDOUT_FILENO, JOBS_OUTPUT_FD, O_CLOEXEC) < 0)
-        return fail_with(ERR_IO, "open the job's output: %s", strerror(errno));
-    order = json_loads(text, 0, NULL);
-    status = points_work(context, id, order);
-    json_decref(order);
-    return status;
 }

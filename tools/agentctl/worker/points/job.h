@@ -5,6 +5,7 @@
 #include <limits.h>
 
 #include "tools/agentctl/data/db/db.h"
+#include "tools/agentctl/data/points/label.h"
 #include "tools/agentctl/data/points/points.h"
 
 /* A job works in STATE/data/points/APP, which is its current directory. POINTS_NEW is there too. */
@@ -15,7 +16,8 @@
 struct job {
     const struct context *context;
     const char *id, *app;
-    const json_t *order;
+    json_t *order;
+    struct job_order restore;               /* the order of the type restore; else all zero */
     const char *node, *node_id, *state_dir; /* of the agent */
     struct survey survey;                   /* of the app */
     json_t *result;
@@ -74,6 +76,11 @@ int verify_point(const struct job *job, struct err *err);
  * that takes a rollback. */
 int plan_restore(struct job *job, json_t *journal, struct err *err);
 
+/* ---- plan_folder.c ---- */
+
+/* The same for an order whose command has chosen the sources. Its folder is {name, node, order}. */
+int plan_folder(struct job *job, json_t *journal, struct err *err);
+
 /* ---- hold.c ---- */
 
 /* Returns when the app has stopped, and the others that use the databases of @journal. Adds to
@@ -102,7 +109,8 @@ int keep_share(const struct job *job, const json_t *label, struct err *err);
 /* Notes in its label that the restore has taken effect, and which folders were set aside. */
 int keep_complete(struct job *job, const json_t *journal, struct err *err);
 void keep_say_how_to_undo(const struct job *job, const json_t *label);
-/* The type keep: {part, by, force} stores a point, and {point, succeeded} settles it (undo.h). */
+/* The type keep: {part, by, force} stores a database, and {point, succeeded} settles it (undo.h).
+ */
 int keep_job_run(struct job *job, struct err *err);
 
 /* ---- code.c: each may be repeated ---- */

@@ -1,9 +1,11 @@
 /* The point that undoes a restore: it has what the restore replaces. Besides what timeline.h
- * describes, the label of a command that replaces one part by itself (undo.h) has:
+ * describes, the label of a command that replaces a database by itself (undo.h) has:
  *
- *   by, part      the command, and the name of that part
- *   folder        {name, node, after}, if the part is one. No folder was set aside after that time
+ *   part          the name of that database
  *   hasReplaced   true once the command is known to have taken effect
+ *
+ * Covey 0.7 has stored such labels for a folder too, with folder: {name, node, after}. No folder
+ * was set aside after that time.
  *
  * A folder that was set aside is only on one Pi, so its entry in files also names a copy. */
 #include <stdio.h>
@@ -15,19 +17,6 @@
 #include "tools/agentctl/worker/points/job.h"
 
 #define REPEAT_S 3600 /* for so long, the restore before this one is named too */
-
-const struct listing_entry *keep_find_aside(const struct listing_item *item, const json_t *folder)
-{
-    const struct listing_entry *found = NULL;
-
-    for (const struct listing_entry *other = item->others; other != NULL; other = other->next)
-        if (other->kind == LISTING_ASIDE &&
-            strcmp(other->node, member_string(folder, "node")) == 0 &&
-            other->time_us > member_integer(folder, "after") &&
-            !listing_has_name(json_object_get(folder, "others"), other->id))
-            found = other;
-    return found;
-}
 
 /* ---- the present data ---- */
 
@@ -54,44 +43,29 @@ static int refuse_unless_forced(const struct job *job, struct err *err)
     return ERR_NONE;
 }
 
-/* A node with Covey 0.6 would delete old copies for the new one, and perhaps the restore's source.
- * Nor would it list the label POINTS_REPLACED. */
-static bool can_copy(const struct job *job, const struct part *part)
+static bool can_copy(const struct listing_item *item)
 {
-    const struct listing_item *item = &part->item;
     bool has_backup = item->backup == LISTING_BACKUP_FILES || item->backup == LISTING_BACKUP_STOP;
-    json_t *states, *state;
-    const char *node;
-    struct err ignored; /* there is no copy then */
-    bool is_able =
-        points_ask(job->context, "state", job->app, json_object(), &states, &ignored) == ERR_NONE;
 
-    json_object_foreach(states, node, state)
-    {
-        is_able = is_able && member_true(state, "keeps");
-    }
-    json_decref(states);
-    return is_able && has_backup && !item->backup_suspended && item->state == LISTING_IN_USE;
+    return has_backup && !item->backup_suspended && item->state == LISTING_IN_USE;
 }
 
-/* Gives the copy that the point @label has of the folder @name the label @text. */
-static int label_copy(const struct job *job, const json_t *label, const char *name,
-                      const char *text, struct err *err)
+/* Marks the copy that the point @label has of the folder @name, so that only its id takes it. */
+static int label_copy(const struct job *job, const json_t *label, const char *name, struct err *err)
 {
     const json_t *files = json_object_get(json_object_get(label, "files"), name);
-    const struct part *part = survey_find_part(&job->survey, name);
+    const struct part *part = timeline_find_part(&job->survey.timeline, name);
 
     for (const struct listing_entry *copy = part != NULL ? part->item.copies : NULL; copy != NULL;
          copy = copy->next)
         if (member_is(files, "id", copy->id))
-            return make_label_copy(job, copy, text, err);
+            return make_label_copy(job, copy, POINTS_REPLACED, err);
     return ERR_NONE;
 }
 
 /* Copies the folder of @part to another Pi, and reads the survey's data again. Files that cannot be
  * read are a reason for a restore, so only a lack of room prevents it. */
-static int copy_folder(struct job *job, const struct part *part, json_t *label, const char *text,
-                       struct err *err)
+static int copy_folder(struct job *job, const struct part *part, json_t *label, struct err *err)
 {
     const char *node = part->item.node;
     char name[INSTANCE_MAX];
@@ -100,7 +74,7 @@ static int copy_folder(struct job *job, const struct part *part, json_t *label, 
 
     if (!has_sound_peer(job, node))
         return ERR_NONE;
-    if (!can_copy(job, part)) {
+    if (!can_copy(&part->item)) {
         job_say("The present files of %s are kept only on %s.", part->name, node);
         return ERR_NONE;
     }
@@ -113,7 +87,7 @@ static int copy_folder(struct job *job, const struct part *part, json_t *label, 
         make_note_files(label, part, member_string(json_object_get(operation, "copy"), "id"),
                         member_integer(label, "time"));
         rc = survey_read_data(job->context, &job->survey, err);
-        rc = rc == ERR_NONE ? label_copy(job, label, name, text, err) : rc;
+        rc = rc == ERR_NONE ? label_copy(job, label, name, err) : rc;
     } else if (member_integer(operation, "code") == ERR_NOSPACE) {
         err_wrap(err, "no other Pi can store the present files");
         rc = refuse_unless_forced(job, err);
@@ -137,8 +111,9 @@ static int note_folder(struct job *job, json_t *folder, json_t *label, struct er
         json_array_append_new(others, json_string(other->id));
     json_object_set_new(folder, "others", others);
     json_object_set_new(folder, "epoch", json_integer(part->item.claim.epoch));
-    if (!part_is_empty(part))
-        return copy_folder(job, part, label, member_string(label, "id"), err);
+    /* An app that waits for the folder of its former name has none of its own. */
+    if (!part_is_empty(part) && !part->item.claim.renamed)
+        return copy_folder(job, part, label, err);
     make_note_files(label, part, "", member_integer(label, "time"));
     return ERR_NONE;
 }
@@ -162,6 +137,10 @@ int keep_present(struct job *job, json_t *journal, struct err *err)
     int rc = job_refresh(job, err);
 
     json_object_set_new(journal, "label", label);
+    if (job->restore.by != NULL)
+        json_object_set_new(label, "by", json_string(job->restore.by));
+    if (job->restore.former != NULL)
+        json_object_set_new(label, "former", json_string(job->restore.former));
     job_say("Keeping the present data as the point %s", member_string(label, "id"));
     for (size_t i = 0; i < json_array_size(folders) && rc == ERR_NONE; i++)
         rc = note_folder(job, json_array_get(folders, i), label, err);
@@ -202,8 +181,9 @@ int keep_share(const struct job *job, const json_t *label, struct err *err)
 static bool note_aside(const struct job *job, json_t *label, const json_t *folder)
 {
     const char *name = member_string(folder, "name");
-    const struct part *part = survey_find_part(&job->survey, name);
-    const struct listing_entry *aside = part != NULL ? keep_find_aside(&part->item, folder) : NULL;
+    const struct part *part = timeline_find_part(&job->survey.timeline, name);
+    const struct listing_entry *aside =
+        part != NULL ? label_find_aside_after(folder, &part->item) : NULL;
     json_t *all = json_object_get(label, "files"), *files = json_object_get(all, name);
     bool is_final =
         json_object_get(files, "node") != NULL || (files != NULL && member_is(files, "id", ""));
@@ -285,22 +265,7 @@ void keep_say_how_to_undo(const struct job *job, const json_t *label)
                 first);
 }
 
-/* ---- the job for a command that replaces one part by itself ---- */
-
-static int add_folder(struct job *job, const struct part *part, json_t *label, struct err *err)
-{
-    int64_t after = 0;
-
-    for (const struct listing_entry *other = part->item.others; other != NULL; other = other->next)
-        after = other->kind == LISTING_ASIDE && other->time_us > after ? other->time_us : after;
-    json_object_set_new(label, "folder",
-                        json_pack("{s:s, s:s, s:I}", "name", part->name, "node", part->item.node,
-                                  "after", (json_int_t)after));
-    if (!part_is_empty(part))
-        return copy_folder(job, part, label, POINTS_REPLACED, err);
-    make_note_files(label, part, "", member_integer(label, "time"));
-    return ERR_NONE;
-}
+/* ---- the job for a command that replaces a database by itself ---- */
 
 /* A database that cannot be dumped is a reason for a restore. Its server keeps it all the same. */
 static int add_database(const struct job *job, const struct part *part, json_t *label,
@@ -314,29 +279,28 @@ static int add_database(const struct job *job, const struct part *part, json_t *
     return job_clear(err);
 }
 
-/* Its copy then is an ordinary one, of files that are still in use. */
 static int discard_point(const struct job *job, const json_t *label, struct err *err)
 {
-    const char *id = member_string(label, "id");
     size_t count;
 
-    if (label_copy(job, label, member_string(label, "part"), id, err) != ERR_NONE)
-        return err->code;
-    return data_remove_points(job->context, job->app, id, &count, err);
+    return data_remove_points(job->context, job->app, member_string(label, "id"), &count, err);
 }
 
 static int keep_part(struct job *job, json_t *label, struct err *err)
 {
     const struct part *part = restore_find_part(job, member_string(job->order, "part"), err);
-    struct err ignored; /* undo.c passes over a point whose folder was not replaced */
+    struct err ignored; /* the dump is right although nothing is replaced */
     int rc;
 
     if (part == NULL)
         return ERR_CONFLICT;
+    if (part_is_folder(part)) { /* which a Pi with Covey 0.7 asks for */
+        job_say("The present files of %s are kept only on %s.", part->name, job->node);
+        return ERR_NONE;
+    }
     json_object_set(label, "part", json_object_get(job->order, "part"));
     json_object_set(label, "by", json_object_get(job->order, "by"));
-    rc = part_is_folder(part) ? add_folder(job, part, label, err)
-                              : add_database(job, part, label, err);
+    rc = add_database(job, part, label, err);
     if (rc == ERR_NONE && make_store(job, label, err) != ERR_NONE)
         rc = err_wrap(err,
                       "%s cannot store the present data for an undo. To go on without that, add "
@@ -351,10 +315,10 @@ static int keep_part(struct job *job, json_t *label, struct err *err)
     return rc;
 }
 
-/* A command that has failed may still have replaced a folder, or may be about to. */
 static int settle_point(const struct job *job, json_t *label, struct err *err)
 {
-    const struct part *part = survey_find_part(&job->survey, member_string(label, "part"));
+    const struct part *part =
+        timeline_find_part(&job->survey.timeline, member_string(label, "part"));
     bool has_aside = note_aside(job, label, json_object_get(label, "folder"));
 
     if (part == NULL)
@@ -364,8 +328,6 @@ static int settle_point(const struct job *job, json_t *label, struct err *err)
         note_epochs(job, label);
         return make_relabel(job, label, err);
     }
-    if (part_is_folder(part) && part->item.operation != NULL)
-        return ERR_NONE;
     return discard_point(job, label, err);
 }
 

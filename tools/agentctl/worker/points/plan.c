@@ -3,32 +3,12 @@
 #include <string.h>
 
 #include "proto/base/rfc3339.h"
-#include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/apps/change/releases.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/db/db.h"
-#include "tools/agentctl/worker/points/job.h"
+#include "tools/agentctl/worker/points/plan_inside.h"
 
 #define ONLY_MAX 128
-#define ROW "  %-9s "
 #define MOMENTS_TEXT 256
-
-struct plan {
-    struct job *job;
-    struct survey *from; /* the job's own, unless another app is filled */
-    struct point point;
-    const char *only, *file; /* each may be NULL */
-    json_t *journal;
-    struct restore_sources sources;
-    struct restore_request request;
-    struct restore_plan chosen;            /* by the parts of .from */
-    const struct part *targets[PARTS_MAX]; /* likewise; NULL: it is not restored */
-};
-
-static bool fills_other(const struct plan *plan)
-{
-    return plan->from != &plan->job->survey;
-}
 
 /* ---- --only ---- */
 
@@ -39,7 +19,7 @@ static const char *name_for_only(const struct part *part)
     return tree_get(part->link.spec, "default") != NULL ? "db" : part->name;
 }
 
-static bool lists(const char *list, const char *word)
+bool plan_list_has(const char *list, const char *word)
 {
     char all[ONLY_MAX + 2], one[ONLY_MAX + 2];
 
@@ -52,8 +32,8 @@ static bool is_wanted(const struct plan *plan, const struct part *part)
 {
     if (plan->file != NULL)
         return part_is_folder(part) && part == plan->from->timeline.parts;
-    return plan->only == NULL || lists(plan->only, name_for_only(part)) ||
-           lists(plan->only, part->name);
+    return plan->only == NULL || plan_list_has(plan->only, name_for_only(part)) ||
+           plan_list_has(plan->only, part->name);
 }
 
 static int check_only(const struct plan *plan, struct err *err)
@@ -63,10 +43,10 @@ static int check_only(const struct plan *plan, struct err *err)
 
     snprintf(words, sizeof words, "%s", plan->only);
     for (size_t i = 0; i < timeline->part_count; i++)
-        if (!lists(known, name_for_only(&timeline->parts[i])))
+        if (!plan_list_has(known, name_for_only(&timeline->parts[i])))
             text_join(known, sizeof known, ",", "%s", name_for_only(&timeline->parts[i]));
     for (const char *word; (word = strsep(&rest, ",")) != NULL;)
-        if (!lists(known, word) && survey_find_part(plan->from, word) == NULL)
+        if (!plan_list_has(known, word) && timeline_find_part(&plan->from->timeline, word) == NULL)
             return err_set(err, ERR_USAGE, "%s has no part \"%s\". --only takes some of %s",
                            plan->from->app, word, known);
     return ERR_NONE;
@@ -81,7 +61,7 @@ static const struct part *find_target(const struct plan *plan, size_t index)
     const struct timeline *own = &plan->job->survey.timeline;
 
     if (!part_is_folder(part))
-        return survey_find_part(&plan->job->survey, part->name);
+        return timeline_find_part(&plan->job->survey.timeline, part->name);
     return index < own->part_count && part_is_folder(&own->parts[index]) ? &own->parts[index]
                                                                          : NULL;
 }
@@ -125,7 +105,7 @@ static const char *format_command(const struct plan *plan, const char *point, in
         text_join(text, SOURCE_COMMAND_TEXT, " ", "--file %s", plan->file);
     if (fills_other(plan))
         text_join(text, SOURCE_COMMAND_TEXT, " ", "--into %s", plan->job->app);
-    if (member_true(plan->job->order, "keepCode"))
+    if (plan->job->restore.keeps_code)
         text_join(text, SOURCE_COMMAND_TEXT, " ", "--keep-code");
     return text;
 }
@@ -311,110 +291,22 @@ static void note_moments(const struct plan *plan)
                         json_pack("{s:o, s:s}", "time", listing_time(common), "command", command));
 }
 
-/* ---- the code ---- */
-
-static void suggest_migrations(const struct plan *plan)
+/* Only the owner knows whether the parts must fit together, or each must be as new as it can be. */
+static int ask_for_moment(const struct plan *plan, struct err *err)
 {
-    const struct job *job = plan->job;
+    int64_t common = restore_find_common_moment(&plan->request, plan->chosen.moment);
+    char mixed[SOURCE_COMMAND_TEXT], whole[SOURCE_COMMAND_TEXT];
 
-    if (job->survey.timeline.has_step && plan->file == NULL)
-        job_say(ROW "If it needs its migrations, run them again: ssh covey@%s.local run %s COMMAND",
-                "", job->node, job->app);
-}
-
-static int keep_newer_code(const struct plan *plan, const char *commit, struct err *err)
-{
-    const struct job *job = plan->job;
-    bool may_not_fit = job->survey.timeline.has_step && plan->file == NULL;
-
-    if (may_not_fit && !member_true(job->order, "keepCode"))
-        return err_set(
-            err, ERR_CONFLICT,
-            "%s ran other code then, and a release step may have changed its data since. "
-            "To go back to that code too, write --only %s,code. Or add --keep-code",
-            job->app, plan->only);
-    job_say(ROW "left as it is now, although the release %.10s ran then", "code", commit);
-    suggest_migrations(plan);
-    return ERR_NONE;
-}
-
-/* The status reports a failed push for as long as the branch has its code. Where commands cannot
- * commit, the owner has to revert it. */
-static void plan_withdrawal(const struct plan *plan, const json_t *running)
-{
-    const json_t *head = timeline_flagged_release(&plan->from->timeline, "inBranch");
-    const struct job *job = plan->job;
-    struct err err;
-
-    if (!member_is(head, "result", "failed") ||
-        member_is(head, "code", member_string(running, "code")))
-        return;
-    if (apps_roll_back_to(job->context, job->app, member_string(running, "commit"), NULL, &err) !=
-        ERR_NONE)
-        return;
-    job_say(ROW "The failed push %.10s is withdrawn", "", member_string(head, "commit"));
-    json_object_set(plan->journal, "withdrawn", json_object_get(head, "commit"));
-}
-
-/* The last backup before a time may be from before a release step, and then needs the older code.
- */
-static const json_t *find_release(const struct plan *plan)
-{
-    const struct timeline *timeline = &plan->from->timeline;
-    const struct restore_source *first = &plan->chosen.choices[0].source;
-    const struct point saved = {.time = plan->chosen.moment,
-                                .copy = first->kind == RESTORE_FROM_BACKUP ? first->origin : NULL};
-    bool follows_data = plan->point.id == NULL && timeline->has_step && plan->chosen.is_one_moment;
-
-    return timeline_release(timeline, follows_data ? &saved : &plan->point);
-}
-
-/* A plain rollback to that code may have failed on the newer data. Its verdict says nothing about
- * the restored data, so the restore makes a commit of its own. */
-static void plan_retry(const struct plan *plan)
-{
-    const json_t *head = timeline_flagged_release(&plan->from->timeline, "inBranch");
-
-    if (member_is(head, "result", "failed"))
-        json_object_set(plan->journal, "retried", json_object_get(head, "commit"));
-}
-
-static int choose_code(const struct plan *plan, struct err *err)
-{
-    const struct timeline *timeline = &plan->from->timeline;
-    const json_t *then = find_release(plan);
-    const json_t *now = timeline_flagged_release(timeline, "running");
-    const json_t *push = then != NULL ? releases_find_push(timeline->releases, then) : NULL;
-    const char *commit = member_string(then, "commit");
-    const char *subject = member_string(push != NULL ? push : then, "subject");
-    const struct job *job = plan->job;
-    bool is_left_out = plan->file != NULL || (plan->only != NULL && !lists(plan->only, "code"));
-
-    if (then == NULL && plan->point.snapshot != NULL) {
-        job_say(ROW "not known until the restore has fetched the snapshot", "code");
-    } else if (then == NULL || member_is(then, "code", "") || now == NULL) {
-        job_say(ROW "left as it is now: no release is known to have run then", "code");
-        suggest_migrations(plan);
-    } else if (fills_other(plan)) {
-        job_say(ROW "left as it is now. %s ran %.10s (%s)", "code", plan->from->app, commit,
-                subject);
-    } else if (member_is(now, "code", member_string(then, "code"))) {
-        job_say(ROW "the same as now (%s)", "code", subject);
-        if (plan->file == NULL) /* a push may have failed after its release step */
-            json_object_set_new(plan->journal, "ran", json_string(commit));
-        if (!is_left_out && !member_true(job->order, "keepCode"))
-            plan_withdrawal(plan, now);
-    } else if (is_left_out || member_true(job->order, "keepCode")) {
-        return keep_newer_code(plan, commit, err);
-    } else {
-        job_say(ROW "the release %.10s (%s), with the present settings", "code", commit, subject);
-        json_object_set_new(plan->journal, "release", json_string(commit));
-        json_object_set_new(plan->journal, "ran", json_string(commit));
-        plan_retry(plan);
-        if (apps_roll_back_to(job->context, job->app, commit, NULL, err) != ERR_NONE)
-            return err_wrap(err, "the code cannot go back, so this needs --keep-code. The cause");
-    }
-    return ERR_NONE;
+    format_command(plan, NULL, plan->point.time, mixed);
+    if (common == 0)
+        return err_set(err, ERR_CONFLICT,
+                       "the parts would be from different moments. To take them all the same: %s "
+                       "--yes. Or name some with --only",
+                       mixed);
+    return err_set(err, ERR_CONFLICT,
+                   "the parts would be from different moments, so choose. All from one earlier "
+                   "moment: %s. Each from its own: %s --yes",
+                   format_command(plan, NULL, common, whole), mixed);
 }
 
 /* ---- fetching ---- */
@@ -488,7 +380,7 @@ static int fetch_part(struct plan *plan, size_t index, struct err *err)
     const struct restore_source *source = &plan->chosen.choices[index].source;
 
     /* A dry run makes the checks of the files too. It fetches no dump and no snapshot. */
-    if (member_true(plan->job->order, "dryRun") &&
+    if (plan->job->restore.is_dry &&
         (!part_is_folder(target) || source->kind == RESTORE_FROM_SNAPSHOT))
         return ERR_NONE;
     if (source->kind == RESTORE_FROM_SNAPSHOT)
@@ -505,8 +397,8 @@ static int fetch_part(struct plan *plan, size_t index, struct err *err)
 
 static int choose_point(struct plan *plan, struct err *err)
 {
-    const char *id = member_string(plan->job->order, "point"), *app = plan->from->app;
-    const struct point *point = timeline_find(&plan->from->timeline, id);
+    const char *id = plan->job->restore.point, *app = plan->from->app;
+    const struct point *point = id != NULL ? timeline_find(&plan->from->timeline, id) : NULL;
     const struct listing_entry *absent = plan->from->list.problems;
     const char *own_file;
 
@@ -514,24 +406,23 @@ static int choose_point(struct plan *plan, struct err *err)
         job_say("%s does not answer, so its copies cannot be used.", absent->node);
     if (plan->from->timeline.part_count == 0)
         return err_set(err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
-    if (id[0] != '\0' && point == NULL && absent != NULL)
+    if (id != NULL && point == NULL && absent != NULL)
         return err_set(err, ERR_NOTFOUND,
                        "the point %.40s is on no Pi that answers; it may be on %s. For those that "
                        "can be used now, see: agentctl restore %s --list",
                        id, absent->node, app);
-    if (id[0] != '\0' && point == NULL)
+    if (id != NULL && point == NULL)
         return err_set(err, ERR_NOTFOUND,
                        "%s has no point %.40s. A time needs --at. For the ids, see: agentctl "
                        "restore %s --list",
                        app, id, app);
-    plan->point =
-        point != NULL ? *point : (struct point){.time = member_integer(plan->job->order, "at")};
+    plan->point = point != NULL ? *point : (struct point){.time = plan->job->restore.time};
     own_file = json_string_value(json_object_get(plan->point.label, "file"));
     if (own_file != NULL && (plan->file != NULL || plan->only != NULL))
         return err_set(err, ERR_USAGE, "that point has only %.100s: leave --file and --only out",
                        own_file);
     plan->file = own_file != NULL ? own_file : plan->file;
-    if (point != NULL && member_integer(plan->job->order, "at") != 0)
+    if (point != NULL && plan->job->restore.time != 0)
         job_say("The Pis have nothing from that time, so this takes the last snapshot before it.");
     return ERR_NONE;
 }
@@ -539,6 +430,8 @@ static int choose_point(struct plan *plan, struct err *err)
 static int make_plan(struct plan *plan, struct err *err)
 {
     size_t count = plan->from->timeline.part_count;
+    const struct job_order *order = &plan->job->restore;
+    bool must_ask = order->needs_one_moment && order->point == NULL && !order->is_dry;
     bool has_target = false;
     int rc = plan->only != NULL && count > 0 ? check_only(plan, err) : ERR_NONE;
 
@@ -557,9 +450,11 @@ static int make_plan(struct plan *plan, struct err *err)
         say_other_parts(plan);
     if (!has_target)
         return err_set(err, ERR_NOTFOUND, "that leaves no data to restore");
-    rc = choose_code(plan, err);
+    rc = plan_choose_code(plan, err);
     if (rc == ERR_NONE)
         note_moments(plan);
+    if (rc == ERR_NONE && !plan->chosen.is_one_moment && must_ask)
+        rc = ask_for_moment(plan, err);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++)
         if (plan->targets[i] != NULL)
             rc = fetch_part(plan, i, err);
@@ -568,21 +463,19 @@ static int make_plan(struct plan *plan, struct err *err)
 
 int plan_restore(struct job *job, json_t *journal, struct err *err)
 {
-    const char *from = member_string(job->order, "from");
+    const char *from = job->restore.from;
     struct plan plan = {.job = job,
                         .from = &job->survey,
-                        .only = json_string_value(json_object_get(job->order, "only")),
-                        .file = json_string_value(json_object_get(job->order, "file")),
+                        .only = job->restore.only,
+                        .file = job->restore.file,
                         .journal = journal};
     struct survey other = {0};
     int rc = ERR_NONE;
 
-    if (!name_valid(from))
-        return err_set(err, ERR_INVALID, "the order names no app");
     json_object_set_new(job->result, "parts", json_object());
     if (strcmp(from, job->app) != 0) {
         plan.from = &other;
-        rc = survey_read(job->context, from, &other, err);
+        rc = survey_read_source(job->context, from, &other, err);
     }
     if (rc == ERR_NONE)
         rc = make_plan(&plan, err);

@@ -10,6 +10,7 @@
 #include "agent/data/restore/machine.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/worker/points/job.h"
 
 struct run {
@@ -22,7 +23,7 @@ struct run {
 
 const struct part *restore_find_part(const struct job *job, const char *name, struct err *err)
 {
-    const struct part *part = name != NULL ? survey_find_part(&job->survey, name) : NULL;
+    const struct part *part = name != NULL ? timeline_find_part(&job->survey.timeline, name) : NULL;
 
     if (part == NULL)
         err_set(err, ERR_CONFLICT, "%s has lost a folder or a link during the restore", job->app);
@@ -48,7 +49,7 @@ static struct restore_parts read_parts(const json_t *journal)
 {
     return (struct restore_parts){json_array_size(json_object_get(journal, "databases")),
                                   json_array_size(json_object_get(journal, "folders")),
-                                  json_object_get(journal, "file") != NULL};
+                                  json_object_get(journal, "file") != NULL, false};
 }
 
 static struct restore_journal read_progress(const struct run *run)
@@ -82,10 +83,11 @@ static enum restore_outcome outcome_of(int rc)
     return rc == ERR_NONE ? RESTORE_SUCCEEDED : RESTORE_FAILED;
 }
 
-/* That release would start on the restored data, or be dropped by the rollback. */
+/* That release would start on the restored data, or be dropped by the rollback. But a push may wait
+ * for the very folder that a command has chosen, and the code stays then. */
 static int check_no_push(const struct job *job, struct err *err)
 {
-    if (timeline_has_open_push(job->survey.timeline.releases))
+    if (job->restore.from != NULL && timeline_has_open_push(job->survey.timeline.releases))
         return err_set(err, ERR_CONFLICT,
                        "a push of %s is under way. Wait for it, or take it back: agentctl rollback "
                        "%s",
@@ -95,13 +97,17 @@ static int check_no_push(const struct job *job, struct err *err)
 
 static int fetch(struct run *run, struct err *err)
 {
+    const struct job_order *order = &run->job->restore;
+
     if (check_no_push(run->job, err) != ERR_NONE ||
-        plan_restore(run->job, run->journal, err) != ERR_NONE)
+        (order->from != NULL ? plan_restore : plan_folder)(run->job, run->journal, err) != ERR_NONE)
         return err->code;
-    if (member_true(run->job->order, "dryRun"))
-        job_say("This was a dry run, so nothing has changed.");
-    else
-        run->machine.parts = read_parts(run->journal);
+    if (order->is_dry) {
+        job_say(DATA_DRY_RUN);
+        return ERR_NONE;
+    }
+    run->machine.parts = read_parts(run->journal);
+    run->machine.parts.is_alone = order->is_alone;
     return ERR_NONE;
 }
 
@@ -128,13 +134,37 @@ static enum restore_outcome load(const struct run *run, struct err *err)
     return is_unchanged ? RESTORE_REFUSED : RESTORE_FAILED;
 }
 
-/* The folder keeps its identity, so that its copies stay one series. */
+/* The command shows the operation's progress. */
+static void report_operation(const json_t *operation)
+{
+    job_report_result(json_pack("{s:O}", "operation", operation));
+}
+
+static int replace_folder(const struct job *job, const struct folder_order *order, struct err *err)
+{
+    json_t *operation;
+    int rc = data_perform_observed(job->context, folder_order_encode(order), report_operation,
+                                   &operation, err);
+
+    if (operation != NULL)
+        json_object_set_new(job->result, "operation", operation);
+    return rc;
+}
+
+/* The folder of a point keeps its identity, so that its copies stay one series. */
 static int install(const struct run *run, struct err *err)
 {
     const json_t *folder = get_folder(run, run->machine.part);
-    const struct part *part = restore_find_part(run->job, member_string(folder, "name"), err);
     struct listing_entry source = listing_read_entry(json_object_get(folder, "source"));
+    json_t *chosen = json_object_get(folder, "order");
+    struct folder_order order;
+    const struct part *part;
 
+    if (chosen != NULL)
+        return folder_order_decode(chosen, &order, err) == ERR_NONE
+                   ? replace_folder(run->job, &order, err)
+                   : ERR_INVALID;
+    part = restore_find_part(run->job, member_string(folder, "name"), err);
     if (part == NULL)
         return ERR_CONFLICT;
     job_say("Replacing the files of %s", part->name);
@@ -142,8 +172,9 @@ static int install(const struct run *run, struct err *err)
         source.name = part->name;
         source.folder = part->item.folder;
     }
-    return data_install(run->job->context, &part->item, source.json != NULL ? &source : NULL,
-                        member_string(folder, "node"), err);
+    order = folder_order_make(&part->item, source.json != NULL ? &source : NULL,
+                              member_string(folder, "node"));
+    return replace_folder(run->job, &order, err);
 }
 
 static int roll_back(const struct run *run, struct err *err)
@@ -180,7 +211,7 @@ static enum restore_outcome inspect(const struct run *run, struct err *err)
         return outcome_of(
             err_set(err, ERR_BUSY, "it waits for %s, which was replacing the files", node));
     if (part->item.claim.epoch != member_integer(folder, "epoch") ||
-        keep_find_aside(&part->item, folder) != NULL)
+        label_find_aside_after(folder, &part->item) != NULL)
         return RESTORE_REPLACED;
     return RESTORE_SUCCEEDED;
 }
@@ -243,9 +274,13 @@ static void copy_restored_folders(const struct job *job, const json_t *folders)
     struct err ignored; /* the status reports a backup that fails */
 
     for (size_t i = 0; i < json_array_size(folders); i++) {
-        const char *name = member_string(json_array_get(folders, i), "name");
-        const struct part *part = survey_find_part(&job->survey, name);
+        const json_t *folder = json_array_get(folders, i);
+        const char *name = member_string(folder, "name");
+        const struct part *part = timeline_find_part(&job->survey.timeline, name);
 
+        /* The owner may go on to another copy, which a new one could displace. */
+        if (json_object_get(folder, "order") != NULL)
+            continue;
         if (part == NULL || part->item.backup != LISTING_BACKUP_FILES || part_is_empty(part))
             continue;
         job_say("Backing up the restored files of %s, while the app starts", name);
@@ -263,7 +298,8 @@ static void run_steps(struct run *run)
             run->cause = run->err;
         restore_advance(&run->machine, outcome);
     }
-    if (run->machine.step != RESTORE_DONE || run->machine.result != RESTORE_COMPLETE)
+    if (run->machine.step != RESTORE_DONE || run->machine.result != RESTORE_COMPLETE ||
+        !run->machine.is_kept)
         return;
     code_withdraw_failed(run->job, run->journal);
     keep_say_how_to_undo(run->job, json_object_get(run->journal, "label"));
@@ -280,6 +316,8 @@ int restore_job_begin(struct job *job, struct err *err)
     run_steps(&run);
     json_decref(run.journal);
     *err = run.cause;
+    if (job->restore.is_alone)
+        return err->code;
     if (run.machine.step == RESTORE_WAIT)
         return err_wrap(err,
                         "%s stays stopped while %s tries to finish or undo the restore. See: "

@@ -147,13 +147,16 @@ static int install_folder(const struct recovery *recovery, const json_t *folder,
                           const struct listing_item *item, const char *node, struct err *err)
 {
     const struct listing_entry copy = listing_read_entry(json_object_get(folder, "copy"));
+    const struct job_order order = {
+        .by = "restore",
+        .of = "the snapshot",
+        .folder = folder_order_make(item, member_true(folder, "empty") ? NULL : &copy, node)};
     int rc;
 
     json_object_set_new(recovery->plan, "retries", json_true());
     rc = store_plan(recovery, err);
     if (rc == ERR_NONE)
-        rc = data_install(recovery->context, item, member_true(folder, "empty") ? NULL : &copy,
-                          node, err);
+        rc = data_replace_folder(recovery->context, item, order, NULL, err);
     if (rc == ERR_NONE)
         offsite_say(recovery->offsite, "%s is on %s, with its data of %.19sZ", item->name, node,
                     member_string(folder, "time"));

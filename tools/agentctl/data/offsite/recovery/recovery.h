@@ -1,4 +1,4 @@
-/* offsite recover on a new cluster: brings back the apps of a lost one (docs/design/offsite.md).
+/* restore --sheet on a new cluster: brings back the apps of a lost one (docs/design/offsite.md).
  *
  * The plan is the member "plan" of the stored request:
  *

@@ -1,18 +1,18 @@
-/* Requests to the agents (proto/wire/points.h), and to the scripts of the servers. */
-#include <errno.h>
-#include <fcntl.h>
+/* Requests to the agents about restore points and their jobs (proto/wire/points.h). */
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
-#include "tools/agentctl/data/db/db.h"
-#include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/call.h"
 
-#define BUSY_MS 30000      /* the wait for another job, such as the point of a push */
-#define SILENCE_MS 30000   /* after which the job's node counts as lost */
-#define LAST_WORDS_MAX 200 /* bytes */
+#define BUSY_MS 30000    /* the wait for another job, such as the point of a push */
+#define SILENCE_MS 30000 /* after which the job's node counts as lost */
+
+struct follower {
+    const char *app;
+    FILE *output;
+    struct progress progress;
+};
 
 static int take_answer(const json_t *item, bool is_needed, json_t *answers, struct err *err)
 {
@@ -67,12 +67,24 @@ static bool has_job_elsewhere(const struct context *context, const char *app, co
     return found;
 }
 
+/* A job names the operation that it waits for in its result. */
+static void show_operation(const struct job_call *call, struct follower *follower)
+{
+    json_t *operation =
+        json_incref(json_object_get(json_object_get(call->state, "result"), "operation"));
+
+    if (operation != NULL && data_refresh(call->context, &operation, NULL) == ERR_NONE)
+        data_print_progress(&follower->progress, operation);
+    json_decref(operation);
+}
+
 /* Releases @request, and prints what the job has said since the last answer. */
 static int ask_about_job(struct job_call *call, const char *verb, json_t *request, struct err *err)
 {
     size_t printed = strlen(member_string(call->state, "output"));
+    struct follower *follower = call->own;
     json_t *answers;
-    int rc = points_ask(call->context, verb, *(const char **)call->own, request, &answers, err);
+    int rc = points_ask(call->context, verb, follower->app, request, &answers, err);
 
     if (rc == ERR_NONE) {
         const char *output;
@@ -81,9 +93,13 @@ static int ask_about_job(struct job_call *call, const char *verb, json_t *reques
         call->state = json_incref(json_object_get(answers, member_string(call->order, "node")));
         call->is_done = member_true(call->state, "done");
         output = member_string(call->state, "output");
-        if (strlen(output) > printed && !call->context->quiet)
-            fputs(output + printed, call->context->json ? stderr : stdout);
+        if (strlen(output) > printed && !call->context->quiet) {
+            data_end_progress(&follower->progress);
+            fputs(output + printed, follower->output);
+        }
         fflush(stdout);
+        if (!call->is_done && !call->context->quiet)
+            show_operation(call, follower);
     }
     json_decref(answers);
     return rc;
@@ -91,9 +107,10 @@ static int ask_about_job(struct job_call *call, const char *verb, json_t *reques
 
 static int submit_job(struct job_call *call, struct err *err)
 {
-    const char *app = *(const char **)call->own;
+    const char *app = ((const struct follower *)call->own)->app;
+    bool may_wait = !call->is_late && !member_true(call->order, "isAlone");
 
-    if (!call->is_late && has_job_elsewhere(call->context, app, member_string(call->order, "node")))
+    if (may_wait && has_job_elsewhere(call->context, app, member_string(call->order, "node")))
         return err_set(err, ERR_BUSY, "another command works on the restore points of %s", app);
     return ask_about_job(call, "start", json_incref(call->order), err);
 }
@@ -111,11 +128,13 @@ int points_run_job(const struct context *context, const char *app, json_t *order
 {
     static const struct job_route route = {submit_job, read_job, NULL,      POINTS_POLL_MS,
                                            ERR_BUSY,   BUSY_MS,  SILENCE_MS};
-    struct job_call call = {context, &route, order, .own = &app};
+    struct follower follower = {app, .output = context->json ? stderr : stdout};
+    struct job_call call = {context, &route, order, .own = &follower};
     int rc = order != NULL ? job_call_run(&call, err)
                            : err_set(err, ERR_USAGE, "the arguments must be UTF-8");
     long long code = member_integer(call.state, "code");
 
+    data_end_progress(&follower.progress);
     if (rc != ERR_NONE && call.is_accepted)
         err_wrap(err,
                  "the result is unknown. %s finishes or undoes the work by itself, and it is safe "
@@ -127,40 +146,5 @@ int points_run_job(const struct context *context, const char *app, json_t *order
     *result = rc == ERR_NONE ? json_incref(json_object_get(call.state, "result")) : NULL;
     json_decref(call.state);
     json_decref(order);
-    return rc;
-}
-
-/* The last whole lines of @fd that fit, as one line. */
-static const char *read_last_words(int fd, char text[LAST_WORDS_MAX + 1])
-{
-    off_t size = lseek(fd, 0, SEEK_END), from = size > LAST_WORDS_MAX ? size - LAST_WORDS_MAX : 0;
-    ssize_t len = pread(fd, text, LAST_WORDS_MAX, from);
-    const char *first_end;
-
-    while (len > 0 && (text[len - 1] == '\n' || text[len - 1] == '.'))
-        len--;
-    text[len > 0 ? len : 0] = '\0';
-    first_end = strchr(text, '\n');
-    for (char *at = text; (at = strchr(at, '\n')) != NULL;)
-        *at = ' ';
-    return from > 0 && first_end != NULL ? first_end + 1 : text;
-}
-
-int points_run_script(const struct context *context, const struct part *part,
-                      const struct db_script *script, int *status, struct err *err)
-{
-    int messages = memfd_create("messages", MFD_CLOEXEC), rc;
-    struct db_script quiet = *script;
-    char text[LAST_WORDS_MAX + 1];
-
-    *status = -1;
-    if (messages < 0)
-        return err_errno(err, ERR_IO, errno, "make a file in memory");
-    quiet.errors = &messages;
-    quiet.output = script->output >= 0 ? script->output : messages;
-    rc = db_try_script(context, &part->link, &quiet, status, err);
-    if (rc == ERR_NONE && *status != 0)
-        rc = err_set(err, ERR_IO, "%s: %s", part->link.server, read_last_words(messages, text));
-    close(messages);
     return rc;
 }

@@ -1,0 +1,148 @@
+#include "tools/agentctl/data/points/decide_undo.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "proto/base/rfc3339.h"
+#include "proto/base/text.h"
+
+#define CLOCK_SLACK_S 10 /* by which the clock of a server may lead that of a job */
+
+/* The job of a restore always settles its point. Another command may have lost its connection
+ * first, and then the folder tells. A database does not, but its dump is right in either case. */
+static bool may_have_replaced(const struct timeline *timeline, const struct point_label *label)
+{
+    const struct part *part = timeline_find_part(timeline, label->part);
+
+    if (label->is_settled || part == NULL)
+        return label->is_settled;
+    return !part_is_folder(part) || label_find_aside(label, &part->item) != NULL;
+}
+
+/* The label of the newest replacement before the point @before, or with NULL of all. With
+ * @database, only those of that part count. A Pi that was off may have a label that is not settled,
+ * so this reads all copies. The caller releases the result. */
+static struct point_label find_last(const struct timeline *timeline, const char *database,
+                                    const char *before)
+{
+    struct point_label last = {0};
+
+    for (const struct listing_entry *copy = timeline->stored.copies; copy; copy = copy->next) {
+        struct point_label label = label_read(copy);
+        bool has_part = database == NULL || text_equals(label.part, database) ||
+                        label_has_dump(&label, database);
+        bool is_wanted =
+            label.is_of_restore && has_part && (before == NULL || strcmp(label.id, before) < 0);
+        int order = is_wanted && last.id != NULL ? strcmp(label.id, last.id) : 1; /* by time */
+        bool is_better = order > 0 || (order == 0 && label.is_settled);
+
+        if (is_wanted && is_better && may_have_replaced(timeline, &label)) {
+            json_decref(last.json);
+            last = label;
+        } else {
+            json_decref(label.json);
+        }
+    }
+    return last;
+}
+
+/* Whether the last replacement of @database before the point @before, which may be NULL, was
+ * @by_job of a restore, or else by a command of its own. False: there was none. */
+static bool was_last_replaced(const struct timeline *timeline, const char *database,
+                              const char *before, bool by_job)
+{
+    struct point_label last = find_last(timeline, database, before);
+    bool is_so = last.json != NULL && (last.part == NULL) == by_job;
+
+    json_decref(last.json);
+    return is_so;
+}
+
+/* The database with the last import that is later than the command of @label. Covey 0.6 stored no
+ * point for an import, and one with --force may have none. */
+static const struct part *find_later_import(const struct timeline *timeline,
+                                            const struct point_label *label)
+{
+    const struct part *found = NULL;
+
+    for (const struct part *p = timeline->parts; p < timeline->parts + timeline->part_count; p++) {
+        bool may_be_known = was_last_replaced(timeline, p->name, NULL, false);
+
+        if (p->imported > label->time + (may_be_known ? CLOCK_SLACK_S : 0) &&
+            (found == NULL || p->imported > found->imported))
+            found = p;
+    }
+    /* The server notes the end of an import, and its point has the beginning. */
+    return found != NULL && text_equals(label->part, found->name) ? NULL : found;
+}
+
+/* A folder that was set aside after @time, and not by the command of @label; or NULL. A move, a
+ * takeover and Covey 0.6 store no point, and only the owner knows whether to take that back. */
+static const struct listing_entry *find_later_aside(const struct timeline *timeline,
+                                                    const struct point_label *label, int64_t time)
+{
+    for (size_t i = 0; i < timeline->part_count && part_is_folder(&timeline->parts[i]); i++) {
+        const struct part *part = &timeline->parts[i];
+        const struct listing_entry *own = label_find_aside(label, &part->item);
+
+        for (const struct listing_entry *e = part->item.others; e != NULL; e = e->next) {
+            bool is_own = e == own || label_has_files(label, part->name, e->id);
+
+            if (e->kind == LISTING_ASIDE && e->time_us / RFC3339_SECOND > time && !is_own)
+                return e;
+        }
+    }
+    return NULL;
+}
+
+/* Without the epochs, which a label gets when it is settled, only a folder that was set aside shows
+ * that the files were moved or replaced since. */
+static bool is_superseded(const struct timeline *timeline, const struct undo_choice *choice)
+{
+    if (!choice->label.has_epochs)
+        return choice->later != NULL;
+    for (const struct part *p = timeline->parts; p < timeline->parts + timeline->part_count; p++)
+        if (part_is_folder(p) && label_has_other_epoch(&choice->label, &p->item))
+            return true;
+    return false;
+}
+
+/* Whether the server has what the command has replaced, with the writes after the dump. If that
+ * command may not have taken effect, the server must not have an older import instead. */
+static bool is_kept_by_server(const struct timeline *timeline, const struct undo_choice *choice)
+{
+    const struct point_label *label = &choice->label;
+
+    return label->json == NULL || label->is_settled ||
+           !was_last_replaced(timeline, choice->database->name, label->id, true);
+}
+
+struct undo_choice undo_decide(const struct timeline *timeline)
+{
+    struct undo_choice choice = {.label = find_last(timeline, NULL, NULL)};
+    const struct part *part = timeline_find_part(timeline, choice.label.part);
+
+    choice.database = find_later_import(timeline, &choice.label);
+    if (choice.database != NULL) {
+        json_decref(choice.label.json);
+        choice.label = (struct point_label){0};
+        choice.what = "db import";
+        choice.time = choice.database->imported;
+    } else {
+        choice.database = part != NULL && !part_is_folder(part) ? part : NULL;
+        choice.what = choice.label.by != NULL ? choice.label.by : "restore";
+        choice.time = choice.label.time;
+    }
+    choice.later = find_later_aside(timeline, &choice.label, choice.time);
+    if (choice.time == 0)
+        choice.kind = UNDO_NOTHING;
+    else if (is_superseded(timeline, &choice))
+        choice.kind = UNDO_SUPERSEDED;
+    else if (choice.database != NULL && is_kept_by_server(timeline, &choice))
+        choice.kind = UNDO_EXCHANGE;
+    else
+        choice.kind = UNDO_POINT;
+    assert(choice.kind != UNDO_POINT || choice.label.id != NULL);
+    assert(choice.kind != UNDO_SUPERSEDED || choice.label.id != NULL || choice.later != NULL);
+    return choice;
+}

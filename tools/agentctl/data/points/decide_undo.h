@@ -1,0 +1,28 @@
+/* Finds what an undo takes back: the last thing that has replaced any part of the app, and never an
+ * earlier one in its place. Pure. */
+#ifndef COVEY_AGENTCTL_POINTS_DECIDE_UNDO_H
+#define COVEY_AGENTCTL_POINTS_DECIDE_UNDO_H
+
+#include "tools/agentctl/data/points/label.h"
+#include "tools/agentctl/data/points/timeline.h"
+
+enum undo_kind {
+    UNDO_NOTHING,    /* no restore or import is known */
+    UNDO_SUPERSEDED, /* the files were moved or replaced since, and no point has that */
+    UNDO_POINT,      /* the label's point is restored, or with .database only that part of it */
+    UNDO_EXCHANGE,   /* the server of .database has the one from before */
+};
+
+struct undo_choice {
+    enum undo_kind kind;
+    struct point_label label; /* the caller releases its .json. An import may have none */
+    const char *what;         /* such as "restore" or "db import" */
+    int64_t time;
+    const struct part *database;
+    const struct listing_entry *later; /* a folder that was set aside after the label, or NULL */
+};
+
+/* The parts of @timeline must have their .imported. */
+struct undo_choice undo_decide(const struct timeline *timeline);
+
+#endif

@@ -1,0 +1,89 @@
+/* Submits the restore of one folder to the agent that is to run its job. */
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/text.h"
+#include "tools/agentctl/data/data.h"
+
+struct submission {
+    char app[NODE_NAME_MAX + 1], node[NODE_NAME_MAX + 1];
+};
+
+/* The job runs where the folder arrives, because the restore cannot end without that node anyway.
+ * One that reads databases stays here: a Pi that needs signatures dumps none for another. */
+static int place_job(const struct context *context, const struct listing_item *item,
+                     const struct job_order *order, struct submission *to, struct err *err)
+{
+    json_t *status = client_get(context, "/v1/status", err), *states;
+    const json_t *workload = member_find(json_object_get(status, "apps"), "name", item->workload);
+    const char *node = member_string(json_object_get(status, "self"), "name");
+    struct err ignored; /* that node then counts as one with Covey 0.7 */
+
+    if (status == NULL)
+        return err->code;
+    snprintf(to->app, sizeof to->app, "%s",
+             workload != NULL ? member_string(workload, "app") : item->workload);
+    (void)points_ask(context, "state", to->app, json_object(), &states, &ignored);
+    if (order->only == NULL &&
+        member_true(json_object_get(states, order->folder.node), "takesFolders"))
+        node = order->folder.node;
+    snprintf(to->node, sizeof to->node, "%s", node);
+    json_decref(states);
+    json_decref(status);
+    return ERR_NONE;
+}
+
+/* A pair's folders are set aside on both of its Pis. A restore must not need a card that has
+ * failed. */
+static bool can_have_point(const struct context *context, const struct listing_item *item,
+                           const char *job_node)
+{
+    return item->state == LISTING_IN_USE && item->standby == NULL &&
+           !data_has_disk_failure(context, item->node) && !data_has_disk_failure(context, job_node);
+}
+
+/* Standard output belongs to the command, so the job's lines go to standard error. */
+static int submit(const struct context *context, const struct submission *to,
+                  const struct job_order *order, json_t **operation, struct err *err)
+{
+    struct context aside = *context;
+    json_t *result;
+    int rc;
+
+    aside.json = true;
+    rc = points_run_job(&aside, to->app, job_order_encode(order, to->node), &result, err);
+    if (operation != NULL)
+        *operation = json_incref(json_object_get(result, "operation"));
+    json_decref(result);
+    return rc;
+}
+
+int data_replace_folder(const struct context *context, const struct listing_item *item,
+                        struct job_order order, json_t **operation, struct err *err)
+{
+    bool is_empty = text_equals(order.folder.type, "new");
+    char warning[ERR_TEXT_MAX];
+    struct submission to;
+    int rc;
+
+    if (operation != NULL)
+        *operation = NULL;
+    if (place_job(context, item, &order, &to, err) != ERR_NONE)
+        return err->code;
+    if (order.folder.name != NULL &&
+        data_find_warning(item->name, is_empty ? "new" : "restore", warning))
+        fprintf(stderr, "warning: %s\n", warning);
+    order.is_alone = order.former == NULL && !can_have_point(context, item, to.node);
+    rc = submit(context, &to, &order, operation, err);
+    if ((rc != ERR_NOSPACE && rc != ERR_LIMIT) || order.is_alone || order.former != NULL)
+        return rc;
+    if (!order.is_forced) {
+        if (strstr(err->text, "--force") == NULL)
+            text_join(err->text, sizeof err->text, ". ",
+                      "To go on without a point for an undo, add --force");
+        return rc;
+    }
+    fprintf(stderr, "No point has what this replaces: %s\n", err->text);
+    order.is_alone = true;
+    return submit(context, &to, &order, operation, err);
+}
