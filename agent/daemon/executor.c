@@ -277,7 +277,6 @@ static void open_one_offs(struct executor *executor)
                                            .journal = executor->journal,
                                            .queue = executor->queue,
                                            .folders = executor->folders,
-                                           .data = executor->data,
                                            .instances = executor->instances,
                                            .platform = &executor->builder.platform,
                                            .repo = &executor->repository->repo,

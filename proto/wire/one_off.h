@@ -21,9 +21,8 @@
  *
  * An operation is a command that needs its client only for its input. Sequence 0 then has
  * operation, its name for the events. Once its input is closed, neither silence nor stop ends it,
- * but only stop with cancel. With dumpOf (an instance), dumpNode, dumpCopy and dumpFile, its input
- * is that file of a backup, which the node fetches. The answer to sequence 0 has
- * hasOperations, which Covey 0.7 requires. */
+ * but only stop with cancel. The answer to sequence 0 has hasOperations, which Covey 0.7
+ * requires. */
 #ifndef COVEY_WIRE_ONE_OFF_H
 #define COVEY_WIRE_ONE_OFF_H
 

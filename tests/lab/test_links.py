@@ -10,7 +10,6 @@ from flock import eventually, run
 from link_lab import MIGRATES, PLAIN, LinkTest
 
 NOTES = "SELECT string_agg(note, ' ' ORDER BY note) FROM notes"
-# More than one part of GET /v1/data/dump.
 FILL = "CREATE TABLE filler AS SELECT md5(n::text) FROM generate_series(1, 20000) AS n"
 SWITCHED_OFF = """apiVersion: covey.dev/v1
 kind: Settings

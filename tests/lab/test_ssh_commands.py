@@ -258,7 +258,8 @@ class SshCommands(AppTest):
         said = [subprocess.check_output([*curl, *request], cwd=pi.run, user="nobody",
                                         group=path.stat().st_gid, text=True)
                 for request in (["--json", "{}", "http://agent/v1/one-off"],
-                                ["http://agent/v1/data/dump"],
+                                ["--json", '{"verb": "start", "type": "restore"}',
+                                 "http://agent/v1/points"],
                                 ["--json", "{}", "http://agent/v1/offsite/requests"],
                                 ["http://agent/v1/offsite/requests"],
                                 ["--json", '{"verb": "state", "type": "fetch"}',

@@ -364,8 +364,6 @@ static const struct route {
     {"POST", "/v1/one-off", .handle = api_post_one_off},
     /* All nodes' data folders and copies. Query: all=1, points=APP; for root also name, path. */
     {"GET", "/v1/data", .handle = api_get_data},
-    /* A part of the file of a dump that an export offers, in base64. Query: id, part (from 0). */
-    {"GET", "/v1/data/dump", .handle = api_get_dump},
     /* The progress of a data operation. Query: node, id. */
     {"GET", "/v1/data/operations", .handle = api_get_data_operation},
     /* Starts a data operation, such as a move or a restore (agent/data/machine/machine.h). */

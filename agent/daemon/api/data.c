@@ -1,6 +1,5 @@
 /* The routes of agentctl data. The list is collected from all nodes on demand. An operation is
  * forwarded to the node that performs it (agent/data/machine/machine.h). */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,18 +8,13 @@
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/web/status_json.h"
 #include "agent/data/copy/os_copies.h"
-#include "agent/data/copy/os_tree.h"
 #include "agent/data/listing.h"
 #include "agent/data/os_inventory.h"
 #include "agent/k3s/k3s.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "proto/base/encoding.h"
 
-#define PART_BYTES                                                                                 \
-    ((size_t)96 << 10) /* of a dump; small, because each reply is built in memory                  \
-                        */
-#define PAGE_MS 15000  /* maximum age of the page's cached list; making one reads every folder */
+#define PAGE_MS 15000 /* maximum age of the page's cached list; making one reads every folder */
 
 /* ---- this node's folders ---- */
 
@@ -121,7 +115,7 @@ static void reply_list(struct api *api, struct http_request *request, const json
     api_reply_json(request, make_list(api, answers, http_query(request, "all") != NULL));
 }
 
-/* The group covey may see the folders, but not what is in them, apart from api_get_dump. */
+/* The group covey may see the folders, but not what is in them. */
 void api_get_data(struct api *api, struct http_request *request)
 {
     const char *path = http_query(request, "path");
@@ -250,68 +244,4 @@ void api_post_points(struct api *api, struct http_request *request)
     else if (is_open || api_admit_to_data(api, request))
         api_query_nodes(api, request, "points", json_incref(api->body),
                         json_string_value(json_object_get(api->body, "node")), reply_points);
-}
-
-/* ---- one file of a dump, for agentctl db restore ---- */
-
-struct dump_query {
-    char folder[PATH_MAX], path[COPY_ONLY_MAX];
-    long part;
-};
-
-static json_t *encode_part(int fd, const struct dump_query *query, struct err *err)
-{
-    char *bytes = malloc(PART_BYTES), *text = malloc(BASE64_TEXT(PART_BYTES));
-    json_t *document = NULL;
-    ssize_t size = -1;
-
-    if (bytes != NULL && text != NULL)
-        size = pread64(fd, bytes, PART_BYTES, (int64_t)query->part * (int64_t)PART_BYTES);
-    if (size >= 0) {
-        base64_encode(BASE64_STANDARD, bytes, (size_t)size, text);
-        document = json_pack("{s:s, s:s, s:s}", "apiVersion", API_VERSION, "kind", "DumpPart",
-                             "data", text);
-    }
-    if (document == NULL)
-        err_errno(err, ERR_IO, errno, "read %s", query->path);
-    free(bytes);
-    free(text);
-    return document;
-}
-
-static json_t *read_part(struct api *api, void *value, struct store *store, struct err *err)
-{
-    const struct dump_query *query = value;
-    int fd = os_tree_open(query->folder, query->path);
-    json_t *document;
-
-    (void)api;
-    (void)store;
-    if (fd < 0) {
-        err_set(err, ERR_NOTFOUND, "the backup has no file %s", query->path);
-        return NULL;
-    }
-    document = encode_part(fd, query, err);
-    close(fd);
-    return document;
-}
-
-void api_get_dump(struct api *api, struct http_request *request)
-{
-    struct dump_query query = {.part = api_query_number(request, "part", -1)};
-    const char *staged, *path;
-    struct err err;
-
-    if (!api_admit_to_data(api, request))
-        return;
-    if (query.part < 0 || query.part >= INT32_MAX) {
-        uv_http_text(request, 400, "expected the id of an export, and the number of a part\n");
-    } else if (!data_machine_find_dump(api->data, http_query(request, "id"), &staged, &path)) {
-        uv_http_text(request, 403, "that is not an export of one file from a workload's dump\n");
-    } else if (os_staged_path(api->self->config->state_dir, staged, query.folder, &err) != 0) {
-        api_reply_error(request, &err);
-    } else {
-        snprintf(query.path, sizeof query.path, "%s", path);
-        api_run(api, request, api->fetcher, read_part, NULL, &query, sizeof query);
-    }
 }

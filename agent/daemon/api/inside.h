@@ -126,7 +126,7 @@ api_handler api_get_verdict;
 api_handler api_post_renew;
 /* data.c: GET /v1/data[?all=1], GET /v1/data/operations?node=NODE&id=ID, and the POST requests of
  * agent/data/machine/machine.h */
-api_handler api_get_data, api_get_data_operation, api_get_dump, api_post_data;
+api_handler api_get_data, api_get_data_operation, api_post_data;
 /* Whether the client may run one-off commands and read dumps. If not, @request is answered. */
 bool api_admit_to_data(struct api *api, struct http_request *request);
 api_handler api_post_points;

@@ -68,11 +68,6 @@ json_t *data_machine_operations(const struct data_machine *machine); /* those th
 /* Whether a current copy is being changed, or a folder is about to move for a drain. */
 bool data_machine_is_copying(const struct data_machine *machine);
 
-/* Whether the operation @id, which may be NULL, offers one file from a backup of a workload that
- * has dumps. Sets the name of its staged folder and the file's path; both are borrowed. */
-bool data_machine_find_dump(struct data_machine *machine, const char *id, const char **staged,
-                            const char **path);
-
 /* The machine learns from these that a backup job writes a dump. */
 void data_machine_note_start(struct data_machine *machine, const char *process);
 void data_machine_note_exit(struct data_machine *machine, const struct node_event_instance *event);

@@ -118,30 +118,6 @@ static struct data_job *find_job(struct data_machine *machine, const json_t *req
     return NULL;
 }
 
-static bool offers_dump(const struct data_job *job)
-{
-    const struct desired_workload *workload = data_owning_workload(job->machine->node, job->name);
-    bool has_dumps = workload != NULL ? workload->backup.restore.command != NULL
-                                      : text_ends_with(job->name, POINTS_SUFFIX);
-    bool offers_path = job->operation.step == OPERATION_OFFER && job->only[0] != '\0';
-    char copies[sizeof "data/copies//" + sizeof job->name];
-
-    snprintf(copies, sizeof copies, "data/copies/%s/", job->name);
-    return offers_path && text_starts_with(job->source, copies) && has_dumps;
-}
-
-bool data_machine_find_dump(struct data_machine *machine, const char *id, const char **staged,
-                            const char **path)
-{
-    for (struct data_job *job = machine->jobs; job != NULL; job = job->next)
-        if (text_equals(job->id, id) && offers_dump(job)) {
-            *staged = job->staged;
-            *path = job->only;
-            return true;
-        }
-    return false;
-}
-
 static json_t *verb_progress(struct data_machine *machine, const json_t *request, struct err *err)
 {
     struct data_job *job = find_job(machine, request, err);

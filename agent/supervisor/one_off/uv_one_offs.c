@@ -36,8 +36,6 @@ static void on_closed(uv_handle_t *timer)
     struct one_off_session *session = timer->data;
 
     pipes_close(&session->streams);
-    if (session->dump >= 0)
-        close(session->dump);
     desired_free(session->head);
     json_decref(session->order);
     json_decref(session->answer);
@@ -83,20 +81,6 @@ static void end_session(struct one_off_session *session)
         journal_report(journal, EFFECT_INFO, workload, "%.100s is done", session->operation);
 }
 
-static void check_fetching(struct one_off_session *session)
-{
-    int rc = one_off_check_dump(session, &session->failure);
-
-    if (rc == ERR_NONE && session->state == ONE_OFF_NEW)
-        rc = one_off_start(session, &session->failure);
-    if (rc == ERR_NONE && session->state == ONE_OFF_ELSEWHERE)
-        rc = err_set(&session->failure, ERR_CONFLICT,
-                     "nothing was restored, because the server has moved to %s. Try again",
-                     session->place.elsewhere);
-    if (rc != ERR_NONE)
-        end_session(session);
-}
-
 static void check_running(struct one_off_session *session, bool is_abandoned)
 {
     bool needs_client = session->operation == NULL || session->streams.fd[STDIN_FILENO] >= 0;
@@ -117,23 +101,10 @@ static void check_session(uv_timer_t *timer)
     struct one_off_session *session = timer->data;
     bool is_abandoned = mono_reached(os_clock_now(), session->expires);
 
-    if (session->state == ONE_OFF_FETCHING)
-        check_fetching(session);
-    else if (session->state == ONE_OFF_RUNNING)
+    if (session->state == ONE_OFF_RUNNING)
         check_running(session, is_abandoned);
     else if (is_abandoned)
         close_session(session);
-}
-
-static void cancel_session(struct one_off_session *session)
-{
-    if (session->state == ONE_OFF_RUNNING) {
-        stop_command(session, "it was cancelled");
-    } else if (session->state == ONE_OFF_FETCHING) {
-        one_off_end_export(session);
-        err_set(&session->failure, ERR_CONFLICT, "it was cancelled");
-        end_session(session);
-    }
 }
 
 bool one_offs_have_operation(const struct one_offs *all)
@@ -143,7 +114,7 @@ bool one_offs_have_operation(const struct one_offs *all)
 
         if (session == NULL || session->operation == NULL)
             continue;
-        if (session->state == ONE_OFF_FETCHING || session->state == ONE_OFF_RUNNING)
+        if (session->state == ONE_OFF_RUNNING)
             return true;
     }
     return false;
@@ -171,7 +142,6 @@ static struct one_off_session *open_session(struct one_offs *all, const json_t *
                                         .slot = slot,
                                         .id = id,
                                         .order = json_incref((json_t *)request),
-                                        .dump = -1,
                                         .streams = pipes_closed};
     session->answer = json_pack("{s:s, s:b}", "state", "starting", "hasOperations", true);
     session->operation = json_string_value(json_object_get(request, "operation"));
@@ -222,7 +192,7 @@ static json_t *advance_session(struct one_off_session *session, const json_t *re
 
     if (may_start && one_off_start(session, &session->failure) != ERR_NONE)
         end_session(session);
-    if (session->state == ONE_OFF_LOADING || session->state == ONE_OFF_FETCHING)
+    if (session->state == ONE_OFF_LOADING)
         return json_pack("{s:s}", "state", "starting");
     if (session->state == ONE_OFF_ELSEWHERE)
         return json_pack("{s:s, s:s}", "state", "elsewhere", "node", session->place.elsewhere);
@@ -290,8 +260,8 @@ json_t *one_offs_exchange(struct one_offs *all, const json_t *request, bool is_f
     if (session == NULL)
         return describe_failure(&err);
     if (json_is_true(json_object_get(request, "stop"))) {
-        if (json_is_true(json_object_get(request, "cancel")))
-            cancel_session(session);
+        if (json_is_true(json_object_get(request, "cancel")) && session->state == ONE_OFF_RUNNING)
+            stop_command(session, "it was cancelled");
         session->expires = MONO_ZERO;
         check_session(&session->timer);
         return json_object();

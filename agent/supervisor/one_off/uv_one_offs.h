@@ -16,7 +16,6 @@ struct one_offs {
     struct journal *journal;
     struct queue *queue;
     struct folders *folders;
-    struct data_machine *data;
     struct uv_instances *instances; /* NULL: closed */
     const struct platform *platform;
     const struct git_repo *repo;

@@ -9,7 +9,6 @@ enum one_off_state {
     ONE_OFF_NEW,
     ONE_OFF_LOADING, /* the branch's head, because the workload is not applied */
     ONE_OFF_LOADED,
-    ONE_OFF_FETCHING, /* the dump that is its input; then it is new again */
     ONE_OFF_RUNNING,
     ONE_OFF_ENDED,
     ONE_OFF_ELSEWHERE,
@@ -19,11 +18,9 @@ struct one_off_session {
     struct one_offs *all;
     unsigned slot;
     json_int_t id, sequence;
-    json_t *order;             /* the first request */
-    json_t *answer;            /* to the request with .sequence */
-    const char *operation;     /* its name, in .order; NULL: the command ends with its client */
-    char export[NODE_ID_TEXT]; /* the data operation that fetches the dump */
-    int dump;                  /* from then until the command has it; else -1 */
+    json_t *order;         /* the first request */
+    json_t *answer;        /* to the request with .sequence */
+    const char *operation; /* its name, in .order; NULL: the command ends with its client */
     enum one_off_state state;
     struct desired *head; /* while it is ONE_OFF_LOADED; NULL: there is no valid one */
     struct one_off_place place;
@@ -42,12 +39,5 @@ struct one_off_session *one_offs_find(const struct one_offs *all, json_int_t id)
 
 /* Takes a session that is new or loaded to its next state. */
 int one_off_start(struct one_off_session *session, struct err *err);
-
-/* uv_one_offs_dump.c. The first call makes the session ONE_OFF_FETCHING. Repeat the second until it
- * fails or the state has changed, or give up with the third. */
-int one_off_fetch_dump(struct one_off_session *session, struct err *err);
-int one_off_check_dump(struct one_off_session *session, struct err *err);
-void one_off_end_export(const struct one_off_session *session);
-bool one_off_reads_dump(const struct one_off_session *session);
 
 #endif

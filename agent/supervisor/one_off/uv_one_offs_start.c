@@ -134,10 +134,7 @@ static int open_streams(struct one_off_session *session, struct pipes *command, 
 {
     int rc = ERR_NONE;
 
-    if (session->dump >= 0) {
-        command->fd[STDIN_FILENO] = session->dump;
-        session->dump = -1;
-    } else if (session->operation != NULL) {
+    if (session->operation != NULL) {
         rc = pipes_open_guarded_input(&session->streams, command, err);
     } else {
         rc = open_named_file(session, "inputFile", O_RDONLY, &command->fd[STDIN_FILENO], err);
@@ -212,8 +209,6 @@ int one_off_start(struct one_off_session *session, struct err *err)
     rc = node_place_one_off(all->self->node, desired, w, &session->place, err);
     if (rc == ERR_NONE && session->place.elsewhere[0] != '\0')
         session->state = ONE_OFF_ELSEWHERE;
-    else if (rc == ERR_NONE && one_off_reads_dump(session) && session->dump < 0)
-        rc = one_off_fetch_dump(session, err);
     else if (rc == ERR_NONE)
         rc = start_here(session, desired, w, err);
     if (session->state == ONE_OFF_RUNNING)
