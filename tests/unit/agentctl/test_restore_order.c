@@ -126,6 +126,7 @@ static void test_the_route_follows_the_data(void **state)
     assert_int_equal(route(SHOP("in use"), "shop 20260101T000000Z --node pi2"), ROUTE_FOLDER);
     assert_int_equal(route(SHOP("in use"), "shop aside-1"), ROUTE_FOLDER);
     assert_int_equal(route(SHOP("in use"), "shop aside-1 --file a"), REFUSED);
+    assert_int_equal(route(SHOP("in use"), "wiki 20260101T000000Z --only db"), ROUTE_POINT);
     assert_int_equal(route(SHOP("in use"), "shop store"), ROUTE_RENAME);
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "tools/agentctl/data/points/points.h"
 
 struct submission { /* has the texts that the order gets */
@@ -99,7 +100,7 @@ static int prepare(const struct context *context, const char *target, struct job
     } else if (rc == ERR_NONE) {
         rc = fetch_snapshot(context, &survey, order, to, err);
     }
-    if (rc == ERR_NONE && strcmp(target, survey.app) != 0)
+    if (rc == ERR_NONE && !text_equals(target, survey.app))
         rc = survey_read(context, target, &survey, err);
     if (rc == ERR_NONE)
         rc = points_ask(context, "state", target, json_object(), &states, err);

@@ -31,6 +31,7 @@ static int ask_for_choice(const struct restore_call *call)
     if (status != 0)
         return status;
     fflush(stdout);
+    (void)data_report_doubts(call->context);
     return fail_with(ERR_CONFLICT,
                      "%s has its data, so nothing has changed. To go back, add an id from the "
                      "list%s",

@@ -107,7 +107,8 @@ static bool is_point_id(const struct route_facts *facts, const char *id)
         return false;
     if (is_copy_id(facts, id))
         return route_has_points(facts) && is_in_place;
-    return route_is_app(facts->desired, facts->order->name) || facts->order->into != NULL;
+    return route_is_app(facts->desired, facts->order->name) ||
+           order_find_option_of_points(facts->order) != NULL;
 }
 
 /* Sets @former to the removed workload whose data the app waits for, or that the id names. */

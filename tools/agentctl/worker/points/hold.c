@@ -219,7 +219,7 @@ static void release_app(const struct job *job, const char *app)
                      &ignored);
 }
 
-/* A node with Covey 0.6 does not know that these holds belong together. */
+/* A node that has missed the hold of the restored app cannot end the others with it. */
 void hold_end(const struct job *job, const json_t *journal)
 {
     const char *app;

@@ -2,7 +2,7 @@
  *
  * The journal has the plan (job.h), and: id; nodes and others (hold_begin); label,
  * of the point with what is replaced; and struct restore_journal as begun, installs, forward and
- * each folder's isDone. Covey 0.6 has the same format. */
+ * each folder's isDone. The journals of Covey 0.6 and 0.7 are read as they are. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
