@@ -48,7 +48,7 @@ class Moments(PointsTest):
             self.assertNotIn("Taking shop back to", said)
         self.assertRegex(said, r"to different moments \(files as of .*, redis as of .*\) is done")
         self.assertEqual(self.inside("shop", NOTES).split(), ["b", "a"])
-        common = re.search(r"For all of them as of .*: agentctl (restore .*)", said)[1]
+        common = re.search(r"For all of them as of .*: ssh covey@\S+ (restore .*)", said)[1]
         done = self.shell(*common.split())
         self.assertNotIn("different moments", done.stdout + done.stderr)
         self.assertEqual(self.inside("shop", NOTES).split(), ["a", "a"])
