@@ -31,7 +31,7 @@ agent/supervisor/overlay
 agent/network/net agent/supervisor/query_limits agent/supervisor/seccomp agent/supervisor/shim
 agent/desired
 agent/desired/settings agent/supervisor/image/interface.
-agent/desired/parse agent/desired/config agent/supervisor/process
+agent/desired/parse agent/desired/config agent/supervisor/process agent/network/container
 agent/deploy/builds/helper agent/supervisor/image
 agent/core/machine agent/core/revision
 agent/core/core.+agent/core/event.+agent/core/effect.+agent/core/outbox.+agent/core/status.h+agent/core/status_disk.h

@@ -15,9 +15,9 @@ SANITIZED_JOURNEYS=(lab.safe_app)
 NOT_IN_ALL='^(release|short)$'
 # --all runs the tests with these labels on a 32-bit Debian 12 instead of this system.
 ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|browser|release|short)$'
-# qemu cannot start the programs that two of these start, is too slow for unit.cron, and has no BPF.
+# qemu cannot start the programs that two of these start, and is too slow for unit.cron.
 # The 32-bit Debian 12 runs them instead.
-NOT_UNDER_QEMU=(unit.git unit.trial unit.cron unit.port_redirect)
+NOT_UNDER_QEMU=(unit.git unit.trial unit.cron)
 # --all repeats these on Debian 13, because each meets another version of a foreign program there.
 ON_DEBIAN_13=(
     lab.{proxy,https,forward_auth}                          # HAProxy

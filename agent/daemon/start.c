@@ -360,6 +360,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                                     a->k3s,
                                     .shim = a->shim,
                                     .seccomp = a->seccomp};
+    a->proxy.instances = &a->executor.instances;
     a->executor.copier = &a->copier;
     a->executor.folders = &a->folders;
     a->executor.provider =

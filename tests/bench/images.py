@@ -14,6 +14,7 @@ sys.path.insert(0, str(ROOT / "tests/lab"))  # its flock.py takes the place of t
 import debian_images as images  # noqa: E402
 import flock  # noqa: E402
 from image_lab import ImageTest  # noqa: E402
+from network_lab import find_holder  # noqa: E402
 from proc import list_descendants  # noqa: E402
 from report import PATIENCE, SMOKE, Report, median, parse_options, run_main  # noqa: E402
 
@@ -108,11 +109,12 @@ class Bench(ImageTest):
                    peer=median(theirs))
 
     def measure_memory(self, report: Report) -> None:
-        """Of the shim and the two processes of agent-image; and of podman's conmon."""
+        """Of the shim and the three processes of agent-image; and of podman's conmon."""
         def list_ours(apps: list[str]) -> list[int]:
             firsts = [self.pi1.instances(app)[f"{app}.0"]["pid"] for app in apps]
             return [pid for first in firsts
-                    for pid in (find_parent(first), first, list_descendants(first)[0])]
+                    for pid in (find_parent(first), first, list_descendants(first)[0],
+                                find_holder(first))]
 
         def list_theirs(apps: list[str]) -> list[int]:
             return [int(self.podman("inspect", "--format={{.State.ConmonPid}}", app))

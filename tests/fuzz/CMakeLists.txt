@@ -18,6 +18,7 @@ endfunction()
 
 covey_fuzz_target(arp LINKS covey_net)
 covey_fuzz_target(echo LINKS covey_net)
+covey_fuzz_target(dns LINKS covey_container)
 covey_fuzz_target(probe LINKS covey_instance)
 covey_fuzz_target(codec LINKS covey_wire)
 covey_fuzz_target(value_codec LINKS covey_record)

@@ -73,7 +73,7 @@ static bool is_resolved(const struct listing *listing, const struct policy_refus
     if (endpoint == NULL)
         return false;
     open = (struct policy_element){refusal->uid, endpoint->ip, endpoint->port, endpoint->udp,
-                                   (uint8_t)(POLICY_SET_OPEN + endpoint->scope)};
+                                   .set = (uint8_t)(POLICY_SET_OPEN + endpoint->scope)};
     granted = open;
     granted.set = (uint8_t)(POLICY_SET_GRANTED + endpoint->scope);
     return policy_elements_has(listing->elements, open) ||

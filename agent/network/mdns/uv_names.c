@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/network/container/network.h"
+#include "agent/network/container/os_range.h"
+#include "agent/sys/os_file.h"
 #include "proto/base/shorten.h"
 
 struct published {
@@ -140,6 +143,29 @@ static bool same_list(const struct names *names, const struct published *list, s
     return true;
 }
 
+/* Containers hear no multicast, so their name servers read the names from a file. */
+static void write_for_containers(const struct names *names)
+{
+    char folder[PATH_MAX], path[PATH_MAX];
+    struct text hosts = {0};
+    struct err err;
+    int rc = os_range_make_folder(names->self->config->run_dir, folder, &err);
+
+    text_put(&hosts, "%s", "");
+    for (size_t i = 0; i < names->count; i++)
+        text_put(&hosts, "%s %s\n", names->list[i].address, names->list[i].name);
+    if (rc == ERR_NONE)
+        rc = os_path_format(path, &err, "%s/" CONTAINER_CLUSTER_NAMES, folder);
+    if (rc == ERR_NONE)
+        rc = hosts.failed
+                 ? err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                 : os_file_replace(AT_FDCWD, path, hosts.data, hosts.size, 0644, OS_VOLATILE, &err);
+    if (rc != ERR_NONE)
+        journal_report(names->journal, EFFECT_WARNING, "names",
+                       "containers cannot look up .local names: %s", err.text);
+    text_free(&hosts);
+}
+
 /* Replaces the published names with a copy of those in @list that have an address. */
 static void publish(struct names *names, const struct names_entry *list, size_t count)
 {
@@ -170,6 +196,7 @@ static void publish(struct names *names, const struct names_entry *list, size_t 
     free(names->list);
     names->list = made;
     names->count = used;
+    write_for_containers(names);
     if (used == 0)
         set_missing(names, "");
     else

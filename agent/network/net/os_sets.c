@@ -84,26 +84,47 @@ static void begin_list(struct os_sets_batch *batch, const char *set, bool adds)
     end_step(batch, message);
 }
 
-void os_sets_change(struct os_sets_batch *batch, const char *set, bool adds, const void *key,
-                    size_t size)
+static void put_data(struct nlmsghdr *message, uint16_t type, const void *bytes, size_t size)
 {
-    bool is_full = batch->bytes.size - batch->message_at > MESSAGE_MAX;
-    struct nlattr *element, *value;
-    struct nlmsghdr *message;
+    struct nlattr *data = mnl_attr_nest_start(message, type);
 
     assert(size <= OS_SETS_KEY_MAX);
+    mnl_attr_put(message, NFTA_DATA_VALUE, size, bytes);
+    mnl_attr_nest_end(message, data);
+}
+
+/* @value may be NULL. */
+static void put_element(struct os_sets_batch *batch, const char *set, bool adds, const void *key,
+                        size_t size, const void *value, size_t value_size)
+{
+    bool is_full = batch->bytes.size - batch->message_at > MESSAGE_MAX;
+    struct nlattr *element;
+    struct nlmsghdr *message;
+
     if (is_full || !text_equals(batch->set, set) || batch->adds != adds)
         begin_list(batch, set, adds);
     message = make_room(batch);
     if (message == NULL)
         return;
     element = mnl_attr_nest_start(message, NFTA_LIST_ELEM);
-    value = mnl_attr_nest_start(message, NFTA_SET_ELEM_KEY);
-    mnl_attr_put(message, NFTA_DATA_VALUE, size, key);
-    mnl_attr_nest_end(message, value);
+    put_data(message, NFTA_SET_ELEM_KEY, key, size);
+    if (value != NULL)
+        put_data(message, NFTA_SET_ELEM_DATA, value, value_size);
     mnl_attr_nest_end(message, element);
     mnl_attr_nest_end(message, (struct nlattr *)(void *)(batch->bytes.data + batch->list_at));
     end_step(batch, message);
+}
+
+void os_sets_change(struct os_sets_batch *batch, const char *set, bool adds, const void *key,
+                    size_t size)
+{
+    put_element(batch, set, adds, key, size, NULL, 0);
+}
+
+void os_sets_add_to_map(struct os_sets_batch *batch, const char *map, const void *key, size_t size,
+                        const void *value, size_t value_size)
+{
+    put_element(batch, map, true, key, size, value, value_size);
 }
 
 /* Without a list of elements, all are deleted. */
@@ -175,6 +196,7 @@ static int read_elements(const struct nlmsghdr *message, void *context)
     for (const struct nlattr *item = find_in(list, NFTA_LIST_ELEM); item != NULL;
          item = find_from(mnl_attr_next(item), mnl_attr_next(list), NFTA_LIST_ELEM)) {
         const struct nlattr *key = find_in(find_in(item, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
+        const struct nlattr *value = find_in(find_in(item, NFTA_SET_ELEM_DATA), NFTA_DATA_VALUE);
         const struct nlattr *counter = find_in(find_in(item, NFTA_SET_ELEM_EXPR), NFTA_EXPR_DATA);
         struct os_sets_element element = {
             .packets = read_number(find_in(counter, NFTA_COUNTER_PACKETS)),
@@ -183,6 +205,8 @@ static int read_elements(const struct nlmsghdr *message, void *context)
         if (key == NULL || mnl_attr_get_payload_len(key) > sizeof element.key)
             continue;
         memcpy(element.key, mnl_attr_get_payload(key), mnl_attr_get_payload_len(key));
+        if (value != NULL && mnl_attr_get_payload_len(value) <= sizeof element.value)
+            memcpy(element.value, mnl_attr_get_payload(value), mnl_attr_get_payload_len(value));
         reading->visit(reading->context, &element);
     }
     return MNL_CB_OK;

@@ -22,6 +22,8 @@ struct os_sets_batch {
 /* Adds or deletes an element. In a concatenated @key, each part is padded to four bytes. */
 void os_sets_change(struct os_sets_batch *batch, const char *set, bool adds, const void *key,
                     size_t size);
+void os_sets_add_to_map(struct os_sets_batch *batch, const char *map, const void *key, size_t size,
+                        const void *value, size_t value_size);
 void os_sets_flush(struct os_sets_batch *batch, const char *set);
 void os_sets_delete_table(struct os_sets_batch *batch);
 
@@ -30,8 +32,9 @@ int os_sets_commit(struct os_sets_batch *batch, struct err *err);
 
 struct os_sets_element {
     uint8_t key[OS_SETS_KEY_MAX];
-    uint64_t packets; /* of its counter; 0: it has none */
-    uint64_t left_ms; /* until it expires; 0: it never does */
+    uint8_t value[OS_SETS_KEY_MAX]; /* in a map */
+    uint64_t packets;               /* of its counter; 0: it has none */
+    uint64_t left_ms;               /* until it expires; 0: it never does */
 };
 
 typedef void os_sets_visitor(void *context, const struct os_sets_element *element);

@@ -214,5 +214,6 @@ void policy_view_free(struct policy_view *view)
     free(view->callers);
     free(view->endpoints);
     free(view->machines);
+    free(view->containers);
     *view = (struct policy_view){0};
 }

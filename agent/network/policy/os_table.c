@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/network/net/os_sets.h"
+#include "agent/network/proxy/os_nat.h"
 #include "agent/network/proxy/plan/rules.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_child.h"
@@ -75,7 +76,8 @@ static void take_element(void *context, const struct os_sets_element *element)
 {
     const struct loading *loading = context;
 
-    policy_elements_add(loading->elements, policy_element_decode(loading->set, element->key));
+    policy_elements_add(loading->elements,
+                        policy_element_decode(loading->set, element->key, element->value));
 }
 
 static void take_hash(void *hash, const struct os_sets_element *element)
@@ -130,7 +132,8 @@ int os_table_load(struct policy_table *table, struct err *err)
 static void put_elements(const struct policy_elements *wanted, struct text *script)
 {
     for (size_t i = 0; i < POLICY_SETS; i++)
-        text_put(script, "flush set inet " POLICY_TABLE " %s\n", policy_set_types[i].name);
+        text_put(script, "flush %s inet " POLICY_TABLE " %s\n",
+                 policy_set_types[i].is_map ? "map" : "set", policy_set_types[i].name);
     for (size_t i = 0; i < wanted->count; i++) {
         const struct policy_element *element = &wanted->items[i];
         const struct policy_set_type *type = &policy_set_types[element->set];
@@ -145,6 +148,9 @@ static void put_elements(const struct policy_elements *wanted, struct text *scri
         if (type->has_port)
             text_join(key, sizeof key, " . ", "%d . %u", element->udp ? IPPROTO_UDP : IPPROTO_TCP,
                       (unsigned)element->port);
+        if (type->is_map)
+            text_join(key, sizeof key, " : ", "%s . %u",
+                      container_format_address(element->to_ip, ip), (unsigned)element->to_port);
         text_put(script, "add element inet " POLICY_TABLE " %s { %s }\n", type->name, key);
     }
 }
@@ -172,11 +178,18 @@ static void put_difference(struct os_sets_batch *batch, bool adds,
 {
     for (size_t i = 0; i < these->count; i++) {
         const struct policy_element *element = &these->items[i];
-        uint8_t key[POLICY_KEY_MAX];
+        const struct policy_set_type *type = &policy_set_types[element->set];
+        uint8_t key[POLICY_KEY_MAX], value[POLICY_VALUE_BYTES];
+        size_t size;
 
-        if (!policy_elements_has(others, *element))
-            os_sets_change(batch, policy_set_types[element->set].name, adds, key,
-                           policy_element_encode(element, key));
+        if (policy_elements_has(others, *element))
+            continue;
+        size = policy_element_encode(element, key);
+        policy_element_encode_value(element, value);
+        if (adds && type->is_map)
+            os_sets_add_to_map(batch, type->name, key, size, value, sizeof value);
+        else
+            os_sets_change(batch, type->name, adds, key, size);
     }
 }
 
@@ -197,6 +210,48 @@ static int send_changes(struct policy_table *table, struct text *script,
     return os_sets_commit(&batch, err);
 }
 
+struct change {
+    const struct policy_elements *before, *now;
+};
+
+/* Whether @flow is for a UDP port that only @these forward, and ends at its container or not, as
+ * @reaches says. With @flow NULL: whether there is such a port. */
+static bool meets_forward(const struct policy_elements *these, const struct policy_elements *others,
+                          const struct proxy_udp_target *flow, bool reaches)
+{
+    for (size_t i = 0; i < these->count; i++) {
+        const struct policy_element *element = &these->items[i];
+
+        if (element->set != POLICY_SET_FORWARDS || !element->udp ||
+            policy_elements_has(others, *element))
+            continue;
+        if (flow == NULL)
+            return true;
+        if (element->port == flow->at.port &&
+            (element->to_ip == addr_ipv4_number(&flow->to)) == reaches)
+            return true;
+    }
+    return false;
+}
+
+static bool is_stale(const void *context, const struct proxy_udp_target *flow)
+{
+    const struct change *change = context;
+
+    return meets_forward(change->before, change->now, flow, true) ||
+           meets_forward(change->now, change->before, flow, false);
+}
+
+/* A UDP client that keeps sending would keep the target of its first datagram, or its refusal. */
+static void delete_stale_flows(const struct policy_elements *before,
+                               const struct policy_elements *now)
+{
+    const struct change change = {before, now};
+
+    if (is_stale(&change, NULL))
+        (void)os_nat_delete_flows(is_stale, &change, NULL);
+}
+
 int os_table_apply(struct policy_table *table, struct policy_view *view, struct err *err)
 {
     struct policy_elements wanted = {0};
@@ -211,6 +266,8 @@ int os_table_apply(struct policy_table *table, struct policy_view *view, struct 
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     else
         rc = send_changes(table, &script, &wanted, err);
+    if (rc == ERR_NONE)
+        delete_stale_flows(&table->elements, &wanted);
     text_free(&script);
     policy_elements_free(&table->elements);
     table->elements = wanted;
@@ -231,6 +288,32 @@ void os_table_close(struct policy_table *table)
 {
     forget(table);
     os_mnl_close(&table->netlink);
+}
+
+/* ---- what other firewalls let pass ---- */
+
+static void add_packets(void *sum, const struct os_sets_element *element)
+{
+    *(uint64_t *)sum += element->packets;
+}
+
+int os_table_read_counts(struct policy_table *table, struct firewall_count counts[POLICY_WAYS],
+                         struct err *err)
+{
+    int rc =
+        table->netlink.socket != NULL ? ERR_NONE : err_set(err, ERR_IO, "nftables cannot be read");
+
+    for (size_t way = 0; rc == ERR_NONE && way < POLICY_WAYS; way++) {
+        char set[32];
+
+        counts[way] = (struct firewall_count){0};
+        snprintf(set, sizeof set, "entered_%s", policy_way_names[way]);
+        rc = read_set(table, set, add_packets, &counts[way].entered, err);
+        snprintf(set, sizeof set, "passed_%s", policy_way_names[way]);
+        if (rc == ERR_NONE)
+            rc = read_set(table, set, add_packets, &counts[way].passed, err);
+    }
+    return rc;
 }
 
 /* ---- refusals ---- */
@@ -279,11 +362,12 @@ int os_table_read_refusals(struct policy_table *table, policy_refusal_visitor *v
     if (getifaddrs(&counting.interfaces) != 0)
         return err_errno(err, ERR_IO, errno, "list the addresses of this node");
     for (; counting.reason < POLICY_REASONS; counting.reason++)
-        for (int family = 4; rc == ERR_NONE && family <= 6; family += 2) {
+        for (size_t i = 0; rc == ERR_NONE && i < POLICY_SENDERS; i++) {
             char set[32];
 
-            counting.family = (uint8_t)family;
-            snprintf(set, sizeof set, "refused_%s%d", policy_reason_names[counting.reason], family);
+            counting.family = policy_senders[i].family;
+            snprintf(set, sizeof set, "refused_%s%s", policy_reason_names[counting.reason],
+                     policy_senders[i].suffix);
             rc = read_set(table, set, take_refusal, &counting, err);
         }
     freeifaddrs(counting.interfaces);

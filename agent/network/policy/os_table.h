@@ -3,6 +3,7 @@
 #define COVEY_POLICY_OS_TABLE_H
 
 #include "agent/network/net/os_mnl.h"
+#include "agent/network/policy/firewall.h"
 #include "agent/network/policy/rules.h"
 #include "agent/network/policy/sets.h"
 
@@ -21,6 +22,9 @@ int os_table_load(struct policy_table *table, struct err *err);
 /* After os_table_load. Only a change of the rules runs nft. */
 int os_table_apply(struct policy_table *table, struct policy_view *view, struct err *err);
 int os_table_remove(struct policy_table *table, struct err *err);
+
+int os_table_read_counts(struct policy_table *table, struct firewall_count counts[POLICY_WAYS],
+                         struct err *err);
 
 struct policy_refusal {
     enum policy_reason reason;

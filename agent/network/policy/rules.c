@@ -6,26 +6,21 @@
 #include "agent/desired/bypass.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
-#include "agent/network/policy/sets.h"
+#include "agent/network/policy/containers.h"
+#include "agent/network/policy/inside.h"
 #include "agent/network/proxy/plan/rules.h"
-#include "agent/supervisor/image/interface.h"
-#include "agent/sys/namespaces/id_block.h"
 
-#define TABLE "inet " POLICY_TABLE
-#define RULE "add rule " TABLE " "
-#define PORT "meta l4proto . th dport"
-#define HAS_PORT "meta l4proto { tcp, udp }"
 /* Private, link-local and multicast addresses, and the shared ones that VPNs use. */
 #define PRIVATE_4                                                                                  \
     "10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16, 224.0.0.0/3"
 #define PRIVATE_6 "fc00::/7, fe80::/10, ff00::/8"
-#define CLOSED_MARK "0x00800000" /* of a packet to an image's localhost, for a closed port */
-#define OTHER_APP_MARK "1"       /* of a connection; that of an app with a password is its user */
+#define OTHER_APP_MARK "1" /* of a connection; that of an app with a password is its user */
 #define USER "meta skuid"
-/* An image is in the sets with the first id of its block. */
-#define BLOCK "meta skuid & " ID_BLOCK_MASK
+#define GROUP "iifgroup" /* of the interface of a container: the first id of its block */
 
 const char *const policy_reason_names[POLICY_REASONS] = {"port", "home", "internet"};
+const struct policy_sender policy_senders[POLICY_SENDERS] = {
+    {"4", 4, false}, {"6", 6, false}, {"_containers", 4, true}};
 
 /* Some rules can affect traffic that is no workload's, so they exist only where they are needed. */
 struct features {
@@ -70,13 +65,18 @@ bool policy_rules_are_needed(const struct desired *desired)
     return found.closes_tcp || found.closes_udp || found.limits_egress || found.has_images;
 }
 
-/* Adds the rule that begins with the sender's user and goes on with @rest. */
+/* Adds the rules that look the sender up in @set, whose key goes on with @key. */
 static void put_for_user(const struct policy_view *view, struct text *script, const char *chain,
-                         const char *rest)
+                         const char *key, unsigned set, const char *verdict)
 {
-    text_put(script, RULE "%s " USER " %s\n", chain, rest);
+    const struct policy_set_type *type = &policy_set_types[set];
+
+    text_put(script, RULE "%s " USER "%s @%s %s\n", chain, key, type->name, verdict);
     if (view->has_images)
-        text_put(script, RULE "%s " BLOCK " %s\n", chain, rest);
+        text_put(script, RULE "%s " BLOCK "%s @%s %s\n", chain, key, type->name, verdict);
+    if (view->has_containers)
+        text_put(script, RULE "%s " GROUP "%s @%s %s\n", chain, key,
+                 policy_set_types[type->twin].name, verdict);
 }
 
 static void put_declarations(struct text *script)
@@ -91,12 +91,13 @@ static void put_declarations(struct text *script)
         char key[64] = "";
 
         if (type->has_uid)
-            text_join(key, sizeof key, " . ", "uid");
+            text_join(key, sizeof key, " . ", "%s", type->is_by_group ? "devgroup" : "uid");
         if (type->has_ip)
             text_join(key, sizeof key, " . ", "ipv4_addr");
         if (type->has_port)
             text_join(key, sizeof key, " . ", "inet_proto . inet_service");
-        text_put(script, "add set " TABLE " %s { type %s; }\n", type->name, key);
+        text_put(script, "add %s " TABLE " %s { type %s%s; }\n", type->is_map ? "map" : "set",
+                 type->name, key, type->is_map ? " : ipv4_addr . inet_service" : "");
     }
     /* After connection tracking, and before all address translation. */
     text_put(script, "add chain " TABLE " out { type filter hook output priority -140; }\n");
@@ -106,27 +107,36 @@ static void put_declarations(struct text *script)
     text_put(script, "flush table " TABLE "\n");
 }
 
+static void put_counting(const char *reason, const struct policy_sender *sender,
+                         struct text *script)
+{
+    text_put(script,
+             "add set " TABLE " refused_%s%s { type %s . ipv%d_addr . inet_proto . "
+             "inet_service; flags dynamic, timeout; timeout %ds; gc-interval 1m; size %d; }\n",
+             reason, sender->suffix, sender->is_container ? "devgroup" : "uid", sender->family,
+             POLICY_REFUSAL_S, POLICY_REFUSALS_MAX);
+    text_put(
+        script,
+        RULE "refuse_%s %s" HAS_PORT " update @refused_%s%s { %s . %s daddr . " PORT " counter }\n",
+        reason, sender->is_container ? "iifname " CONTAINER_LINKS " " : "", reason, sender->suffix,
+        sender->is_container ? GROUP : USER, sender->family == 4 ? "ip" : "ip6");
+}
+
 /* Counting has rules of its own, because a full set ends the rule that adds to it. */
-static void put_refusals(struct text *script)
+static void put_refusals(const struct policy_view *view, struct text *script)
 {
     for (size_t i = 0; i < POLICY_REASONS; i++) {
         const char *name = policy_reason_names[i];
 
         text_put(script, "add chain " TABLE " refuse_%s\n", name);
-        for (int family = 4; family <= 6; family += 2) {
-            text_put(
-                script,
-                "add set " TABLE " refused_%s%d { type uid . ipv%d_addr . inet_proto . "
-                "inet_service; flags dynamic, timeout; timeout %ds; gc-interval 1m; size %d; }\n",
-                name, family, family, POLICY_REFUSAL_S, POLICY_REFUSALS_MAX);
-            text_put(script,
-                     RULE "refuse_%s " HAS_PORT
-                          " update @refused_%s%d { meta skuid . %s daddr . " PORT " counter }\n",
-                     name, name, family, family == 4 ? "ip" : "ip6");
-        }
+        for (size_t k = 0; k < POLICY_SENDERS; k++)
+            if (view->has_containers || !policy_senders[k].is_container)
+                put_counting(name, &policy_senders[k], script);
         text_put(script, RULE "refuse_%s goto refuse\n", name);
     }
     text_put(script, RULE "refuse meta l4proto tcp reject with tcp reset\n");
+    if (view->has_containers)
+        text_put(script, RULE "refuse iifname " CONTAINER_LINKS " reject\n");
     text_put(script, RULE "refuse drop\n"); /* the sender gets EPERM */
 }
 
@@ -149,48 +159,6 @@ static void put_home_ports(const struct home *home, struct text *script)
     text_put(script, " } return\n");
     text_put(script, RULE "to_home ip6 saddr { " PRIVATE_6 " } return\n");
     text_put(script, RULE "to_home goto refuse\n");
-}
-
-/* An image may open any port on any address, so the rules find its sockets by their mark. Visitors
- * come through the reverse proxy of this node or another, or with the mark of a published port. */
-static void put_image_ports(struct text *script)
-{
-    text_put(script, "add chain " TABLE " to_image\n");
-    text_put(script, RULE "in tcp flags & (syn|ack) == syn goto to_image\n");
-    text_put(script, RULE "in meta l4proto udp ct state new fib daddr type local goto to_image\n");
-    text_put(script,
-             RULE "to_image meta mark and " CLOSED_MARK " != 0 socket wildcard 1 goto refuse\n");
-    text_put(script, RULE "to_image iifname lo accept\n");
-    text_put(script, RULE "to_image meta mark and " PROXY_MARK " != 0 accept\n");
-    text_put(script, RULE "to_image ip saddr @machines accept\n");
-    text_put(script, RULE "to_image socket mark & %#x != 0 goto refuse\n", IMAGE_SOCKET_MARK);
-}
-
-/* What an image calls localhost is an address of its id block, which no other app may use. A
- * program that listens on all addresses answers there too. Whether the image or such a program has
- * the port shows only when the packet arrives, so one for a closed port is marked. */
-static void put_image_loopbacks(const struct policy_view *view, struct text *script)
-{
-    text_put(script, "add chain " TABLE " own\n");
-    text_put(script, RULE "own " BLOCK " . " PORT " @%s accept\n",
-             policy_set_types[POLICY_SET_GRANTED + POLICY_HERE].name);
-    text_put(script, RULE "own " PORT " @%s meta mark set " CLOSED_MARK "\n",
-             policy_set_types[POLICY_SET_CLOSED + POLICY_HERE].name);
-    text_put(script, RULE "own meta l4proto tcp " PORT " != @%s jump undeclared\n",
-             policy_set_types[POLICY_SET_OPEN + POLICY_HERE].name);
-    text_put(script, RULE "own accept\n");
-    for (size_t i = 0; i < view->caller_count; i++) {
-        uint32_t uid = view->callers[i].uid;
-        struct addr first;
-        char ip[ADDR_TEXT];
-
-        if (!id_block_has(uid))
-            continue;
-        first = addr_from_ipv4_number(id_block_network(uid));
-        addr_format_ip(&first, ip);
-        text_put(script, RULE "judge ip daddr %s/24 " BLOCK " == %" PRIu32 " goto own\n", ip, uid);
-    }
-    text_put(script, RULE "judge ip daddr " ID_BLOCK_NETWORK " goto refuse_port\n");
 }
 
 static bool is_listed_before(const struct policy_view *view, const struct policy_caller *caller)
@@ -263,13 +231,17 @@ static void put_entry(const struct policy_view *view, const struct features *fea
     text_put(script, RULE "out meta skuid %" PRIu32 "-%" PRIu32 " goto judge\n", view->first_uid,
              view->last_uid);
     text_put(script, RULE "out meta skuid @named_users goto judge\n");
-    if (view->has_images) {
+    if (view->has_images)
         text_put(script, RULE "out meta skuid %" PRIu32 "-%" PRIu32 " goto judge\n", ID_BLOCK_FIRST,
                  ID_BLOCK_LAST);
-        put_image_loopbacks(view, script);
-    }
+    policy_put_shared_containers(view, script);
     if (features->serves_udp && (features->closes_udp || features->limits_egress))
         text_put(script, RULE "judge meta l4proto udp ct direction reply accept\n");
+    if (view->has_containers) { /* the Pi's programs reach one only at its assigned ports */
+        text_put(script, RULE "judge oifname " CONTAINER_LINKS " goto refuse_port\n");
+        text_put(script, RULE "judge ip daddr " SUBNET
+                              " == @subnets fib daddr type != local goto refuse_port\n");
+    }
     text_put(script, RULE "judge " HAS_PORT " jump ports\n");
     text_put(script, RULE "judge goto beyond\n");
 }
@@ -278,11 +250,9 @@ static void put_scope(const struct policy_view *view, struct text *script, const
                       unsigned scope, const char *verdict)
 {
     const char *key = scope == POLICY_AT ? "ip daddr . " PORT : PORT;
-    char granted[128];
 
-    snprintf(granted, sizeof granted, ". %s @%s %s", key,
-             policy_set_types[POLICY_SET_GRANTED + scope].name, verdict);
-    put_for_user(view, script, chain, granted);
+    put_for_user(view, script, chain, scope == POLICY_AT ? " . ip daddr . " PORT : " . " PORT,
+                 POLICY_SET_GRANTED + scope, verdict);
     text_put(script, RULE "%s %s @%s %s\n", chain, key,
              policy_set_types[POLICY_SET_OPEN + scope].name, verdict);
     text_put(script, RULE "%s %s @%s goto refuse_port\n", chain, key,
@@ -316,7 +286,7 @@ static void put_ports(const struct policy_view *view, const struct features *fea
     text_put(script, RULE "nearby goto unknown\n");
 
     /* A process on another node listens before this node hears of it. */
-    put_for_user(view, script, "unknown", "@to_all return");
+    put_for_user(view, script, "unknown", "", POLICY_SET_TO_ALL, "return");
     for (int udp = 0; udp <= 1; udp++)
         if (udp ? features->closes_udp : features->closes_tcp)
             text_put(script, RULE "unknown %s dport %u-%u goto refuse_port\n", udp ? "udp" : "tcp",
@@ -337,6 +307,9 @@ static void put_ip_blocks(const struct policy_caller *caller, struct text *scrip
         addr_format_ip(&first, ip);
         text_put(script, RULE "beyond %s %" PRIu32 " ip daddr %s/%u accept\n",
                  id_block_has(caller->uid) ? BLOCK " ==" : USER, caller->uid, ip, (unsigned)prefix);
+        if (id_block_has(caller->uid))
+            text_put(script, RULE "beyond " GROUP " %" PRIu32 " ip daddr %s/%u accept\n",
+                     caller->uid, ip, (unsigned)prefix);
     }
 }
 
@@ -349,11 +322,14 @@ static void put_limits(const struct policy_view *view, struct text *script)
     text_put(script, RULE "beyond ip daddr { " PRIVATE_4 "%s } goto home\n", view->networks[0]);
     text_put(script, RULE "beyond ip6 daddr { " PRIVATE_6 "%s } goto home\n", view->networks[1]);
     text_put(script, RULE "beyond ip daddr @machines goto home\n");
-    put_for_user(view, script, "beyond", "@no_internet goto refuse_internet");
+    put_for_user(view, script, "beyond", "", POLICY_SET_NO_INTERNET, "goto refuse_internet");
     /* The internet is of no use without names, and the name server is usually the router. */
     text_put(script, RULE "home " HAS_PORT " th dport 53 " USER " != @no_internet %saccept\n",
              view->has_images ? BLOCK " != @no_internet " : "");
-    put_for_user(view, script, "home", "@no_home goto refuse_home");
+    if (view->has_containers)
+        text_put(script, RULE "home " HAS_PORT " th dport 53 " GROUP " != @%s accept\n",
+                 policy_set_types[POLICY_SET_GROUP_NO_INTERNET].name);
+    put_for_user(view, script, "home", "", POLICY_SET_NO_HOME, "goto refuse_home");
 }
 
 void policy_rules(const struct policy_view *view, struct text *script)
@@ -362,14 +338,13 @@ void policy_rules(const struct policy_view *view, struct text *script)
     bool has_guard;
 
     put_declarations(script);
-    put_refusals(script);
+    put_refusals(view, script);
+    policy_put_containers(view, script);
+    put_home_ports(&view->home, script);
     has_guard = put_guards(view, script);
     put_entry(view, &features, script);
     put_ports(view, &features, script);
     if (has_guard)
         put_guarded(view, script);
     put_limits(view, script);
-    put_home_ports(&view->home, script);
-    if (view->has_images)
-        put_image_ports(script);
 }

@@ -12,9 +12,17 @@
 
 enum policy_reason { POLICY_PORT, POLICY_HOME, POLICY_INTERNET, POLICY_REASONS };
 
-/* Refusals are counted in the sets "refused_NAME4" and "refused_NAME6", by user, address, protocol
- * and port. */
+/* Refusals are counted in a set "refused_REASONSUFFIX" for each kind of sender, by user, address,
+ * protocol and port. */
 extern const char *const policy_reason_names[POLICY_REASONS];
+
+#define POLICY_SENDERS 3
+struct policy_sender {
+    const char *suffix;
+    uint8_t family;
+    bool is_container;
+};
+extern const struct policy_sender policy_senders[POLICY_SENDERS];
 
 /* Whether @desired, which may be NULL, closes or limits anything. */
 bool policy_rules_are_needed(const struct desired *desired);

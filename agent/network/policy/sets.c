@@ -9,9 +9,12 @@
 #define PART_BYTES 4 /* each part of a key is padded to this size */
 
 const struct policy_set_type policy_set_types[POLICY_SETS] = {
-    [POLICY_SET_GRANTED + POLICY_AT] = {"granted_at", true, true, true},
-    [POLICY_SET_GRANTED + POLICY_HERE] = {"granted_here", true, false, true},
-    [POLICY_SET_GRANTED + POLICY_ELSEWHERE] = {"granted_elsewhere", true, false, true},
+    [POLICY_SET_GRANTED + POLICY_AT] = {"granted_at", true, true, true,
+                                        .twin = POLICY_SET_GROUP_GRANTED + POLICY_AT},
+    [POLICY_SET_GRANTED + POLICY_HERE] = {"granted_here", true, false, true,
+                                          .twin = POLICY_SET_GROUP_GRANTED + POLICY_HERE},
+    [POLICY_SET_GRANTED + POLICY_ELSEWHERE] = {"granted_elsewhere", true, false, true,
+                                               .twin = POLICY_SET_GROUP_GRANTED + POLICY_ELSEWHERE},
     [POLICY_SET_OPEN + POLICY_AT] = {"open_at", false, true, true},
     [POLICY_SET_OPEN + POLICY_HERE] = {"open_here", false, false, true},
     [POLICY_SET_OPEN + POLICY_ELSEWHERE] = {"open_elsewhere", false, false, true},
@@ -21,10 +24,21 @@ const struct policy_set_type policy_set_types[POLICY_SETS] = {
     [POLICY_SET_PUBLIC] = {"public_at", false, true, true},
     [POLICY_SET_MACHINES] = {"machines", false, true, false},
     [POLICY_SET_NAMED_USERS] = {"named_users", true, false, false},
-    [POLICY_SET_TO_ALL] = {"to_all", true, false, false},
-    [POLICY_SET_NO_HOME] = {"no_home", true, false, false},
-    [POLICY_SET_NO_INTERNET] = {"no_internet", true, false, false},
+    [POLICY_SET_TO_ALL] = {"to_all", true, .twin = POLICY_SET_GROUP_TO_ALL},
+    [POLICY_SET_NO_HOME] = {"no_home", true, .twin = POLICY_SET_GROUP_NO_HOME},
+    [POLICY_SET_NO_INTERNET] = {"no_internet", true, .twin = POLICY_SET_GROUP_NO_INTERNET},
     [POLICY_SET_FOR_HOME] = {"for_home", false, false, true},
+    [POLICY_SET_SUBNETS] = {"subnets", .has_ip = true},
+    [POLICY_SET_OWN_SUBNETS] = {"own_subnets", true, true, .is_by_group = true},
+    [POLICY_SET_FORWARDS] = {"forwards", .has_port = true, .is_map = true},
+    [POLICY_SET_GROUP_GRANTED + POLICY_AT] = {"group_at", true, true, true, .is_by_group = true},
+    [POLICY_SET_GROUP_GRANTED +
+        POLICY_HERE] = {"group_here", true, false, true, .is_by_group = true},
+    [POLICY_SET_GROUP_GRANTED +
+        POLICY_ELSEWHERE] = {"group_elsewhere", true, false, true, .is_by_group = true},
+    [POLICY_SET_GROUP_TO_ALL] = {"group_to_all", true, .is_by_group = true},
+    [POLICY_SET_GROUP_NO_HOME] = {"group_no_home", true, .is_by_group = true},
+    [POLICY_SET_GROUP_NO_INTERNET] = {"group_no_internet", true, .is_by_group = true},
 };
 
 /* ---- the list ---- */
@@ -45,7 +59,11 @@ static int compare_elements(const void *a, const void *b)
     int order = compare_numbers(number_destination(x->set, x->ip, x->port, x->udp),
                                 number_destination(y->set, y->ip, y->port, y->udp));
 
-    return order != 0 ? order : compare_numbers(x->uid, y->uid);
+    if (order == 0)
+        order = compare_numbers(x->uid, y->uid);
+    return order != 0 ? order
+                      : compare_numbers(number_destination(0, x->to_ip, x->to_port, false),
+                                        number_destination(0, y->to_ip, y->to_port, false));
 }
 
 static struct policy_element fit_to_set(struct policy_element element, unsigned set)
@@ -56,7 +74,9 @@ static struct policy_element fit_to_set(struct policy_element element, unsigned 
                                    .ip = type->has_ip ? element.ip : 0,
                                    .port = type->has_port ? element.port : 0,
                                    .udp = type->has_port && element.udp,
-                                   .set = (uint8_t)set};
+                                   .set = (uint8_t)set,
+                                   .to_port = type->is_map ? element.to_port : 0,
+                                   .to_ip = type->is_map ? element.to_ip : 0};
 }
 
 static void add_to(struct policy_elements *elements, unsigned set, struct policy_element element)
@@ -124,7 +144,16 @@ size_t policy_element_encode(const struct policy_element *element, uint8_t key[P
     return count * PART_BYTES;
 }
 
-struct policy_element policy_element_decode(enum policy_set set, const uint8_t key[POLICY_KEY_MAX])
+void policy_element_encode_value(const struct policy_element *element,
+                                 uint8_t value[POLICY_VALUE_BYTES])
+{
+    const uint32_t parts[] = {htonl(element->to_ip), htonl((uint32_t)element->to_port << 16)};
+
+    memcpy(value, parts, sizeof parts);
+}
+
+struct policy_element policy_element_decode(enum policy_set set, const uint8_t key[POLICY_KEY_MAX],
+                                            const uint8_t value[POLICY_VALUE_BYTES])
 {
     const struct policy_set_type *type = &policy_set_types[set];
     struct policy_element element = {.set = (uint8_t)set};
@@ -139,6 +168,11 @@ struct policy_element policy_element_decode(enum policy_set set, const uint8_t k
     if (type->has_port) {
         element.udp = ntohl(parts[at]) >> 24 == IPPROTO_UDP;
         element.port = (uint16_t)(ntohl(parts[at + 1]) >> 16);
+    }
+    if (type->is_map) {
+        memcpy(parts, value, POLICY_VALUE_BYTES);
+        element.to_ip = ntohl(parts[0]);
+        element.to_port = (uint16_t)(ntohl(parts[1]) >> 16);
     }
     return element;
 }
@@ -268,6 +302,38 @@ static void add_caller(const struct policy_view *view, const struct policy_calle
         add_to(elements, POLICY_SET_NO_INTERNET, user);
 }
 
+/* ---- containers ---- */
+
+static void add_container(const struct container_network *network, struct policy_elements *elements)
+{
+    const struct policy_element subnet = {.uid = container_find_user(network->address),
+                                          .ip = network->address & CONTAINER_SUBNET_MASK};
+
+    if (network->is_shared)
+        return;
+    add_to(elements, POLICY_SET_SUBNETS, subnet);
+    add_to(elements, POLICY_SET_OWN_SUBNETS, subnet);
+    for (uint8_t i = 0; i < network->forward_count; i++) {
+        const struct container_forward *port = &network->forwards[i];
+
+        add_to(elements, POLICY_SET_FORWARDS,
+               (struct policy_element){.port = port->given,
+                                       .udp = port->udp,
+                                       .to_ip = network->address,
+                                       .to_port = port->inside});
+    }
+}
+
+static void add_twins(struct policy_elements *elements)
+{
+    for (size_t i = 0, count = elements->count; i < count; i++) {
+        const struct policy_element element = elements->items[i];
+
+        if (policy_set_types[element.set].twin != 0 && id_block_has(element.uid))
+            add_to(elements, policy_set_types[element.set].twin, element);
+    }
+}
+
 /* ---- what stays ---- */
 
 static bool knows_user(const struct policy_view *view, uint32_t uid)
@@ -292,6 +358,9 @@ static bool stays(const struct policy_view *view, const struct policy_element *e
     const struct policy_set_type *type = &policy_set_types[element->set];
     bool is_limit = element->set == POLICY_SET_NO_HOME || element->set == POLICY_SET_NO_INTERNET;
 
+    if (element->set >=
+        POLICY_SET_SUBNETS) /* these follow from the processes, or from other sets */
+        return false;
     /* A removed workload is judged as before until it has stopped. Its limits stay for good,
      * because a cancelled build may still run. */
     if (type->has_uid && (is_limit || view->has_orphans) && !knows_user(view, element->uid))
@@ -312,5 +381,8 @@ void policy_elements_make(struct policy_view *view, const struct policy_elements
     for (size_t i = 0; i < before->count; i++)
         if (stays(view, &before->items[i]))
             policy_elements_add(elements, before->items[i]);
+    for (size_t i = 0; i < view->container_count; i++)
+        add_container(&view->containers[i], elements);
+    add_twins(elements);
     policy_elements_sort(elements);
 }

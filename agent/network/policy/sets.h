@@ -5,6 +5,7 @@
 #include "agent/network/policy/view.h"
 
 #define POLICY_KEY_MAX 16 /* bytes */
+#define POLICY_VALUE_BYTES 8
 
 enum policy_set {
     POLICY_SET_GRANTED, /* the first three kinds have one set for each enum policy_scope */
@@ -17,12 +18,24 @@ enum policy_set {
     POLICY_SET_NO_HOME,
     POLICY_SET_NO_INTERNET,
     POLICY_SET_FOR_HOME,
+    POLICY_SET_SUBNETS,     /* in which a container has an address */
+    POLICY_SET_OWN_SUBNETS, /* the same, each with its app */
+    POLICY_SET_FORWARDS,    /* maps an assigned port to a container */
+    /* nftables compares a user only with a user. So these repeat the elements of id blocks, for the
+     * group of a container's interface. */
+    POLICY_SET_GROUP_GRANTED,
+    POLICY_SET_GROUP_TO_ALL = POLICY_SET_GROUP_GRANTED + POLICY_SCOPES,
+    POLICY_SET_GROUP_NO_HOME,
+    POLICY_SET_GROUP_NO_INTERNET,
     POLICY_SETS,
 };
 
 struct policy_set_type {
     const char *name;
     bool has_uid, has_ip, has_port; /* the parts of its key; a port comes with its protocol */
+    bool is_by_group;               /* its user is the group of an interface */
+    bool is_map;
+    uint8_t twin; /* the set that repeats it by group; 0: none */
 };
 
 extern const struct policy_set_type policy_set_types[POLICY_SETS];
@@ -31,7 +44,9 @@ struct policy_element { /* the parts that its set lacks are zero */
     uint32_t uid, ip;
     uint16_t port;
     bool udp;
-    uint8_t set; /* enum policy_set */
+    uint8_t set;      /* enum policy_set */
+    uint16_t to_port; /* these two are the value in a map */
+    uint32_t to_ip;
 };
 
 struct policy_elements { /* starts as {0} */
@@ -48,7 +63,10 @@ void policy_elements_free(struct policy_elements *elements);
 
 /* Converts to and from the kernel's key. The first returns its size. */
 size_t policy_element_encode(const struct policy_element *element, uint8_t key[POLICY_KEY_MAX]);
-struct policy_element policy_element_decode(enum policy_set set, const uint8_t key[POLICY_KEY_MAX]);
+struct policy_element policy_element_decode(enum policy_set set, const uint8_t key[POLICY_KEY_MAX],
+                                            const uint8_t value[POLICY_VALUE_BYTES]);
+void policy_element_encode_value(const struct policy_element *element,
+                                 uint8_t value[POLICY_VALUE_BYTES]);
 
 /* Fills and sorts @elements, and sorts the endpoints of @view. @before is what the kernel has; some
  * of it stays where @view is silent. */

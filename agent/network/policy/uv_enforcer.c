@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/core/node.h"
+#include "agent/network/policy/os_forwarding.h"
 #include "agent/supervisor/process/os_users.h"
 #include "agent/sys/os_clock.h"
 
@@ -13,7 +14,7 @@
 #define RETRY_MS 5000     /* after a failure, and where the kernel reports no changes */
 #define LEARNING_MS 30000 /* for a restarted agent to get the records of its peers */
 
-/* Whether @workload must not run without the rules. Only they close the ports of an image. */
+/* Whether @workload must not run without the rules. An image has no network without them. */
 static bool depends_on_rules(const struct desired_workload *workload)
 {
     return policy_limits_egress(workload) || workload->image != NULL;
@@ -35,7 +36,32 @@ static bool has_unknown_processes(const struct policy_view *view)
     for (size_t i = 0; i < view->endpoint_count; i++)
         if (view->endpoints[i].claim >= POLICY_CURRENT && view->endpoints[i].workload == NULL)
             return true;
-    return view->has_orphans;
+    return view->has_orphans || view->container_count > 0;
+}
+
+/* An interface never forwards without the rule that restricts it. */
+static int apply(struct enforcer *enforcer, struct policy_view *view, bool needed, struct err *err)
+{
+    const char *run_dir = enforcer->self->config->run_dir;
+    struct text interfaces = {0};
+    int rc = ERR_NONE;
+
+    enforcer_watch_firewall(enforcer, view->has_containers);
+    if (view->has_containers)
+        rc = os_forwarding_prepare(run_dir, &interfaces, err);
+    else
+        os_forwarding_switch_off(run_dir);
+    if (interfaces.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    view->closed_interfaces = interfaces.data != NULL ? interfaces.data : "";
+    if (rc == ERR_NONE)
+        rc = needed || has_unknown_processes(view) ? os_table_apply(&enforcer->table, view, err)
+                                                   : os_table_remove(&enforcer->table, err);
+    if (rc == ERR_NONE && view->has_containers)
+        rc = os_forwarding_switch_on(run_dir, err);
+    view->closed_interfaces = "";
+    text_free(&interfaces);
+    return rc;
 }
 
 static int try_update(struct enforcer *enforcer, const struct policy_caller *starting,
@@ -53,8 +79,7 @@ static int try_update(struct enforcer *enforcer, const struct policy_caller *sta
         return rc;
     rc = enforcer_make_view(enforcer, starting, &view, err);
     if (rc == ERR_NONE)
-        rc = needed || has_unknown_processes(&view) ? os_table_apply(&enforcer->table, &view, err)
-                                                    : os_table_remove(&enforcer->table, err);
+        rc = apply(enforcer, &view, needed, err);
     policy_view_free(&view);
     if (rc == ERR_NONE && needed && enforcer->self->config->workload_user != NULL)
         return err_set(err, ERR_DENIED, "workload_user in agent.yaml gives all apps one user");
@@ -140,7 +165,8 @@ void enforcer_sync(struct enforcer *enforcer)
     enforcer->number = node_policy_number(node);
     if (!enforcer->is_open) {
         uv_timer_init(enforcer->self->loop, &enforcer->timer);
-        enforcer->timer.data = enforcer;
+        uv_timer_init(enforcer->self->loop, &enforcer->test_timer);
+        enforcer->timer.data = enforcer->test_timer.data = enforcer;
         enforcer->is_open = true;
         enforcer->learning_until = mono_add(os_clock_now(), LEARNING_MS);
     }
@@ -196,8 +222,10 @@ int enforcer_admit_build(void *context, const char *app, bool builds_image, stru
 
 void enforcer_close(struct enforcer *enforcer)
 {
-    if (enforcer->is_open)
+    if (enforcer->is_open) {
         uv_close((uv_handle_t *)&enforcer->timer, NULL);
+        uv_close((uv_handle_t *)&enforcer->test_timer, NULL);
+    }
     enforcer->is_open = false;
     uv_changes_close(&enforcer->changes);
     os_table_close(&enforcer->table);

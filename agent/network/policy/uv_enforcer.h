@@ -26,6 +26,9 @@ struct enforcer {
     mono_t learning_until;    /* see policy_view.is_learning */
     mono_t memory_deadline;   /* when .memory next forgets something */
     struct err problem;       /* why the rules are not enforced; ERR_NONE: they are */
+    uv_timer_t test_timer;
+    struct firewall firewall;
+    const char *blocked; /* what firewall_judge has said last */
 };
 
 void enforcer_sync(struct enforcer *enforcer);    /* call after each step of the node */
@@ -42,6 +45,9 @@ int enforcer_admit_build(void *enforcer, const char *app, bool builds_image,
  * after an error too. @starting may be NULL; its uid is ignored. */
 int enforcer_make_view(struct enforcer *enforcer, const struct policy_caller *starting,
                        struct policy_view *view, struct err *err);
+
+/* uv_enforcer_firewall.c: starts or ends the tests. */
+void enforcer_watch_firewall(struct enforcer *enforcer, bool has_containers);
 
 void enforcer_close(struct enforcer *enforcer); /* the rules stay */
 

@@ -106,6 +106,18 @@ static void add_other_nodes(struct survey *survey)
     free(processes);
 }
 
+/* The rules for containers stay while one restarts, or between the runs of a job. */
+static void add_containers(struct survey *survey, const struct uv_instances *instances)
+{
+    struct policy_view *view = survey->lister.view;
+
+    view->containers = uv_instances_list_networks(instances, &view->container_count);
+    survey->lister.failed |= view->containers == NULL;
+    view->has_containers = view->container_count > 0;
+    for (size_t i = 0; i < view->caller_count; i++)
+        view->has_containers |= !view->callers[i].is_build && id_block_has(view->callers[i].uid);
+}
+
 int enforcer_make_view(struct enforcer *enforcer, const struct policy_caller *starting,
                        struct policy_view *view, struct err *err)
 {
@@ -129,6 +141,7 @@ int enforcer_make_view(struct enforcer *enforcer, const struct policy_caller *st
     if (rc != ERR_NONE)
         return rc;
     uv_instances_visit_ports(*enforcer->instances, add_local_process, &survey);
+    add_containers(&survey, *enforcer->instances);
     add_other_nodes(&survey);
     enforcer->memory_deadline = policy_list_remembered(&survey.lister, &enforcer->memory, now);
     rc = proxy_current_plan(enforcer->proxy, &replicas, &plan);

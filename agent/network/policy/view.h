@@ -4,6 +4,7 @@
 
 #include "agent/desired/policy/home.h"
 #include "agent/desired/policy/policy.h"
+#include "agent/network/container/network.h"
 
 /* A user of this node that runs @workload, or its build. Several callers may share a user. */
 struct policy_caller {
@@ -47,12 +48,16 @@ struct policy_view {
     size_t endpoint_count;
     uint32_t *machines; /* the addresses of the members, and the virtual ones */
     size_t machine_count;
+    struct container_network *containers;
+    size_t container_count;
+    const char *closed_interfaces; /* they forward only for containers; see os_forwarding.h */
     struct home home;
     const char *networks[2];      /* this node's public ones of IPv4 and IPv6, each after a ", " */
     uint32_t first_uid, last_uid; /* the range of the workloads' own users */
     uint16_t first_port, last_port; /* the range of the ports that are assigned at a start */
     bool has_orphans;               /* a process of an unknown workload runs on this node */
     bool has_images;                /* this node has given an id block away */
+    bool has_containers;            /* one runs here, or may start */
     bool is_learning;               /* agentd has just started, and may lack the peers' records */
 };
 

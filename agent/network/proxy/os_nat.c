@@ -48,8 +48,8 @@ static int set_forwarding(const char *folder, const char *interface, bool needed
 /* ---- tracked flows ---- */
 
 struct sweep {
-    const struct proxy_udp *before;
-    const struct proxy_udp *now;
+    os_nat_judge *is_stale;
+    const void *context;
     struct os_mnl deletions; /* the other socket is busy with the listing */
 };
 
@@ -101,8 +101,7 @@ static int delete_if_stale(const struct nlmsghdr *message, void *context)
 
     if (!read_end(original, false, &flow.at) ||
         !read_end(find_attribute(first, size, CTA_TUPLE_REPLY), true, &flow.to) ||
-        !proxy_udp_is_stale(sweep->before, sweep->now, &flow) ||
-        mnl_attr_get_payload_len(original) > TUPLE_MAX)
+        !sweep->is_stale(sweep->context, &flow) || mnl_attr_get_payload_len(original) > TUPLE_MAX)
         return MNL_CB_OK;
     request = os_mnl_put_netfilter(bytes, CT_TYPE(IPCTNL_MSG_CT_DELETE), NLM_F_ACK, AF_INET, 0);
     mnl_attr_put(request, CTA_TUPLE_ORIG | NLA_F_NESTED, mnl_attr_get_payload_len(original),
@@ -111,14 +110,12 @@ static int delete_if_stale(const struct nlmsghdr *message, void *context)
     return MNL_CB_OK;
 }
 
-/* A client that keeps its source port, as WireGuard does, would never leave its flow. */
-static int delete_stale_flows(const struct proxy_udp *before, const struct proxy_udp *now,
-                              struct err *err)
+int os_nat_delete_flows(os_nat_judge *is_stale, const void *context, struct err *err)
 {
     _Alignas(struct nlmsghdr) char bytes[64] = {0};
     struct nlmsghdr *request =
         os_mnl_put_netfilter(bytes, CT_TYPE(IPCTNL_MSG_CT_GET), NLM_F_DUMP, AF_INET, 0);
-    struct sweep sweep = {.before = before, .now = now};
+    struct sweep sweep = {is_stale, .context = context};
     struct os_mnl listing = {0};
     int rc = os_mnl_open(&listing, NETLINK_NETFILTER, err);
 
@@ -135,6 +132,18 @@ static int delete_stale_flows(const struct proxy_udp *before, const struct proxy
 }
 
 /* ---- applying ---- */
+
+struct change {
+    const struct proxy_udp *before, *now;
+};
+
+/* A client that keeps its source port, as WireGuard does, would never leave its flow. */
+static bool is_outdated(const void *context, const struct proxy_udp_target *flow)
+{
+    const struct change *change = context;
+
+    return proxy_udp_is_stale(change->before, change->now, flow);
+}
 
 static bool same_targets(const struct proxy_udp *a, const struct proxy_udp *b)
 {
@@ -177,7 +186,7 @@ int os_nat_apply(const char *folder, const char *interface, const struct proxy_u
     if (rc == ERR_NONE && needed)
         rc = set_forwarding(folder, interface, true, err);
     if (rc == ERR_NONE && (needed || applied->target_count > 0))
-        rc = delete_stale_flows(applied, udp, err);
+        rc = os_nat_delete_flows(is_outdated, &(struct change){applied, udp}, err);
     if (rc == ERR_NONE)
         rc = remember(udp, applied, err);
     return rc == ERR_NONE ? rc : err_wrap(err, "serve the UDP ports");

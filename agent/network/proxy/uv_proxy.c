@@ -11,6 +11,7 @@
 #include "agent/network/proxy/os_nat.h"
 #include "agent/network/proxy/plan/counts.h"
 #include "agent/network/proxy/plan/rules.h"
+#include "agent/supervisor/instance/uv_instances.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
 
@@ -284,6 +285,19 @@ static void update_holds(struct proxy *proxy, const struct proxy_slots *before)
         uv_timer_start(&proxy->hold, on_timer, (uint64_t)mono_diff(until, now) + 1, 0);
 }
 
+static int make_udp(const struct proxy *proxy, struct proxy_plan plan, struct proxy_target *target)
+{
+    struct container_network *containers =
+        uv_instances_list_networks(*proxy->instances, &plan.container_count);
+    int rc = ERR_NOMEM;
+
+    plan.containers = containers;
+    if (containers != NULL)
+        rc = proxy_udp_make(&plan, &proxy->slots, target->interface, proxy->router, &target->udp);
+    free(containers);
+    return rc;
+}
+
 static int make_target(struct proxy *proxy, const struct proxy_plan *plan,
                        struct proxy_target *target)
 {
@@ -306,7 +320,7 @@ static int make_target(struct proxy *proxy, const struct proxy_plan *plan,
     target->interface = proxy->self->config->interface;
     proxy->router = os_nat_forwards("all");
     if (rc == ERR_NONE)
-        rc = proxy_udp_make(plan, &proxy->slots, target->interface, proxy->router, &target->udp);
+        rc = make_udp(proxy, *plan, target);
     proxy_rules(plan, &target->rules);
     target->serves = proxy->serves = proxy_plan_serves(plan);
     return rc != ERR_NONE || target->rules.failed ? ERR_NOMEM : ERR_NONE;

@@ -11,6 +11,8 @@
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
 
+struct uv_instances;
+
 struct proxy {
     struct self *self;
     struct queue *queue;
@@ -20,6 +22,8 @@ struct proxy {
     /* Called when an address has been drained and its fence may be closed. */
     void (*shut)(void *context, const struct effect_fence *effect);
     void *context;
+
+    struct uv_instances *const *instances;
 
     struct uv_haproxy *haproxy; /* NULL until there is something to serve */
     uv_timer_t timer;           /* coalesces changes that arrive together */

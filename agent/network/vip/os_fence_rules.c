@@ -3,6 +3,7 @@
 #include <net/if.h>
 #include <string.h>
 
+#include "agent/network/container/network.h"
 #include "proto/base/text.h"
 
 #define NFT_TIMEOUT_MS 5000
@@ -36,6 +37,7 @@ static const char rules[] =
     "add rule inet covey input ip daddr @vips ip daddr != @leased drop\n"
     /* A network policy refuses a local connection with a reset from the address that it wanted. */
     "add rule inet covey output oif lo tcp flags & rst == rst accept\n"
+    "add rule inet covey output oifname " CONTAINER_LINKS " tcp flags & rst == rst accept\n"
     "add rule inet covey output ip saddr @vips ip saddr != @leased drop\n"
     "add rule inet covey postrouting oifname \"%s\" ip saddr @vips ip saddr != @leased drop\n"
     "add rule arp covey input arp daddr ip @vips arp daddr ip != @leased drop\n"

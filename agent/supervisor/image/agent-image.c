@@ -1,9 +1,12 @@
 /* agent-image does all that depends on the format of container images (docs/design/images.md).
- * Only "enter" is started as the Pi's root, and it gives that up first. */
+ * Only "enter" and "network" are started as the Pi's root, and give that up before they read
+ * anything from an image. */
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/network/container/os_holder.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_container.h"
 #include "agent/supervisor/image/os_dockerfile.h"
@@ -22,7 +25,9 @@
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
     "      [--root-mode read-only] [--drop-capabilities HEX] [--ulimits LIST]\n"                   \
     "      [--stop-signal image] -- COMMAND...\n"                                                  \
-    "  enter --pid PID -- COMMAND...\n"
+    "  enter --pid PID -- COMMAND...\n"                                                            \
+    "  network FOLDER ADDRESS HOSTS LINKS server|guest LOCALHOST\n"                                \
+    "                                   holds the network of a container for its shim\n"
 
 #define EXIT_USAGE 2
 
@@ -185,6 +190,26 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
     return status;
 }
 
+static uint32_t parse_address(const char *text)
+{
+    struct in_addr address;
+
+    return inet_pton(AF_INET, text, &address) == 1 ? ntohl(address.s_addr) : 0;
+}
+
+static int hold_network(char **arguments)
+{
+    const struct holder_order order = {
+        .folder = arguments[0],
+        .hosts = arguments[2],
+        .namespace = {.address = parse_address(arguments[1]),
+                      .links = arguments[3],
+                      .replaces_links = strcmp(arguments[4], "server") == 0,
+                      .localhost_is = parse_address(arguments[5])}};
+
+    return order.namespace.address != 0 ? os_holder_run(&order) : print_usage();
+}
+
 int main(int argc, char **argv)
 {
     const char **command;
@@ -196,6 +221,8 @@ int main(int argc, char **argv)
         return ask_registry(argv[1], argv + 2);
     if (strcmp(argv[1], "build") == 0 && argc == 4)
         return build(argv[2], argv[3]);
+    if (strcmp(argv[1], "network") == 0 && argc == 8)
+        return hold_network(argv + 2);
     command = find_command(argv + 2);
     return command != NULL ? run_or_enter(argv[1], argv + 2, command) : print_usage();
 }

@@ -349,7 +349,7 @@ static json_t *make_mounts(const struct bundle_order *order)
     return mounts;
 }
 
-/* It has the Pi's network, and the cgroup and the user namespace that its shim has given it. */
+/* It has the network, the cgroup and the user namespace that its shim has given it. */
 static json_t *make_linux(const struct bundle_order *order)
 {
     json_t *section = json_pack("{s:[{s:s}, {s:s}, {s:s}, {s:s}]}", "namespaces", "type", "pid",

@@ -12,7 +12,6 @@
 #define IMAGE_ROOT_VARIABLE "COVEY_IMAGE_ROOT"     /* for a command that runs beside the image */
 #define IMAGE_MOUNTS_VARIABLE "COVEY_IMAGE_MOUNTS" /* likewise, for container_mount_next */
 #define IMAGE_CONFIG_DIR "/run/config"             /* where an image has its spec.files */
-#define IMAGE_SOCKET_MARK 0x00200000               /* of each of its sockets, for the firewall */
 
 #define IMAGE_CONTEXT "context"           /* the sources, in the working directory of a build */
 #define IMAGE_BUILD_ACCOUNT "covey-build" /* in a build's /etc/passwd; its home is the cache */

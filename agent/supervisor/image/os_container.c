@@ -16,6 +16,7 @@
 
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
+#include "agent/network/container/network.h"
 #include "agent/supervisor/image/distribution.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_accounts.h"
@@ -29,7 +30,6 @@
 #define CRUN_STATE (BUNDLE_FOLDER "/state")
 #define RESOLVER "/etc/resolv.conf"
 #define RESOLVER_MAX 4096
-#define RESOLVER_CHECK_S 5
 #define SIGNAL_STATUS 128
 #define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
@@ -146,44 +146,46 @@ static void add_open_files(struct bundle_order *wishes)
     wishes->ulimit_count++;
 }
 
-/* The file is mounted in the image, so it must be rewritten in place. */
-static bool write_in_place(const char *path, const char *text)
+/* It has the Pi's search domains and options, and its own name server. */
+static void put_resolver(struct text *lines)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-    bool is_written =
-        fd >= 0 && os_write_all(fd, text, strlen(text)) && ftruncate(fd, (off_t)strlen(text)) == 0;
+    char whole[RESOLVER_MAX] = "", line[RESOLVER_MAX];
 
-    if (fd >= 0)
-        close(fd);
-    return is_written;
+    text_put(lines, "nameserver " CONTAINER_NAME_SERVER "\n");
+    (void)os_file_read_into(AT_FDCWD, RESOLVER, 0, whole, sizeof whole);
+    for (const char *rest = whole; text_next_line(&rest, line, sizeof line);)
+        if (text_starts_with(line, "search") || text_starts_with(line, "domain") ||
+            text_starts_with(line, "options"))
+            text_put(lines, "%s\n", line);
 }
 
-/* A Pi often learns its name server only after its apps have started. @known is the last copy. */
-static bool follow_resolver(char known[RESOLVER_MAX], bool is_first)
+/* Frees @text. */
+static int write_text(const char *path, struct text *text, struct err *err)
 {
-    char present[RESOLVER_MAX] = "";
+    int rc = text->failed
+                 ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                 : os_file_replace(AT_FDCWD, path, text->data, text->size, 0644, OS_VOLATILE, err);
 
-    (void)os_file_read_into(AT_FDCWD, RESOLVER, 0, present, sizeof present);
-    if (!is_first && strcmp(present, known) == 0)
-        return true;
-    memcpy(known, present, sizeof present);
-    return write_in_place(BUNDLE_FOLDER "/resolv.conf", known);
+    text_free(text);
+    return rc;
 }
 
-/* Only for IPv4 has it a localhost of its own, so that name has no other address. */
-static bool write_names(const struct container_order *order)
+/* Many health checks ask only the first address of localhost, and many servers only have IPv4. */
+static int write_names(const struct container_order *order, struct err *err)
 {
-    struct text name = {0}, hosts = {0};
-    bool is_written;
+    struct text text = {0};
+    int rc;
 
-    text_put(&name, "%s\n", order->hostname);
-    text_put(&hosts, "127.0.0.1 localhost\n::1 ip6-localhost\n%s", order->hosts);
-    is_written = !name.failed && !hosts.failed &&
-                 write_in_place(BUNDLE_FOLDER "/hostname", name.data) &&
-                 write_in_place(BUNDLE_FOLDER "/hosts", hosts.data);
-    text_free(&name);
-    text_free(&hosts);
-    return is_written;
+    text_put(&text, "%s\n", order->hostname);
+    rc = write_text(BUNDLE_FOLDER "/hostname", &text, err);
+    if (rc != ERR_NONE)
+        return rc;
+    text_put(&text, "127.0.0.1 localhost\n::1 ip6-localhost\n%s", order->hosts);
+    rc = write_text(BUNDLE_FOLDER "/hosts", &text, err);
+    if (rc != ERR_NONE)
+        return rc;
+    put_resolver(&text);
+    return write_text(BUNDLE_FOLDER "/resolv.conf", &text, err);
 }
 
 /* Sets *@encoded, which the caller frees. */
@@ -220,8 +222,8 @@ static int write_bundle(const struct container_order *order, const json_t *confi
     add_open_files(&wishes);
     if (rc == ERR_NONE)
         rc = bundle_make(&wishes, &bundle, err);
-    if (rc == ERR_NONE && !write_names(order))
-        rc = err_errno(err, ERR_IO, errno, "write " BUNDLE_FOLDER);
+    if (rc == ERR_NONE)
+        rc = write_names(order, err);
     if (rc == ERR_NONE && json_dump_file(bundle, CONTAINER_CONFIG, JSON_COMPACT) != 0)
         rc = err_set(err, ERR_INVALID, "the command and the variables of an image must be UTF-8");
     json_decref(bundle);
@@ -328,10 +330,9 @@ static pid_t start_image(void)
 }
 
 /* Passes each of the blocked @signals on to @child, and returns its exit status. SIGTERM becomes
- * @stop_signal. Unless @resolver is NULL, the name servers are followed meanwhile. */
-static int await_end(pid_t child, const sigset_t *signals, int stop_signal, char *resolver)
+ * @stop_signal. */
+static int await_end(pid_t child, const sigset_t *signals, int stop_signal)
 {
-    const struct timespec interval = {.tv_sec = RESOLVER_CHECK_S};
     pid_t ended;
     int status;
 
@@ -344,10 +345,8 @@ static int await_end(pid_t child, const sigset_t *signals, int stop_signal, char
             exit_with_error("wait for the image");
         if (ended > 0)
             continue;
-        number = sigtimedwait(signals, NULL, resolver != NULL ? &interval : NULL);
-        if (number < 0 && resolver != NULL)
-            (void)follow_resolver(resolver, false);
-        else if (number > 0 && number != SIGCHLD && number != SIGCONT)
+        number = sigwaitinfo(signals, NULL);
+        if (number > 0 && number != SIGCHLD && number != SIGCONT)
             (void)kill(child, number == SIGTERM ? stop_signal : number);
     }
     return container_exit_status(status);
@@ -363,7 +362,7 @@ __attribute__((noreturn)) static void guard_image(int parent, const sigset_t *si
         _exit(CONTAINER_NOT_STARTED);
     if (mount("proc", "/proc", "proc", INERT, NULL) != 0)
         exit_with_error("mount /proc");
-    _exit(await_end(start_image(), signals, SIGTERM, NULL));
+    _exit(await_end(start_image(), signals, SIGTERM));
 }
 
 /* crun refuses a machine with both versions of cgroups, and programs look here for their limits. */
@@ -379,7 +378,6 @@ static int make_namespaces(struct err *err)
 
 int container_run(const struct container_order *order, int *status, struct err *err)
 {
-    char resolver[RESOLVER_MAX];
     int stop_signal = 0, alive[2];
     sigset_t all;
     pid_t guard;
@@ -388,8 +386,6 @@ int container_run(const struct container_order *order, int *status, struct err *
     if (unshare(CLONE_NEWNS) != 0) /* a mount's source must be opened in the same namespace */
         return err_errno(err, ERR_IO, errno, "create the image's namespaces");
     rc = prepare(order, &stop_signal, err);
-    if (rc == ERR_NONE && !follow_resolver(resolver, true))
-        rc = err_errno(err, ERR_IO, errno, "copy " RESOLVER);
     if (rc == ERR_NONE)
         rc = make_namespaces(err);
     if (rc != ERR_NONE)
@@ -407,6 +403,6 @@ int container_run(const struct container_order *order, int *status, struct err *
         guard_image(alive[0], &all);
     }
     close(alive[0]);
-    *status = await_end(guard, &all, stop_signal, resolver);
+    *status = await_end(guard, &all, stop_signal);
     return ERR_NONE;
 }

@@ -50,7 +50,8 @@ static bool join_namespaces(long pid, const char *const *names)
 /* Nothing of the image is read before this process has dropped the Pi's root. */
 static int join_container(pid_t runner, json_t **bundle, struct err *err)
 {
-    static const char *const outer[] = {"user", "mnt", NULL};
+    static const char *const outer[] = {"net", "user", "mnt",
+                                        NULL}; /* the Pi's root owns the first */
     static const char *const inner[] = {"pid", "ipc", "uts", "cgroup", "mnt", NULL};
     char first[32];
 

@@ -548,6 +548,7 @@ void instance_spec_free(struct instance_spec *spec)
     free(spec->tmp_paths);
     text_free(&spec->image.volumes);
     text_free(&spec->image.hosts);
+    text_free(&spec->image.links);
     text_free(&spec->image.mounts);
     text_free(&spec->image.devices);
     os_neighbours_free(&spec->neighbours);

@@ -36,7 +36,9 @@ struct instance_image { /* the texts that the shim of an image borrows */
     char root[INSTANCE_PATH_MAX], details[INSTANCE_PATH_MAX], filter[INSTANCE_PATH_MAX];
     char place[INSTANCE_PLACE_MAX], pushed[INSTANCE_PATH_MAX];
     char dropped[sizeof "ffffffffffffffff"], ulimits[ULIMITS_MAX * ULIMIT_TEXT_MAX];
-    struct text volumes, hosts, mounts, devices;
+    char networks[INSTANCE_PATH_MAX], note[CONTAINER_NOTE_MAX];
+    char address[ADDR_TEXT], localhost[ADDR_TEXT];
+    struct text volumes, hosts, links, mounts, devices;
 };
 
 struct instance_on_disk {
@@ -56,7 +58,7 @@ struct instance_spec {
     char files[INSTANCE_PATH_MAX]; /* CONFIG_DIR */
     char passwd_line[INSTANCE_PATH_MAX], group_line[INSTANCE_MAX];
     struct instance_image image;
-    char *tmp_paths;               /* PATH, cut into what lies in a private /tmp */
+    char *tmp_paths; /* PATH, cut into what lies in a private /tmp */
 };
 
 /* Finds out what this node can do. What is missing goes to config->report, in sentences. Errors:

@@ -9,22 +9,10 @@
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
 #include "agent/desired/yaml/formats.h"
+#include "agent/network/container/os_range.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_file.h"
-
-#define HOSTS_PER_BLOCK 254
-
-uint32_t os_image_find_loopback(uint32_t uid, const char *folder,
-                                const struct desired_container *container)
-{
-    const char *dot = strrchr(folder, '.');
-    unsigned long replica = dot != NULL ? strtoul(dot + 1, NULL, 10) : 0;
-
-    if (container != NULL)
-        return id_block_network(uid) + 1 + container_number(container);
-    return id_block_network(uid) + 1 + (uint32_t)(replica % HOSTS_PER_BLOCK);
-}
 
 const char *os_image_format_place(const struct desired_workload *workload,
                                   char place[INSTANCE_PLACE_MAX])
@@ -157,42 +145,6 @@ static const char *name_host(const struct desired_workload *w)
                                                 : w->container->spec->name;
 }
 
-static void put_address(struct text *hosts, uint32_t address)
-{
-    const struct addr loopback = addr_from_ipv4_number(address);
-    char text[ADDR_TEXT];
-
-    addr_format_ip(&loopback, text);
-    text_put(hosts, "%s", text);
-}
-
-/* The lines of its /etc/hosts besides localhost. */
-static void list_hosts(const struct effect_start *effect, uint32_t uid, struct text *hosts)
-{
-    const struct desired_workload *w = effect->workload;
-    char folder[INSTANCE_MAX];
-
-    effect_folder_name(w, effect->instance, folder);
-    if (w->container == NULL) {
-        put_address(hosts, os_image_find_loopback(uid, folder, NULL));
-        text_put(hosts, " %s\n", name_host(w));
-        return;
-    }
-    for (size_t i = 0; i < text_list_count(w->spec->container->hosts); i++)
-        text_put(hosts, "%s\n", w->spec->container->hosts[i]);
-    for (size_t i = 0; i < w->container->group_count; i++) {
-        const struct desired_container *member = &w->container->group[i];
-
-        put_address(hosts, os_image_find_loopback(uid, folder, member));
-        if (member->spec->hostname != NULL)
-            text_put(hosts, " %s", member->spec->hostname);
-        text_put(hosts, " %s", member->spec->name);
-        for (size_t k = 0; k < text_list_count(member->spec->aliases); k++)
-            text_put(hosts, " %s", member->spec->aliases[k]);
-        text_put(hosts, "\n");
-    }
-}
-
 static void add_option(struct shim_spec *shim, const char *name, const char *value)
 {
     size_t count = text_list_count(shim->runner);
@@ -230,7 +182,6 @@ static void set_runner(const struct instance_keeper *keeper, const struct effect
     add_option(shim, "--details", image->details);
     add_option(shim, "--volumes", image->volumes.data);
     add_option(shim, "--hostname", name_host(w));
-    add_option(shim, "--hosts", image->hosts.data);
     add_option(shim, "--data", spec->folder);
     add_option(shim, "--mounts", image->mounts.data);
     add_option(shim, "--devices", image->devices.data);
@@ -242,7 +193,6 @@ static void set_runner(const struct instance_keeper *keeper, const struct effect
     add_option(shim, "--stop-signal", w->stop_signal == 0 ? "image" : NULL);
     if (w->spec->container != NULL)
         add_restrictions(w->spec->container, spec);
-    shim->runner[text_list_count(shim->runner)] = "--";
     shim->sandbox.seccomp = NULL; /* crun must mount, and loads the filter afterwards */
 }
 
@@ -277,10 +227,8 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
     rc = format_paths(keeper, effect->workload, spec, err);
     if (rc == ERR_NONE)
         rc = list_volumes(owner, image, err);
-    list_hosts(effect, shim->uid, &image->hosts);
     os_image_list_mounts(effect->workload, &image->mounts);
-    if (rc == ERR_NONE && (image->volumes.failed || image->hosts.failed || image->mounts.failed ||
-                           image->devices.failed))
+    if (rc == ERR_NONE && (image->volumes.failed || image->mounts.failed || image->devices.failed))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = os_neighbours_show(&spec->neighbours, image->details, shim, err);
@@ -304,4 +252,104 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
     if (!effect->is_beside_image)
         set_runner(keeper, effect, spec);
     return ERR_NONE;
+}
+
+/* ---- its network ---- */
+
+/* The lines of its /etc/hosts besides localhost. */
+static void list_hosts(const struct desired_workload *w, uint32_t address, struct text *hosts)
+{
+    char ip[ADDR_TEXT];
+
+    if (w->container == NULL) {
+        text_put(hosts, "%s %s\n", container_format_address(address, ip), name_host(w));
+        return;
+    }
+    for (size_t i = 0; i < text_list_count(w->spec->container->hosts); i++)
+        text_put(hosts, "%s\n", w->spec->container->hosts[i]);
+    for (size_t i = 0; i < w->container->group_count; i++) {
+        const struct desired_container *member = &w->container->group[i];
+        uint32_t own = (address & CONTAINER_SUBNET_MASK) + 1 + container_number(member);
+
+        text_put(hosts, "%s", container_format_address(own, ip));
+        if (member->spec->hostname != NULL)
+            text_put(hosts, " %s", member->spec->hostname);
+        text_put(hosts, " %s", member->spec->name);
+        for (size_t k = 0; k < text_list_count(member->spec->aliases); k++)
+            text_put(hosts, " %s", member->spec->aliases[k]);
+        text_put(hosts, "\n");
+    }
+}
+
+static bool names_local_port(const char *text, uint16_t port)
+{
+    static const char *const hosts[] = {"127.0.0.1:", "localhost:"};
+
+    for (size_t i = 0; i < sizeof hosts / sizeof hosts[0]; i++)
+        for (const char *at = strstr(text, hosts[i]); at != NULL; at = strstr(at + 1, hosts[i]))
+            if (strtoul(at + strlen(hosts[i]), NULL, 10) == port)
+                return true;
+    return false;
+}
+
+/* Whether @w names @port at localhost, and does not have it itself. */
+static bool links_locally(const struct desired_workload *w, const struct desired_port *port)
+{
+    bool is_named = false;
+
+    for (size_t i = 0; i < w->port_count; i++)
+        if (w->ports[i].inside == port->port && w->ports[i].udp == port->udp)
+            return false;
+    for (size_t i = 0; w->command[i] != NULL; i++)
+        is_named = is_named || names_local_port(w->command[i], port->port);
+    for (size_t i = 0; i < w->env.count; i++)
+        is_named = is_named || names_local_port(w->env.pairs[i].value, port->port);
+    for (size_t i = 0; i < w->file_count; i++)
+        is_named = is_named || names_local_port(w->files[i].text, port->port);
+    return is_named;
+}
+
+/* "localhost:PORT" is a link to the workload that has this port on all addresses, except in a
+ * Compose file (agent/desired/parse/links.c). The policy judges it as any connection to the Pi. */
+static void list_links(const struct effect_start *effect, struct text *links)
+{
+    const struct desired *desired = effect->desired;
+
+    text_put(links, "%s", "");
+    for (size_t i = 0; effect->workload->container == NULL && i < desired->workload_count; i++) {
+        const struct desired_workload *other = &desired->workloads[i];
+
+        for (size_t k = 0; other->listen == DESIRED_LISTEN_ALL && k < other->port_count; k++) {
+            const struct desired_port *port = &other->ports[k];
+
+            if (port->port != 0 && links_locally(effect->workload, port))
+                text_put(links, "%s %u\n", port->udp ? "udp" : "tcp", (unsigned)port->port);
+        }
+    }
+}
+
+int os_image_add_network(const struct instance_keeper *keeper, const struct effect_start *effect,
+                         const struct image_network *network, struct instance_spec *spec,
+                         struct err *err)
+{
+    struct instance_image *image = &spec->image;
+    struct shim_spec *shim = &spec->shim;
+    const char **word = shim->network;
+
+    list_hosts(effect->workload, network->address, &image->hosts);
+    list_links(effect, &image->links);
+    if (image->hosts.failed || image->links.failed)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    add_option(shim, "--hosts", image->hosts.data);
+    shim->runner[text_list_count(shim->runner)] = "--";
+    shim->sandbox.own_sysfs = true;
+    *word++ = keeper->config.image_program;
+    *word++ = "network";
+    *word++ = image->networks;
+    *word++ = container_format_address(network->address, image->address);
+    *word++ = image->hosts.data;
+    *word++ = image->links.data;
+    *word++ = network->is_server ? "server" : "guest";
+    *word = container_format_address(network->localhost_is, image->localhost);
+    return os_range_make_folder(keeper->config.run_dir, image->networks, err);
 }

@@ -9,10 +9,16 @@
 int os_image_complete_spec(const struct instance_keeper *keeper, const struct effect_start *effect,
                            struct instance_spec *spec, struct err *err);
 
-/* The address, in host order, that an image with the user @uid and the data @folder has for its
- * localhost. Its jobs and one-off commands have the same. @container may be NULL. */
-uint32_t os_image_find_loopback(uint32_t uid, const char *folder,
-                                const struct desired_container *container);
+struct image_network {
+    uint32_t address;
+    uint32_t localhost_is; /* see struct namespace_order */
+    bool is_server;        /* else it joins the network of another process, if that runs */
+};
+
+/* An image does not start without this second step. Errors: ERR_IO, ERR_LIMIT, ERR_NOMEM. */
+int os_image_add_network(const struct instance_keeper *keeper, const struct effect_start *effect,
+                         const struct image_network *network, struct instance_spec *spec,
+                         struct err *err);
 
 /* Where the layers of @workload are in its data folder (agent/supervisor/overlay/rules.h). */
 const char *os_image_format_place(const struct desired_workload *workload,

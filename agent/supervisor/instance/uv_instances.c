@@ -410,6 +410,7 @@ void uv_instances_found(void *context, enum os_shim_found kind, const struct shi
     if (run == NULL)
         return;
     instance_note_read(record->note, &run->known);
+    instance_find_network(run, record);
     os_cgroup_refused(instances->keeper.cgroup, run->name, &run->before);
     run->memory_limit = os_cgroup_memory_limit(instances->keeper.cgroup, run->name);
     run->found = true;

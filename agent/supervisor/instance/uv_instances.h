@@ -2,9 +2,12 @@
 #ifndef COVEY_INSTANCE_UV_INSTANCES_H
 #define COVEY_INSTANCE_UV_INSTANCES_H
 
+#include <sys/types.h>
+
 #include "agent/core/effect.h"
 #include "agent/core/machine/replica.h"
 #include "agent/core/post.h"
+#include "agent/network/container/network.h"
 #include "agent/supervisor/process/os_cgroup.h"
 #include "proto/base/err.h"
 #include "proto/wire/keys.h"
@@ -24,8 +27,8 @@ struct uv_instances_config { /* strings are borrowed for the life of the object 
     const char *user;    /* of workloads that name none, when agentd is root; NULL: each has one of
                             its own (os_users.h) */
     const struct platform *platform; /* whose results the placeholders name */
-    const char *seccomp; /* path of agent-seccomp; NULL: no filter of system calls */
-    const char *image_program; /* path of agent-image */
+    const char *seccomp;             /* path of agent-seccomp; NULL: no filter of system calls */
+    const char *image_program;       /* path of agent-image */
     void *report_context;
     /* Gets the report_context, and a sentence about the data @folder or its process.
      * May be NULL. */
@@ -125,6 +128,13 @@ void uv_instances_stats(struct uv_instances *instances, struct instance_stats **
 typedef void uv_instances_visitor(void *context, const char *name, struct replica *process);
 void uv_instances_visit_ports(const struct uv_instances *instances, uv_instances_visitor *visit,
                               void *context);
+
+/* The networks of the processes of images, which the caller frees. An address may occur twice.
+ * NULL: there is no memory. @instances may be NULL, here and below. */
+struct container_network *uv_instances_list_networks(const struct uv_instances *instances,
+                                                     size_t *count);
+/* Any process that runs in the network of a container, which has *@address; 0: there is none. */
+pid_t uv_instances_find_container(const struct uv_instances *instances, uint32_t *address);
 
 /* The node's own address has changed: HOST of workloads that start from now on. */
 void uv_instances_address(struct uv_instances *instances, const struct addr *address);

@@ -2,6 +2,7 @@
 #ifndef COVEY_INSTANCE_UV_INSTANCES_INSIDE_H
 #define COVEY_INSTANCE_UV_INSTANCES_INSIDE_H
 
+#include <sys/stat.h>
 #include <sys/types.h>
 #include <uv.h>
 
@@ -29,18 +30,18 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     uv_poll_t poll;
     uv_timer_t sweep;
     int handles;
-    bool started;                  /* NODE_STARTED or NODE_FOUND was posted */
-    bool over;                     /* NODE_EXITED was posted */
-    bool starved;                  /* the kernel ended some of it for want of memory */
-    bool quotes_error;             /* the reason for its end is its own output */
-    bool fills_disk;               /* it was stopped for that reason */
-    mono_t stopped_at;             /* when it was first told to stop; 0 ms: it was not */
-    pid_t pid, shim_pid;           /* 0: not known */
-    struct instance_note known;    /* and to be known by the next agent too */
-    struct os_files_owner user;    /* of its process; not set for an earlier agent's */
-    bool udp[VALUE_PORTS_MAX];     /* of known.ports; false for an earlier agent's */
-    bool found;                    /* by a scan, while it had no main process yet */
-    bool is_image;                 /* false for an earlier agent's */
+    bool started;               /* NODE_STARTED or NODE_FOUND was posted */
+    bool over;                  /* NODE_EXITED was posted */
+    bool starved;               /* the kernel ended some of it for want of memory */
+    bool quotes_error;          /* the reason for its end is its own output */
+    bool fills_disk;            /* it was stopped for that reason */
+    mono_t stopped_at;          /* when it was first told to stop; 0 ms: it was not */
+    pid_t pid, shim_pid;        /* 0: not known */
+    struct instance_note known; /* and to be known by the next agent too */
+    struct os_files_owner user; /* of its process; not set for an earlier agent's */
+    bool udp[VALUE_PORTS_MAX];  /* of known.ports; false for an earlier agent's */
+    bool found;                 /* by a scan, while it had no main process yet */
+    bool is_image;
     bool follows;                  /* it is a pair's standby, whose hook "follow" runs first */
     bool shows_error;              /* a dump, a restore or a pair: its error is quoted */
     char *secrets;                 /* of a release step, whose commit is not applied; or NULL */
@@ -65,6 +66,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
         mono_t at;
     } search;
     struct memory_kills kills;
+    struct container_network network;
     struct run *next;
 };
 
@@ -127,6 +129,17 @@ void uv_instances_found(void *instances, enum os_shim_found kind, const struct s
 int instance_enter(struct uv_instances *instances, const char *name, const char *const *command,
                    struct os_cgroup_place *place, struct os_enter *enter, struct err *err);
 
+/* The owner of the folder of @process, who is its user, also after a restart of the agent. */
+bool instance_find_owner(const struct uv_instances *instances, const char *process,
+                         struct stat *info);
+
+/* uv_instances_network.c: gives @run, which has its ports, the network of its image. Errors:
+ * ERR_IO, ERR_FULL, ERR_LIMIT, ERR_NOMEM. */
+int uv_instances_connect_image(struct run *run, const struct effect_start *effect,
+                               struct instance_spec *spec, struct err *err);
+void instance_find_network(struct run *run, const struct shim_record *record); /* after a restart */
+uint16_t instance_find_inside_port(const struct run *run, uint16_t given);     /* else @given */
+
 /* uv_instances_hook.c */
 void instance_hooks_close(struct uv_instances *instances); /* kills them, and posts nothing */
 /* If the shim's @record says that "follow" has failed, replaces it by the hook's last line. */
@@ -155,11 +168,9 @@ void uv_instances_failed(struct run *run, int errnum, const char *reason);
  * ERR_FULL, ERR_EXISTS, ERR_IO, ERR_NOMEM. */
 int uv_instances_ports(struct run *run, const struct desired_workload *workload,
                        struct shim_spec *spec, struct err *err);
-/* Lets a pushed app bind a declared port although it was given another. */
+/* Lets a pushed app bind a declared port although it was given another. Any other process
+ * loses the redirects of an earlier one. */
 void uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload);
-/* Redirects the ports and the localhost of an image that has the user @uid. Errors: ERR_IO. */
-int uv_instances_redirect_image(const struct run *run, const struct effect_start *effect,
-                                uint32_t uid, struct err *err);
 /* Calls the .admit of the configuration. */
 int uv_instances_admit(const struct run *run, const struct desired *desired,
                        const struct desired_workload *workload, struct err *err);

@@ -14,7 +14,6 @@
 #define SEARCH_MS 1000         /* between two looks at a program that fails its probe */
 #define IDLE_US_PER_MS 30      /* a program that uses less than 3 % of a core is not starting, */
 #define COMPUTES_US_PER_MS 200 /* and one that uses 20 % does more than answer its probes */
-#define FIRST_EPHEMERAL_PORT 32768
 
 static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason,
                        struct probe_refusal refusal)
@@ -60,7 +59,7 @@ static void probe_done(void *context, bool success, const char *reason,
  * looks for a port that it has opened instead. */
 static void examine_program(struct run *run, bool is_only_port, mono_t now)
 {
-    uint16_t given = run->known.ports[0].port;
+    uint16_t given = instance_find_inside_port(run, run->known.ports[0].port);
     struct os_listener found = os_port_find_listener(run->pid, run->is_image, given);
     const struct port_search before = run->search;
     bool has_span = !mono_is_zero(before.at) && found.cpu_us >= before.cpu_us;
@@ -71,10 +70,7 @@ static void examine_program(struct run *run, bool is_only_port, mono_t now)
     /* A program that waits for a slow card, or for its turn on a core, uses little time itself. */
     run->search.is_computing =
         has_span && (used_us >= span_ms * COMPUTES_US_PER_MS || (found.is_busy && before.was_busy));
-    if (!is_only_port || found.port == given || os_port_served(given))
-        return;
-    /* The kernel has replaced a low port of IPv6, and its number is lost (os_port_redirect.c). */
-    if (run->is_image && found.port >= FIRST_EPHEMERAL_PORT)
+    if (!is_only_port || found.port == given || os_port_served(run->pid, given))
         return;
     run->search.other_port = found.port;
     run->search.is_other_local = found.is_loopback;
@@ -131,9 +127,8 @@ static bool probes_only_port(const struct run *run, const struct effect_probe *e
            run->known.ports[0].port == effect->target.port;
 }
 
-/* Who owns the instance's folder is its user (instance_spec.c), also after a restart of the agent.
- */
-static bool find_owner(const struct uv_instances *instances, const char *process, struct stat *info)
+bool instance_find_owner(const struct uv_instances *instances, const char *process,
+                         struct stat *info)
 {
     char path[PATH_SIZE], name[INSTANCE_MAX];
     int n;
@@ -149,7 +144,7 @@ int instance_enter(struct uv_instances *instances, const char *name, const char 
     const struct run *run = uv_instances_run(instances, name);
     struct stat info;
 
-    if (run == NULL || run->pid == 0 || !find_owner(instances, name, &info))
+    if (run == NULL || run->pid == 0 || !instance_find_owner(instances, name, &info))
         return err_set(err, ERR_NOTFOUND, "the instance is gone");
     os_cgroup_places(instances->keeper.cgroup, run->name, place);
     if (id_block_has(info.st_uid))

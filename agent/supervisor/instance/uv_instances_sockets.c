@@ -91,18 +91,30 @@ static bool was_given(const struct run *run, uint16_t port)
     return false;
 }
 
+/* @ports are those of the Pi. @run may be NULL. */
+static enum os_port_use find_use(const struct run *run, struct os_ports *ports, uint16_t port)
+{
+    if (!was_given(run, port) || !run->is_image)
+        return os_port_find_use(ports, port);
+    if (run->pid <= 0)
+        return OS_PORT_UNUSED;
+    return os_port_find_use(&(struct os_ports){.process = run->pid},
+                            instance_find_inside_port(run, port));
+}
+
 static void answer_port(struct uv_instances *instances, struct os_ports *ports,
                         const struct effect_port *effect)
 {
     struct addr address = listen_address(instances, effect->workload);
     struct node_event event = {.type = NODE_PORT,
                                .port = {.instance = effect->instance, .port = effect->port}};
+    const struct run *run = uv_instances_run(instances, effect->instance);
 
-    event.port.free = was_given(uv_instances_run(instances, effect->instance), effect->port)
-                          ? os_port_find_use(ports, effect->port) == OS_PORT_UNUSED
+    event.port.free = was_given(run, effect->port)
+                          ? find_use(run, ports, effect->port) == OS_PORT_UNUSED
                           : can_have(instances, effect->workload, effect->port, &address);
     event.port.loopback =
-        !event.port.free && os_port_find_use(ports, effect->port) == OS_PORT_LOOPBACK;
+        !event.port.free && find_use(run, ports, effect->port) == OS_PORT_LOOPBACK;
     instances->post.event(instances->post.context, &event);
 }
 
@@ -159,7 +171,7 @@ void uv_instances_redirect_ports(const struct run *run, const struct desired_wor
 {
     const struct uv_instances_config *config = &run->owner->config;
     /* Another manifest may rely on its port to keep a second process away from its files. */
-    bool is_pushed = result_find_writable(workload) != NULL;
+    bool is_pushed = workload->image == NULL && result_find_writable(workload) != NULL;
     struct os_port_redirects redirects = {0};
     char warning[2 * ERR_TEXT_MAX];
     struct err err;

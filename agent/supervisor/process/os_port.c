@@ -17,6 +17,7 @@
 
 #define SESSION_SOCKETS_MAX 256 /* further sockets of a session are not looked at */
 #define ANCESTORS_MAX 16
+#define LIST_PATH_MAX 32
 #define SOCKET_LINK "socket:[" /* a link in /proc/PID/fd; the inode follows */
 
 /* Connections of a former listener, in TIME_WAIT, do not matter: servers set SO_REUSEADDR. With it
@@ -107,6 +108,14 @@ static bool has_port(const uint8_t *set, uint16_t port)
     return (set[port / 8] >> (port % 8) & 1) != 0;
 }
 
+/* Each network has its own lists. @process 0 is the caller. */
+static const char *name_list(pid_t process, const char *list, char path[LIST_PATH_MAX])
+{
+    snprintf(path, LIST_PATH_MAX, "/proc/%d/net/%s", (int)(process != 0 ? process : getpid()),
+             list);
+    return path;
+}
+
 /* The lines of @path are "N: ADDRESS:PORT ADDRESS:PORT STATE ...", in hexadecimal (proc(5)). A
  * socket that is not connected has the remote port 0. */
 static void read_list(struct os_ports *ports, const char *path)
@@ -134,19 +143,19 @@ static void read_list(struct os_ports *ports, const char *path)
 
 enum os_port_use os_port_find_use(struct os_ports *ports, uint16_t port)
 {
-    static const char *const lists[] = {"/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp",
-                                        "/proc/net/udp6"};
+    static const char *const lists[] = {"tcp", "tcp6", "udp", "udp6"};
+    char path[LIST_PATH_MAX];
 
     while (!has_port(ports->reachable, port) && ports->lists_read < sizeof lists / sizeof lists[0])
-        read_list(ports, lists[ports->lists_read++]);
+        read_list(ports, name_list(ports->process, lists[ports->lists_read++], path));
     if (has_port(ports->reachable, port))
         return OS_PORT_REACHABLE;
     return has_port(ports->loopback, port) ? OS_PORT_LOOPBACK : OS_PORT_UNUSED;
 }
 
-bool os_port_served(uint16_t port)
+bool os_port_served(pid_t process, uint16_t port)
 {
-    struct os_ports ports = {0};
+    struct os_ports ports = {.process = process};
 
     return os_port_find_use(&ports, port) != OS_PORT_UNUSED;
 }
@@ -253,10 +262,11 @@ struct os_listener os_port_find_listener(pid_t session, bool is_image, uint16_t 
 {
     struct session_sockets sockets = {0};
     struct os_listener best = {0};
+    char path[LIST_PATH_MAX];
 
     list_sockets(&sockets, session, is_image);
-    choose_listener("/proc/net/tcp", &sockets, wanted, &best);
-    choose_listener("/proc/net/tcp6", &sockets, wanted, &best);
+    choose_listener(name_list(session, "tcp", path), &sockets, wanted, &best);
+    choose_listener(name_list(session, "tcp6", path), &sockets, wanted, &best);
     best.is_busy = sockets.is_busy;
     best.cpu_us = sockets.cpu_us;
     return best;

@@ -28,13 +28,14 @@ int os_port_pick(uint16_t declared, unsigned protocols, const struct addr *addre
 bool os_port_free(uint16_t port, unsigned protocols, const struct addr *address,
                   const uint16_t *exclude, size_t exclude_count);
 
-/* Whether a TCP socket listens on @port, or a UDP socket is bound to it, at any address. Unlike
- * os_port_free, it cannot disturb a program that is about to bind. */
-bool os_port_served(uint16_t port);
+/* Whether a TCP socket listens on @port, or a UDP socket is bound to it, at any address in the
+ * network of @process. Unlike os_port_free, it cannot disturb a program that is about to bind. */
+bool os_port_served(pid_t process, uint16_t port);
 
 /* The served ports, for a round of questions. It starts as {0}, and reads each of the kernel's
  * lists at most once. */
 struct os_ports {
+    pid_t process; /* whose network is meant; 0: the caller's */
     size_t lists_read;
     uint8_t reachable[(UINT16_MAX + 1) / 8], loopback[(UINT16_MAX + 1) / 8]; /* a bit for each */
 };

@@ -35,6 +35,8 @@ struct shim {
     int preparing;     /* while the hook is the child of os_prepare.c, its socket; else -1 */
     int overlay_locks; /* agent/supervisor/overlay/os_locks.h; -1: it has no overlay */
     int outer_mounts;  /* the mount namespace that it has left for the overlay's; -1: none */
+    int holder;        /* the socket of the program spec->network; -1: there is none */
+    int network, outer_network; /* the namespace that it has sent, and the Pi's; -1: none yet */
     bool asked_to_stop;
     int stop_signal;
     int64_t stop_timeout_ms;
@@ -67,6 +69,16 @@ int life_start_hook(struct shim *s, enum life_phase phase, const struct shim_hoo
 int life_start_main(struct shim *s, struct err *err);
 int life_start_prepared(struct shim *s, struct err *err); /* when the preparing child has ended */
 void life_forget_spec(struct shim *s);
+
+/* ---- os_network.c; each does nothing without spec->network. Errors: ERR_IO. ---- */
+
+/* Call it before the shim becomes a subreaper, because the holder must outlive each phase. */
+int life_start_network(struct shim *s, struct err *err);
+int life_take_network(struct shim *s, struct err *err); /* once s->holder is readable */
+
+/* A process that is started between these two is in the container's network. */
+int life_enter_network(const struct shim *s, struct err *err);
+void life_leave_network(const struct shim *s);
 
 /* ---- os_prepare.c ---- */
 

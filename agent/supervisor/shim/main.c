@@ -108,6 +108,8 @@ static int begin(struct shim *s, const struct shim_spec *spec, struct err *err)
         return ERR_BUSY;
     }
     if (rc == ERR_NONE)
+        rc = life_start_network(s, err);
+    if (rc == ERR_NONE)
         rc = open_signals(s, err);
     if (rc == ERR_NONE)
         rc = shim_log_open(&s->log, spec, err);
@@ -175,6 +177,7 @@ int main(int argc, char **argv)
     shim.preparing = -1;
     shim.overlay_locks = -1;
     shim.outer_mounts = -1;
+    shim.holder = shim.network = shim.outer_network = -1;
     shim.clients.listener = -1;
     shim.output.fd = -1;
     shim.error.fd = -1;
@@ -191,6 +194,8 @@ int main(int argc, char **argv)
         shim.record.generation = spec.generation;
         if (spec.note != NULL)
             snprintf(shim.record.note, sizeof shim.record.note, "%s", spec.note);
+        if (spec.network_note != NULL)
+            snprintf(shim.record.network, sizeof shim.record.network, "%s", spec.network_note);
         shim.record.deadline_ms = spec.deadline_ms;
         shim.clients.sockets = spec.listen;
         shim.stop_signal = spec.stop_signal;

@@ -51,7 +51,10 @@ static int start(struct shim *s, const char *const *argv, pid_t *pid, struct err
     if (rc == ERR_NONE)
         rc = open_pipe(&s->error.fd, &error, err);
     if (rc == ERR_NONE)
+        rc = life_enter_network(s, err);
+    if (rc == ERR_NONE)
         rc = shim_process_start(s->spec, argv, output, error, pid, &s->record.errnum, err);
+    life_leave_network(s);
     close_fd(&output);
     close_fd(&error);
     return rc;
@@ -116,14 +119,16 @@ int life_start_prepared(struct shim *s, struct err *err)
 {
     int rc = life_end_preparing(s, err);
 
+    if (rc == ERR_NONE)
+        rc = life_take_network(s, err);
     return rc == ERR_NONE ? start_first(s, err) : rc;
 }
 
 int life_begin(struct shim *s, struct err *err)
 {
     const struct shim_spec *spec = s->spec;
-    bool needs_preparation =
-        spec->give != NULL || spec->on_disk[0] != NULL || spec->sandbox.overlay.build != NULL;
+    bool needs_preparation = spec->give != NULL || spec->on_disk[0] != NULL ||
+                             spec->sandbox.overlay.build != NULL || s->holder >= 0;
     int rc = host_folders_check(&spec->sandbox, err);
 
     if (rc == ERR_NONE)

@@ -22,7 +22,7 @@
 #define KILL_AGAIN_MAX_MS 2000 /* the longest pause between two SIGKILL to everything */
 #define RECORD_AGAIN_MS 5000   /* between attempts to write the exit record */
 
-enum { POLL_SIGNAL, POLL_TIMER, POLL_LISTENER, POLL_OUTPUT, POLL_ERROR, POLL_CLIENTS };
+enum { POLL_SIGNAL, POLL_TIMER, POLL_LISTENER, POLL_OUTPUT, POLL_ERROR, POLL_HOLDER, POLL_CLIENTS };
 
 /* ---- time ---- */
 
@@ -390,6 +390,13 @@ static void on_request(struct shim *s, size_t client)
     shim_clients_push(&s->clients, &s->record);
 }
 
+/* Without its name server a container would half work, so it fails and is started again. */
+static void on_holder_ended(struct shim *s)
+{
+    shim_log_say(&s->log, "the process that holds its network has ended, so it is killed");
+    kill_all(s, os_clock_now().ms);
+}
+
 static void serve(struct shim *s)
 {
     struct pollfd fds[POLL_CLIENTS + SHIM_CLIENTS_MAX] = {
@@ -398,6 +405,7 @@ static void serve(struct shim *s)
         [POLL_LISTENER] = {.fd = s->clients.listener, .events = POLLIN},
         [POLL_OUTPUT] = {.fd = s->output.fd, .events = POLLIN},
         [POLL_ERROR] = {.fd = s->error.fd, .events = POLLIN},
+        [POLL_HOLDER] = {.fd = is_main_alive(s) && !s->killing ? s->holder : -1, .events = POLLIN},
     };
     size_t clients = s->clients.count;
 
@@ -408,6 +416,8 @@ static void serve(struct shim *s)
         return;
     if (fds[POLL_TIMER].revents != 0)
         on_time(s);
+    if (fds[POLL_HOLDER].revents != 0)
+        on_holder_ended(s);
     if (fds[POLL_OUTPUT].revents != 0)
         shim_log_take(&s->log, &s->output);
     if (fds[POLL_ERROR].revents != 0)

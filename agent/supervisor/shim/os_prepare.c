@@ -2,6 +2,7 @@
  * a writable build. Either can take minutes on an SD card. A child does the work, so that the shim
  * can answer a stop and extend its lease meanwhile. */
 #include <errno.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -80,11 +81,11 @@ static int prepare(const struct shim_spec *spec, int locks, struct preparation *
     return os_overlay_acquire(&spec->sandbox.overlay, locks, &result->overlay, err);
 }
 
-/* It must not keep the shim's lock and sockets. Its two descriptors take the place of the standard
+/* It must not keep the shim's lock and sockets. Its descriptors take the place of the standard
  * ones, which it does not use. */
 __attribute__((noreturn)) static void run_child(const struct shim *s, int socket)
 {
-    enum { FD_LOCKS, FD_RESULT };
+    enum { FD_LOCKS, FD_RESULT, FD_HOLDER };
     struct preparation result = {.overlay.mounts = -1};
     sigset_t none;
 
@@ -92,10 +93,13 @@ __attribute__((noreturn)) static void run_child(const struct shim *s, int socket
     sigprocmask(SIG_SETMASK, &none, NULL);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (dup2(socket, FD_RESULT) < 0 ||
-        (s->overlay_locks >= 0 && dup2(s->overlay_locks, FD_LOCKS) < 0))
+        (s->overlay_locks >= 0 && dup2(s->overlay_locks, FD_LOCKS) < 0) ||
+        (s->holder >= 0 && dup2(s->holder, FD_HOLDER) < 0))
         _exit(0);
     close_range(3, ~0U, 0);
     result.err.code = prepare(s->spec, s->overlay_locks >= 0 ? FD_LOCKS : -1, &result);
+    if (s->holder >= 0) /* the network is built meanwhile */
+        (void)poll(&(struct pollfd){FD_HOLDER, .events = POLLIN}, 1, -1);
     (void)shim_message_send(FD_RESULT, (const char *)&result, sizeof result, &result.overlay.mounts,
                             result.overlay.mounts >= 0 ? 1 : 0);
     _exit(0);

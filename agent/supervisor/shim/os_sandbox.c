@@ -246,6 +246,8 @@ int sandbox_mount(const struct shim_sandbox *s, bool is_workload)
         host_folders_detach(s, &given) != 0 || ignore_setuid(&writable) != 0 ||
         hide_neighbours(s) != 0)
         return -1;
+    if (s->own_sysfs) /* best effort: most programs ask netlink */
+        (void)mount("sysfs", "/sys", "sysfs", INERT, NULL);
     if (s->private_tmp && mount_tmp(s->tmp_bytes) != 0)
         return -1;
     if (s->private_tmp) {

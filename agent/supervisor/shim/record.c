@@ -33,6 +33,7 @@ static const struct shim_field record_fields[] = {
     {RECORD(instance), .type = SHIM_CHARS, .max = INSTANCE_MAX},
     {RECORD(generation), .type = SHIM_U64},
     {RECORD(note), .type = SHIM_CHARS, .max = SHIM_NOTE_MAX},
+    {RECORD(network), .type = SHIM_CHARS, .max = SHIM_NETWORK_NOTE_MAX},
     {RECORD(state), .type = SHIM_ENUM, .names = states, .max = SHIM_STATES},
     {RECORD(shim_pid), .type = SHIM_INT, .min = INT32_MIN},
     {RECORD(pid), .type = SHIM_INT, .min = INT32_MIN},

@@ -53,6 +53,8 @@
 #define SHIM_ON_DISK_MAX 2           /* folders of its own that are on a disk */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
 #define SHIM_RUNNER_MAX 40           /* words before the command of an image */
+#define SHIM_NETWORK_ARGS_MAX 16     /* words of the program that holds a network */
+#define SHIM_NETWORK_NOTE_MAX 128    /* bytes, terminating zero included */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
 #define SHIM_RECORD_MAX 2048         /* bytes of a record */
 #define SHIM_REQUEST_MAX 256         /* bytes of a request */
@@ -86,6 +88,7 @@ struct shim_hook {
 /* What a workload may do. All zero: whatever its user may. Anything else needs root. */
 struct shim_sandbox {
     bool private_tmp;    /* /tmp, /var/tmp and /dev/shm of its own, in memory */
+    bool own_sysfs;      /* /sys lists the interfaces of its own network */
     bool read_only;      /* every file system, but for @paths and its private tmp */
     bool bound;          /* gives up all capabilities but @capabilities, for ever */
     uint64_t tmp_bytes;  /* size of each private tmp folder; 0: half of the memory */
@@ -143,6 +146,11 @@ struct shim_spec {
     int stop_signal; /* for SIGTERM to the shim, and for what the main process leaves */
     int64_t stop_timeout_ms;
     int64_t deadline_ms;                 /* CLOCK_BOOTTIME: kill everything then; 0: never */
+    /* A program that runs beside the shim, with a socket to it as its standard input. Its one
+     * message has the network namespace for all processes, and further descriptors to keep open; or
+     * else the reason for its failure. If it ends, the workload is killed. */
+    const char *network[SHIM_NETWORK_ARGS_MAX + 1];
+    const char *network_note;                /* as @note */
     const char *runner[SHIM_RUNNER_MAX + 1]; /* words that go before argv, and before each hook */
     const char *argv[SHIM_ARGS_MAX + 1]; /* argv[0] without '/' is searched in env's PATH */
     const char *env[SHIM_ENV_MAX + 1];   /* "NAME=value", the whole environment but SHIM_MARK */
@@ -185,6 +193,7 @@ struct shim_record {
     char instance[INSTANCE_MAX];
     uint64_t generation;
     char note[SHIM_NOTE_MAX];
+    char network[SHIM_NETWORK_NOTE_MAX]; /* the specification's network_note */
     enum shim_state state;
     int32_t shim_pid;
     int32_t pid;             /* of the main process, session and process group; 0 before it is */

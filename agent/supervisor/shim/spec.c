@@ -28,6 +28,7 @@ static const struct shim_field fields[] = {
     {"cgroup", SHIM_STRINGS, .offset = AT(cgroups), .max = SHIM_CGROUPS_MAX},
     {"private_tmp", SHIM_BOOL, .offset = AT(sandbox.private_tmp)},
     {"tmp_bytes", SHIM_U64, .offset = AT(sandbox.tmp_bytes)},
+    {"own_sysfs", SHIM_BOOL, .offset = AT(sandbox.own_sysfs)},
     {"read_only", SHIM_BOOL, .offset = AT(sandbox.read_only)},
     {"bound", SHIM_BOOL, .offset = AT(sandbox.bound)},
     {"capability", SHIM_U64, .offset = AT(sandbox.capability)},
@@ -68,6 +69,8 @@ static const struct shim_field fields[] = {
     {"stop_signal", SHIM_INT, .offset = AT(stop_signal), .max = 64},
     {"stop_timeout_ms", SHIM_I64, .offset = AT(stop_timeout_ms), .max = SHIM_TIMEOUT_MAX_MS},
     {"deadline_ms", SHIM_I64, .offset = AT(deadline_ms)},
+    {"network", SHIM_STRINGS, .offset = AT(network), .max = SHIM_NETWORK_ARGS_MAX},
+    {"network_note", SHIM_STRING, .offset = AT(network_note)},
     {"runner", SHIM_STRINGS, .offset = AT(runner), .max = SHIM_RUNNER_MAX},
     {"arg", SHIM_STRINGS, .offset = AT(argv), .max = SHIM_ARGS_MAX},
     {"env", SHIM_STRINGS, .offset = AT(env), .max = SHIM_ENV_MAX},
@@ -176,6 +179,8 @@ static size_t count_values(const struct shim_spec *s, const struct shim_field *f
     case AT(sandbox.folder_uid):
     case AT(sandbox.folder_gid):
         return s->sandbox.folders[0] != NULL;
+    case AT(sandbox.own_sysfs):
+        return s->sandbox.own_sysfs;
     case AT(is_attached):
         return s->is_attached;
     case AT(sandbox.overlay.is_job):

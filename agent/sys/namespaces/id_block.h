@@ -14,7 +14,7 @@
 #define ID_BLOCK_LAST (ID_BLOCK_FIRST + ID_BLOCK_COUNT * ID_BLOCK_SIZE - 1)
 #define ID_BLOCK_MASK "0xffff0000"
 
-/* Each block has 256 loopback addresses of this network. */
+/* The containers that Covey 0.7 has started have their localhost here. Each block has a /24. */
 #define ID_BLOCK_NETWORK "127.64.0.0/13"
 #define ID_BLOCK_NETWORK_FIRST UINT32_C(0x7f400000)
 

@@ -133,6 +133,8 @@ static const struct example examples[] = {
     {"PoolOutsideNetwork", STATUS_FAILED,
      .trouble = {"network", "pi2", .value.what = "is outside"}},
     {"CardReplaced", STATUS_FAILED, .trouble = {"replaced", "pi2", .value.what = "was replaced"}},
+    {"FirewallBlocksContainers", STATUS_DEGRADED,
+     .trouble = {"firewall", "pi2", .value.what = "a firewall drops"}},
     {"IsolationNotEnforced", STATUS_OK,
      .trouble = {"unenforced/network", "pi2", .value.what = "no nft"}},
     {"DiskFull", STATUS_DEGRADED, .trouble = {"disk", "pi2", .value.what = "it is full: lost"}},

@@ -77,7 +77,7 @@ static bool take_set(const char **at, const struct run *run)
 
     for (unsigned set = 0; set < POLICY_SETS; set++) {
         const struct policy_element key = {p->uid, addr_ipv4_number(&p->to), p->to.port, p->udp,
-                                           (uint8_t)set};
+                                           .set = (uint8_t)set};
 
         if (take(at, policy_set_types[set].name) && take(at, " "))
             return (p->to.family == 4 || !policy_set_types[set].has_ip) &&

@@ -284,11 +284,13 @@ static void check_all(const struct world *world)
     for (size_t i = 0; i < world->elements.count; i++) {
         const struct policy_element *element = &world->elements.items[i];
         struct policy_element decoded;
-        uint8_t key[POLICY_KEY_MAX];
+        uint8_t key[POLICY_KEY_MAX], value[POLICY_VALUE_BYTES];
 
         policy_element_encode(element, key);
-        decoded = policy_element_decode(element->set, key);
-        assert_memory_equal(element, &decoded, sizeof decoded);
+        policy_element_encode_value(element, value);
+        decoded = policy_element_decode(element->set, key, value);
+        assert_memory_equal(element, &decoded, offsetof(struct policy_element, to_port));
+        assert_true(decoded.to_port == element->to_port && decoded.to_ip == element->to_ip);
     }
 }
 

@@ -294,6 +294,12 @@ static void put_frontend(struct text *out, const struct proxy_plan *plan, const 
                          int port)
 {
     text_put(out, "frontend %s from base\n    bind 127.0.0.1:%d transparent\n", name, port);
+    /* A container is a client with the address that it has asked, as each program of the Pi is. */
+    if (plan->has_images)
+        text_put(out,
+                 "    bind " PROXY_CONTAINERS_ADDRESS ":%d transparent name containers\n"
+                 "    tcp-request connection set-src dst if { so_name containers }\n",
+                 port);
     proxy_policies_put_proxies(plan, out);
     text_put(out, limit, POLICY_CLIENT_MAX, PROXY_LOCAL_CONNECTIONS_MAX);
 }
@@ -310,6 +316,12 @@ static void put_names_frontend(struct text *out, const struct proxy_plan *plan)
         text_put(out,
                  "    bind 127.0.0.1:%d transparent ssl crt-list %s alpn h2,http/1.1 strict-sni\n",
                  tls_ports[i], proxy_file_name((enum proxy_file)(PROXY_FILE_TLS + i)));
+    if (proxy_policies_have_certificate(plan) && plan->has_images)
+        text_put(out,
+                 "    bind " PROXY_CONTAINERS_ADDRESS
+                 ":%d transparent name containers ssl crt-list %s alpn h2,http/1.1 strict-sni\n",
+                 PROXY_PORT_TLS,
+                 proxy_file_name((enum proxy_file)(PROXY_FILE_TLS + PROXY_FOR_HOME)));
     text_put(out, "%s%s%s", http, only_websockets, drop_upgrade);
     proxy_hosts_put_rules(plan, out);
     proxy_policies_put_client(out);

@@ -9,6 +9,8 @@
 #include "proto/base/text.h"
 
 /* HAProxy's ports on 127.0.0.1. The nftables rules of rules.h redirect packets to them. */
+/* The rules lead containers to this address, and all other clients to 127.0.0.1. */
+#define PROXY_CONTAINERS_ADDRESS "127.0.0.2"
 #define PROXY_PORT_NAMES 15000 /* local programs, such as a tunnel, may connect directly */
 #define PROXY_PORT_TCP 15001
 #define PROXY_PORT_HTTP 15002

@@ -451,6 +451,8 @@ int proxy_plan_make(const struct proxy_view *view, struct proxy_plan *plan)
         if (view->vips[i].family == 4)
             plan->vips[plan->vip_count++] =
                 (struct proxy_vip){view->vips[i], &view->desired->vips[i]};
+    for (size_t i = 0; i < view->desired->workload_count; i++)
+        plan->has_images |= view->desired->workloads[i].image != NULL;
     add_ports(view, plan);
     add_vip_ports(view, plan);
     add_published_ports(view, plan);

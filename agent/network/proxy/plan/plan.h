@@ -9,6 +9,7 @@
 #include "agent/desired/desired.h"
 #include "agent/desired/policy/home.h"
 #include "agent/desired/tunnels.h"
+#include "agent/network/container/network.h"
 #include "agent/network/proxy/plan/access.h"
 
 #define PROXY_NAME_MAX (2 * NODE_NAME_MAX + 8) /* "rest-api.http", "NAMESPACE.SERVICE.65535" */
@@ -71,7 +72,8 @@ struct proxy_plan {
     size_t listener_count;
     struct proxy_name *names; /* sorted by route, then as its hosts are written */
     size_t name_count;
-    bool ingress; /* the k3s ingress gets all other host names */
+    bool ingress;    /* the k3s ingress gets all other host names */
+    bool has_images; /* some workload has one */
     /* The caller sets these after proxy_plan_make. They are borrowed. */
     const struct proxy_policy *policies; /* of all Routes that have one */
     size_t policy_count;
@@ -79,6 +81,8 @@ struct proxy_plan {
     size_t proxy_count;
     const struct replica *unready; /* the replicas that are known not to be ready */
     size_t unready_count;
+    const struct container_network *containers; /* of this node */
+    size_t container_count;
     struct home home;
     struct tunnels tunnels; /* the plan owns these */
 };

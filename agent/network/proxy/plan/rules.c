@@ -28,6 +28,7 @@ const char proxy_rules_lock[] =
     "add rule " LOCK " in tcp dport @ports goto check\n"
     "add rule " LOCK " in udp dport @udp_ports goto check\n"
     "add rule " LOCK " check iifname lo accept\n"
+    "add rule " LOCK " check iifname " CONTAINER_LINKS " accept\n" /* the policy judges those */
     "add rule " LOCK " check meta mark and " PROXY_MARK " != 0 accept\n"
     "add rule " LOCK " check ip saddr @machines accept\n"
     "add rule " LOCK " check fib daddr type local meta l4proto tcp reject with tcp reset\n"
@@ -67,7 +68,7 @@ enum frontend { TO_NAMES, TO_TLS, TO_HTTP, TO_TCP, TO_DETECT, TO_INTERNET_TLS, T
 /* Every incoming packet passes "steer", so that chain does a single lookup. If no socket is
  * listening, "tproxy" lets the packet continue. */
 static const char frontend_rule[] =
-    "add rule " TABLE " %s meta l4proto tcp fib daddr type local notrack tproxy ip to 127.0.0.1:%d "
+    "add rule " TABLE " %s %smeta l4proto tcp fib daddr type local notrack tproxy ip to %s:%d "
     "meta mark set meta mark or " PROXY_MARK " accept\n";
 
 static void put_listener(struct text *sets, struct text *map, const struct addr *at,
@@ -118,8 +119,16 @@ static void put_frontends(const struct proxy_plan *plan, struct text *script)
     addr_format_ip(&plan->home.router, router);
     if (plan->home.router.family != 0)
         text_put(script, "%s%s goto to_internet_tls\n", rule, router);
-    for (size_t i = 0; i < sizeof frontends / sizeof frontends[0]; i++)
-        text_put(script, frontend_rule, frontends[i].name, frontends[i].port);
+    for (size_t i = 0; i < sizeof frontends / sizeof frontends[0]; i++) {
+        const char *name = frontends[i].name;
+
+        if (plan->has_images)
+            text_put(script, frontend_rule, name, "iifname " CONTAINER_LINKS " ",
+                     PROXY_CONTAINERS_ADDRESS, frontends[i].port);
+        text_put(script, frontend_rule, name,
+                 plan->has_images ? "iifname != " CONTAINER_LINKS " " : "", "127.0.0.1",
+                 frontends[i].port);
+    }
 }
 
 void proxy_rules_drain(const struct addr *vips, size_t count, struct text *script)

@@ -22,11 +22,13 @@ static const char chains[] =
     "add rule " TABLE " in " TO_SERVICE "\n"
     "add rule " TABLE " own " TO_SERVICE "\n"
     "add rule " TABLE " out meta mark and " PROXY_MARK " != 0 ct status dnat oifname != lo "
+    "oifname != " CONTAINER_LINKS " "
     "masquerade\n";
 
 static const char no_routing[] =
     "add chain " TABLE " transit { type filter hook forward priority 0; }\n"
     "add rule " TABLE " transit ct status dnat accept\n"
+    "add rule " TABLE " transit oifname " CONTAINER_LINKS " accept\n"
     "add rule " TABLE " transit meta nfproto ipv4 iifname \"%s\" drop\n";
 
 static unsigned count_used(const struct addr *slots, uint8_t count)
@@ -38,8 +40,18 @@ static unsigned count_used(const struct addr *slots, uint8_t count)
     return used;
 }
 
+/* A datagram is translated only once, so it goes straight to a local container. */
+static struct addr find_target(const struct proxy_plan *plan, const struct addr *slot, bool is_here)
+{
+    struct addr inside =
+        container_follow_port(plan->containers, plan->container_count, slot->port, true);
+
+    return is_here && inside.family != 0 ? inside : *slot;
+}
+
 /* Of n endpoints the first takes one flow in n, the second one in n - 1 of the rest, and so on. */
-static void put_service(struct text *rules, size_t index, const struct proxy_row *row)
+static void put_service(const struct proxy_plan *plan, struct text *rules, size_t index,
+                        const struct proxy_row *row)
 {
     const struct addr *slots = count_used(row->here, row->slots) > 0 ? row->here : row->remote;
     unsigned left = count_used(slots, row->slots);
@@ -47,9 +59,12 @@ static void put_service(struct text *rules, size_t index, const struct proxy_row
 
     text_put(rules, "add chain " TABLE " service%zu\n", index);
     for (uint8_t i = 0; i < row->slots; i++) {
+        struct addr target;
+
         if (slots[i].family == 0)
             continue;
-        addr_format(&slots[i], to);
+        target = find_target(plan, &slots[i], slots == row->here);
+        addr_format(&target, to);
         text_put(rules, "add rule " TABLE " service%zu meta l4proto udp ", index);
         if (left > 1)
             text_put(rules, "numgen random mod %u == 0 ", left);
@@ -58,8 +73,8 @@ static void put_service(struct text *rules, size_t index, const struct proxy_row
     }
 }
 
-static void add_listener(struct proxy_udp *udp, const struct proxy_listener *listener,
-                         const struct proxy_row *row)
+static void add_listener(const struct proxy_plan *plan, struct proxy_udp *udp,
+                         const struct proxy_listener *listener, const struct proxy_row *row)
 {
     size_t first = udp->target_count;
     unsigned port = listener->at.port;
@@ -68,7 +83,8 @@ static void add_listener(struct proxy_udp *udp, const struct proxy_listener *lis
     for (unsigned i = 0; i < 2U * row->slots; i++) {
         const struct addr *to = proxy_row_slot(row, i);
         if (to->family != 0)
-            udp->targets[udp->target_count++] = (struct proxy_udp_target){listener->at, *to};
+            udp->targets[udp->target_count++] =
+                (struct proxy_udp_target){listener->at, find_target(plan, to, i < row->slots)};
     }
     if (udp->target_count == first) {
         udp->targets[udp->target_count++].at = listener->at;
@@ -101,10 +117,10 @@ int proxy_udp_make(const struct proxy_plan *plan, const struct proxy_slots *slot
         text_put(&udp->rules, no_routing, interface);
     for (size_t i = 0; i < slots->count; i++)
         if (slots->rows[i].udp)
-            put_service(&udp->rules, i, &slots->rows[i]);
+            put_service(plan, &udp->rules, i, &slots->rows[i]);
     for (size_t i = 0; i < plan->listener_count; i++)
         if (slots->rows[plan->listeners[i].service].udp)
-            add_listener(udp, &plan->listeners[i], &slots->rows[plan->listeners[i].service]);
+            add_listener(plan, udp, &plan->listeners[i], &slots->rows[plan->listeners[i].service]);
     return udp->rules.failed ? ERR_NOMEM : ERR_NONE;
 }
 

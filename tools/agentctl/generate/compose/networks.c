@@ -1,4 +1,5 @@
-/* What a service asks of its network. All containers have the Pi's, with its name servers. */
+/* What a service asks of its network. All containers of an app share one, and ask the Pi's name
+ * servers. */
 #include <string.h>
 
 #include "agent/desired/image/dockerfile.h"

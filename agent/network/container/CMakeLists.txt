@@ -1,0 +1,1 @@
+covey_layer(container LINKS covey_net covey_shim resolv)

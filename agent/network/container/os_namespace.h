@@ -1,0 +1,37 @@
+/* Builds the network namespace of a container, and the veth pair that leads to it. It needs root,
+ * and runs ip and nft. */
+#ifndef COVEY_CONTAINER_OS_NAMESPACE_H
+#define COVEY_CONTAINER_OS_NAMESPACE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/err.h"
+
+/* The descriptors of a network. It exists while a process has the first. */
+enum namespace_part {
+    NAMESPACE_ITSELF,
+    NAMESPACE_GUARD, /* agent/network/net/os_guard.h */
+    NAMESPACE_DNS_UDP,
+    NAMESPACE_DNS_TCP,
+    NAMESPACE_PARTS
+};
+
+struct namespace_order {
+    uint32_t address;
+    /* The ports of its localhost that lead to the Pi, such as "tcp 5432", one on each line. */
+    const char *links;
+    bool replaces_links;   /* else they are added to those of the other processes */
+    uint32_t localhost_is; /* another container, to which all TCP for localhost goes; or 0 */
+};
+
+/* Replaces whatever has the address. After an error, the caller must exit, because it may be in
+ * either namespace and have some of @parts. Errors of both: ERR_IO, ERR_NOMEM, ERR_NOTFOUND,
+ * ERR_DENIED, ERR_TIMEOUT. */
+int os_namespace_create(const struct namespace_order *order, int parts[NAMESPACE_PARTS],
+                        struct err *err);
+
+/* Applies the links of a further process to the existing @namespace. */
+int os_namespace_add_links(const struct namespace_order *order, int namespace, struct err *err);
+
+#endif
