@@ -16,13 +16,10 @@ class Protections(Case):
     ALL = ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "SETGID", "SETUID", "SETPCAP",
            "SETFCAP", "SYS_CHROOT", "NET_BIND_SERVICE"]
     HONOURED = ["read_only: true", "cap_drop: [ALL]", "ulimits: {core: 0}", "tmpfs: /t:noexec",
-                "tmpfs: /t:ro", "cpu_quota: 50000", "volumes: ['/data:ro']"]
-    REFUSED = [("network_mode: none", "", 4), ("dns: 9.9.9.9", "", 4), ("dns: [9.9.9.9]", "", 4),
-               ("dns_search: .", "", 4), ("dns_opt: [use-vc]", "", 4),
-               ("networks: [n]", "networks: {n: {internal: true}}", 5),
-               ("init: true", "networks: {default: {internal: 'True'}}", 5),
-               ("networks: {n: }", "networks: {n: {driver_opts: "
-                "{com.docker.network.bridge.enable_ip_masquerade: 'false'}}}", 5),
+                "tmpfs: /t:ro", "cpu_quota: 50000", "volumes: ['/data:ro']", "network_mode: none",
+                "dns: 9.9.9.9", "dns_search: .", "dns_opt: [use-vc]"]
+    REFUSED = [("network_mode: none\n    ports: ['1:1']", "", 4), ("dns: '2001:db8::1'", "", 4),
+               ("dns: [10.5.0.2]\n    networks: {default: {ipv4_address: 10.5.0.2}}", "", 4),
                ("build: {network: none}", "", 4), ("security_opt: ['seccomp:a.json']", "", 4),
                ("security_opt: [apparmor=own]", "", 4), ("security_opt: ['label:level:s0']", "", 4),
                ("cap_drop: [CHOWM]", "", 4), ("tmpfs: /t:nr_inodes=9", "", 4)]
@@ -65,6 +62,44 @@ class Protections(Case):
                              "    cpu_quota: 25000\n    cpu_period: 50000")
         self.assertEqual((spec["container"]["ulimits"], spec["resources"]["limits"]),
                          (["core=0:0", "nproc=5:9"], {"cpu": "500m"}))
+
+    def plan_networks(self, services, networks):
+        fields = ("networks", "internal", "networkOf")
+        self.plan("services:\n" + "".join(f"  {name}: {{image: x, {keys}}}\n"
+                                          for name, keys in services.items())
+                  + f"networks: {{{networks}}}", source="{}")
+        return {spec["container"]["name"]: [spec["container"].get(field) for field in fields]
+                for spec in list_specs(self.answer).values()}
+
+    def test_services_reach_only_those_of_their_networks(self):
+        self.assertEqual(self.plan_networks(
+            {"front": "", "app": "networks: [default, back]", "db": "networks: [back]",
+             "side": "network_mode: 'service:db'", "alone": "network_mode: none"},
+            "back: {internal: 'True'}"),
+            {"front": [["default"], None, None], "app": [None, None, None],
+             "db": [["back"], True, None], "side": [None, None, "db"],
+             "alone": [["none"], True, None]})
+        for option, expected in (("enable_icc", [["none"], None, None]),
+                                 ("enable_ip_masquerade", [None, True, None])):
+            self.assertEqual(self.plan_networks(
+                {"a": "", "b": ""},
+                f"default: {{driver_opts: {{com.docker.network.bridge.{option}: 'false'}}}}"),
+                {"a": expected, "b": expected})
+
+    def test_a_shared_network_has_one_owner(self):
+        for keys, reason in (("network_mode: 'service:c'", "no service c runs"),
+                             ("network_mode: 'service:a'", "a has no network of its own"),
+                             ("network_mode: 'service:b'\n    dns: 9.9.9.9", "move this line")):
+            self.assertIn(reason, self.refuse(one(keys, "  b: {image: x}")))
+
+    def test_name_servers_and_sysctls(self):
+        container = self.plan_one(
+            "dns: ['2001:db8::1', 127.0.0.1, 9.9.9.9]\n    dns_search: lan\n"
+            "    sysctls: [net.core.somaxconn=99, kernel.shmmax=1, net.core.rmem_max=9]"
+        )["container"]
+        self.assertEqual([container[field] for field in ("dns", "dnsSearch", "sysctls")],
+                         [["127.0.0.1", "9.9.9.9"], ["lan"], ["net.core.somaxconn=99"]])
+        self.assertIn("sysctls.kernel.shmmax, sysctls.net.core.rmem_max", self.answer["notes"])
 
     def test_what_holds_or_loosens_is_accepted(self):
         self.plan_one("security_opt: [no-new-privileges, 'no-new-privileges:true',\n"

@@ -255,8 +255,8 @@ class Compose(ImageTest):
         said = push_limited(wider.replace("./uploads:", "./conf/link:"), False)
         self.assertIn("its mount at /uploads", said)
         self.assertRegex(self.push("shop", {"compose.yaml": self.compose.replace(
-            "container_name: cache", "network_mode: none")}, succeeds=False),
-            r"compose.yaml:\d+: db: network_mode: Covey cannot")
+            "container_name: cache", "network_mode: host")}, succeeds=False),
+            r"compose.yaml:\d+: db: network_mode: a container cannot")
         self.push("shop", {"compose.yaml": self.compose})
 
     def test_8_the_files_of_a_service_stay_its_own_under_another_web_service(self) -> None:

@@ -13,7 +13,7 @@ services:
     ports: ["8080:80"]
     stop_signal: SIGKILL
     read_only: true
-    dns: 192.0.2.53
+    dns: "2001:db8::53"
 """
 DOCKERFILE = """FROM scratch
 ADD base.tar /
@@ -51,7 +51,7 @@ class Openings(upgrade_lab.UpgradeTest):
         self.assertRegex(self.shell("protect", "shop").stdout, "(?s)left out.*remove it from")
 
         self.assertIn("Covey cannot give it", self.push("shop", {"index.html": "next"}))
-        self.push("shop", {"compose.yaml": COMPOSE.replace("    dns: 192.0.2.53\n", "")})
+        self.push("shop", {"compose.yaml": COMPOSE.replace('    dns: "2001:db8::53"\n', "")})
         self.assertEqual(self.find_opening(), "")
 
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/desired/image/network.h"
 #include "agent/desired/image/restrictions.h"
 #include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
@@ -213,6 +214,55 @@ static const struct schema_field container_fields[] = {
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_container, ulimits),
      .help = "limits of each of its processes, up to agentd's own"},
+    {.name = "networks",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_NETWORKS_MAX,
+     .format = &format_container_name,
+     .unordered = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, networks),
+     .help = "it reaches only the containers that list one of these too, or list nothing; the name "
+             "none connects nobody"},
+    {.name = "internal",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, is_internal),
+     .help = "it connects to nothing but those containers"},
+    {.name = "networkOf",
+     .type = SCHEMA_TEXT,
+     .format = &format_container_name,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, network_of),
+     .help = "another container, whose address, localhost and settings for the network it has"},
+    {.name = "dns",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_NAME_SERVERS_MAX,
+     .format = &format_name_server,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, name_servers),
+     .help = "the name servers that it asks in place of the Pi's"},
+    {.name = "dnsSearch",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_NETWORKS_MAX,
+     .format = &format_resolver_word,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, search_domains),
+     .help = "its search domains in place of the Pi's; a dot alone is none"},
+    {.name = "dnsOptions",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_NETWORKS_MAX,
+     .format = &format_resolver_word,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, resolver_options),
+     .help = "the options of its resolv.conf in place of the Pi's"},
+    {.name = "sysctls",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_NETWORKS_MAX,
+     .format = &format_sysctl,
+     .unordered = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, sysctls),
+     .help = "settings of its own network in the kernel"},
     {.name = NULL},
 };
 

@@ -41,6 +41,10 @@ struct kind_container {
     bool runs_once;
     bool has_read_only_root;
     const char *const *dropped_capabilities, *const *ulimits;
+    const char *network_of;
+    const char *const *networks, *const *sysctls;
+    bool is_internal;
+    const char *const *name_servers, *const *search_domains, *const *resolver_options;
 };
 
 extern const struct schema_table kind_container_table;

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/image/container.h"
+#include "agent/desired/image/network.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/results.h"
 
@@ -123,6 +123,52 @@ static uint64_t hash_names(const struct grouping *g)
     return hash;
 }
 
+/* Each also learns whom it may reach. A group without such fields keeps its hash. */
+static uint64_t hash_networks(const struct desired_container *own, uint64_t hash)
+{
+    const struct desired_container *owner = container_find_network_owner(own);
+    const char *const *lists[] = {owner->spec->name_servers, owner->spec->search_domains,
+                                  owner->spec->resolver_options};
+
+    for (const struct desired_container *other = own->group; other < own->group + own->group_count;
+         other++) {
+        if (!container_reaches(own, other))
+            hash = hash64_mix(hash, 1 + container_number(other));
+        if (other->spec->network_of != NULL)
+            hash =
+                hash64_mix(hash + container_number(other), hash64_string(other->spec->network_of));
+    }
+    if (owner == own)
+        return hash;
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        for (size_t k = 0; k < text_list_count(lists[i]); k++)
+            hash = hash64_mix(hash + i, hash64_string(lists[i][k]));
+    return hash + owner->spec->is_internal;
+}
+
+/* A job of a container has that container's network, whatever it says itself. */
+static int check_network(struct build *build, const struct desired_workload *w)
+{
+    const struct kind_container *spec = w->container->spec;
+    const struct desired_container *owner = container_find_network_owner(w->container);
+    bool has_own_settings = spec->is_internal || spec->networks != NULL || spec->sysctls != NULL ||
+                            spec->name_servers != NULL || spec->search_domains != NULL ||
+                            spec->resolver_options != NULL;
+
+    if (spec->network_of == NULL || spec != w->spec->container)
+        return 0;
+    if (owner->spec->network_of != NULL)
+        return report_add(&build->report, ERR_INVALID, w->file, w->line,
+                          FIELD
+                          ".networkOf: its data folder has no container %s with its own network",
+                          spec->network_of);
+    if (has_own_settings)
+        return report_add(&build->report, ERR_INVALID, w->file, w->line,
+                          FIELD ".networkOf: give the settings for the network to %s instead",
+                          spec->network_of);
+    return 0;
+}
+
 static int make_group(struct build *build, const char *folder)
 {
     struct grouping g = {build, folder, .count = 0};
@@ -147,9 +193,11 @@ static int make_group(struct build *build, const char *folder)
         if (!is_member(&g, w))
             continue;
         w->container = &g.group[find_place(&g, w->spec->container->name)];
-        w->generation = hash64_mix(w->generation, hash_names(&g));
+        w->generation = hash64_mix(w->generation, hash_networks(w->container, hash_names(&g)));
+        if (check_network(build, w) != 0)
+            rc = ERR_INVALID;
     }
-    return 0;
+    return rc;
 }
 
 int containers_finish(struct build *build)

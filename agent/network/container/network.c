@@ -1,6 +1,7 @@
 #include "agent/network/container/network.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,8 @@
 #define WIDEST_MASK UINT32_C(0xff000000)  /* a wider route leads to the internet, or into a VPN */
 
 static_assert((ID_BLOCK_COUNT << SUBNET_BITS) <= ~CONTAINER_RANGE_MASK, "each block has a subnet");
-static_assert(sizeof "255.255.255.255" + CONTAINER_FORWARDS_MAX * sizeof "t65535:65535" <=
+static_assert(sizeof "255.255.255.255 i affffffff" +
+                      CONTAINER_FORWARDS_MAX * sizeof "t65535:65535" <=
                   CONTAINER_NOTE_MAX,
               "no note is cut");
 
@@ -93,6 +95,10 @@ const char *container_format_address(uint32_t address, char text[ADDR_TEXT])
 void container_write_note(const struct container_network *network, char note[CONTAINER_NOTE_MAX])
 {
     container_format_address(network->address, note);
+    if (network->is_internal)
+        text_join(note, CONTAINER_NOTE_MAX, " ", "i");
+    if (network->apart != 0)
+        text_join(note, CONTAINER_NOTE_MAX, " ", "a%" PRIx32, network->apart);
     for (uint8_t i = 0; i < network->forward_count; i++) {
         const struct container_forward *forward = &network->forwards[i];
 
@@ -122,6 +128,14 @@ bool container_read_note(const char *note, struct container_network *network)
     if (addr_parse(text, 1, &address, NULL) != ERR_NONE || address.family != 4)
         return false;
     network->address = addr_ipv4_number(&address);
+    network->is_internal = text_starts_with(rest, " i");
+    rest += network->is_internal ? strlen(" i") : 0;
+    if (text_starts_with(rest, " a")) {
+        char *end;
+
+        network->apart = (uint32_t)strtoul(rest + strlen(" a"), &end, 16);
+        rest = end;
+    }
     while (network->forward_count < CONTAINER_FORWARDS_MAX && rest[0] == ' ' && rest[1] != '\0') {
         struct container_forward forward = {.udp = *++rest == 'u'};
 

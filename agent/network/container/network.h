@@ -28,7 +28,7 @@
 #define CONTAINER_GATEWAY_HOST 254
 
 #define CONTAINER_FORWARDS_MAX 8
-#define CONTAINER_NOTE_MAX 128
+#define CONTAINER_NOTE_MAX 160
 
 struct container_forward {
     uint16_t given, inside; /* the port of the Pi, and the one to which it leads */
@@ -40,6 +40,8 @@ struct container_network {
     uint32_t address; /* 0: it has none */
     /* Covey 0.7 has started it in the Pi's network. Its address is the one of its next start. */
     bool is_shared;
+    bool is_internal; /* it connects only to the containers of its app */
+    uint32_t apart;   /* bit n: it and the host n + 1 of its subnet must not connect */
     uint8_t forward_count;
     struct container_forward forwards[CONTAINER_FORWARDS_MAX];
 };
@@ -62,8 +64,9 @@ uint32_t container_find_loopback(uint32_t address);
 void container_name_link(uint32_t address, char name[CONTAINER_LINK_MAX]);
 const char *container_format_address(uint32_t address, char text[ADDR_TEXT]);
 
-/* A shim keeps this text for the next agentd: "172.24.1.1 t21001:80 u21002:53". The reader takes
- * any text, and returns whether it is such a note. */
+/* A shim keeps this text for the next agentd: "172.24.1.1 t21001:80 u21002:53". " i" and " aHEX"
+ * may follow the address, for .is_internal and .apart. The reader takes any text, and returns
+ * whether it is such a note. */
 void container_write_note(const struct container_network *network, char note[CONTAINER_NOTE_MAX]);
 bool container_read_note(const char *note, struct container_network *network);
 

@@ -4,6 +4,7 @@
 #include <grp.h>
 #include <malloc.h>
 #include <poll.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,7 +78,7 @@ static int join_or_create(const struct holder_order *order, struct holder *holde
     if (rc == ERR_NOTFOUND)
         return create(order, holder, err);
     if (rc == ERR_NONE)
-        rc = os_namespace_add_links(&order->namespace, holder->fds[NAMESPACE_ITSELF], err);
+        rc = os_namespace_update(&order->namespace, holder->fds[NAMESPACE_ITSELF], err);
     return rc;
 }
 
@@ -120,11 +121,12 @@ static void share(const struct holder *holder)
     close(other);
 }
 
-static void serve(const struct holder *holder)
+static void serve(const struct holder *holder, const char *servers)
 {
     enum { SHIM, HOLDERS, DATAGRAMS, CONNECTIONS, SOURCES };
     struct name_server names = {holder->fds[NAMESPACE_DNS_UDP], holder->fds[NAMESPACE_DNS_TCP],
-                                .files = {holder->hosts, CONTAINER_CLUSTER_NAMES}};
+                                .files = {holder->hosts, CONTAINER_CLUSTER_NAMES},
+                                .servers = servers};
     struct pollfd sources[SOURCES] = {[SHIM] = {STDIN_FILENO, .events = POLLIN},
                                       [HOLDERS] = {holder->fds[LISTENER], .events = POLLIN},
                                       [DATAGRAMS] = {names.udp, .events = POLLIN},
@@ -155,6 +157,10 @@ int os_holder_run(const struct holder_order *order)
     snprintf(holder.lock, sizeof holder.lock, "%s.lock", address);
     snprintf(holder.hosts, sizeof holder.hosts, "%s.hosts", address);
     rc = acquire(order, &holder, &err);
+    /* Its own name servers may be at its localhost, and it must reach them itself. */
+    if (rc == ERR_NONE && order->servers != NULL &&
+        setns(holder.fds[NAMESPACE_ITSELF], CLONE_NEWNET) != 0)
+        rc = err_errno(&err, ERR_IO, errno, "enter its network");
     if (rc == ERR_NONE)
         rc = become_user(container_find_user(order->namespace.address), &err);
     if (rc != ERR_NONE) {
@@ -163,6 +169,6 @@ int os_holder_run(const struct holder_order *order)
     }
     if (!shim_message_send(STDIN_FILENO, "", 1, holder.fds, NAMESPACE_GUARD + 1))
         return ERR_IO;
-    serve(&holder);
+    serve(&holder, order->servers);
     return ERR_NONE;
 }

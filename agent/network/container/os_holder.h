@@ -9,8 +9,9 @@
 #include "agent/network/container/os_namespace.h"
 
 struct holder_order {
-    const char *folder; /* CONTAINER_NETWORKS */
-    const char *hosts;  /* the names of the app, in the format of /etc/hosts */
+    const char *folder;  /* CONTAINER_NETWORKS */
+    const char *hosts;   /* the names of the app, in the format of /etc/hosts */
+    const char *servers; /* see struct name_server */
     struct namespace_order namespace;
 };
 

@@ -1,6 +1,6 @@
 #include "agent/network/container/os_name_server.h"
 
-#include <netinet/in.h>
+#include <arpa/inet.h>
 #include <resolv.h>
 #include <signal.h>
 #include <string.h>
@@ -34,17 +34,31 @@ static size_t answer_from_files(const struct name_server *server,
     return size;
 }
 
+static void replace_servers(struct __res_state *resolver, const char *lines)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(NS_DEFAULTPORT)};
+    char line[INET_ADDRSTRLEN];
+
+    resolver->nscount = 0;
+    while (resolver->nscount < MAXNS && text_next_line(&lines, line, sizeof line))
+        if (inet_pton(AF_INET, line, &address.sin_addr) == 1)
+            resolver->nsaddr_list[resolver->nscount++] = address;
+}
+
 /* Each call reads /etc/resolv.conf, because a Pi often learns its name servers only after its apps
  * have started. @answer has NS_MAXMSG bytes. */
-static size_t ask_pi(const struct dns_question *question, size_t query_size, bool uses_tcp,
-                     uint8_t *answer)
+static size_t pass_on(const struct name_server *server, const struct dns_question *question,
+                      size_t query_size, bool uses_tcp, uint8_t *answer)
 {
     struct __res_state resolver = {0};
     int size = -1;
 
     if (res_ninit(&resolver) == 0) {
+        if (server->servers != NULL)
+            replace_servers(&resolver, server->servers);
         resolver.options |= uses_tcp ? RES_USEVC : RES_IGNTC; /* the client repeats a cut answer */
-        size = res_nsend(&resolver, question->message, (int)query_size, answer, NS_MAXMSG);
+        if (resolver.nscount > 0)
+            size = res_nsend(&resolver, question->message, (int)query_size, answer, NS_MAXMSG);
         res_nclose(&resolver);
     }
     return size > 0 && size <= NS_MAXMSG ? (size_t)size : dns_answer_failure(question, answer);
@@ -94,7 +108,7 @@ void os_name_server_take_datagram(struct name_server *server)
     if (size > 0) {
         (void)sendto(server->udp, answer, size, 0, (struct sockaddr *)&client, length);
     } else if (start_child(server, server->udp)) {
-        size = ask_pi(&question, (size_t)got, false, answer);
+        size = pass_on(server, &question, (size_t)got, false, answer);
         (void)sendto(STDIN_FILENO, answer, size, 0, (struct sockaddr *)&client, length);
         _exit(0);
     }
@@ -118,7 +132,7 @@ static bool answer_on_stream(const struct name_server *server, int stream)
         return false;
     size = answer_from_files(server, &question, answer);
     if (size == 0)
-        size = ask_pi(&question, query_size, true, answer);
+        size = pass_on(server, &question, query_size, true, answer);
     length = htons((uint16_t)size);
     memcpy(reply, &length, sizeof length);
     return os_send_all(stream, reply, sizeof length + size);

@@ -1,6 +1,6 @@
-/* The name server of a container. Its sockets are in the container's network, and the process is in
- * the Pi's. It answers for the app's services and the cluster's .local names. A child passes each
- * other question to the Pi's name servers, by the C library's resolver. */
+/* The name server of a container. Its sockets are in the container's network. It answers for the
+ * app's services and the cluster's .local names. A child passes each other question on, by the C
+ * library's resolver. */
 #ifndef COVEY_CONTAINER_OS_NAME_SERVER_H
 #define COVEY_CONTAINER_OS_NAME_SERVER_H
 
@@ -12,6 +12,7 @@
 struct name_server {
     int udp, tcp;                         /* non-blocking; other processes may serve them too */
     const char *files[NAME_SERVER_FILES]; /* in the format of /etc/hosts; read for each question */
+    const char *servers; /* IPv4 addresses, one on each line; NULL: those of the Pi */
     unsigned children;
 };
 

@@ -19,6 +19,7 @@
 #include "agent/sys/os_file.h"
 
 #define PROGRAM_MS 30000
+#define SYSCTL_LINE_MAX 128
 #define OWN_NAMESPACE "/proc/self/ns/net"
 #define INSIDE "eth0"
 #define GATEWAY_MAC "02:63:6f:76:65:79"
@@ -124,6 +125,24 @@ static int allow_all_users(const struct building *b, struct err *err)
     return ERR_NONE;
 }
 
+static int set_sysctls(const char *lines, struct err *err)
+{
+    char line[SYSCTL_LINE_MAX], path[PATH_MAX];
+    int rc = ERR_NONE;
+
+    while (rc == ERR_NONE && text_next_line(&lines, line, sizeof line)) {
+        char *value = line;
+        const char *name = strsep(&value, "=");
+
+        rc = os_path_format(path, err, "/proc/sys/%s", name);
+        for (char *dot = path; rc == ERR_NONE && (dot = strchr(dot, '.')) != NULL;)
+            *dot = '/';
+        if (rc == ERR_NONE && (value == NULL || !os_file_set(AT_FDCWD, path, value)))
+            rc = err_errno(err, ERR_IO, errno, "set %s", name);
+    }
+    return rc;
+}
+
 /* All packets go through the Pi, also those for the containers beside it. */
 static int add_routes(const struct building *b, struct err *err)
 {
@@ -217,6 +236,8 @@ static int build(const struct building *b, struct err *err)
         rc = add_routes(b, err);
     if (rc == ERR_NONE)
         rc = add_rules(b, err);
+    if (rc == ERR_NONE)
+        rc = set_sysctls(b->order->sysctls, err);
     return rc == ERR_NONE ? enter(b->outside, err) : rc;
 }
 
@@ -242,23 +263,22 @@ int os_namespace_create(const struct namespace_order *order, int parts[NAMESPACE
     return rc;
 }
 
-int os_namespace_add_links(const struct namespace_order *order, int namespace, struct err *err)
+int os_namespace_update(const struct namespace_order *order, int namespace, struct err *err)
 {
+    int outside = open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC), rc;
     struct text rules = {0};
-    int outside, rc;
 
-    if (!order->replaces_links && order->links[0] == '\0')
-        return ERR_NONE;
-    outside = open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC);
     if (outside < 0)
         return err_errno(err, ERR_IO, errno, "open " OWN_NAMESPACE);
     rc = enter(namespace, err);
-    if (rc == ERR_NONE) {
-        put_links(order, &rules);
+    put_links(order, &rules);
+    if (rc == ERR_NONE && (rules.size > 0 || rules.failed))
         rc = run_nft(&rules, err);
-    }
+    if (rc == ERR_NONE)
+        rc = set_sysctls(order->sysctls, err);
     if (rc == ERR_NONE)
         rc = enter(outside, err);
+    text_free(&rules);
     close(outside);
     return rc;
 }

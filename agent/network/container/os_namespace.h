@@ -21,6 +21,7 @@ struct namespace_order {
     uint32_t address;
     /* The ports of its localhost that lead to the Pi, such as "tcp 5432", one on each line. */
     const char *links;
+    const char *sysctls;   /* "NAME=VALUE" on each line */
     bool replaces_links;   /* else they are added to those of the other processes */
     uint32_t localhost_is; /* another container, to which all TCP for localhost goes; or 0 */
 };
@@ -31,7 +32,7 @@ struct namespace_order {
 int os_namespace_create(const struct namespace_order *order, int parts[NAMESPACE_PARTS],
                         struct err *err);
 
-/* Applies the links of a further process to the existing @namespace. */
-int os_namespace_add_links(const struct namespace_order *order, int namespace, struct err *err);
+/* Applies the links and sysctls of a further process to the existing @namespace. */
+int os_namespace_update(const struct namespace_order *order, int namespace, struct err *err);
 
 #endif

@@ -87,12 +87,15 @@ static void put_judgement(struct text *script)
     text_put(script, RULE "container ct direction reply accept\n");
     text_put(script, RULE "container ct state invalid drop\n");
     text_put(script, RULE "container ct state related accept\n");
-    text_put(script, RULE "container ip daddr " STABLE_ADDRESS_NETWORK " tcp dport %d goto judge\n",
-             STABLE_ADDRESS_PORT);
 }
 
 static void put_destinations(struct text *script)
 {
+    text_put(script,
+             RULE "container ip saddr @internal ip daddr " SUBNET " != @subnets goto refuse\n");
+    text_put(script, RULE "container ip saddr @internal fib daddr type local goto refuse\n");
+    text_put(script, RULE "container ip daddr " STABLE_ADDRESS_NETWORK " tcp dport %d goto judge\n",
+             STABLE_ADDRESS_PORT);
     text_put(script, RULE "container ip daddr 127.0.0.0/8 goto refuse_port\n");
     text_put(script, RULE "container ip saddr 127.0.0.0/8 drop\n");
     text_put(script, RULE "container fib daddr type local goto judge\n");
@@ -108,6 +111,8 @@ static void put_transit(const struct policy_view *view, struct text *script)
                           " goto refuse\n");
     text_put(script, RULE "translated ct status dnat ip daddr " SUBNET
                           " == @subnets rt ip nexthop " SUBNET " != @subnets goto refuse\n");
+    /* This comes after the translation, so it also closes the way through an assigned port. */
+    text_put(script, RULE "transit " FROM "ip saddr . ip daddr @apart goto refuse\n");
     text_put(script, RULE "transit " FROM "accept\n");
     text_put(script, RULE "transit ct status dnat accept\n");
     text_put(script, RULE "transit " TO "ct state established,related accept\n");

@@ -140,6 +140,8 @@ static void put_elements(const struct policy_elements *wanted, struct text *scri
         struct addr address = addr_from_ipv4_number(element->ip);
         char ip[ADDR_TEXT], key[2 * ADDR_TEXT] = "";
 
+        if (type->has_source)
+            text_join(key, sizeof key, " . ", "%s", container_format_address(element->source, ip));
         addr_format_ip(&address, ip);
         if (type->has_uid)
             text_join(key, sizeof key, " . ", "%" PRIu32, element->uid);

@@ -92,6 +92,8 @@ static void put_declarations(struct text *script)
 
         if (type->has_uid)
             text_join(key, sizeof key, " . ", "%s", type->is_by_group ? "devgroup" : "uid");
+        if (type->has_source)
+            text_join(key, sizeof key, " . ", "ipv4_addr");
         if (type->has_ip)
             text_join(key, sizeof key, " . ", "ipv4_addr");
         if (type->has_port)

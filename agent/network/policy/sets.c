@@ -30,6 +30,8 @@ const struct policy_set_type policy_set_types[POLICY_SETS] = {
     [POLICY_SET_FOR_HOME] = {"for_home", false, false, true},
     [POLICY_SET_SUBNETS] = {"subnets", .has_ip = true},
     [POLICY_SET_OWN_SUBNETS] = {"own_subnets", true, true, .is_by_group = true},
+    [POLICY_SET_INTERNAL] = {"internal", .has_ip = true},
+    [POLICY_SET_APART] = {"apart", .has_ip = true, .has_source = true},
     [POLICY_SET_FORWARDS] = {"forwards", .has_port = true, .is_map = true},
     [POLICY_SET_GROUP_GRANTED + POLICY_AT] = {"group_at", true, true, true, .is_by_group = true},
     [POLICY_SET_GROUP_GRANTED +
@@ -61,6 +63,8 @@ static int compare_elements(const void *a, const void *b)
 
     if (order == 0)
         order = compare_numbers(x->uid, y->uid);
+    if (order == 0)
+        order = compare_numbers(x->source, y->source);
     return order != 0 ? order
                       : compare_numbers(number_destination(0, x->to_ip, x->to_port, false),
                                         number_destination(0, y->to_ip, y->to_port, false));
@@ -76,7 +80,8 @@ static struct policy_element fit_to_set(struct policy_element element, unsigned 
                                    .udp = type->has_port && element.udp,
                                    .set = (uint8_t)set,
                                    .to_port = type->is_map ? element.to_port : 0,
-                                   .to_ip = type->is_map ? element.to_ip : 0};
+                                   .to_ip = type->is_map ? element.to_ip : 0,
+                                   .source = type->has_source ? element.source : 0};
 }
 
 static void add_to(struct policy_elements *elements, unsigned set, struct policy_element element)
@@ -134,6 +139,8 @@ size_t policy_element_encode(const struct policy_element *element, uint8_t key[P
 
     if (type->has_uid)
         parts[count++] = element->uid;
+    if (type->has_source)
+        parts[count++] = htonl(element->source);
     if (type->has_ip)
         parts[count++] = htonl(element->ip);
     if (type->has_port) {
@@ -163,6 +170,8 @@ struct policy_element policy_element_decode(enum policy_set set, const uint8_t k
     memcpy(parts, key, sizeof parts);
     if (type->has_uid)
         element.uid = parts[at++];
+    if (type->has_source)
+        element.source = ntohl(parts[at++]);
     if (type->has_ip)
         element.ip = ntohl(parts[at++]);
     if (type->has_port) {
@@ -304,6 +313,25 @@ static void add_caller(const struct policy_view *view, const struct policy_calle
 
 /* ---- containers ---- */
 
+/* Either of two containers is enough to keep them apart, while the other has yet to restart. */
+static void add_restrictions(const struct container_network *network,
+                             struct policy_elements *elements)
+{
+    uint32_t own = network->address, other = (own & CONTAINER_SUBNET_MASK) + 1;
+
+    if (network->is_internal) {
+        add_to(elements, POLICY_SET_INTERNAL, (struct policy_element){.ip = own});
+        add_to(elements, POLICY_SET_INTERNAL,
+               (struct policy_element){.ip = container_find_link_source(own)});
+    }
+    for (uint32_t rest = network->apart; rest != 0; rest >>= 1, other++) {
+        if ((rest & 1) == 0)
+            continue;
+        add_to(elements, POLICY_SET_APART, (struct policy_element){.source = own, .ip = other});
+        add_to(elements, POLICY_SET_APART, (struct policy_element){.source = other, .ip = own});
+    }
+}
+
 static void add_container(const struct container_network *network, struct policy_elements *elements)
 {
     const struct policy_element subnet = {.uid = container_find_user(network->address),
@@ -311,6 +339,7 @@ static void add_container(const struct container_network *network, struct policy
 
     if (network->is_shared)
         return;
+    add_restrictions(network, elements);
     add_to(elements, POLICY_SET_SUBNETS, subnet);
     add_to(elements, POLICY_SET_OWN_SUBNETS, subnet);
     for (uint8_t i = 0; i < network->forward_count; i++) {

@@ -21,6 +21,8 @@ enum policy_set {
     POLICY_SET_SUBNETS,     /* in which a container has an address */
     POLICY_SET_OWN_SUBNETS, /* the same, each with its app */
     POLICY_SET_FORWARDS,    /* maps an assigned port to a container */
+    POLICY_SET_INTERNAL,    /* the addresses of containers that connect only within their app */
+    POLICY_SET_APART,       /* pairs of containers that share no network */
     /* nftables compares a user only with a user. So these repeat the elements of id blocks, for the
      * group of a container's interface. */
     POLICY_SET_GROUP_GRANTED,
@@ -34,6 +36,7 @@ struct policy_set_type {
     const char *name;
     bool has_uid, has_ip, has_port; /* the parts of its key; a port comes with its protocol */
     bool is_by_group;               /* its user is the group of an interface */
+    bool has_source;                /* a second address comes first */
     bool is_map;
     uint8_t twin; /* the set that repeats it by group; 0: none */
 };
@@ -47,6 +50,7 @@ struct policy_element { /* the parts that its set lacks are zero */
     uint8_t set;      /* enum policy_set */
     uint16_t to_port; /* these two are the value in a map */
     uint32_t to_ip;
+    uint32_t source;
 };
 
 struct policy_elements { /* starts as {0} */

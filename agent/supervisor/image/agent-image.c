@@ -24,9 +24,9 @@
     "      --data DIR [--mounts LINES] [--devices LINES] [--pushed DIR]\n"                         \
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
     "      [--root-mode read-only] [--drop-capabilities HEX] [--ulimits LIST]\n"                   \
-    "      [--stop-signal image] -- COMMAND...\n"                                                  \
+    "      [--resolver LINES] [--stop-signal image] -- COMMAND...\n"                               \
     "  enter --pid PID -- COMMAND...\n"                                                            \
-    "  network FOLDER ADDRESS HOSTS LINKS server|guest LOCALHOST\n"                                \
+    "  network FOLDER ADDRESS HOSTS LINKS server|guest LOCALHOST SYSCTLS [SERVERS]\n"              \
     "                                   holds the network of a container for its shim\n"
 
 #define EXIT_USAGE 2
@@ -161,6 +161,7 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
         .volumes = find_option(arguments, "--volumes"),
         .hostname = find_option(arguments, "--hostname"),
         .hosts = find_option(arguments, "--hosts"),
+        .resolver = find_option(arguments, "--resolver"),
         .data = find_option(arguments, "--data"),
         .mounts = find_option(arguments, "--mounts"),
         .devices = find_option(arguments, "--devices"),
@@ -202,8 +203,10 @@ static int hold_network(char **arguments)
     const struct holder_order order = {
         .folder = arguments[0],
         .hosts = arguments[2],
+        .servers = arguments[7],
         .namespace = {.address = parse_address(arguments[1]),
                       .links = arguments[3],
+                      .sysctls = arguments[6],
                       .replaces_links = strcmp(arguments[4], "server") == 0,
                       .localhost_is = parse_address(arguments[5])}};
 
@@ -221,7 +224,7 @@ int main(int argc, char **argv)
         return ask_registry(argv[1], argv + 2);
     if (strcmp(argv[1], "build") == 0 && argc == 4)
         return build(argv[2], argv[3]);
-    if (strcmp(argv[1], "network") == 0 && argc == 8)
+    if (strcmp(argv[1], "network") == 0 && (argc == 9 || argc == 10))
         return hold_network(argv + 2);
     command = find_command(argv + 2);
     return command != NULL ? run_or_enter(argv[1], argv + 2, command) : print_usage();

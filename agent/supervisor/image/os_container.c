@@ -146,17 +146,21 @@ static void add_open_files(struct bundle_order *wishes)
     wishes->ulimit_count++;
 }
 
-/* It has the Pi's search domains and options, and its own name server. */
-static void put_resolver(struct text *lines)
+/* It has the Pi's search domains and options, unless the lines @own have others. */
+static void put_resolver(const char *own, struct text *lines)
 {
     char whole[RESOLVER_MAX] = "", line[RESOLVER_MAX];
+    bool has_domains = strstr(own, "search ") != NULL,
+         has_options = strstr(own, "options ") != NULL;
 
-    text_put(lines, "nameserver " CONTAINER_NAME_SERVER "\n");
+    text_put(lines, "nameserver " CONTAINER_NAME_SERVER "\n%s", own);
     (void)os_file_read_into(AT_FDCWD, RESOLVER, 0, whole, sizeof whole);
-    for (const char *rest = whole; text_next_line(&rest, line, sizeof line);)
-        if (text_starts_with(line, "search") || text_starts_with(line, "domain") ||
-            text_starts_with(line, "options"))
+    for (const char *rest = whole; text_next_line(&rest, line, sizeof line);) {
+        bool is_domain = text_starts_with(line, "search") || text_starts_with(line, "domain");
+
+        if ((is_domain && !has_domains) || (text_starts_with(line, "options") && !has_options))
             text_put(lines, "%s\n", line);
+    }
 }
 
 /* Frees @text. */
@@ -184,7 +188,7 @@ static int write_names(const struct container_order *order, struct err *err)
     rc = write_text(BUNDLE_FOLDER "/hosts", &text, err);
     if (rc != ERR_NONE)
         return rc;
-    put_resolver(&text);
+    put_resolver(order->resolver != NULL ? order->resolver : "", &text);
     return write_text(BUNDLE_FOLDER "/resolv.conf", &text, err);
 }
 

@@ -17,10 +17,11 @@ struct container_order { /* strings are borrowed */
     const char *details; /* the folder with the image's configuration */
     const char *volumes; /* one on each line */
     const char *hostname;
-    const char *hosts;                       /* lines of its /etc/hosts */
-    const char *data;                        /* its data folder */
-    const char *mounts, *pushed;             /* for os_mounts.h; each may be NULL */
-    const char *devices;                     /* lines for device_parse, or NULL */
+    const char *hosts;           /* lines of its /etc/hosts */
+    const char *resolver;        /* lines of its resolv.conf that replace the Pi's; or NULL */
+    const char *data;            /* its data folder */
+    const char *mounts, *pushed; /* for os_mounts.h; each may be NULL */
+    const char *devices;         /* lines for device_parse, or NULL */
     const char *filter, *user, *cwd, *files; /* each may be NULL */
     bool has_image_stop_signal;              /* SIGTERM becomes the image's StopSignal */
     const char *const *command;

@@ -549,6 +549,9 @@ void instance_spec_free(struct instance_spec *spec)
     text_free(&spec->image.volumes);
     text_free(&spec->image.hosts);
     text_free(&spec->image.links);
+    text_free(&spec->image.sysctls);
+    text_free(&spec->image.servers);
+    text_free(&spec->image.resolver);
     text_free(&spec->image.mounts);
     text_free(&spec->image.devices);
     os_neighbours_free(&spec->neighbours);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/desired/hardware/storage.h"
+#include "agent/desired/image/network.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
 #include "agent/desired/yaml/formats.h"
@@ -269,8 +270,11 @@ static void list_hosts(const struct desired_workload *w, uint32_t address, struc
         text_put(hosts, "%s\n", w->spec->container->hosts[i]);
     for (size_t i = 0; i < w->container->group_count; i++) {
         const struct desired_container *member = &w->container->group[i];
-        uint32_t own = (address & CONTAINER_SUBNET_MASK) + 1 + container_number(member);
+        uint32_t own = (address & CONTAINER_SUBNET_MASK) + 1 +
+                       container_number(container_find_network_owner(member));
 
+        if (!container_reaches(w->container, member))
+            continue;
         text_put(hosts, "%s", container_format_address(own, ip));
         if (member->spec->hostname != NULL)
             text_put(hosts, " %s", member->spec->hostname);
@@ -328,19 +332,42 @@ static void list_links(const struct effect_start *effect, struct text *links)
     }
 }
 
+static void put_list(struct text *text, const char *start, const char *const *words,
+                     const char *separator)
+{
+    size_t count = text_list_count(words);
+
+    text_put(text, "%s", count > 0 ? start : "");
+    for (size_t i = 0; i < count; i++)
+        text_put(text, "%s%s", words[i], i + 1 < count ? separator : "\n");
+}
+
+static void list_settings(const struct kind_container *owner, struct instance_image *image)
+{
+    put_list(&image->sysctls, "", owner->sysctls, "\n");
+    put_list(&image->servers, "", owner->name_servers, "\n");
+    put_list(&image->resolver, "search ", owner->search_domains, " ");
+    put_list(&image->resolver, "options ", owner->resolver_options, " ");
+}
+
 int os_image_add_network(const struct instance_keeper *keeper, const struct effect_start *effect,
                          const struct image_network *network, struct instance_spec *spec,
                          struct err *err)
 {
     struct instance_image *image = &spec->image;
     struct shim_spec *shim = &spec->shim;
+    static const struct kind_container plain;
+    const struct kind_container *owner = network->owner != NULL ? network->owner->spec : &plain;
     const char **word = shim->network;
 
     list_hosts(effect->workload, network->address, &image->hosts);
     list_links(effect, &image->links);
-    if (image->hosts.failed || image->links.failed)
+    list_settings(owner, image);
+    if (image->hosts.failed || image->links.failed || image->sysctls.failed ||
+        image->servers.failed || image->resolver.failed)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     add_option(shim, "--hosts", image->hosts.data);
+    add_option(shim, "--resolver", image->resolver.data);
     shim->runner[text_list_count(shim->runner)] = "--";
     shim->sandbox.own_sysfs = true;
     *word++ = keeper->config.image_program;
@@ -350,6 +377,9 @@ int os_image_add_network(const struct instance_keeper *keeper, const struct effe
     *word++ = image->hosts.data;
     *word++ = image->links.data;
     *word++ = network->is_server ? "server" : "guest";
-    *word = container_format_address(network->localhost_is, image->localhost);
+    *word++ = container_format_address(network->localhost_is, image->localhost);
+    *word++ = image->sysctls.data;
+    /* The questions of an internal container must not leave through the Pi's name servers. */
+    *word = owner->is_internal || image->servers.size > 0 ? image->servers.data : NULL;
     return os_range_make_folder(keeper->config.run_dir, image->networks, err);
 }

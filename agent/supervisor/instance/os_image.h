@@ -10,6 +10,8 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
                            struct instance_spec *spec, struct err *err);
 
 struct image_network {
+    const struct desired_container
+        *owner; /* whose network it is; NULL: the app has no containers */
     uint32_t address;
     uint32_t localhost_is; /* see struct namespace_order */
     bool is_server;        /* else it joins the network of another process, if that runs */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/work/one_off.h"
+#include "agent/desired/image/network.h"
 #include "agent/network/container/os_range.h"
 #include "agent/supervisor/instance/os_image.h"
 #include "agent/supervisor/instance/uv_instances_inside.h"
@@ -13,7 +14,7 @@
 
 _Static_assert(VALUE_PORTS_MAX <= CONTAINER_FORWARDS_MAX, "each port is forwarded");
 _Static_assert(CONTAINER_NOTE_MAX <= SHIM_NETWORK_NOTE_MAX, "the shim keeps the whole note");
-_Static_assert(CONTAINERS_MAX < CONTAINER_FIRST_SPARE_HOST, "each container has a fixed host");
+_Static_assert(CONTAINERS_MAX <= 32, "each container has a fixed host, and a bit in .apart");
 
 /* Whether the process @name is what its network is for, and no job or command beside that. */
 static bool is_server(const struct desired_workload *w, const char *name)
@@ -27,20 +28,15 @@ static bool is_server(const struct desired_workload *w, const char *name)
 }
 
 /* 0: it has no fixed one. A worker with ports may have the same numbers as its folder's owner. */
-static uint32_t find_fixed_host(const struct desired *desired, const struct desired_workload *w,
-                                const char *name)
+static uint32_t find_fixed_host(const struct desired_workload *w, const char *name)
 {
-    const struct desired_workload *owner =
-        w->data_from != NULL ? desired_workload(desired, w->data_from) : NULL;
     char folder[INSTANCE_MAX];
     unsigned long replica;
 
     if (w->container != NULL)
-        return 1 + container_number(w->container);
+        return 1 + container_number(container_find_network_owner(w->container));
     if (w->data_from != NULL && w->port_count > 0)
         return 0;
-    if (owner != NULL && owner->container != NULL)
-        return 1 + container_number(owner->container);
     effect_folder_name(w, name, folder);
     replica = strtoul(folder + strcspn(folder, ".") + (strchr(folder, '.') != NULL), NULL, 10);
     return replica < CONTAINER_FIRST_SPARE_HOST - 1 ? 1 + (uint32_t)replica : 0;
@@ -88,7 +84,7 @@ static void describe_shared(struct run *run)
     w = desired != NULL ? desired_workload(desired, name) : NULL;
     if (w == NULL || !is_server(w, run->name))
         return;
-    host = find_fixed_host(desired, w, run->name);
+    host = find_fixed_host(w, run->name);
     if (host == 0 || !instance_find_owner(run->owner, run->name, &owner) ||
         !id_block_has(owner.st_uid) || os_range_get(config->run_dir, &range, NULL) != ERR_NONE)
         return;
@@ -159,7 +155,7 @@ static const struct run *find_user_of(const struct uv_instances *instances, uint
 static int choose_address(const struct run *run, const struct effect_start *effect, uint32_t uid,
                           struct image_network *network, struct err *err)
 {
-    uint32_t host = find_fixed_host(effect->desired, effect->workload, run->name), range;
+    uint32_t host = find_fixed_host(effect->workload, run->name), range;
     int rc = os_range_get(run->owner->config.run_dir, &range, err);
 
     if (rc != ERR_NONE)
@@ -182,6 +178,16 @@ static int choose_address(const struct run *run, const struct effect_start *effe
     return err_set(err, ERR_FULL, "its app has no free address on this Pi");
 }
 
+static void restrict_network(const struct desired_container *owner,
+                             struct container_network *network)
+{
+    network->is_internal = owner->spec->is_internal;
+    for (const struct desired_container *other = owner->group;
+         other < owner->group + owner->group_count; other++)
+        if (!container_reaches(owner, other))
+            network->apart |= UINT32_C(1) << container_number(container_find_network_owner(other));
+}
+
 int uv_instances_connect_image(struct run *run, const struct effect_start *effect,
                                struct instance_spec *spec, struct err *err)
 {
@@ -195,6 +201,10 @@ int uv_instances_connect_image(struct run *run, const struct effect_start *effec
     if (rc != ERR_NONE)
         return rc;
     run->network.address = network.address;
+    if (effect->workload->container != NULL) {
+        network.owner = container_find_network_owner(effect->workload->container);
+        restrict_network(network.owner, &run->network);
+    }
     list_forwards(run, effect->workload);
     container_write_note(&run->network, spec->image.note);
     spec->shim.network_note = spec->image.note;

@@ -51,7 +51,7 @@ static void an_address_names_its_block(void **state)
 /* A shim outlives the agentd that has written its note. */
 static void a_note_keeps_its_format(void **state)
 {
-    static const char written[] = "172.24.1.1 t21001:80 u21001:53";
+    static const char written[] = "172.24.1.1 i a80000006 t21001:80 u21001:53";
     struct container_network network;
     char note[CONTAINER_NOTE_MAX];
 
@@ -60,6 +60,7 @@ static void a_note_keeps_its_format(void **state)
     assert_int_equal(container_follow_port(&network, 1, 21001, false).port, 80);
     assert_int_equal(container_follow_port(&network, 1, 21001, true).port, 53);
     assert_int_equal(container_follow_port(&network, 1, 80, false).family, 0);
+    assert_true(network.is_internal && network.apart == 0x80000006);
     container_write_note(&network, note);
     assert_string_equal(note, written);
     assert_false(container_read_note("none", &network));

@@ -200,8 +200,10 @@ bool protections_read_flag(struct compose *c, const struct entry *entry);
 void skip_offer(struct compose *c); /* c->current needs what no container gets */
 void skip_put_offer(struct compose *c, struct text *lines);
 void skip_check(struct compose *c);
-/* Refuses @mode, by which c->current would use the network of the container @name. */
-void skip_refuse_shared_network(struct compose *c, const struct entry *mode, const char *name);
+/* The service that runs under @name, or NULL. */
+const struct service *skip_find_running(const struct compose *c, const char *name);
+/* Whether c->current can have the network of the container @name. Otherwise @mode is refused. */
+bool skip_check_shared_network(struct compose *c, const struct entry *mode, const char *name);
 
 /* ---- pages.c ---- */
 
@@ -236,9 +238,16 @@ void mounts_read(struct compose *c);
 const char *tmpfs_read_list(struct compose *c, const struct entry *entry, const char *list);
 const char *tmpfs_read_map(struct compose *c, const struct entry *map);
 void networks_read(struct compose *c);
+void resolver_read(struct compose *c); /* for networks.c: dns and its two companions */
+bool networks_has_none(const struct service *s);
+const struct service *networks_find_owner(const struct compose *c,
+                                          const struct service *s); /* or NULL */
 void networks_read_dockerfile(struct compose *c, const char *path); /* for source.c */
 const char *networks_find_address(struct compose *c); /* for ports that name none; or "" */
 void sandbox_read(struct compose *c);                 /* before its mounts */
+/* Gives the container's @field the @value, which it releases, unless that must wait. */
+void sandbox_restrict(struct compose *c, const struct entry *entry, const char *name,
+                      const char *field, json_t *value);
 void ports_read(struct compose *c);
 void process_read(struct compose *c);
 void process_read_health(struct compose *c);                  /* after its image and the web port */

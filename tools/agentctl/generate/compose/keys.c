@@ -11,8 +11,8 @@ static const char *const read_keys[] = {
     "entrypoint", "env_file", "environment", "expose", "extends", "external_links", "extra_hosts",
     "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode", "networks",
     "pids_limit", "ports", "profiles", "read_only", "restart", "scale", "secrets", "security_opt",
-    "stop_grace_period", "stop_signal", "tmpfs", "ulimits", "user", "volumes", "volumes_from",
-    "working_dir", NULL};
+    "stop_grace_period", "stop_signal", "sysctls", "tmpfs", "ulimits", "user", "volumes",
+    "volumes_from", "working_dir", NULL};
 
 /* These concern Docker itself, or give a container more, or tune what Covey decides. */
 static const char *const idle_keys[] = {
@@ -21,7 +21,7 @@ static const char *const idle_keys[] = {
     "group_add", "init", "isolation", "label_file", "labels", "logging", "mac_address",
     "mem_reservation", "mem_swappiness", "memswap_limit", "oom_kill_disable", "oom_score_adj",
     "platform", "pull_policy", "pull_refresh_after", "shm_size", "stdin_open", "storage_opt",
-    "sysctls", "tty", NULL};
+    "tty", NULL};
 /* clang-format on */
 
 static const struct {
@@ -146,6 +146,8 @@ static void check_network(struct compose *c, const struct entry *network)
         compose_refuse(c, network,
                        "a container cannot have an address in the home network. Publish "
                        "its ports instead");
+    if (entry_get(network, "external") != NULL)
+        compose_pass_over(c, "networks.external (no other app is in that network)");
 }
 
 void keys_check_top(struct compose *c)
@@ -158,6 +160,4 @@ void keys_check_top(struct compose *c)
     for (const struct entry *network = entry_first(networks); network != NULL;
          network = network->next)
         check_network(c, network);
-    if (entry_first(networks) != NULL)
-        compose_pass_over(c, "networks (all services share one)");
 }

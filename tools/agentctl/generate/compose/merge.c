@@ -54,7 +54,8 @@ static void wrap_scalar(struct compose *c, struct entry *entry, const char *key)
 
 void merge_normalize(struct compose *c, struct entry *service)
 {
-    static const char *const maps[] = {"environment", "labels", "depends_on", "networks", NULL};
+    static const char *const maps[] = {"environment", "labels",  "depends_on",
+                                       "networks",    "sysctls", NULL};
     static const char *const lists[] = {"env_file", "tmpfs",   "cap_drop",   "security_opt",
                                         "dns",      "dns_opt", "dns_search", NULL};
 

@@ -1,8 +1,8 @@
-/* What a service asks of its network. All containers of an app share one, and ask the Pi's name
- * servers. */
+/* Whom a service reaches: network_mode, networks and sysctls. */
 #include <string.h>
 
 #include "agent/desired/image/dockerfile.h"
+#include "agent/desired/image/network.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
 static void refuse_isolation(struct compose *c, const struct entry *entry, const char *name)
@@ -16,89 +16,207 @@ static void refuse_isolation(struct compose *c, const struct entry *entry, const
                                           "networkPolicy.egress.homeNetwork=false")));
 }
 
-static void check_mode(struct compose *c, const struct entry *mode)
+/* ---- network_mode ---- */
+
+static const char *read_raw_mode(const struct service *s)
+{
+    const struct entry *mode = entry_get(s->entry, "network_mode");
+
+    return mode != NULL && mode->text != NULL ? mode->text : "";
+}
+
+bool networks_has_none(const struct service *s)
+{
+    return strcmp(read_raw_mode(s), "none") == 0;
+}
+
+const struct service *networks_find_owner(const struct compose *c, const struct service *s)
+{
+    const char *colon = strchr(read_raw_mode(s), ':');
+
+    return colon != NULL ? skip_find_running(c, colon + 1) : NULL;
+}
+
+static void share_network(struct compose *c, const struct entry *mode, const char *name)
+{
+    static const char *const own[] = {"networks", "dns", "dns_search", "dns_opt", "sysctls", NULL};
+
+    if (!skip_check_shared_network(c, mode, name))
+        return;
+    for (const char *const *key = own; *key != NULL; key++)
+        if (entry_first(entry_get(c->current->entry, *key)) != NULL)
+            compose_refuse(c, entry_get(c->current->entry, *key),
+                           "it has the network of %.60s, so move this line there", name);
+    (void)json_object_set_new(compose_object(c->current->spec, "container"), "networkOf",
+                              json_string(skip_find_running(c, name)->name));
+}
+
+static void remove_network(struct compose *c, const struct entry *mode)
+{
+    static const char name[] = "the network mode none";
+
+    if (entry_first(entry_get(c->current->entry, "ports")) != NULL) {
+        refuse_isolation(c, mode, "both ports and the network mode none");
+        return;
+    }
+    sandbox_restrict(c, mode, name, "internal", json_true());
+    if (json_object_get(compose_object(c->current->spec, "container"), "internal") != NULL)
+        (void)json_object_set_new(compose_object(c->current->spec, "container"), "networks",
+                                  json_pack("[s]", CONTAINER_NO_NETWORK));
+}
+
+/* Returns whether it is in the networks that it lists. */
+static bool read_mode(struct compose *c, const struct entry *mode)
 {
     const char *text = entry_clear_text(c, mode);
 
     if (text == NULL || strcmp(text, "bridge") == 0 || strcmp(text, "default") == 0)
-        return;
+        return true;
     if (strcmp(text, "host") == 0)
         compose_refuse(c, mode,
                        "a container cannot take over the Pi's network. If it needs no "
                        "broadcasts, remove this line and list its ports. The whole home network "
                        "then reaches those");
     else if (strcmp(text, "none") == 0)
-        refuse_isolation(c, mode, "the network mode none");
+        remove_network(c, mode);
     else if (strchr(text, ':') != NULL)
-        skip_refuse_shared_network(c, mode, strchr(text, ':') + 1);
+        share_network(c, mode, strchr(text, ':') + 1);
     else
         compose_refuse(c, mode,
                        "Covey has no such network. Without this line, the service reaches the "
                        "internet by the home's address, whatever that network would do");
-}
-
-static bool is_switched_off(struct compose *c, const struct entry *flag)
-{
-    return flag != NULL && !protections_read_flag(c, flag);
-}
-
-static void check_network(struct compose *c, const char *name)
-{
-    const struct entry *network = entry_get(entry_get(c->top, "networks"), name);
-    const struct entry *internal = entry_get(network, "internal");
-    const struct entry *options = entry_get(network, "driver_opts");
-    const struct entry *routes =
-        entry_get(options, "com.docker.network.bridge.enable_ip_masquerade");
-    const struct entry *connects = entry_get(options, "com.docker.network.bridge.enable_icc");
-
-    if (protections_read_flag(c, internal))
-        refuse_isolation(c, internal, "an internal network");
-    if (is_switched_off(c, routes))
-        refuse_isolation(c, routes, "a network without a way out");
-    if (is_switched_off(c, connects))
-        protections_refuse(c, connects, "a network that keeps services apart",
-                           "the app's other services reach its ports");
-}
-
-/* The value may be sealed, and is not needed. */
-static bool has_value(const struct entry *entry)
-{
-    for (const struct entry *item = entry_first(entry); item != NULL; item = item->next)
-        if (!text_equals(item->text, "") || item->unset != NULL)
-            return true;
     return false;
 }
 
-static void check_resolver(struct compose *c, const struct entry *service)
-{
-    static const struct {
-        const char *key, *name;
-    } keys[] = {{"dns", "its own name servers"},
-                {"dns_search", "its own search domains"},
-                {"dns_opt", "its own options for name servers"}};
+/* ---- networks ---- */
 
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        if (has_value(entry_get(service, keys[i].key)))
-            protections_refuse(c, entry_get(service, keys[i].key), keys[i].name,
-                               "it looks names up as the Pi does, whose name servers see them and "
-                               "may filter nothing");
+/* The entries have the names as their keys. */
+static const struct entry *list_networks(const struct service *s)
+{
+    static const struct entry only_default = {.key = "default"};
+    const struct entry *first = entry_first(entry_get(s->entry, "networks"));
+
+    return first != NULL && first->key != NULL ? first : &only_default;
+}
+
+static const struct entry *find_definition(const struct compose *c, const char *network)
+{
+    return entry_get(entry_get(c->top, "networks"), network);
+}
+
+/* The entry that switches this option of Docker's bridge off, or NULL. */
+static const struct entry *find_off(struct compose *c, const char *network, const char *option)
+{
+    const struct entry *flag = entry_get(entry_get(find_definition(c, network), "driver_opts"),
+                                         compose_format(c, "com.docker.network.bridge.%s", option));
+
+    return flag != NULL && !protections_read_flag(c, flag) ? flag : NULL;
+}
+
+/* The entry that closes the way out of @network, or NULL. */
+static const struct entry *find_closure(struct compose *c, const char *network)
+{
+    const struct entry *internal = entry_get(find_definition(c, network), "internal");
+
+    return protections_read_flag(c, internal) ? internal
+                                              : find_off(c, network, "enable_ip_masquerade");
+}
+
+static void read_way_out(struct compose *c)
+{
+    const struct entry *closure = NULL;
+
+    for (const struct entry *network = list_networks(c->current); network != NULL;
+         network = network->next) {
+        closure = find_closure(c, network->key);
+        if (closure == NULL)
+            return;
+    }
+    sandbox_restrict(c, closure, "an internal network", "internal", json_true());
+}
+
+static bool share_any(struct compose *c, const struct service *one, const struct service *other)
+{
+    for (const struct entry *a = list_networks(one); a != NULL; a = a->next)
+        for (const struct entry *b = list_networks(other); b != NULL; b = b->next)
+            if (strcmp(a->key, b->key) == 0 && find_off(c, a->key, "enable_icc") == NULL)
+                return true;
+    return false;
+}
+
+static bool has_own_networks(const struct compose *c, const struct service *s)
+{
+    return !networks_has_none(s) && networks_find_owner(c, s) == NULL;
+}
+
+/* A container that lists no network is in all, so one that reaches all others needs no list. */
+static void read_neighbours(struct compose *c)
+{
+    const struct entry *listed = entry_get(c->current->entry, "networks");
+    bool reaches_all = true;
+    json_t *names;
+
+    for (const struct service *s = c->services; s < c->services + c->service_count; s++)
+        if (s != c->current && has_own_networks(c, s) && !share_any(c, c->current, s))
+            reaches_all = false;
+    if (reaches_all)
+        return;
+    names = json_array();
+    for (const struct entry *network = list_networks(c->current); network != NULL;
+         network = network->next) {
+        if (!format_container_name.check(network->key) ||
+            strcmp(network->key, CONTAINER_NO_NETWORK) == 0)
+            compose_refuse(c, network, "expected a name other than none, of %s",
+                           format_container_name.expected);
+        else if (find_off(c, network->key, "enable_icc") == NULL)
+            c->lacks_memory |= json_array_append_new(names, json_string(network->key)) != 0;
+    }
+    if (json_array_size(names) == 0)
+        c->lacks_memory |= json_array_append_new(names, json_string(CONTAINER_NO_NETWORK)) != 0;
+    sandbox_restrict(c, listed != NULL ? listed : c->current->entry, "its separate networks",
+                     "networks", names);
+}
+
+/* ---- sysctls ---- */
+
+/* They protect nothing, so they neither restart a service for a command nor hold a push back. */
+static void read_sysctls(struct compose *c)
+{
+    const struct tree_node *deployed = compare_find_deployed(c, c->current);
+    bool are_due =
+        !c->input->has_0_7 && (protections_are_due(c) || deployed == NULL ||
+                               tree_get(tree_get(deployed, "container"), "sysctls") != NULL);
+
+    for (const struct entry *item = entry_first(entry_get(c->current->entry, "sysctls"));
+         item != NULL && item->key != NULL; item = item->next) {
+        const char *text =
+            compose_format(c, "%s=%s", item->key, item->text != NULL ? item->text : "");
+
+        if (are_due && format_sysctl.check(text))
+            (void)json_array_append_new(
+                compose_array(compose_object(c->current->spec, "container"), "sysctls"),
+                json_string(text));
+        else
+            compose_pass_over(c, compose_format(c, "sysctls.%.60s", item->key));
+    }
 }
 
 void networks_read(struct compose *c)
 {
-    const struct entry *service = c->current->entry, *mode = entry_get(service, "network_mode");
-    const struct entry *network = entry_first(entry_get(service, "networks"));
+    const struct entry *service = c->current->entry;
     const struct entry *of_build = entry_get(entry_get(service, "build"), "network");
 
-    check_mode(c, mode);
-    if (network == NULL && mode == NULL)
-        check_network(c, "default");
-    for (; network != NULL && network->key != NULL; network = network->next)
-        check_network(c, network->key);
+    if (read_mode(c, entry_get(service, "network_mode"))) {
+        read_way_out(c);
+        read_neighbours(c);
+    }
     if (of_build != NULL && text_equals(of_build->text, "none"))
         refuse_isolation(c, of_build, "a build without a network");
-    check_resolver(c, service);
+    resolver_read(c);
+    read_sysctls(c);
 }
+
+/* ---- builds and ports ---- */
 
 /* The number of the line of @text that ends before @rest. */
 static int find_line(const char *text, const char *rest)
@@ -130,9 +248,7 @@ void networks_read_dockerfile(struct compose *c, const char *path)
 
 static const char *find_binding(struct compose *c, const char *name)
 {
-    const struct entry *network = entry_get(entry_get(c->top, "networks"), name);
-
-    return protections_read_text(c, entry_get(entry_get(network, "driver_opts"),
+    return protections_read_text(c, entry_get(entry_get(find_definition(c, name), "driver_opts"),
                                               "com.docker.network.bridge.host_binding_ipv4"));
 }
 

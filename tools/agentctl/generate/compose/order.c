@@ -166,15 +166,16 @@ static void write_names(struct compose *c, struct service *s)
 /* ---- starts and ends ---- */
 
 /* Covey waits for readiness where Docker would wait only for the start. But a web page may not be
- * ready before the services behind it are. */
+ * ready before the services behind it are, nor a service before those that serve its ports. */
 static void write_dependencies(struct compose *c, struct service *s)
 {
     for (const struct entry *dependency = entry_first(entry_get(s->entry, "depends_on"));
          dependency != NULL && dependency->key != NULL; dependency = dependency->next) {
         const struct service *other = compose_find_service(c, dependency->key);
+        bool may_need_it =
+            other != NULL && (other->web_port != 0 || networks_find_owner(c, s) == other);
 
-        if (other != NULL &&
-            (other->web_port == 0 || strcmp(read_condition(c, dependency), STARTED) != 0))
+        if (other != NULL && (!may_need_it || strcmp(read_condition(c, dependency), STARTED) != 0))
             (void)json_array_append_new(compose_array(s->spec, "dependsOn"),
                                         json_string(other->workload));
     }

@@ -215,7 +215,7 @@ static uint16_t find_port_for_proxy(const struct compose *c, const struct servic
         port = read_number(entry_first(entry_get(s->entry, "expose")));
     if (port == 0)
         port = image_choose_web_port(s->config);
-    return has_proxy ? port : 0;
+    return has_proxy && !networks_has_none(s) ? port : 0;
 }
 
 bool ports_is_for_this_host(const struct service_port *listed)

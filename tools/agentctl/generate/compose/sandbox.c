@@ -15,9 +15,8 @@ static const char *const given_capabilities[] = {
     "CHOWN",   "DAC_OVERRIDE", "FOWNER",     "FSETID",           "KILL", "SETGID", "SETUID",
     "SETPCAP", "SETFCAP",      "SYS_CHROOT", "NET_BIND_SERVICE", NULL};
 
-/* Gives the container's @field the @value, which it releases, unless that must wait. */
-static void restrict_container(struct compose *c, const struct entry *entry, const char *name,
-                               const char *field, json_t *value)
+void sandbox_restrict(struct compose *c, const struct entry *entry, const char *name,
+                      const char *field, json_t *value)
 {
     const struct tree_node *deployed = tree_get(compare_find_deployed(c, c->current), "container");
 
@@ -97,7 +96,7 @@ static void read_capabilities(struct compose *c, const struct entry *service)
             c->lacks_memory |=
                 json_array_append_new(names, json_string(given_capabilities[i])) != 0;
     if (json_array_size(names) > 0)
-        restrict_container(c, drop, "its cap_drop", "dropCapabilities", json_incref(names));
+        sandbox_restrict(c, drop, "its cap_drop", "dropCapabilities", json_incref(names));
     json_decref(names);
 }
 
@@ -137,7 +136,7 @@ static void read_ulimits(struct compose *c, const struct entry *ulimits)
         if (strcmp(limit->key, "nofile") != 0)
             read_ulimit(c, limit, list);
     if (json_array_size(list) > 0)
-        restrict_container(c, ulimits, "its ulimits", "ulimits", json_incref(list));
+        sandbox_restrict(c, ulimits, "its ulimits", "ulimits", json_incref(list));
     json_decref(list);
 }
 
@@ -191,7 +190,7 @@ void sandbox_read(struct compose *c)
     const struct entry *service = c->current->entry, *read_only = entry_get(service, "read_only");
 
     if (protections_read_flag(c, read_only))
-        restrict_container(c, read_only, "a read-only root", "readOnlyRoot", json_true());
+        sandbox_restrict(c, read_only, "a read-only root", "readOnlyRoot", json_true());
     read_capabilities(c, service);
     read_ulimits(c, entry_get(service, "ulimits"));
     for (const struct entry *item = entry_first(entry_get(service, "security_opt")); item != NULL;

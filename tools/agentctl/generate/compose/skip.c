@@ -216,22 +216,35 @@ void skip_check(struct compose *c)
     }
 }
 
-void skip_refuse_shared_network(struct compose *c, const struct entry *mode, const char *name)
+const struct service *skip_find_running(const struct compose *c, const char *name)
 {
+    for (const struct service *s = c->services; s < c->services + c->service_count; s++)
+        if (is_named(s->entry, name))
+            return s;
+    return NULL;
+}
+
+bool skip_check_shared_network(struct compose *c, const struct entry *mode, const char *name)
+{
+    const struct service *running = skip_find_running(c, name);
     const struct entry *other = list_services(c);
 
     while (other != NULL && !is_named(other, name))
         other = other->next;
-    if (other != NULL && is_vpn(other))
+    if (other != NULL && (is_vpn(other) || manages_network(other)))
         compose_refuse(c, mode,
                        "Covey cannot send its traffic through %.60s. Without that VPN, all of "
                        "it " BY_HOME_ADDRESS ", unprotected. Run this service on another machine",
                        name);
-    else
+    else if (running == NULL)
         compose_refuse(c, mode,
-                       "each service has its own address, and cannot use the network of %.60s. If "
-                       "that is a VPN or a filter, this service's traffic " BY_HOME_ADDRESS
-                       ", unprotected. If they only talk over localhost, use the other's name in "
-                       "place of that and of this line",
+                       "no service %.60s runs in this app. If that is a VPN or a filter, this "
+                       "service's traffic " BY_HOME_ADDRESS " without it, unprotected",
                        name);
+    else if (networks_find_owner(c, running) != NULL)
+        compose_refuse(c, mode, "%.60s has no network of its own. Name the service that has it",
+                       name);
+    else
+        return true;
+    return false;
 }
