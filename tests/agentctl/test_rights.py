@@ -3,9 +3,10 @@
     test_rights.py AGENTCTL
     test_rights.py AGENTCTL_OF_0.7 --write
 
-Each order is typed into the real ssh login. tests/released/36ec00ab-rights.txt has the answers of
-0.7, which --write records; tests/released/build.sh builds that program. 0.7 had several spellings
-for an order, and a key had the right if it could use any of them.
+Each order is typed into the real ssh login. tests/released/36ec00ab-rights.txt has two lines for
+it. The first is today's command, and then those that did the same in 0.7. The second names the keys
+that could use any of them, which --write records; tests/released/build.sh builds that program. The
+limited keys are those of shop.
 """
 
 import http.client
@@ -19,49 +20,14 @@ import threading
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from older_verbs import OLDER_COMMANDS
+
 PROGRAM = str(Path(sys.argv[1]).resolve())
 RECORDED = Path(__file__).resolve().parents[1] / "released/36ec00ab-rights.txt"
-DENIED = 5
-ID = "20260131T090000Z"
+USAGE, DENIED = 2, 5
 SHOP = "{apiVersion: covey.dev/v1, kind: Workload, metadata: {name: %s}, spec: {command: [a]}}\n"
 
-# Today's line, and the other lines that did the same in 0.7. The limited keys are those of shop.
-ORDERS = {
-    "restore shop": ["data restore shop"],
-    "restore shop --node pi2 --force": ["data restore shop --node pi2 --force"],
-    "restore --all": ["data restore --all"],
-    f"restore shop {ID}": [f"points restore shop {ID}", f"data restore shop {ID}"],
-    f"restore shop {ID} --dry-run": [f"points restore shop {ID} --dry-run"],
-    f"restore shop {ID} --only db": [f"db restore shop {ID}"],
-    f"restore shop {ID} --file note": [f"points restore shop {ID} --file note"],
-    f"restore shop {ID} --into blog": [f"points restore shop {ID} --into blog"],
-    "restore shop --at 16:55 --keep-code": ["points restore shop --at 16:55 --keep-code"],
-    "restore shop blog": ["data restore shop blog"],
-    "restore shop --undo": ["db undo shop"],
-    "restore shop --empty --yes": ["data new shop"],
-    "restore shop --cancel --force": ["points cancel shop --force", "data cancel shop"],
-    "restore shop --verify": ["data verify shop"],
-    "restore shop --list": ["points list shop"],
-    "restore shop --list --all": ["points list shop --all"],
-    "restore blog --list": ["points list blog"],
-    "restore shop --accept-loss": ["data promote shop --accept-loss"],
-    "restore --all --accept-loss": ["data promote shop --accept-loss"],  # 0.7 took one at a time
-    "restore --offsite": ["offsite restore"],
-    "restore shop --offsite --node pi2": ["offsite restore shop --node pi2"],
-    "restore shop --snapshot 1a": ["offsite restore shop --snapshot 1a"],
-    "restore --sheet": ["offsite recover"],
-    "restore --sheet --snapshot 1a --dry-run": ["offsite recover --snapshot 1a --dry-run"],
-    "data backup shop --with-db": ["points create shop"],
-    "data backup blog --with-db": ["points create blog"],
-    "data backup shop.0 --with-db": ["points create shop.0"],
-    "data remove shop --points --yes": ["points remove shop --yes"],
-    "data move shop pi2": ["data switchover shop"],
-    "data move shop --convert": ["data upgrade shop"],
-    "db import shop --yes": [],
-    "db remove shop --yes": ["db delete shop --yes"],
-    "offsite backup --repair": ["offsite repair"],
-    "offsite remove 1a": ["offsite forget 1a"],
-}
 # No key may use these. They name a file, or add a harmless option to one that needs a right.
 FORBIDDEN = (
     "restore shop --from none", "restore shop --from -", "restore --offsite --from none",
@@ -132,13 +98,14 @@ class Rights(unittest.TestCase):
         return " ".join(key for key in KEYS if any(self.is_allowed(key, line) for line in lines))
 
     def record(self) -> None:
-        RECORDED.write_text("".join(f"{line}\n    {self.list_keys(line, *others)}\n"
-                                    for line, others in ORDERS.items()))
+        RECORDED.write_text("".join(f"{lines}\n    {self.list_keys(*lines.split(' | '))}\n"
+                                    for lines in RECORDED.read_text().splitlines()[::2]))
 
     def test_each_order_has_the_keys_that_it_had(self) -> None:
         rows = RECORDED.read_text().splitlines()
-        self.assertEqual(rows[::2], list(ORDERS), "record the answers of 0.7 again")
-        for line, keys in zip(rows[::2], rows[1::2], strict=True):
+        self.assertGreater(len(rows), 60)
+        for lines, keys in zip(rows[::2], rows[1::2], strict=True):
+            line = lines.partition(" | ")[0]
             with self.subTest(line):
                 self.assertCountEqual(self.list_keys(line).split(), keys.split())
 
@@ -146,6 +113,20 @@ class Rights(unittest.TestCase):
         for line in FORBIDDEN:
             with self.subTest(line):
                 self.assertEqual(self.list_keys(line), "")
+
+    def test_an_older_command_is_as_unknown_as_any_other(self) -> None:
+        def answer(name: str, verb: str) -> list[tuple[int, str]]:
+            on_a_pi = subprocess.run(
+                [PROGRAM, "--socket", self.folder / "agent.sock", name, verb, "shop"], input="",
+                capture_output=True, text=True, check=False)
+            return [(done.returncode, done.stderr)
+                    for done in (on_a_pi, self.log_in("plain", f"{name} {verb} shop"))]
+
+        for name, verb in map(str.split, OLDER_COMMANDS):
+            with self.subTest(f"{name} {verb}"):
+                answers = answer(name, verb)
+                self.assertEqual(answers, answer(name, "nonsense"))
+                self.assertEqual(answers[0][0], USAGE, answers)
 
     def test_a_message_is_written_for_the_login(self) -> None:
         self.assertRegex(self.log_in("plain", "data move").stderr,

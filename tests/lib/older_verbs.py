@@ -1,13 +1,11 @@
-"""The commands about data that go on working, but that Covey no longer teaches."""
+"""The commands about data that are gone. The first column of the changelog's table has them."""
 
 import re
+from pathlib import Path
 
-OLDER_VERBS = {
-    "data": ("restore", "new", "cancel", "promote", "switchover", "upgrade", "verify"),
-    "db": ("restore", "undo", "delete"),
-    "file": ("list", "get"),
-    "offsite": ("restore", "recover", "repair", "forget"),
-    "points": ("list", "create", "restore", "cancel", "remove"),
-}
-OLDER_COMMANDS = {f"{name} {verb}" for name, verbs in OLDER_VERBS.items() for verb in verbs}
+CHANGELOG = (Path(__file__).resolve().parents[2] / "CHANGELOG.md").read_text()
+TABLE = CHANGELOG.partition("| Up to 0.7 | Type instead |")[2].partition("\n\n")[0]
+OLDER_COMMANDS = {command for cell in re.findall(r"(?m)^\|(.*?)\|", TABLE)
+                  for command in re.findall(r"`([a-z]+ [a-z]+)[ `]", cell)}
+assert len(OLDER_COMMANDS) > 20, "the changelog's table has moved"
 OLDER_COMMAND = re.compile(rf"(?<![\w-])(?:{'|'.join(sorted(OLDER_COMMANDS))})(?![\w-])")
