@@ -137,7 +137,7 @@ def check(agentctl: str) -> list[str]:
             continue
         for line in code(text):
             wrong += [f"{name}: {what}" for what in manual.wrong(line)]
-            if page.parent.name != "design" and (older := OLDER_COMMAND.search(line)):
+            if older := OLDER_COMMAND.search(line):
                 wrong.append(f"{name}: {older[0]} is an older command; see CHANGELOG.md")
     return wrong
 

@@ -27,9 +27,6 @@ import powershell
 RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
 # They write shell scripts and the manual page.
 NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
-# These are older commands themselves.
-WITH_OLDER_COMMANDS = tuple(f"tools/agentctl/{name}.c" for name in (
-    "data/points/cmd_points", "data/db/restore"))
 # They write web pages and the manual page.
 NOT_FOR_SSH = ("agent/daemon/web/", "agent/network/proxy/plan/", "tools/agentctl/help.c")
 ANY = "ANY"  # what a format fills in
@@ -234,7 +231,7 @@ class Suggestions(unittest.TestCase):
         """A string that is only such a command is a stored label."""
         found = [
             f"{path}:{c_strings.line_of(match)}: {older[0]}"
-            for path, code in c_strings.sources() if path not in WITH_OLDER_COMMANDS
+            for path, code in c_strings.sources()
             for match in re.finditer(c_strings.STRING, code)
             if (older := OLDER_COMMAND.search(text := c_strings.value(match[0])))
             and older[0] != text
