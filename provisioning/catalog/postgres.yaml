@@ -55,6 +55,9 @@ link:
   script: db.sh
   dump: backups/server/databases/@USER@.dump
   # Prints when an import has replaced the database of the app $1. It must work with the scripts of every release.
+  # Those of 0.5 noted no time, so it prints 1 if they have left a previous database.
   importTime: >-
     sh "$CONFIG_DIR/db.sh" open "$1" -qAtc
-    "SELECT substring(shobj_description(oid, 'pg_authid') FROM '^imported .* ([0-9]+)\$') FROM pg_roles WHERE rolname = current_user"
+    "SELECT substring(coalesce(shobj_description(oid, 'pg_authid'),
+    (SELECT 'imported at 1' FROM pg_database WHERE datname = current_database() || '.previous'))
+    FROM '^imported .* ([0-9]+)\$') FROM pg_roles WHERE rolname = current_user"

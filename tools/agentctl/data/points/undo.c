@@ -7,6 +7,8 @@
 #include "tools/agentctl/data/points/decide_undo.h"
 #include "tools/agentctl/data/points/points.h"
 
+#define IMPORTED_AT_UNKNOWN_TIME 1 /* see importTime in the catalogue */
+
 struct undo {
     const struct context *context;
     const char *app;
@@ -112,7 +114,8 @@ static int take_back(const struct undo *undo)
         return refuse(undo);
     if (!undo->context->quiet)
         fprintf(stderr, "Taking back the %s of %s at %s%s%s\n", choice->what, undo->app,
-                point_time_format(choice->time, time),
+                choice->time == IMPORTED_AT_UNKNOWN_TIME ? "a time that Covey 0.5 did not note"
+                                                         : point_time_format(choice->time, time),
                 choice->label.of != NULL ? ", which went to " : "",
                 choice->label.of != NULL ? choice->label.of : "");
     return choice->kind == UNDO_EXCHANGE ? exchange(undo) : restore_point(undo);
