@@ -74,7 +74,8 @@ static int compare_entry(void *context, const struct tree_entry *entry, struct e
     if (!is_directory && hashes_have(&c->look->apart, hash64_string(entry->path)))
         return ERR_NONE;
     if (is_same && !is_directory)
-        is_same = !os_look_may_hide_change(&entry->stat, c->look->stamp) && !os_look_is_database_with_log(entry);
+        is_same = !os_look_may_hide_change(&entry->stat, c->look->stamp) &&
+                  !os_look_is_database_with_log(entry);
     if (is_same) {
         c->unchanged++;
         return ERR_NONE;
@@ -165,7 +166,8 @@ bool os_look_review_large(struct look *look, const struct look_source *source)
         if (e->role != LOOK_LARGE)
             continue;
         exists = os_tree_stat(source->path, e->path, &now);
-        if (exists && look_is_same_version(&now, &e->stat) && !os_look_may_hide_change(&now, look->stamp))
+        if (exists && look_is_same_version(&now, &e->stat) &&
+            !os_look_may_hide_change(&now, look->stamp))
             hashes_add(&look->versions, look_hash_version(&as_seen));
         else if (exists && has_only_grown(source, e, &now))
             hashes_add(&look->finished, hash64_string(e->path));
