@@ -25,7 +25,8 @@ struct attempt {
     const struct instant_search *search;
     struct look_rule rule;
     struct look *look;
-    mono_t deadline; /* of the search; it is set after the first look, which may take minutes */
+    mono_t deadline;   /* of the search; it is set after the first look, which may take minutes */
+    mono_t checked_at; /* when the stage was last compared with the folder */
     unsigned number, doubts, overruns;
     bool must_look_in_pause; /* plain files change too often for a look before and one after it */
     bool has_looked_in_pause;
@@ -114,6 +115,7 @@ static int check_plain_files(struct attempt *a, struct err *err)
 
 static int refresh(struct attempt *a, mono_t deadline, struct stage_refresh *found, struct err *err)
 {
+    a->checked_at = os_clock_now();
     return os_stage_refresh(a->search->stage, a->look, a->search->source, deadline, found, err);
 }
 
@@ -297,6 +299,7 @@ int os_instant_find(const struct instant_search *search, struct look_rule rule, 
         a.number++;
     if (rc != ERR_NONE)
         return rc;
+    look->instant = a.checked_at;
     if (a.has_looked_in_pause)
         os_look_clean_recent(look, search->source);
     return os_stage_build(search->stage, look, search->source,

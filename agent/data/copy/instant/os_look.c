@@ -456,6 +456,7 @@ int os_look_take(struct look *look, const struct look_source *source, const stru
     rc = source->has_scope ? take_scope(&walk, err) : take_all(&walk, err);
     if (rc == ERR_NONE && (look->names.failed || look->versions.failed || look->apart.failed))
         rc = err_errno(err, ERR_NOMEM, ENOMEM, "list the folder");
+    look->instant = os_clock_now();
     hashes_sort(&look->names);
     hashes_sort(&look->versions);
     hashes_sort(&look->apart);

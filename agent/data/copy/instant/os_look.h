@@ -89,6 +89,7 @@ struct look_entry {
 
 struct look {       /* starts as {0} */
     uint64_t stamp; /* when it began */
+    mono_t instant; /* when the folder was as it says; building the stage may take long after */
     uint64_t fingerprint;
     uint64_t files, bytes, disk_bytes;
     bool has_plain_changes; /* more has changed than the staged files */

@@ -110,6 +110,14 @@ static int take_scope(struct receiver *r, const struct relay_message *message, s
     return ERR_NONE;
 }
 
+static int take_age(struct receiver *r, const struct relay_message *message, struct err *err)
+{
+    const char *at = message->text;
+    bool is_valid = copy_read_number(&at, &r->age_ms) && r->age_ms <= INT32_MAX;
+
+    return is_valid ? ERR_NONE : relay_unexpected(message, err);
+}
+
 static int take_path(struct receiver *r, const struct relay_message *message, struct err *err)
 {
     bool has_twin_file = r->has_twin_file;
@@ -123,6 +131,8 @@ static int take_path(struct receiver *r, const struct relay_message *message, st
         r->doubts_times = r->doubts_times || has_version(r, message->text);
         return ERR_NONE;
     }
+    if (message->type == RELAY_AGE)
+        return take_age(r, message, err);
     if (message->type == RELAY_CUT)
         return text_append(&r->cuts, message->text, strlen(message->text) + 1)
                    ? ERR_NONE
@@ -142,6 +152,11 @@ static int take_path(struct receiver *r, const struct relay_message *message, st
     if (message->type == RELAY_STAGED && ++r->staged_count <= LOOK_DATABASES_MAX)
         return take_staged(r, message->text, err);
     return relay_unexpected(message, err);
+}
+
+static void note_instant(struct receiver *r)
+{
+    r->instant_time = (os_clock_wall_ms() - (int64_t)r->age_ms) / 1000;
 }
 
 static uint64_t read_optional(const char **at)
@@ -184,7 +199,7 @@ int receiver_take_plan(struct receiver *r, struct err *err)
     if (!read_plan(r, message.text))
         return relay_unexpected(&message, err);
     r->has_plan = true;
-    r->instant_time = os_clock_wall_ms() / 1000;
+    note_instant(r);
     rsync_exclude_others(&r->excludes, r->request->only);
     return r->excludes.failed || r->staged_paths.failed || r->plain_paths.failed
                ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
@@ -361,6 +376,7 @@ static int take_correction(struct receiver *r, const struct relay_message *messa
     int rc;
 
     switch (message->type) {
+    case RELAY_AGE:
     case RELAY_CHANGED:
     case RELAY_CUT:
     case RELAY_NAMES:
@@ -370,7 +386,7 @@ static int take_correction(struct receiver *r, const struct relay_message *messa
         rc = fetch_next_plan(r, bytes, err);
         break;
     case RELAY_UPDATE:
-        r->instant_time = os_clock_wall_ms() / 1000;
+        note_instant(r);
         distrust_previous(r);
         /* The folder may return to the plan's fingerprint, and the copy is then not equal to it. */
         if (message->text[0] != '\0')

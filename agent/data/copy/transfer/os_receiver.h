@@ -37,7 +37,8 @@ struct receiver {
     uint64_t files, bytes, disk_bytes; /* of the source */
     bool has_holes;                    /* a file of the source is sparse */
     uint64_t fingerprint, stamp;       /* 0 if the sender has not said */
-    int64_t instant_time;              /* when it has told of its last instant, in Unix seconds */
+    int64_t instant_time;              /* of its last instant, in Unix seconds */
+    uint64_t age_ms;                   /* of that instant, when it has told of it */
     struct hashes names;               /* that the target is to have */
     bool has_names, has_plan;
     bool has_scope;            /* those names, and all work, are limited to its paths */

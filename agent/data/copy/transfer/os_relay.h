@@ -14,7 +14,7 @@
 enum relay_type {
     /* R: the target is locked. "STAMP TWIN 1 TRUSTS" (os_look.h). TRUSTS is 1 if the first plan may
      * have RELAY_TWIN and RELAY_SCOPE. Release 0.7 ends before it, and knows neither them nor
-     * RELAY_NEXT and RELAY_CUT. */
+     * RELAY_NEXT, RELAY_CUT and RELAY_AGE. */
     RELAY_READY = 'A',
     /* S: "" and then each path of a scope (os_scope.h), followed by RELAY_NAMES for those alone. R
      * touches no other path. A second instant has a scope of its own. */
@@ -24,6 +24,7 @@ enum relay_type {
     RELAY_VERSION = 'V', /* S: the same for a backup, as "SIZE TIME PATH" */
     RELAY_STAGED = 'X',  /* S: the path of a file that comes from the stage, and not the folder */
     RELAY_CUT = 'H', /* S: "CUT SIZE PATH" of a staged file that is sent without its last hole */
+    RELAY_AGE = 'I', /* S, just before a plan or an update: the milliseconds since its instant */
     /* S: "FILES BYTES DISK-BYTES FAILED-DISK FINGERPRINT STAMP 0 TWIN-MISLEADS ONLY-STAGED
      * LOST-STAMP HOLES RELEASE". Only a stored copy has the last. Release 0.7 ends sooner. */
     RELAY_PLAN = 'P',

@@ -14,13 +14,12 @@
 #include "agent/data/copy/os_current.h"
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/data/copy/transfer/os_rsync.h"
+#include "agent/data/copy/transfer/os_tell.h"
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "proto/base/bytes.h"
-#include "proto/base/encoding.h"
 
 #define STAGE_MEMORY_MIB 256 /* for one folder; more goes to the card */
 #define MEMORY_SHARE 8       /* and at most this part of the memory */
@@ -284,34 +283,6 @@ static int take_first_look(struct sender *s, struct err *err)
 
 /* ---- the plan ---- */
 
-static int send_names(const struct sender *s, const struct hashes *names, struct err *err)
-{
-    uint8_t bytes[RELAY_NAMES_MAX * 8];
-    char text[BASE64_TEXT(sizeof bytes)];
-    size_t sent = 0;
-    int rc;
-
-    do {
-        uint8_t *at = bytes;
-
-        while (sent < names->count && at < bytes + sizeof bytes)
-            at = put_uint(at, names->items[sent++], 8);
-        base64_encode(BASE64_URL, bytes, (size_t)(at - bytes), text);
-        rc = relay_send(s->transfer->relay, RELAY_NAMES, text, err);
-    } while (rc == ERR_NONE && sent < names->count);
-    return rc;
-}
-
-static int send_scope(const struct sender *s, const struct look *look, struct err *err)
-{
-    const struct text *paths = &look->scope.paths;
-    int rc = relay_send(s->transfer->relay, RELAY_SCOPE, "", err);
-
-    for (size_t at = 0; rc == ERR_NONE && at < paths->size; at += strlen(paths->data + at) + 1)
-        rc = relay_send(s->transfer->relay, RELAY_SCOPE, paths->data + at, err);
-    return rc == ERR_NONE ? send_names(s, &look->names, err) : rc;
-}
-
 /* The file then crosses the network once, and not once for each side. */
 static bool comes_from_twin(const struct sender *s, const struct look_entry *entry)
 {
@@ -336,29 +307,12 @@ static int announce_change(const struct sender *s, const struct look_entry *entr
     return relay_send(s->transfer->relay, RELAY_VERSION, text, err);
 }
 
-static int send_cuts(const struct sender *s, const struct look *look, struct err *err)
-{
-    char text[RELAY_TEXT_MAX];
-    int rc = ERR_NONE;
-
-    for (size_t i = 0; rc == ERR_NONE && i < look->count; i++) {
-        const struct look_entry *entry = &look->entries[i];
-
-        if (entry->cut_size == 0)
-            continue;
-        snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %s", (uint64_t)entry->cut_size,
-                 (uint64_t)entry->stat.st_size, entry->path);
-        rc = relay_send(s->transfer->relay, RELAY_CUT, text, err);
-    }
-    return rc;
-}
-
 static int send_plan(struct sender *s, struct err *err)
 {
     const struct look *look = &s->look;
     bool has_staged = false;
     char text[200];
-    int rc = s->source.has_scope ? send_scope(s, look, err) : ERR_NONE;
+    int rc = s->source.has_scope ? tell_scope(s->transfer->relay, look, err) : ERR_NONE;
 
     for (size_t i = 0; rc == ERR_NONE && i < look->count; i++) {
         const struct look_entry *entry = &look->entries[i];
@@ -374,7 +328,9 @@ static int send_plan(struct sender *s, struct err *err)
             rc = announce_change(s, entry, err);
     }
     if (rc == ERR_NONE)
-        rc = send_cuts(s, look, err);
+        rc = tell_cuts(s->transfer->relay, look, err);
+    if (rc == ERR_NONE && s->knows_scope)
+        rc = tell_age(s->transfer->relay, look, err);
     snprintf(text, sizeof text,
              "%" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %" PRIu64 " 0 %d %d %d %d %s",
              look->files, look->bytes, look->disk_bytes, s->is_rescue, look->fingerprint,
@@ -444,19 +400,23 @@ static int serve_sessions(struct sender *s, struct err *err)
 static int send_second_instant(struct sender *s, struct err *err)
 {
     const struct look *look = &s->second;
-    int rc = s->source.has_scope ? send_scope(s, look, err) : ERR_NONE;
+    int rc = s->source.has_scope ? tell_scope(s->transfer->relay, look, err) : ERR_NONE;
 
     for (size_t i = 0; rc == ERR_NONE && i < look->count; i++)
         if (look_is_staged(&look->entries[i]))
             rc = relay_send(s->transfer->relay, RELAY_CHANGED, look->entries[i].path, err);
     if (rc == ERR_NONE)
-        rc = send_cuts(s, look, err);
+        rc = tell_cuts(s->transfer->relay, look, err);
+    if (rc == ERR_NONE && s->knows_scope)
+        rc = tell_age(s->transfer->relay, look, err);
     if (rc == ERR_NONE)
         rc = relay_send(s->transfer->relay, RELAY_UPDATE,
                         look->fingerprint != s->look.fingerprint ? "1" : "", err);
     if (rc == ERR_NONE)
         rc = serve_sessions(s, err);
-    return rc == ERR_NONE && !s->source.has_scope ? send_names(s, &look->names, err) : rc;
+    return rc == ERR_NONE && !s->source.has_scope
+               ? tell_names(s->transfer->relay, &look->names, err)
+               : rc;
 }
 
 static int send_look(struct sender *s, struct err *err)
@@ -543,7 +503,7 @@ static int complete_instant(struct sender *s, struct err *err)
     if (rc != ERR_NONE || s->source.has_scope ||
         os_look_has_same_names(&s->look, &s->source, MONO_ZERO))
         return rc;
-    return send_names(s, &s->look.names, err);
+    return tell_names(s->transfer->relay, &s->look.names, err);
 }
 
 static int send_files(struct sender *s, struct err *err)
