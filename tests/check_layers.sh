@@ -361,8 +361,8 @@ self_test() {
     breaks tools/agentctl/x.c '    if (lstat(path, &info) != 0)'
     breaks tools/agentctl/data/x.c '        os_clock_sleep(POLL_MS);'
     breaks tools/agentctl/x.c '    sleep(1);'
-    breaks agent/daemon/web/page_x.c '    put(status->failure->cause);'
-    breaks agent/core/health/x.c '    return node->commit.next[0] != 0;'
+    breaks agent/daemon/web/page_x.c '    put(node->commit.bad);'
+    breaks agent/core/health/x.c '    return node->commit.health != 0;'
     mapfile -t long < <(seq $((LINES_MAX + 1)))
     breaks agent/sys/os_x.c "${long[@]}"
     holds agent/core/x.c '/* time(NULL) is not called, nor' ' * rand() */' 'x = "open(";' 'node->write(1);' \
