@@ -336,9 +336,8 @@ static void describe_missing(struct listing_item *item)
 static json_t *make_note(const struct listing_item *item, bool is_complete)
 {
     if (item->operation != NULL)
-        return json_sprintf("its %.*s is running on %s",
-                            (int)strcspn(item->operation_type, "-"), item->operation_type,
-                            item->operation_node);
+        return json_sprintf("its %.*s is running on %s", (int)strcspn(item->operation_type, "-"),
+                            item->operation_type, item->operation_node);
     if (item->dumps_of != NULL && item->needed)
         return json_sprintf("it holds the only dumps of %s. To save them: "
                             "sudo agentctl data export %s --to dumps.tar.gz",
