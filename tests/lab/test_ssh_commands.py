@@ -286,7 +286,7 @@ class SshCommands(AppTest):
         home, key = self.home(), self.flock.folder / "signer"
         flock.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
         key.write_text("ann " + key.with_suffix(".pub").read_text())
-        self.assertEqual(self.ask_as_member(home), ["200", "400", "400", "404", "200", "403"])
+        self.assertEqual(self.ask_as_member(home), ["200", "200", "400", "404", "200", "403"])
         with mock.patch.dict(os.environ, FORCED="allow all push-only shop"):
             for command in (*OFFSITE, "add offsite"):
                 self.assertIn("limited to shop", self.refused(*command.split()))
