@@ -289,6 +289,7 @@ struct status_data {
     bool moves;           /* it is to leave its drained node, or is on its way */
     bool may_be_replaced; /* it is on this node, and an absent node may have newer data */
     bool has_backups;     /* its node makes them */
+    bool has_two_folders; /* of an orphan: the owner has not chosen between them */
     struct status_current current;
     struct debian system;         /* that has written it; unknown without spec.dataFormat */
     const char *upgraded_by;      /* the node that is upgrading it, or NULL */

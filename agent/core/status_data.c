@@ -208,6 +208,29 @@ static void describe_unset(const struct data *data, const struct status *status,
     }
 }
 
+/* Removing a workload does not choose between its folders, and a rename takes only one of them. */
+static void describe_orphan(const struct data *data, struct status_data *out)
+{
+    const struct data_claim *claim = out->claim;
+    const struct peer *unused = claim->state == DATA_KEPT ? find_unused(data, claim) : NULL;
+
+    out->problem = STATUS_DATA_ORPHAN;
+    out->has_two_folders = unused != NULL;
+    if (unused != NULL) {
+        problem_describe(&out->details,
+                         "%s was removed with its folder on %s, and %s has another one%s",
+                         claim->instance, claim->node_name, unused->head.name,
+                         compare_unused(data, claim, unused));
+        advice_set(&out->details.next, "Both are kept: {} lists them");
+        advice_add_command(&out->details.next, "agentctl data list %s", claim->instance);
+        return;
+    }
+    problem_describe(&out->details, "%s has a data folder on %s, and its workload was removed",
+                     claim->instance, claim->node_name);
+    advice_set(&out->details.next, "The folder stays until {}");
+    advice_add_command(&out->details.next, "agentctl data remove %s", claim->instance);
+}
+
 /* Whether @app runs nowhere, and has the folder of @w by dataFrom. */
 static bool waits_with(const struct status *status, const struct status_app *app,
                        const struct desired_workload *w)
@@ -330,12 +353,7 @@ int status_fill_data(const struct work *work, struct status *status)
         finder = data_find_moved_disk(data, claim, &disk);
         out->found_on = finder != NULL ? finder->head.name : NULL;
         if (w == NULL) {
-            out->problem = STATUS_DATA_ORPHAN;
-            problem_describe(&out->details,
-                             "%s has a data folder on %s, and its workload was removed",
-                             claim->instance, claim->node_name);
-            advice_set(&out->details.next, "The folder stays until {}");
-            advice_add_command(&out->details.next, "agentctl data remove %s", claim->instance);
+            describe_orphan(data, out);
         } else if (replica < w->replicas && out->kept) {
             describe_kept(data, status, w, out);
             update_app(status, w, out);

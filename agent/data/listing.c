@@ -333,6 +333,14 @@ static void describe_missing(struct listing_item *item)
     }
 }
 
+static bool has_second_folder(const struct listing_item *item)
+{
+    for (const struct listing_entry *other = item->others; other != NULL; other = other->next)
+        if (other->kind == LISTING_FOLDER && item->claim.exists && !same(other->node, item->node))
+            return true;
+    return false;
+}
+
 static json_t *make_note(const struct listing_item *item, bool is_complete)
 {
     if (item->operation != NULL)
@@ -354,6 +362,10 @@ static json_t *make_note(const struct listing_item *item, bool is_complete)
     if (item->awaited_by != NULL)
         return json_sprintf("%s waits for it: agentctl restore %s", item->awaited_by,
                             item->awaited_by);
+    if (has_second_folder(item))
+        return json_sprintf("no workload owns it, and it has a second folder with other writes. To "
+                            "see both: agentctl data list %s",
+                            item->name);
     return json_sprintf("no workload owns it. To delete it: agentctl data remove %s", item->name);
 }
 

@@ -18,12 +18,13 @@ static void advise_on_unused_folder(const struct status_data *d, struct finding 
 bool check_data(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_data *d = &status->data[i];
+    enum status_data_problem problem = d->has_two_folders ? STATUS_DATA_UNUSED : d->problem;
 
-    if (d->problem != out->condition->data)
+    if (problem != out->condition->data)
         return false;
-    out->health = d->problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
+    out->health = problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
     describe_problem(out, d->claim->instance, "", d->text, &d->details);
-    if (d->problem == STATUS_DATA_UNUSED)
+    if (problem == STATUS_DATA_UNUSED)
         advise_on_unused_folder(d, out);
     return true;
 }

@@ -325,6 +325,24 @@ static void add_other(const struct finding *finding, const char *ssh_node, struc
         advice_append(finding->remedy, ssh_node, ". ", out->also, sizeof out->also);
 }
 
+/* Each needs a choice of its own, and the summary has only the first finding of a kind. */
+static void add_other_second_folders(const struct status *status, const struct survey *survey,
+                                     struct summary *out)
+{
+    const struct finding *named = &survey->cause;
+    struct names names = {0};
+
+    if (!is_named(named, "DataFolderUnused"))
+        named = &survey->other;
+    if (named->condition == NULL || !is_named(named, "DataFolderUnused"))
+        return;
+    for (const struct status_data *d = status->data; d < status->data + status->data_count; d++)
+        if ((d->problem == STATUS_DATA_UNUSED || d->has_two_folders) &&
+            strcmp(d->claim->instance, named->subject) != 0)
+            add_name(&names, d->claim->instance);
+    add_sentence(&names, "has a second folder too", "have a second folder too", out);
+}
+
 static void describe_cause(const struct finding *cause, struct summary *out)
 {
     out->next[0] = cause->next;
@@ -342,6 +360,7 @@ static void describe_problems(const struct status *status, const struct survey *
 
     describe_affected(status, survey->cause.is_failed_push, effect, out);
     describe_cause(&survey->cause, out);
+    add_other_second_folders(status, survey, out);
     cover(&survey->cause, out);
     cover(&survey->room, out);
     shorten_format(out->also, sizeof out->also, "%s", survey->room.statement);

@@ -542,9 +542,27 @@ static void a_second_folder_has_a_command_to_type(void **state)
     assert_string_equal(w.summary.cause, "pi2 has another one");
 }
 
+static void no_second_folder_is_passed_over(void **state)
+{
+    static const struct data_claim claims[] = {{.instance = "notes.0", .state = DATA_KEPT},
+                                               {.instance = "shop.0", .state = DATA_KEPT}};
+    struct status_data data[] = {
+        {&claims[0], true, STATUS_DATA_UNUSED, .details.what = "notes.0 has two"},
+        {&claims[1], true, STATUS_DATA_ORPHAN, .details.what = "shop.0 has two",
+         .has_two_folders = true}};
+
+    (void)state;
+    w.status.data = data;
+    w.status.data_count = 2;
+    expect(SUMMARY_WARNING, "notes.0 has two", "shop.0 has a second folder too.", "list notes.0");
+    data[0].problem = STATUS_DATA_OK;
+    expect(SUMMARY_WARNING, "shop.0 has two", "No app is down.", "list shop.0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(no_second_folder_is_passed_over, set_up),
         cmocka_unit_test_setup(a_dead_pi_comes_before_its_data, set_up),
         cmocka_unit_test_setup(a_dead_pi_says_since_when_and_leads_to_a_new_card, set_up),
         cmocka_unit_test_setup(the_headline_and_the_summary_begin_with_the_same_finding, set_up),
