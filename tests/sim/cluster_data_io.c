@@ -29,6 +29,7 @@ struct data_call {
     data_done *done;
     data_answered *answered;
     data_scanned *scanned;
+    void (*looked)(void *context, uint64_t fingerprint, bool was_scan); /* instead of that */
     void (*changed)(void *context);
     data_found *found;
     struct sim_backup backup;    /* that it is told of */
@@ -296,7 +297,7 @@ static int look(void *io, const char *instance, const struct look_watcher *watch
 {
     struct machine *m = io;
     const struct data_call call = {.kind = CALL_SCAN,
-                                   .scanned = watcher->done,
+                                   .looked = watcher->done,
                                    .changed =
                                        world_chance(m->cluster, 0.3) ? watcher->changed : NULL,
                                    .context = watcher->context,
@@ -362,7 +363,10 @@ static void finish_call(struct machine *m, const struct data_call *call)
     } else if (call->kind == CALL_SEARCH) {
         finish_search(call);
     } else if (call->kind == CALL_SCAN) { /* the content serves as the fingerprint */
-        call->scanned(call->context, card_read(m, call->index));
+        if (call->looked != NULL)
+            call->looked(call->context, card_read(m, call->index), false);
+        else
+            call->scanned(call->context, card_read(m, call->index));
         if (call->changed != NULL)
             call->changed(call->context);
     } else if (call->kind == CALL_ASSIGN && node_is_assigning(m->node)) {

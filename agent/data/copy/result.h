@@ -34,7 +34,8 @@ struct copy_watcher {
 
 /* For the looks at a data folder. Neither is called from within the function that starts one. */
 struct look_watcher {
-    void (*done)(void *context, uint64_t fingerprint); /* 0: the folder cannot be read */
+    /* @fingerprint 0: the folder cannot be read. @was_scan: the look has read all of it. */
+    void (*done)(void *context, uint64_t fingerprint, bool was_scan);
     /* At most once after that: it may have changed. Some changes show only in the next look. */
     void (*changed)(void *context);
     void *context;

@@ -25,12 +25,12 @@ static struct folder_watcher *find_watcher(const struct copier *copier, const ch
     return watcher;
 }
 
-static void end_look(struct folder_watcher *watcher, uint64_t fingerprint)
+static void end_look(struct folder_watcher *watcher, uint64_t fingerprint, bool was_scan)
 {
     if (!watcher->is_looking)
         return;
     watcher->is_looking = false;
-    watcher->user.done(watcher->user.context, fingerprint);
+    watcher->user.done(watcher->user.context, fingerprint, was_scan);
 }
 
 static void on_line(void *context, const char *at)
@@ -44,7 +44,8 @@ static void on_line(void *context, const char *at)
     if (strcmp(word, "changed") == 0)
         watcher->user.changed(watcher->user.context);
     else
-        end_look(watcher, copy_read_number(&at, &fingerprint) ? fingerprint : 0);
+        end_look(watcher, copy_read_number(&at, &fingerprint) ? fingerprint : 0,
+                 strcmp(word, "scan") == 0);
 }
 
 static void on_process_exit(void *context, const struct uv_job_result *result)
@@ -55,7 +56,7 @@ static void on_process_exit(void *context, const struct uv_job_result *result)
     while (*at != watcher)
         at = &(*at)->next;
     *at = watcher->next;
-    end_look(watcher, 0);
+    end_look(watcher, 0, true);
     free(watcher);
 }
 

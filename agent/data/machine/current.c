@@ -199,18 +199,20 @@ static bool has_copy(const struct current_task *task, node_id holder, uint64_t f
     return is_of_claim && fingerprint != 0 && copy.fingerprint == fingerprint;
 }
 
-static void on_scanned(void *context, uint64_t fingerprint)
+static void on_scanned(void *context, uint64_t fingerprint, bool was_scan)
 {
     struct current_task *task = context;
     struct data_machine *machine = task->machine;
     mono_t now = data_now(machine);
     int64_t scan_ms = mono_diff(now, task->began);
-    int64_t interval_ms = pace_scan_interval(scan_ms, task->last_scan_ms);
+    /* A look at changes takes as long as they are many, so it tells nothing about the next one. */
+    int64_t usual_ms = was_scan ? scan_ms : 0;
+    int64_t interval_ms = pace_scan_interval(usual_ms, task->last_scan_ms);
     node_id holder;
     bool is_copied;
 
     task->work = CURRENT_IDLE;
-    task->last_scan_ms = scan_ms;
+    task->last_scan_ms = usual_ms;
     if (*machine->stopping)
         return;
     data_wake(machine, 0); /* for a move that has waited, or to plan the next look */

@@ -31,6 +31,7 @@ static struct {
     unsigned rounds;
     bool is_round_stalled;
     int64_t scan_ms;
+    bool is_watched;
 } bench;
 
 static mono_t read_now(void *io)
@@ -114,7 +115,7 @@ static void do_what_is_due(void)
             data_machine_start_copy(&bench.machine, job);
         if (bench.is_looking) {
             node->core.now.ms += bench.scan_ms;
-            bench.look.done(bench.look.context, 1);
+            bench.look.done(bench.look.context, 1, !bench.is_watched);
         }
         bench.is_looking = false;
         for (struct copy_watcher *one = bench.copies; one < bench.copies + 2; one++) {
@@ -297,6 +298,16 @@ static void rare_looks_are_reported(void **state)
     expect_no_trouble();
 }
 
+static void slow_looks_at_a_watched_folder_delay_no_later_one(void **state)
+{
+    (void)state;
+    use_disk(80);
+    bench.is_watched = true;
+    bench.scan_ms = 9000;
+    pass_seconds(75);
+    expect_no_trouble();
+}
+
 static void a_reported_change_ends_the_equality_before_the_next_check(void **state)
 {
     struct current_task *task = current_track(&bench.machine, "notes.0");
@@ -310,7 +321,7 @@ static void a_reported_change_ends_the_equality_before_the_next_check(void **sta
     bench.look.changed(bench.look.context);
     data_machine_tick(&bench.machine);
     assert_true(bench.is_looking);
-    bench.look.done(bench.look.context, 3);
+    bench.look.done(bench.look.context, 3, false);
     assert_true(current_read_folder(&node->data, pi1, "notes.0").copied_until != VALUE_STILL);
 }
 
@@ -404,6 +415,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_long_round_is_reported_after_a_minute, set_up, tear_down),
         cmocka_unit_test_setup_teardown(rare_looks_are_reported, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(slow_looks_at_a_watched_folder_delay_no_later_one, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_reported_change_ends_the_equality_before_the_next_check,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_old_look_shows_no_copy_to_be_up_to_date, set_up,

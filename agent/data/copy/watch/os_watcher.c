@@ -38,6 +38,7 @@ struct watcher {
     mono_t start_at; /* when the folder is scanned anew */
     bool has_told;   /* of a change since the last look */
     bool has_warned;
+    bool has_scanned; /* in this look */
     struct sender senders[SENDERS];
     struct span spans[SPANS]; /* the newest first */
 };
@@ -56,6 +57,7 @@ static void start(struct watcher *w, const char *path)
     if (rc != ERR_NONE && !w->has_warned)
         fprintf(stderr, "%s is scanned for changes: %s\n", w->instance, err.text);
     w->has_warned = rc != ERR_NONE;
+    w->has_scanned = true;
 }
 
 static bool has_senders(const struct watcher *w)
@@ -92,12 +94,15 @@ static void look(struct watcher *w)
 
     if (w->tracker.events >= 0)
         os_tracker_read(&w->tracker);
-    w->tracker.has_news = w->has_told = false;
-    if (is_found && refresh(w, path, os_look_stamp()))
+    w->tracker.has_news = w->has_told = w->has_scanned = false;
+    if (is_found && refresh(w, path, os_look_stamp())) {
         fingerprint = w->tracker.fingerprint;
-    else if (is_found && os_fingerprint_read(path, &fingerprint, NULL) != ERR_NONE)
-        fingerprint = 0;
-    printf("look %" PRIu64 "\n", fingerprint);
+    } else if (is_found) {
+        w->has_scanned = true;
+        if (os_fingerprint_read(path, &fingerprint, NULL) != ERR_NONE)
+            fingerprint = 0;
+    }
+    printf("%s %" PRIu64 "\n", w->has_scanned ? "scan" : "look", fingerprint);
 }
 
 /* ---- transfers ---- */
