@@ -137,6 +137,26 @@ class TransferTest(unittest.TestCase):
             threading.Thread(target=pump, args=arguments, daemon=True).start()
         return sent
 
+    def transfer_amid(self, change: Callable[[], object], target: Path,
+                      is_due: Callable[[int], bool] = lambda sent: sent > MIB,
+                      **options: Any) -> str:
+        """Makes a transfer that stands still while `change` runs, once. `is_due` gets the number
+        of bytes that were sent, with each part. Returns the id of a backup."""
+        once = threading.Lock()
+
+        def in_between(data: bytes, before: int) -> bytes:
+            if is_due(before) and once.acquire(blocking=False):
+                change()
+            return data
+
+        processes, ends = self.between(target, **options)
+        self.carry(ends, in_between)
+        results = [self.result(process) for process in processes]
+        for result in results:
+            self.assertRegex(result, "^done ")
+        self.assertTrue(once.locked())
+        return results[1].split()[1]
+
 
 class Transfer(TransferTest):
     def pause_backup(self, target: Path) -> tuple[list[subprocess.Popen], threading.Event]:
@@ -370,6 +390,17 @@ class Transfer(TransferTest):
             eventually(lambda: (self.home, USER) in confined_children(process),
                        "SQLite is not confined")
         self.assertRegex(self.result(process), "^done ")
+
+    def test_a_copy_has_the_time_of_its_instant_however_long_its_stage_takes(self):
+        with closing(sqlite3.connect(self.home / "db")) as db:
+            db.executescript("create table t (a); begin exclusive")
+            self.give_to_user()
+            process = self.start("local", order_backup(live=1))
+            eventually(lambda: (self.home, USER) in confined_children(process), "no snapshot")
+            instant = time.time()
+            eventually(lambda: time.time() > instant + 8, "the clock stands still")
+        later = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(instant + 7))
+        self.assertLess(self.result(process).split()[1], later)
 
     def test_a_full_disk_keeps_the_copies_and_its_reserve(self):
         (self.state / "data").mkdir()

@@ -154,17 +154,7 @@ class Instants(InstantTest):
         (self.home / "other name").hardlink_to(self.home / "bulk")  # so that it is not staged
         target = self.top / "other"
         target.mkdir()
-        once = threading.Lock()
-
-        def in_between(data, before):
-            if before > MIB and once.acquire(blocking=False):
-                change()
-            return data
-
-        processes, ends = self.between(target, live=1)
-        self.carry(ends, in_between)
-        self.assertRegex(self.result(processes[0]), "^done ")
-        self.assertTrue(once.locked())
+        self.transfer_amid(change, target, live=1)
         return next(target.glob("data/copies/*/*/2*/files"))
 
     def test_what_changes_during_the_transfer_comes_with_a_second_instant(self):
@@ -195,10 +185,7 @@ class Instants(InstantTest):
                                   if path != link})
 
     def copy_large_file(self, offset):
-        with (self.home / "log").open("wb") as file:
-            file.write(b"first")
-            file.seek(70 * MIB)
-            file.write(b"end")
+        (self.home / "log").write_bytes(b"first" * (14 * MIB))
 
         def change():
             with (self.home / "log").open("r+b") as file:

@@ -4,7 +4,6 @@ import os
 import shutil
 import signal
 import subprocess
-import threading
 import time
 from pathlib import Path
 from typing import Any
@@ -83,22 +82,15 @@ class Tables(InstantTest):
         (self.home / f"{name}.link").hardlink_to(self.home / name)  # so that it is not staged
         arriving = name.replace("/", "/*") + "*"
         targets = f"current/*/?/{arriving}", f"copies/*/*/part/files/{arriving}"
-        once, stages = threading.Lock(), []
+        stages: list[Path] = []
 
-        def in_between(data: bytes, _: int) -> bytes:
-            has_arrived = any(any((self.state / "data").glob(target)) for target in targets)
-            if has_arrived and once.acquire(blocking=False):
-                server.ask(REWRITE)
-                server.ask(statement)
+        def has_arrived(_: int) -> bool:
             for place in (self.top, self.state):
                 stages.extend(place.glob(f"data/snapshots/*/*/part/tree/{self.table}"))
-            return data
+            return any(any((self.state / "data").glob(target)) for target in targets)
 
-        processes, ends = self.between(self.state, **options)
-        self.carry(ends, in_between)
-        for process in processes:
-            self.assertRegex(self.result(process), "^done ")
-        self.assertTrue(once.locked())
+        self.transfer_amid(lambda: (server.ask(REWRITE), server.ask(statement)), self.state,
+                           has_arrived, **options)
         return bool(stages)
 
     def expect_whole(self, files: Path, transfers: int) -> None:

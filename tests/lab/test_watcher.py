@@ -76,7 +76,8 @@ class WatcherTest(RoundTest):
         print(file=self.watcher.stdin, flush=True)
         while (line := self.watcher.stdout.readline()) == "changed\n":
             pass
-        return int(line.removeprefix("look "))
+        self.was_scan = line.startswith("scan ")
+        return int(line.split()[1])
 
     def scan(self) -> int:
         """By a new watcher, whose socket is elsewhere."""
@@ -251,23 +252,11 @@ class AtRandom(WatcherTest):
         """Returns the files of a first round or a backup, in the middle of which `change` runs."""
         (self.home / "bulk").write_bytes(os.urandom(2 * MIB))
         shutil.rmtree(self.state / "data/current", ignore_errors=True)
-        once = threading.Lock()
-
-        def in_between(data: bytes, before: int) -> bytes:
-            if before > MIB and once.acquire(blocking=False):
-                change()
-            return data
-
-        processes, ends = (self.between(self.state, make_order=self.order_round)
-                           if kind == "current" else self.between(self.state, live=1))
-        self.carry(ends, in_between)
-        results = [self.result(process).split() for process in processes]
-        self.assertEqual([result[0] for result in results], ["done", "done"], results)
-        self.assertTrue(once.locked())
         if kind == "current":
+            self.transfer_amid(change, self.state, make_order=self.order_round)
             return self.whole()
-        backup = self.state / "data/copies/app.0/f1" / results[1][1]
-        self.assertRegex(self.restore(backup), "^done ")
+        backup = self.transfer_amid(change, self.state, live=1)
+        self.assertRegex(self.restore(self.state / "data/copies/app.0/f1" / backup), "^done ")
         return self.staged
 
     def test_a_whole_transfer_catches_up_with_few_changes_and_with_many(self) -> None:
@@ -304,7 +293,7 @@ class Cases(WatcherTest):
         (self.home / "new").touch()
         assert self.watcher.stdout
         self.assertEqual(self.watcher.stdout.readline(), "changed\n")
-        self.assertFalse(self.walks(self.look))
+        self.assertFalse(self.walks(self.look) or self.was_scan)
         self.expect_copied()
 
     def test_directories_links_and_removals_need_no_walk(self) -> None:
@@ -438,7 +427,7 @@ class Cases(WatcherTest):
 
     def test_a_folder_that_the_kernel_refuses_to_watch_is_scanned(self) -> None:
         self.watch("unshare", "--map-root-user")
-        self.assertTrue(self.walks(self.look))
+        self.assertTrue(self.walks(self.look) and self.was_scan)
         (self.bystander / "file").write_text("it does change")
         self.expect_copied(may_walk=True)
 

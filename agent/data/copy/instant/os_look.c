@@ -182,6 +182,7 @@ struct walk {
     bool cleans_pages;    /* not in a pause, which must not wait for the disk */
     char moved[PATH_MAX]; /* the last directory that may have been renamed, with a slash; or "" */
     uint64_t changed_at;  /* of the present entry, by the scope */
+    bool stages_table;
     size_t databases, staged_files;
     off_t staged_bytes;
 };
@@ -265,7 +266,7 @@ static enum look_role choose_recent_role(struct walk *walk, const struct tree_en
 }
 
 /* A second instant can leave a table if the receiver has it as at the first look, or later. */
-static enum look_role choose_table_role(const struct walk *walk, const struct tree_entry *entry,
+static enum look_role choose_table_role(struct walk *walk, const struct tree_entry *entry,
                                         int64_t checkpoint)
 {
     const struct look *first = walk->rule->first;
@@ -276,7 +277,22 @@ static enum look_role choose_table_role(const struct walk *walk, const struct tr
     /* One with an earlier change has come by a rename. */
     is_received = os_look_is_born_before(entry->dir, entry->name, first->stamp) &&
                   has_changed_since(&entry->stat, first->stamp);
-    return is_received && checkpoint < (int64_t)first->stamp ? LOOK_TABLE : LOOK_STAGED;
+    if (is_received && checkpoint < (int64_t)first->stamp)
+        return LOOK_TABLE;
+    walk->stages_table = true;
+    return LOOK_STAGED;
+}
+
+static bool is_table(const struct walk *walk, const struct tree_entry *entry, int64_t *checkpoint)
+{
+    return walk->rule->staging == LOOK_STAGES_ALL && S_ISREG(entry->stat.st_mode) &&
+           entry->stat.st_size >= TABLE_MIN_BYTES &&
+           os_postgres_logs_table(walk->source->path, entry->path, checkpoint);
+}
+
+static bool may_cut_hole(const struct walk *walk, const struct stat *st)
+{
+    return walk->rule->cuts_holes && look_is_mostly_holes(st) && st->st_nlink == 1;
 }
 
 static enum look_role choose_role(struct walk *walk, const struct tree_entry *entry, bool changed,
@@ -285,10 +301,13 @@ static enum look_role choose_role(struct walk *walk, const struct tree_entry *en
     enum look_staging staging = walk->rule->staging;
     bool is_small = walk->source->has_scope && walk->look->scope.paths.size <= SMALL_SCOPE_BYTES &&
                     S_ISREG(entry->stat.st_mode) && entry->stat.st_size <= SMALL_FILE_BYTES;
-    bool may_be_cut = changed && walk->rule->cuts_holes && look_is_mostly_holes(&entry->stat);
+    bool may_be_cut = changed && may_cut_hole(walk, &entry->stat);
+    int64_t checkpoint;
 
     if (staging == LOOK_STAGES_NOTHING)
         return LOOK_PLAIN;
+    if (changed && is_table(walk, entry, &checkpoint))
+        return choose_table_role(walk, entry, checkpoint);
     if (changed ? is_database(entry) : os_look_is_database_with_log(entry)) {
         walk->databases++;
         return choose_database_role(walk, entry);
@@ -317,7 +336,8 @@ static int add_entry(const struct walk *walk, const struct tree_entry *entry, en
                                                  .role = role,
                                                  .stat = entry->stat,
                                                  .is_recent = is_recent,
-                                                 .is_in_twin = is_in_twin};
+                                                 .is_in_twin = is_in_twin,
+                                                 .may_be_cut = may_cut_hole(walk, &entry->stat)};
     return ERR_NONE;
 }
 
@@ -328,12 +348,7 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
     bool changed = is_changed(walk, entry);
     bool is_changed_file = changed && S_ISREG(entry->stat.st_mode);
     bool is_recent = is_changed_file && os_look_may_hide_change(&entry->stat, recent);
-    int64_t checkpoint;
-    bool is_table = is_changed_file && walk->rule->staging == LOOK_STAGES_ALL &&
-                    entry->stat.st_size >= TABLE_MIN_BYTES &&
-                    os_postgres_logs_table(walk->source->path, entry->path, &checkpoint);
-    enum look_role role = is_table ? choose_table_role(walk, entry, checkpoint)
-                                   : choose_role(walk, entry, changed, is_recent);
+    enum look_role role = choose_role(walk, entry, changed, is_recent);
     bool is_read_in_place = role == LOOK_PLAIN || role == LOOK_LARGE;
     /* Without a stamp every file has changed, and the receiver needs no list of them. */
     bool is_listed =
@@ -342,7 +357,7 @@ static int add_file(struct walk *walk, const struct tree_entry *entry, struct er
     if (walk->rule->first == NULL && walk->databases + walk->staged_files > LOOK_DATABASES_MAX)
         return err_set(err, ERR_LIMIT, "it has more than %d SQLite files: set backup.stop: true",
                        LOOK_DATABASES_MAX);
-    if (is_table && role == LOOK_STAGED && walk->rule->may_decline)
+    if (walk->stages_table && walk->rule->may_decline)
         return err_set(err, ERR_CONFLICT, "%.200s must be read again", entry->path);
     if (role == LOOK_PLAIN)
         hashes_add(&look->versions, look_hash_version(entry));

@@ -423,7 +423,7 @@ static void cut_last_hole(const struct stage *stage, struct look_entry *entry)
 static int place_file(const struct stage *stage, struct look_entry *entry, const char *tree,
                       struct err *err)
 {
-    if (stage->cuts_holes && look_is_mostly_holes(&entry->stat) && entry->stat.st_nlink == 1)
+    if (entry->may_be_cut)
         cut_last_hole(stage, entry);
     return link_file(stage, &entry->stat, tree, entry->path, "", err);
 }

@@ -18,7 +18,6 @@ struct stage {
     uint64_t bytes;    /* that they have taken */
     int inodes;        /* starts as -1 */
     const char *bases; /* see os_bases.h; NULL: it keeps none */
-    bool cuts_holes;   /* as in struct look_rule */
 };
 
 struct stage_refresh {

@@ -4,50 +4,23 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/sysinfo.h>
 #include <unistd.h>
 
-#include "agent/data/copy/instant/os_instant.h"
 #include "agent/data/copy/instant/os_review.h"
 #include "agent/data/copy/os_bases.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_current.h"
 #include "agent/data/copy/os_fingerprint.h"
 #include "agent/data/copy/transfer/os_rsync.h"
+#include "agent/data/copy/transfer/os_sender.h"
 #include "agent/data/copy/transfer/os_tell.h"
-#include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
-#define STAGE_MEMORY_MIB 256 /* for one folder; more goes to the card */
-#define MEMORY_SHARE 8       /* and at most this part of the memory */
-#define PAUSE_MS 10000       /* the longest for which the programs are frozen */
 #define TWIN_MIN_BYTES (1 << 20)
 #define PLANS_MAX 8         /* each for what has changed while the one before was sent */
-#define ROUND_PAUSE_MS 2000 /* the same for a current copy, which can wait for a quieter minute */
-
-struct sender {
-    const struct transfer *transfer;
-    const struct copy_request *request;
-    bool knows_scope;     /* the receiver, which is newer than release 0.7 */
-    bool takes_scope;     /* for the first plan, because it trusts its stamps */
-    bool has_lost_stamp;  /* the receiver's is later than this node's clock */
-    bool has_failed_disk; /* that of the state directory */
-    bool is_rescue;       /* the source is a folder on that disk */
-    char path[PATH_MAX];
-    struct look_source source;
-    int lock;                   /* of the copy that is read, or of the stage */
-    struct current_dir current; /* the source, if that is a current copy */
-    struct look_rule rule;
-    struct look look, second;
-    struct writers *writers;
-    char stage_dir[PATH_MAX], bases[PATH_MAX];
-    struct stage stage; /* its .dir is NULL until it has a place */
-    bool is_stage_on_disk;
-    struct copy_info copy; /* if the source is one */
-};
 
 /* ---- the source ---- */
 
@@ -142,7 +115,7 @@ static int check_source_disk(const struct sender *s, struct err *err)
     return ERR_NONE;
 }
 
-/* ---- instants ---- */
+/* ---- the first look ---- */
 
 /* Nothing can change a folder on a disk that refuses writes, so that is as after a power cut. */
 static enum look_staging choose_staging(const struct sender *s)
@@ -151,86 +124,6 @@ static enum look_staging choose_staging(const struct sender *s)
         return LOOK_STAGES_NOTHING;
     return copy_source_instance(s->request->source) != NULL ? LOOK_STAGES_ALL
                                                             : LOOK_STAGES_DATABASES;
-}
-
-/* The run directory is in memory, which spares the card and lets data leave a full one. Half of it
- * stays free for the leases. */
-static uint64_t measure_stage(const struct sender *s, const char *stage)
-{
-    uint64_t size, usable = 0, memory_max = (uint64_t)STAGE_MEMORY_MIB << 20;
-    struct sysinfo system;
-
-    (void)os_folder_space(stage, &size, &usable, NULL);
-    if (s->is_stage_on_disk)
-        return usable;
-    if (sysinfo(&system) == 0 &&
-        (uint64_t)system.totalram * system.mem_unit / MEMORY_SHARE < memory_max)
-        memory_max = (uint64_t)system.totalram * system.mem_unit / MEMORY_SHARE;
-    return usable / 2 < memory_max ? usable / 2 : memory_max;
-}
-
-static void close_stage(struct sender *s)
-{
-    if (s->stage.dir != NULL)
-        os_stage_clear(&s->stage);
-    if (s->lock >= 0)
-        close(s->lock);
-    s->stage = (struct stage){.inodes = -1};
-    s->lock = -1;
-}
-
-static int open_stage(struct sender *s, struct err *err)
-{
-    const char *place = s->is_stage_on_disk ? s->transfer->state_dir : s->transfer->run_dir;
-    char dir[PATH_MAX];
-    int rc;
-
-    close_stage(s);
-    rc = os_copies_lock(place, "snapshots", s->request->name, copy_kind_name(s->request->kind), dir,
-                        &s->lock, err);
-    if (rc == ERR_NONE)
-        rc = os_path_format(s->stage_dir, err, "%s/" COPY_PART, dir);
-    if (rc == ERR_NONE)
-        rc = os_path_format(s->bases, err, "%s/" BASES_FOLDER, dir);
-    if (rc != ERR_NONE)
-        return rc;
-    s->stage = (struct stage){s->stage_dir, measure_stage(s, dir), .inodes = -1,
-                              .cuts_holes = s->rule.cuts_holes};
-    if (s->is_stage_on_disk && s->request->kind == COPY_CURRENT) {
-        s->stage.bases = s->bases;
-        s->stage.budget += s->stage.budget > 0 ? os_folder_bytes(s->bases, SIZE_MAX) : 0;
-    }
-    return ERR_NONE;
-}
-
-static int search_instant(struct sender *s, struct look *look, struct err *err)
-{
-    bool is_round = s->request->kind == COPY_CURRENT;
-    const struct instant_search search = {.source = &s->source,
-                                          .stage = &s->stage,
-                                          .writers = s->writers,
-                                          .groups = s->transfer->groups,
-                                          .pause_ms = is_round ? ROUND_PAUSE_MS : PAUSE_MS,
-                                          .may_lock = !is_round,
-                                          .connection = s->transfer->connection};
-    int rc = open_stage(s, err);
-
-    return rc == ERR_NONE ? os_instant_find(&search, s->rule, look, err) : rc;
-}
-
-static int find_instant(struct sender *s, struct look *look, struct err *err)
-{
-    int rc = search_instant(s, look, err);
-    struct err lack;
-
-    if (rc != ERR_NOSPACE || s->is_stage_on_disk || s->has_failed_disk)
-        return rc;
-    lack = *err; /* it names the file, and what helps */
-    s->is_stage_on_disk = true;
-    rc = search_instant(s, look, err);
-    if (rc == ERR_NOSPACE)
-        *err = lack;
-    return rc;
 }
 
 /* The last round of a move has no scope, so that a move relies on no report of the kernel. */
@@ -278,7 +171,7 @@ static int take_first_look(struct sender *s, struct err *err)
     s->writers = os_writers_open(&s->source, notes, s->transfer->order->takes_any_moment);
     if (s->writers == NULL)
         return err_errno(err, ERR_NOMEM, ENOMEM, "copy the folder");
-    return find_instant(s, &s->look, err);
+    return sender_find_instant(s, &s->look, err);
 }
 
 /* ---- the plan ---- */
@@ -470,7 +363,7 @@ static int find_second_instant(struct sender *s, bool may_decline, struct err *e
     s->rule.may_decline = narrow_scope(s, &count) && may_decline;
     if (s->rule.may_decline && count > LOOK_PAUSE_PATHS_MAX)
         return err_set(err, ERR_CONFLICT, "%zu paths have changed", count);
-    return find_instant(s, &s->second, err);
+    return sender_find_instant(s, &s->second, err);
 }
 
 static int send_next_look(struct sender *s, struct err *err)
@@ -481,7 +374,7 @@ static int send_next_look(struct sender *s, struct err *err)
     s->rule.twin = 0;
     s->rule.first = NULL;
     if (rc == ERR_NONE)
-        rc = find_instant(s, &s->look, err);
+        rc = sender_find_instant(s, &s->look, err);
     return rc == ERR_NONE ? send_look(s, err) : rc;
 }
 
@@ -535,12 +428,7 @@ int transfer_send(const struct transfer *transfer, struct err *err)
         rc = open_source(&s, err);
     if (rc == ERR_NONE)
         rc = send_files(&s, err);
-    /* The apps need the room more than the next round does. */
-    if (s.stage.bases != NULL && measure_stage(&s, s.bases) == 0)
-        (void)os_folder_remove(s.bases, NULL);
-    close_stage(&s);
-    if (s.request->kind == COPY_CURRENT)
-        os_bases_prune(transfer->state_dir, s.request->name);
+    sender_end_stage(&s);
     os_writers_close(s.writers);
     look_free(&s.look);
     look_free(&s.second);
