@@ -83,7 +83,7 @@ struct look_entry {
     bool is_recent;
     bool is_in_twin;            /* the other side of the current copy has it as it is */
     bool is_open;               /* for writing, at the last os_writers_check */
-    bool may_be_cut; /* see .cuts_holes */
+    bool may_be_cut;            /* see .cuts_holes */
     off_t cut_size;             /* of its staged file, if that lacks the hole at its end; else 0 */
     struct tree_digest content; /* of a large file, up to the size in .stat */
 };

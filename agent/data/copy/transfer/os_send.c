@@ -20,7 +20,7 @@
 #include "agent/sys/os_folder.h"
 
 #define TWIN_MIN_BYTES (1 << 20)
-#define PLANS_MAX 8         /* each for what has changed while the one before was sent */
+#define PLANS_MAX 8 /* each for what has changed while the one before was sent */
 
 /* ---- the source ---- */
 

@@ -10,7 +10,7 @@
 #define STAGE_MEMORY_MIB 256 /* for one folder; more goes to the card */
 #define MEMORY_SHARE 8       /* and at most this part of the memory */
 #define PAUSE_MS 10000       /* the longest for which the programs are frozen */
-#define ROUND_PAUSE_MS 2000 /* the same for a current copy, which can wait for a quieter minute */
+#define ROUND_PAUSE_MS 2000  /* the same for a current copy, which can wait for a quieter minute */
 
 /* The run directory is in memory, which spares the card and lets data leave a full one. Half of it
  * stays free for the leases. */
