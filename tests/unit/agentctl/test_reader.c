@@ -70,6 +70,11 @@ static void test_other_text_stays(void **state)
     expect(&viewer, "ssh pi@pi2.local sudo agentctl join -", NULL);
     expect(&viewer, "ssh covey@pi2.local", NULL);
     expect(&viewer, "agentctl ", NULL);
+    expect(&viewer, "covey:   | error: run agentctl status", NULL);
+    expect(&viewer, "also undone: 0123abc456 (say agentctl status (twice) and agentctl data)",
+           NULL);
+    expect(&owner, "0123abc (see agentctl apps) has failed: see agentctl status",
+           "0123abc (see agentctl apps) has failed: see " SSH "status");
 }
 
 int main(void)

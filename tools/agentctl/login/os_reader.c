@@ -13,6 +13,7 @@
 struct filter {
     struct reader reader;
     FILE *next;
+    bool is_quoting; /* a quoted line has not ended yet */
 };
 
 bool os_reader_export(const struct access_key *key, bool needs_signatures)
@@ -38,11 +39,11 @@ static bool import_reader(struct reader *reader)
     return true;
 }
 
-/* The stream is buffered by lines, so no command is split. Returns 0 on failure, as fopencookie(3)
- * requires. */
+/* The stream is buffered by lines, so only a very long one is split. Returns 0 on failure, as
+ * fopencookie(3) requires. */
 static ssize_t write_lines(void *cookie, const char *bytes, size_t size)
 {
-    const struct filter *filter = cookie;
+    struct filter *filter = cookie;
     struct text line = {0}, out = {0};
     bool is_written;
 
@@ -51,10 +52,16 @@ static ssize_t write_lines(void *cookie, const char *bytes, size_t size)
         size_t len = end != NULL ? (size_t)(end - bytes) - at : size - at;
 
         text_truncate(&line, 0);
-        if (len > 0 && text_append(&line, bytes + at, len))
+        if (filter->is_quoting) {
+            text_append(&out, bytes + at, len);
+        } else if (len > 0 && text_append(&line, bytes + at, len)) {
             reader_put_line(&out, &filter->reader, line.data);
-        if (end != NULL)
+            filter->is_quoting = strstr(line.data, READER_QUOTE) != NULL;
+        }
+        if (end != NULL) {
             text_append(&out, "\n", 1);
+            filter->is_quoting = false;
+        }
         at += len + 1;
     }
     is_written = !line.failed && !out.failed &&
@@ -92,8 +99,8 @@ bool os_reader_filter_stdout(const char *command)
 {
     /* The others print logs, settings, manifests, a patch or the recovery sheet. */
     static const char *const with_own_words[] = {
-        "alerts", "apps",    "cron",   "data",    "destroy", "disk",   "doctor",
-        "domain", "offsite", "remote", "restore", "routes",  "system", NULL};
+        "alerts",  "apps",   "cron",    "data",   "destroy", "disk",   "doctor", "domain",
+        "offsite", "remote", "restore", "routes", "status",  "system", NULL};
     static struct filter filter;
 
     return !text_list_has(with_own_words, command) || replace_stream(&stdout, &filter);

@@ -8,6 +8,7 @@
 #define SUDO "sudo "
 #define COMMAND_MAX 512 /* bytes of a suggested command that count */
 #define WORDS_MAX 64
+#define COMMIT_DIGITS_MIN 7
 
 enum typist {
     TYPIST_NONE,   /* the words are no command, as in "agentctl talks to agentd" */
@@ -149,16 +150,49 @@ static void put_note(struct text *out, enum typist typist, const char *arguments
                  arguments);
 }
 
+/* Whether a commit's id and " (" end at @at, so that its subject follows. */
+static bool begins_subject(const char *line, const char *at)
+{
+    size_t digits = 0;
+
+    if (!follows(line, at, " ("))
+        return false;
+    for (at -= strlen(" ("); at > line && strchr("0123456789abcdef", at[-1]) != NULL; at--)
+        digits++;
+    return digits >= COMMIT_DIGITS_MIN && (at == line || at[-1] == ' ');
+}
+
+/* The bytes at @at that are the user's own text. A subject may have parentheses itself. */
+static size_t measure_quotation(const char *line, const char *at)
+{
+    size_t len = 0;
+
+    if (text_starts_with(at, READER_QUOTE))
+        return strlen(at);
+    if (!begins_subject(line, at))
+        return 0;
+    for (size_t depth = 1; at[len] != '\0'; len++) {
+        depth += at[len] == '(';
+        depth -= at[len] == ')';
+        if (depth == 0)
+            break;
+    }
+    return len;
+}
+
 void reader_put_line(struct text *out, const struct reader *reader, const char *line)
 {
     const char *refused = NULL, *written = line;
     enum typist needed = TYPIST_NONE;
 
     for (const char *at = line; *at != '\0'; at++) {
-        const char *arguments = find_arguments(line, at);
+        size_t quoted = measure_quotation(line, at);
+        const char *arguments = quoted == 0 ? find_arguments(line, at) : NULL;
         bool is_for_login = text_starts_with(at, LOGIN);
         enum typist typist;
 
+        if (quoted > 0)
+            at += quoted - 1;
         if (arguments == NULL)
             continue;
         typist = find_typist(reader, arguments, is_for_login);

@@ -5,6 +5,10 @@
 
 #include "tools/agentctl/login/access.h"
 
+/* Messages put this before a line of a build or of a program, which stays as it is. So does a
+ * commit's subject, which they put in parentheses after its id. */
+#define READER_QUOTE "  | "
+
 struct reader {
     char node[NODE_NAME_MAX + 1];
     struct access_key key;
