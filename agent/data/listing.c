@@ -3,7 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/data/lineage.h"
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 
 static bool same(const char *a, const char *b)
 {
@@ -27,6 +29,11 @@ const struct listing_entry *listing_next(const struct listing_item *item,
                                                                                 : entry->next;
 }
 
+const char *listing_data_time(const struct listing_entry *entry)
+{
+    return entry->written != NULL && entry->written[0] != '\0' ? entry->written : entry->time;
+}
+
 const char *listing_format_behind(int64_t seconds, char text[LISTING_BEHIND_TEXT])
 {
     static const struct {
@@ -48,11 +55,20 @@ const char *listing_describe_current(const struct listing_current *current,
     char behind[LISTING_BEHIND_TEXT];
 
     if (current->node != NULL && current->behind_s > 0)
-        snprintf(text, LISTING_BEHIND_TEXT, "%.20s behind",
+        snprintf(text, LISTING_BEHIND_TEXT, "at most %.16s behind",
                  listing_format_behind(current->behind_s, behind));
     else
         snprintf(text, LISTING_BEHIND_TEXT, "%s", current->node != NULL ? "up to date" : "none");
     return text;
+}
+
+bool listing_is_heir(const struct listing_item *item, const struct listing_item *former)
+{
+    node_id folder;
+
+    return text_equals(former->awaited_by, item->name) ||
+           (node_id_parse(item->folder, &folder) == ERR_NONE &&
+            lineage_is_from(folder.v, former->name));
 }
 
 bool listing_lacks(const struct listing *list, const char *node)
@@ -158,11 +174,11 @@ static void add_entry(json_t *items, const struct listing_entry *entry, const ch
 
 static void add_answer(json_t *items, const char *node, const json_t *answer)
 {
-    char id[sizeof "folder-on-" + NODE_NAME_MAX];
+    char id[sizeof LISTING_FOLDER_ON + NODE_NAME_MAX];
     json_t *value;
     size_t i;
 
-    snprintf(id, sizeof id, "folder-on-%.*s", NODE_NAME_MAX, node);
+    snprintf(id, sizeof id, LISTING_FOLDER_ON "%.*s", NODE_NAME_MAX, node);
     json_array_foreach(json_object_get(answer, "entries"), i, value)
     {
         struct listing_entry entry = listing_read_entry(json_copy(value));
@@ -249,6 +265,20 @@ static void add_backup_times(struct listing_item *item)
     json_decref(problem);
 }
 
+static json_t *note_first_backup(const struct listing_item *item)
+{
+    const char *what = item->backup == LISTING_BACKUP_DUMP ? "dump" : "backup";
+    const char *subject = item->copies != NULL ? "this folder" : "it";
+    char other[sizeof ", but a current copy on " + NODE_NAME_MAX] = "";
+
+    if (item->standby != NULL && item->standby_size.known)
+        snprintf(other, sizeof other, ", but a standby on %s", item->standby);
+    else if (item->current.node != NULL)
+        snprintf(other, sizeof other, ", but a current copy on %s", item->current.node);
+    return json_sprintf("%s has no %s yet%s. To make one now: agentctl data backup %s", subject,
+                        what, other, item->name);
+}
+
 /* @is_complete: every node has answered. */
 static json_t *note_in_use(const struct listing_item *item, bool is_complete)
 {
@@ -277,7 +307,7 @@ static json_t *note_in_use(const struct listing_item *item, bool is_complete)
             "it has no copy: annotate its claim with covey.dev/backup=stop (a database) or =files");
     if (!is_complete)
         return json_string("no responding node has a copy of it");
-    return json_string(newest != NULL ? "this folder has no copy yet" : "it has no copy yet");
+    return note_first_backup(item);
 }
 
 static json_t *note_waiting(const struct listing_item *item)

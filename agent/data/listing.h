@@ -71,7 +71,8 @@ struct listing_entry {
     json_t *file; /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
 };
 
-#define LISTING_CURRENT "current" /* names a current copy in a command */
+#define LISTING_CURRENT "current"      /* names a current copy in a command */
+#define LISTING_FOLDER_ON "folder-on-" /* and a node's name: the id of its folder */
 #define LISTING_BEHIND_TEXT 32
 
 struct listing_current { /* the current copy of a folder, as struct status_current describes it */
@@ -192,11 +193,17 @@ struct listing_item listing_find(const struct listing *list, const char *name);
 const struct listing_entry *listing_next(const struct listing_item *item,
                                          const struct listing_entry *entry);
 
+/* When the data of @entry was last changed, or copied. */
+const char *listing_data_time(const struct listing_entry *entry);
+
 /* Writes "35 s" or "12 min", rounded up, and returns @text. */
 const char *listing_format_behind(int64_t seconds, char text[LISTING_BEHIND_TEXT]);
-/* Writes "35 s behind", "up to date" or "none", and returns @text. */
+/* Writes "at most 35 s behind", "up to date" or "none", and returns @text. */
 const char *listing_describe_current(const struct listing_current *current,
                                      char text[LISTING_BEHIND_TEXT]);
+
+/* Whether the folder of @item has come from @former, or @item waits for that. */
+bool listing_is_heir(const struct listing_item *item, const struct listing_item *former);
 
 /* Whether the data on @node is missing from @list. */
 bool listing_lacks(const struct listing *list, const char *node);

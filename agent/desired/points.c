@@ -115,3 +115,13 @@ bool points_are_automatic(const struct desired *desired, const char *app)
     }
     return has_server;
 }
+
+uint64_t points_digest(const struct desired *desired, const char *app)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < desired->workload_count; i++)
+        if (strcmp(desired->workloads[i].app, app) == 0)
+            sum += desired->workloads[i].generation;
+    return sum;
+}

@@ -25,4 +25,7 @@ uint64_t points_folder(const struct desired *desired, const char *app);
  * files are its points. */
 bool points_are_automatic(const struct desired *desired, const char *app);
 
+/* Changes with each commit that restarts a workload of @app. */
+uint64_t points_digest(const struct desired *desired, const char *app);
+
 #endif

@@ -31,8 +31,8 @@ class AppOffsite(SafeTest, OffsiteTest):
         self.backed_up()
         self.ask("add('b')")  # this row is only in the write-ahead log
         self.on_pi1("offsite", "backup")
-        self.refused("its path is app/static/photo", "data", "list", "diary",
-                     "--file", "static/photo")
+        self.assertIn("off-site",
+                      self.on_pi1("data", "list", "diary", "--file", "static/photo").stdout)
 
         self.burn()
         *rebuild, restore, wait = block("Recover the first Pi itself").splitlines()

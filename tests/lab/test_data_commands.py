@@ -77,13 +77,17 @@ class Commands(data_lab.DataTest):
                                for c in self.item("notes")["copies"]), lambda: self.item("notes"),
                    120)  # a verification runs at idle priority
         self.must("data", "backup", "notes")  # the copy that a restore has kept is no default
-        copy = self.item("notes")["copies"][0]
+        copy, *older = self.item("notes")["copies"]
+        for other in older:  # a sound copy on that Pi would make no new one due
+            if other["node"] == copy["node"]:
+                self.must("data", "remove", "notes", f"{other['id']}@{other['node']}", "--yes")
         stored = self.pi(copy["node"]).state / copy["path"] / "files/note"
         stored.unlink()  # it may be a hard link to that of an older copy
         stored.write_text("sec0nd")
-        self.refused("Nothing has changed", "restore", "notes", f"{copy['id']}@{copy['node']}")
-        self.assertEqual(self.file().read_text(), "second")
-        eventually(lambda: "notes.0" in dict(self.pi1.processes()), self.pi1.headline)
+        before = self.pi1.processes()
+        self.refused(f"nothing was restored: the copy {copy['id']} on {copy['node']} is damaged",
+                     "restore", "notes", f"{copy['id']}@{copy['node']}")
+        self.assertEqual((self.pi1.processes(), self.file().read_text()), (before, "second"))
         self.assertRegex(self.must("data", "list", "notes").stdout, f"{copy['id']} .* damaged")
         # A new backup replaces the damaged one. It locks the folder of the copies until it has
         # ended, which is after its copy is listed.

@@ -80,12 +80,14 @@ class Restore(PointsTest):
         self.flock.await_votes()
         self.flock.power_off(home)
         eventually(lambda: "restore" in other.headline(), other.headline)
+        self.assertRegex(self.restore("notes", "--list", pi=other.name),
+                         r"at most \d+ \w+ behind.* restore notes.0 current")
         self.assertIn("from its current copy", self.restore("notes", "--dry-run", pi=other.name))
         self.assertNotIn("notes.0", dict(other.processes()))
         self.restore("notes", pi=other.name)
         self.assertEqual((other.state / "instances/notes.0/note").read_text(), "kept\n")
         self.assertIn("notes.0", dict(other.processes()))
-        self.assertIn("no point takes that back",
+        self.assertIn(f"{home.name} does not answer",
                       self.restore("notes", "--undo", pi=other.name, check=False))
 
 

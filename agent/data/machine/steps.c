@@ -72,7 +72,7 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
     /* Such a card fails a step in many ways, such as by a helper that ends its connection. */
     if (cause != NULL && data_job_find_disk(job, PROBLEM_DISK_ERRORS, node) == ERR_NONE)
         snprintf(card, sizeof card, ". The SD card of %s gives errors: see agentctl status", node);
-    err_set(&job->err, ERR_IO, "%.*s of %s: %s. %s%s",
+    err_set(&job->err, cause != NULL ? cause->code : ERR_IO, "%.*s of %s: %s. %s%s",
             (int)strcspn(operation_type_name(job->operation.type), "-"),
             operation_type_name(job->operation.type), job->name,
             cause != NULL ? cause->text : "it was cancelled", outcome, card);

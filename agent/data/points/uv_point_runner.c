@@ -7,6 +7,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/points/uv_point_runner_inside.h"
+#include "agent/desired/points.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
@@ -277,13 +278,9 @@ static json_t *verb_state(const struct call *call, struct err *err)
     const struct point_hold *hold = point_holds_find(call->runner, call->app);
     const struct agent_job *ended = call->job;
     char digest[NODE_ID_TEXT];
-    uint64_t sum = 0;
 
     (void)err;
-    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
-        if (strcmp(desired->workloads[i].app, call->app) == 0)
-            sum += desired->workloads[i].generation;
-    node_id_format((node_id){sum}, digest);
+    node_id_format((node_id){desired != NULL ? points_digest(desired, call->app) : 0}, digest);
     if (agent_job_is_running(ended))
         ended = next_job(call->runner, ended, call->app);
     return json_pack(

@@ -344,7 +344,8 @@ static struct restore_choice doubt_backup(const struct search *search, struct re
     const struct restore_source *folder = find_newest(search, is_folder_version);
     bool replaces_lost = search->part->is_lost && backup != NULL;
 
-    if (earlier != NULL && !search->request->wants_present_folder)
+    /* A workload that has lost its folder gets back what it ran on, however that folder began. */
+    if (earlier != NULL && !search->request->wants_present_folder && !replaces_lost)
         return decide(search, RESTORE_EARLIER_FOLDER, backup, earlier);
     if (search->part->is_lost && standby != NULL)
         return decide(search, RESTORE_NEWER_STANDBY, backup, standby);

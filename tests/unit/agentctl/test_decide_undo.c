@@ -70,10 +70,36 @@ static void test_nothing_later_is_passed_over(void **state)
     expect((struct facts){.imported = 101, .set_aside = 102}, UNDO_SUPERSEDED, "db import", 101);
 }
 
+static void test_a_refusal_names_the_folder_with_the_newest_data(void **state)
+{
+    const struct listing_entry left = {
+        .kind = LISTING_FOLDER, .id = "folder-on-pi1", .time = "2026-01-01T00:04:00Z"};
+    const struct listing_entry aside = {.kind = LISTING_ASIDE,
+                                        .id = "aside-1",
+                                        .time = "2026-01-01T00:05:00Z",
+                                        .time_us = 300 * RFC3339_SECOND,
+                                        .written = "2026-01-01T00:01:00Z",
+                                        .next = &left};
+    const struct listing_entry copy = {.json = json_pack("{s:s}", "label", FILES(200))};
+    const struct timeline timeline = {
+        .parts = {{"a.0", .item = {.name = "a.0", .claim.epoch = 4, .others = &aside}}},
+        .part_count = 1,
+        .stored.copies = &copy};
+    struct undo_choice choice = undo_decide(&timeline);
+
+    (void)state;
+    assert_int_equal(choice.kind, UNDO_SUPERSEDED);
+    assert_ptr_equal(choice.later, &left);
+    json_decref(choice.label.json);
+    json_decref(copy.json);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_last_command_is_taken_back),
-                                       cmocka_unit_test(test_nothing_later_is_passed_over)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_last_command_is_taken_back),
+        cmocka_unit_test(test_a_refusal_names_the_folder_with_the_newest_data),
+        cmocka_unit_test(test_nothing_later_is_passed_over)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

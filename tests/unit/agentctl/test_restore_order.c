@@ -19,6 +19,10 @@
     "{\"items\":[{\"name\":\"shop.0\",\"workload\":\"shop\",\"folder\":\"aa\",\"state\":\"" state  \
     "\",\"copies\":[" COPY "],\"others\":[{\"kind\":\"aside\",\"id\":\"aside-1\"}]}]}"
 
+#define FORMER(members)                                                                            \
+    "{\"items\":[{\"name\":\"shop.0\",\"workload\":\"shop\"},{\"name\":\"store.0\"," members       \
+    "\"others\":[{\"kind\":\"folder\",\"id\":\"folder-on-pi1\"}]}]}"
+
 /* The texts of @order are valid until the next call. */
 static int parse(const char *command, struct order *order)
 {
@@ -128,6 +132,11 @@ static void test_the_route_follows_the_data(void **state)
     assert_int_equal(route(SHOP("in use"), "shop aside-1 --file a"), REFUSED);
     assert_int_equal(route(SHOP("in use"), "wiki 20260101T000000Z --only db"), ROUTE_POINT);
     assert_int_equal(route(SHOP("in use"), "shop store"), ROUTE_RENAME);
+    assert_int_equal(route(FORMER("\"awaitedBy\":\"shop.0\","), "shop folder-on-pi1"),
+                     ROUTE_RENAME);
+    assert_int_equal(route(FORMER(""), "shop folder-on-pi1"), ROUTE_FOLDER);
+    assert_int_equal(route(FORMER("\"claim\":{},"), "shop store.0/folder-on-pi1"), ROUTE_RENAME);
+    assert_int_equal(route(FORMER(""), "shop store.0/folder-on-pi1"), ROUTE_FOLDER);
 }
 
 static int decode(const char *text)

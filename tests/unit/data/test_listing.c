@@ -24,6 +24,7 @@
     "','time':'" AT(time) "'" more "}"
 #define NODE(name, id, entries)                                                                    \
     "{'node':'" name "','answer':{'nodeId':'" id "','entries':[" entries "]}}"
+#define IN_USE NODE("pi2", "2", FOLDER("db.0", "F"))
 
 static json_t *parse(const char *text)
 {
@@ -86,7 +87,7 @@ static void test_folder_in_use(void **state)
 
     assert_int_equal(item->state, LISTING_IN_USE);
     assert_int_equal(item->size.bytes, 7);
-    assert_contains(item->note, "no copy");
+    assert_contains(item->note, "no backup yet. To make one now: agentctl data backup db.0");
     item = list(state, "[" DB "]",
                 "[{'node':'pi1','problem':'off'}," NODE("pi2", "2", FOLDER("db.0", "F")) "]");
     assert_contains(item->note, "no responding node");
@@ -136,7 +137,8 @@ static void test_the_earlier_folder_is_the_last_one(void **state)
 {
     const struct listing_item *item = list(
         state, "[" DB "]",
-        "[" NODE("pi1", "1", COPY("D", "1", "") "," COPY("E", "2", "") "," COPY("F", "3", "")) "]");
+        "[" IN_USE
+        "," NODE("pi1", "1", COPY("D", "1", "") "," COPY("E", "2", "") "," COPY("F", "3", "")) "]");
     struct err err;
 
     assert_null(take(*state, item, NULL, &err));
@@ -145,6 +147,22 @@ static void test_the_earlier_folder_is_the_last_one(void **state)
 
 /* old.0 was renamed. Its claim names the folder F on pi2, and pi1 has an outdated one. */
 #define OLD "[{'name':'old.0','node':'pi2','folder':'F','claim':{'nodeId':'2'}}]"
+
+static void test_a_rename_passes_over_no_second_folder(void **state)
+{
+    const struct listing_item fresh = listing_new_item("new.0");
+    struct err err;
+
+    list(state, OLD, "[" NODE("pi2", "2", FOLDER("old.0", "F")) "]");
+    assert_int_equal(item_check_sole_folder(*state, &fresh, take(*state, NULL, "old", &err), &err),
+                     ERR_NONE);
+    list(state, OLD,
+         "[" NODE("pi1", "1", FOLDER("old.0", "F")) "," NODE("pi2", "2", FOLDER("old.0", "F")) "]");
+    assert_int_equal(item_check_sole_folder(*state, &fresh, take(*state, NULL, "old", &err), &err),
+                     ERR_CONFLICT);
+    assert_contains(err.text, "old.0/folder-on-pi1");
+    assert_contains(err.text, "data remove old.0 folder-on-pi1 --yes");
+}
 
 static void test_rename_takes_the_claimed_folder(void **state)
 {
@@ -222,14 +240,16 @@ static void test_all_commands_agree_about_unsound_copies(void **state)
 
 static void test_copies_of_a_later_folder_are_no_default(void **state)
 {
-    const struct listing_item *item =
-        list(state, "[" DB "]",
-             "[" NODE("pi1", "1",
-                      COPY("OLD", "1", "") "," COPY("OLD", "2", "") "," COPY("F", "3", "")) "]");
+#define TWO_FOLDERS                                                                                \
+    NODE("pi1", "1", COPY("OLD", "1", "") "," COPY("OLD", "2", "") "," COPY("F", "3", ""))
+    const struct listing_item *item = list(state, "[" DB "]", "[" IN_USE "," TWO_FOLDERS "]");
     struct err err;
 
     assert_null(take(*state, item, NULL, &err));
     assert_contains(err.text, "agentctl restore db.0 2@pi1.");
+    /* Only the owner gives a workload another folder, so one that is lost gets that back. */
+    item = list(state, "[" DB "]", "[" TWO_FOLDERS "]");
+    assert_string_equal(take(*state, item, NULL, &err)->id, "3");
 }
 
 static void test_a_copy_is_no_default_beside_a_newer_folder(void **state)
@@ -306,6 +326,7 @@ int main(void)
         cmocka_unit_test_teardown(test_new_card_of_the_same_name_is_another_node, free_list),
         cmocka_unit_test_teardown(test_orphans_are_listed_and_empty_folders_are_not, free_list),
         cmocka_unit_test_teardown(test_rename_takes_the_claimed_folder, free_list),
+        cmocka_unit_test_teardown(test_a_rename_passes_over_no_second_folder, free_list),
         cmocka_unit_test_teardown(test_restore_takes_the_newest_undamaged_copy, free_list),
         cmocka_unit_test_teardown(test_a_copy_that_failed_its_verification_is_no_default,
                                   free_list),

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/yaml/report.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 bool item_has_name(const struct listing_item *item, const char *name)
@@ -12,6 +13,46 @@ bool item_has_name(const struct listing_item *item, const char *name)
     size_t len = strlen(name);
 
     return strncmp(own, name, len) == 0 && (own[len] == '\0' || own[len] == '.');
+}
+
+bool item_has_folder(const struct listing_item *item, const char *id)
+{
+    size_t len = strcspn(id, "@");
+
+    for (const struct listing_entry *other = item->others; other != NULL; other = other->next)
+        if (strncmp(other->id, id, len) == 0 && other->id[len] == '\0' &&
+            (id[len] == '\0' || text_equals(other->node, id + len + 1)))
+            return true;
+    return false;
+}
+
+const struct listing_item *choose_by_folder(const struct listing *list, const char *id)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->items[i].workload[0] == '\0' && item_has_folder(&list->items[i], id))
+            return &list->items[i];
+    return NULL;
+}
+
+int item_check_sole_folder(const struct listing *list, const struct listing_item *item,
+                           const struct listing_entry *source, struct err *err)
+{
+    const struct listing_item former = listing_find(list, source->name);
+    bool is_pair = item->standby != NULL; /* its second folder is its standby's */
+
+    if (former.workload[0] != '\0' || is_pair || source->kind != LISTING_FOLDER)
+        return ERR_NONE;
+    for (const struct listing_entry *other = former.others; other != NULL; other = other->next)
+        if (other->kind == LISTING_FOLDER && !other->emptied &&
+            strcmp(other->node, source->node) != 0)
+            return err_set(
+                err, ERR_CONFLICT,
+                "%s has a second folder on %s, which may have other writes. To take "
+                "that one: agentctl restore %s %s/%s. To give it up, first run: agentctl "
+                "data remove %s %s --yes",
+                former.name, other->node, item->workload, former.name, other->id, former.name,
+                other->id);
+    return ERR_NONE;
 }
 
 static void refuse_name(const struct listing *list, const char *name, struct err *err)

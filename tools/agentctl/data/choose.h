@@ -9,6 +9,17 @@
 /* Whether @name is the instance of @item or its workload. */
 bool item_has_name(const struct listing_item *item, const char *name);
 
+/* Whether @id, or ID@NODE, names a folder of @item that is out of use. */
+bool item_has_folder(const struct listing_item *item, const char *id);
+
+/* The first item without a workload that has such a folder; NULL, without an error: none has. */
+const struct listing_item *choose_by_folder(const struct listing *list, const char *id);
+
+/* @source is about to become the folder of @item. If it is a former name's, that name's claim ends,
+ * and nothing would report its second folder on a Pi that has returned. Errors: ERR_CONFLICT. */
+int item_check_sole_folder(const struct listing *list, const struct listing_item *item,
+                           const struct listing_entry *source, struct err *err);
+
 /* The item of the instance @name, or of the workload @name if it has only one. */
 const struct listing_item *choose_sole_item(const struct listing *list, const char *name,
                                             struct err *err);

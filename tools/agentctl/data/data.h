@@ -81,6 +81,17 @@ int points_run_job(const struct context *context, const char *app, json_t *order
 int data_replace_folder(const struct context *context, const struct listing_item *item,
                         struct job_order order, json_t **operation, struct err *err);
 
+struct left_folder {
+    const char *name;    /* of the instance, or of its workload */
+    const char *node;    /* on which it goes on */
+    const char *left_on; /* NULL: the Pi that does not answer, which may have a folder */
+    const char *by, *of; /* as in struct job_order */
+};
+
+/* Stores a point that names the folder which the instance goes on without. If that fails, an undo
+ * refuses and names the folder. */
+void data_note_left_folder(const struct context *context, const struct left_folder *left);
+
 /* ---- upgrade.c: the first two return the exit status ---- */
 
 int data_upgrade(const struct context *context, const char *name,

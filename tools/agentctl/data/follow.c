@@ -136,7 +136,9 @@ int data_perform_observed(const struct context *context, json_t *request, data_o
     json_decref(request);
     *operation = call.state;
     if (rc == ERR_NONE && !member_is(*operation, "error", ""))
-        return err_set(err, ERR_IO, "%s", member_string(*operation, "error"));
+        return err_set(err,
+                       member_integer(*operation, "code") == ERR_CORRUPT ? ERR_CORRUPT : ERR_IO,
+                       "%s", member_string(*operation, "error"));
     return rc;
 }
 

@@ -45,6 +45,8 @@ int folder_order_decode(json_t *json, struct folder_order *folder, struct err *e
         return err_set(err, ERR_INVALID, "the order's folder is not valid: %s", error.text);
     if (!text_list_has(types, folder->type))
         return err_set(err, ERR_INVALID, "a restore cannot perform \"%.32s\"", folder->type);
+    if ((folder->source == NULL) != (folder->source_node == NULL))
+        return err_set(err, ERR_INVALID, "the order's source needs a path and a node");
     folder->has_claim = epoch >= 0;
     folder->epoch = folder->has_claim ? epoch : 0;
     return ERR_NONE;

@@ -163,6 +163,9 @@ static int promote_folder(const struct context *context, const char *name, const
     else if (!context->quiet)
         printf("%s starts on its folder on %s. If the other Pi returns, its folder is kept too.\n",
                name, member_string(answer, "node"));
+    data_note_left_folder(context, &(struct left_folder){name, member_string(answer, "node"),
+                                                         .by = "start without the other Pi",
+                                                         .of = "the folder that was left"});
     json_decref(answer);
     return 0;
 }

@@ -9,24 +9,24 @@ struct submission {
     char app[NODE_NAME_MAX + 1], node[NODE_NAME_MAX + 1];
 };
 
-/* The job runs where the folder arrives, because the restore cannot end without that node anyway.
- * One that reads databases stays here: a Pi that needs signatures dumps none for another. */
-static int place_job(const struct context *context, const struct listing_item *item,
-                     const struct job_order *order, struct submission *to, struct err *err)
+/* The job runs on @wanted, unless that is NULL or has Covey 0.7. It then runs on this node. */
+static int place_job(const struct context *context, const char *name, const char *wanted,
+                     struct submission *to, struct err *err)
 {
     json_t *status = client_get(context, "/v1/status", err), *states;
-    const json_t *workload = member_find(json_object_get(status, "apps"), "name", item->workload);
     const char *node = member_string(json_object_get(status, "self"), "name");
+    const json_t *workload;
     struct err ignored; /* that node then counts as one with Covey 0.7 */
 
     if (status == NULL)
         return err->code;
-    snprintf(to->app, sizeof to->app, "%s",
-             workload != NULL ? member_string(workload, "app") : item->workload);
+    snprintf(to->app, sizeof to->app, "%.*s", (int)strcspn(name, "."), name);
+    workload = member_find(json_object_get(status, "apps"), "name", to->app);
+    if (workload != NULL)
+        snprintf(to->app, sizeof to->app, "%s", member_string(workload, "app"));
     (void)points_ask(context, "state", to->app, json_object(), &states, &ignored);
-    if (order->only == NULL &&
-        member_true(json_object_get(states, order->folder.node), "takesFolders"))
-        node = order->folder.node;
+    if (wanted != NULL && member_true(json_object_get(states, wanted), "takesFolders"))
+        node = wanted;
     snprintf(to->node, sizeof to->node, "%s", node);
     json_decref(states);
     json_decref(status);
@@ -68,7 +68,10 @@ int data_replace_folder(const struct context *context, const struct listing_item
 
     if (operation != NULL)
         *operation = NULL;
-    if (place_job(context, item, &order, &to, err) != ERR_NONE)
+    /* The job runs where the folder arrives, because it cannot end without that node anyway. One
+     * that reads databases stays here: a Pi that needs signatures dumps none for another. */
+    if (place_job(context, item->name, order.only == NULL ? order.folder.node : NULL, &to, err) !=
+        ERR_NONE)
         return err->code;
     if (order.folder.name != NULL &&
         data_find_warning(item->name, is_empty ? "new" : "restore", warning))
@@ -86,4 +89,24 @@ int data_replace_folder(const struct context *context, const struct listing_item
     fprintf(stderr, "No point has what this replaces: %s\n", err->text);
     order.is_alone = true;
     return submit(context, &to, &order, operation, err);
+}
+
+void data_note_left_folder(const struct context *context, const struct left_folder *left)
+{
+    struct context silent = *context;
+    char instance[INSTANCE_MAX];
+    struct submission to;
+    json_t *result = NULL;
+    struct err ignored;
+
+    silent.quiet = true;
+    snprintf(instance, sizeof instance, "%s%s", left->name,
+             strchr(left->name, '.') == NULL ? ".0" : "");
+    if (place_job(context, instance, left->node, &to, &ignored) == ERR_NONE)
+        (void)points_run_job(&silent, to.app,
+                             json_pack("{s:s, s:s, s:s, s:s*, s:s, s:s}", "type", "keep", "node",
+                                       to.node, "left", instance, "leftOn", left->left_on, "by",
+                                       left->by, "of", left->of),
+                             &result, &ignored);
+    json_decref(result);
 }

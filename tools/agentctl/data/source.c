@@ -45,11 +45,12 @@ struct restore_source source_describe_snapshot(const json_t *snapshot)
  * newer data, the copy is as recent as any of them. */
 static void add_current(struct restore_sources *sources, const struct listing_item *item)
 {
+    bool is_lost = item->current.is_newest_data || item->state == LISTING_WAITING;
     struct restore_source current = {.kind = RESTORE_FROM_CURRENT,
                                      .id = LISTING_CURRENT,
                                      .place = item->current.node,
                                      .time = item->current.time,
-                                     .needs_name = !item->current.is_newest_data};
+                                     .needs_name = !is_lost};
     int64_t backed_up = item->copies != NULL ? item->copies->time_us / RFC3339_SECOND : 0;
 
     if (item->current.is_newest_data && backed_up > current.time)
@@ -201,8 +202,17 @@ static int refuse_without_copy(const struct source_query *query, const char *pre
 
 static int refuse_id(const struct source_query *query, struct err *err)
 {
+    bool may_be_renamed = query->list != NULL && query->use == SOURCE_TO_RESTORE;
+    const struct listing_item *other =
+        may_be_renamed ? choose_by_folder(query->list, query->id) : NULL;
     const char *name = query->item->name;
 
+    if (other != NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "%s has no folder %s, but %s has. If that is its former name: agentctl "
+                       "restore %s %.*s",
+                       name, query->id, other->name, query->item->workload,
+                       (int)strcspn(other->name, "."), other->name);
     if (query->use == SOURCE_TO_RESTORE && text_equals(query->id, LISTING_CURRENT))
         return err_set(err, ERR_NOTFOUND,
                        "no responding Pi has a current copy of %s. agentctl data list %s shows its "

@@ -8,13 +8,13 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
-#include "agent/supervisor/overlay/spec.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/file_path.h"
 #include "tools/agentctl/data/offsite/offsite.h"
 
 #define OUTSIDE "off-site"
@@ -24,6 +24,7 @@
 struct search {
     struct offsite offsite;
     struct err unopened; /* why the snapshots cannot be read; ERR_NONE: they may be */
+    bool needs_snapshots;
     char name[INSTANCE_MAX];
     char path[COPY_ONLY_MAX];
     char stored[PATH_MAX]; /* that path in a snapshot */
@@ -38,7 +39,8 @@ struct search {
 
 /* ---- the versions ---- */
 
-/* Accepts "./a/b/" too, and an absolute path that leads through the instance's folder. */
+/* Accepts "./a/b/" too, a container's "/a/b", and a path that leads through the instance's folder.
+ */
 static int read_path(struct search *search, const char *path, struct err *err)
 {
     const char *home = path[0] == '/' ? strstr(path, "/instances/") : NULL;
@@ -46,6 +48,7 @@ static int read_path(struct search *search, const char *path, struct err *err)
 
     if (home != NULL && strchr(home + strlen("/instances/"), '/') != NULL)
         path = strchr(home + strlen("/instances/"), '/') + 1;
+    path += strspn(path, "/");
     while (strncmp(path, "./", 2) == 0)
         path += 2;
     len = strlen(path);
@@ -105,7 +108,6 @@ static int find_on_pis(struct search *search, const char *name, struct err *err)
          search->item != NULL && (entry = listing_next(search->item, entry)) != NULL;)
         if (entry->file != NULL)
             add_version(search, source_describe(entry), json_copy(entry->file));
-    data_warn_incomplete(&search->list);
     return rc;
 }
 
@@ -139,7 +141,8 @@ static int find_outside(struct search *search, struct err *err)
 {
     struct text pattern = {0};
     size_t len = strlen(search->name);
-    int rc = offsite_list(&search->offsite, &search->snapshots, err);
+    int rc = search->snapshots == NULL ? offsite_list(&search->offsite, &search->snapshots, err)
+                                       : ERR_NONE;
 
     if (rc != ERR_NONE)
         return rc;
@@ -170,27 +173,53 @@ static struct restore_choice plan_version(const struct search *search, const cha
 }
 
 /* The snapshots are left alone if the Pis have the version @id. */
-static int find_versions(struct search *search, const char *name, const char *id, struct err *err)
+static int search_path(struct search *search, const char *name, const char *id, struct err *err)
 {
-    struct err *why = &search->unopened;
     int rc = find_on_pis(search, name, err);
 
-    if (rc != ERR_NONE || (id != NULL && plan_version(search, id).refusal == RESTORE_ACCEPTED))
+    search->needs_snapshots = search->offsite.repository[0] != '\0' &&
+                              (id == NULL || plan_version(search, id).refusal != RESTORE_ACCEPTED);
+    if (rc == ERR_NONE && search->needs_snapshots && search->unopened.code == ERR_NONE &&
+        find_outside(search, err) != ERR_NONE)
+        search->unopened = *err;
+    return rc;
+}
+
+static int search_second_place(struct search *search, const char *name, const char *id,
+                               struct err *err)
+{
+    struct desired *desired = fetch_desired(search->offsite.context, "/v1/files", NULL, NULL);
+    const char *workload = search->item != NULL ? search->item->workload : name;
+    char path[PATH_MAX];
+    int rc = file_path_locate(desired != NULL ? desired_workload(desired, workload) : NULL,
+                              search->path, path, err);
+
+    desired_free(desired);
+    if (rc == ERR_NONE)
+        rc = read_path(search, path, err);
+    return rc == ERR_NONE ? search_path(search, name, id, err) : rc;
+}
+
+static int find_versions(struct search *search, const char *name, const char *id, struct err *err)
+{
+    char typed[COPY_ONLY_MAX];
+    int rc = search_path(search, name, id, err);
+
+    memcpy(typed, search->path, sizeof typed);
+    if (rc == ERR_NONE && json_array_size(search->versions) == 0)
+        rc = search_second_place(search, name, id, err);
+    if (rc != ERR_NONE)
         return rc;
-    if (search->offsite.repository[0] != '\0' &&
-        (why->code != ERR_NONE || find_outside(search, why) != ERR_NONE))
-        fprintf(stderr, "The off-site snapshots are not known on this Pi: %s\n", why->text);
+    data_warn_incomplete(&search->list);
+    if (search->needs_snapshots && search->unopened.code != ERR_NONE)
+        fprintf(stderr, "The off-site snapshots are not known on this Pi: %s\n",
+                search->unopened.text);
     if (json_array_size(search->versions) > 0)
         return ERR_NONE;
-    if (text_starts_with(search->path, OVERLAY_MAIN "/"))
-        return err_set(err, ERR_NOTFOUND,
-                       "%s was found in no backup of %s. A pushed file that the app has not "
-                       "changed is only in Git",
-                       search->path, name);
     return err_set(err, ERR_NOTFOUND,
-                   "%s was found in no backup of %s. If a pushed app has written it beside its "
-                   "code, its path is " OVERLAY_MAIN "/%s",
-                   search->path, name, search->path);
+                   "%s was found in no backup of %s. A file of its code or its image that it has "
+                   "not changed is in no backup",
+                   typed, name);
 }
 
 /* ---- list ---- */

@@ -76,23 +76,30 @@ static const struct part *find_later_import(const struct timeline *timeline,
     return found != NULL && text_equals(label->part, found->name) ? NULL : found;
 }
 
-/* A folder that was set aside after @time, and not by the command of @label; or NULL. A move, a
- * takeover and Covey 0.6 store no point, and only the owner knows whether to take that back. */
-static const struct listing_entry *find_later_aside(const struct timeline *timeline,
-                                                    const struct point_label *label, int64_t time)
+/* Of the folders that were set aside after @time, and not by the command of @label, the one that
+ * was changed last; or NULL. With @counts_left, those on a Pi that has returned count too. A move,
+ * a takeover and Covey 0.6 store no point, and only the owner knows whether to take that back. */
+static const struct listing_entry *find_later_folder(const struct timeline *timeline,
+                                                     const struct point_label *label, int64_t time,
+                                                     bool counts_left)
 {
+    const struct listing_entry *found = NULL;
+
     for (size_t i = 0; i < timeline->part_count && part_is_folder(&timeline->parts[i]); i++) {
         const struct part *part = &timeline->parts[i];
         const struct listing_entry *own = label_find_aside(label, &part->item);
 
         for (const struct listing_entry *e = part->item.others; e != NULL; e = e->next) {
             bool is_own = e == own || label_has_files(label, part->name, e->id);
+            bool is_later = e->kind == LISTING_ASIDE ? e->time_us / RFC3339_SECOND > time && !is_own
+                                                     : counts_left && !e->emptied;
 
-            if (e->kind == LISTING_ASIDE && e->time_us / RFC3339_SECOND > time && !is_own)
-                return e;
+            if (is_later &&
+                (found == NULL || strcmp(listing_data_time(e), listing_data_time(found)) > 0))
+                found = e;
         }
     }
-    return NULL;
+    return found;
 }
 
 /* Without the epochs, which a label gets when it is settled, only a folder that was set aside shows
@@ -100,7 +107,7 @@ static const struct listing_entry *find_later_aside(const struct timeline *timel
 static bool is_superseded(const struct timeline *timeline, const struct undo_choice *choice)
 {
     if (!choice->label.has_epochs)
-        return choice->later != NULL;
+        return find_later_folder(timeline, &choice->label, choice->time, false) != NULL;
     for (const struct part *p = timeline->parts; p < timeline->parts + timeline->part_count; p++)
         if (part_is_folder(p) && label_has_other_epoch(&choice->label, &p->item))
             return true;
@@ -133,7 +140,7 @@ struct undo_choice undo_decide(const struct timeline *timeline)
         choice.what = choice.label.by != NULL ? choice.label.by : "restore";
         choice.time = choice.label.time;
     }
-    choice.later = find_later_aside(timeline, &choice.label, choice.time);
+    choice.later = find_later_folder(timeline, &choice.label, choice.time, true);
     if (choice.time == 0)
         choice.kind = UNDO_NOTHING;
     else if (is_superseded(timeline, &choice))

@@ -19,7 +19,8 @@ struct undo_choice {
     const char *what;         /* such as "restore" or "db import" */
     int64_t time;
     const struct part *database;
-    const struct listing_entry *later; /* a folder that was set aside after the label, or NULL */
+    /* Of the folders that have gone out of use after the label, the one that was changed last. */
+    const struct listing_entry *later;
 };
 
 /* The parts of @timeline must have their .imported. */

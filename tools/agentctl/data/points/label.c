@@ -43,7 +43,9 @@ bool label_has_dump(const struct point_label *label, const char *database)
 
 bool label_has_files(const struct point_label *label, const char *instance, const char *id)
 {
-    return member_is(json_object_get(json_object_get(label->json, "files"), instance), "id", id);
+    const json_t *files = json_object_get(json_object_get(label->json, "files"), instance);
+
+    return member_is(files, "id", id) || member_is(files, "emptyAside", id);
 }
 
 bool label_has_other_epoch(const struct point_label *label, const struct listing_item *item)

@@ -179,6 +179,13 @@ static void print_spans(const struct timeline *timeline, const struct part *part
 /* Such a folder is in no point, and may have writes that the app lacks. */
 static void print_other_folders(const char *app, const struct part *part)
 {
+    const struct listing_current *current = &part->item.current;
+    char behind[LISTING_BEHIND_TEXT];
+
+    if (part_is_folder(part) && part->item.state == LISTING_WAITING && current->node != NULL)
+        printf("%s has the current copy of %s, which is %s. To start from it: agentctl restore "
+               "%s " LISTING_CURRENT "\n",
+               current->node, part->name, listing_describe_current(current, behind), part->name);
     for (const struct listing_entry *other = part->item.others; other; other = other->next)
         if (part_is_folder(part) && other->kind == LISTING_FOLDER)
             printf("%s has another folder of %s. To go back to it: agentctl restore %s %s\n",

@@ -160,11 +160,30 @@ void timeline_free(struct timeline *timeline)
 
 /* ---- the sources of the parts ---- */
 
+/* A Pi that returns may set that folder aside. A folder that it has later is another one. */
+static const struct listing_entry *find_left_folder(const json_t *files, const struct part *part)
+{
+    const struct listing_entry *found = NULL;
+
+    for (const struct listing_entry *other = part->item.others; other != NULL;
+         other = other->next) {
+        bool was_set_aside = other->kind == LISTING_ASIDE &&
+                             other->time_us / RFC3339_SECOND >= member_integer(files, "time");
+
+        if (member_is(files, "node", other->node) &&
+            (was_set_aside || (other->kind == LISTING_FOLDER && found == NULL)))
+            found = other;
+    }
+    return found;
+}
+
 const struct listing_entry *timeline_find_files(const json_t *label, const struct part *part)
 {
     const json_t *files = json_object_get(json_object_get(label, "files"), part->name);
     const struct listing_entry *entry = NULL, *copy = NULL;
 
+    if (member_true(files, "isLeft"))
+        return find_left_folder(files, part);
     while ((entry = listing_next(&part->item, entry)) != NULL) {
         if (member_is(files, "id", entry->id) && !entry->damaged &&
             (entry->kind != LISTING_ASIDE || member_is(files, "node", entry->node)))
@@ -194,6 +213,8 @@ static struct restore_source describe_stored_files(const struct point *point,
         source.has_failed = source_describe(entry).has_failed;
     source.origin = source.origin != NULL ? source.origin : entry;
     source.time = member_integer(files, "time");
+    if (entry != NULL && member_true(files, "isLeft"))
+        source.time = rfc3339_read(listing_data_time(entry)) / RFC3339_SECOND;
     return source;
 }
 

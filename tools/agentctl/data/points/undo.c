@@ -89,7 +89,7 @@ static int refuse(const struct undo *undo)
     if (id == NULL)
         return fail_with(ERR_NOTFOUND,
                          "no %srestore or import of %s is known. To get the last folder back that "
-                         "was set aside: agentctl restore %s %s",
+                         "it has had: agentctl restore %s %s",
                          undo->choice.kind == UNDO_NOTHING ? "" : "later ", app, later->name,
                          later->id);
     if (later == NULL)

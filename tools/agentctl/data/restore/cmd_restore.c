@@ -87,6 +87,8 @@ static int follow_route(struct restore_call *call)
     status = give_silent_node_up(call);
     if (status != 0)
         return status;
+    if (route.id[0] != '\0')
+        call->id = route.id;
     if (route.kind == ROUTE_LOST)
         return restore_lost(call);
     if (route.kind == ROUTE_RENAME)
@@ -131,7 +133,7 @@ static int run_with_list(struct restore_call *call)
 
 static int read_and_run(const struct context *context, const struct order *order)
 {
-    struct restore_call call = {.context = context, .order = order};
+    struct restore_call call = {.context = context, .order = order, .id = order->id};
     bool chooses_node = order->kind != ORDER_CANCEL && order->kind != ORDER_VERIFY &&
                         order->kind != ORDER_ACCEPT_LOSS;
     struct err err;

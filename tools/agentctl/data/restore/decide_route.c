@@ -6,6 +6,7 @@
 
 #include "agent/desired/points.h"
 #include "proto/base/text.h"
+#include "tools/agentctl/data/choose.h"
 
 /* ---- what the name stands for ---- */
 
@@ -103,12 +104,33 @@ static bool is_point_id(const struct route_facts *facts, const char *id)
 {
     bool is_in_place = !has_lost(facts) && facts->order->node == NULL;
 
-    if (is_folder_id(facts, id) || strpbrk(id, "@/") != NULL)
+    if (is_folder_id(facts, id) || choose_by_folder(facts->list, id) != NULL ||
+        strpbrk(id, "@/") != NULL)
         return false;
     if (is_copy_id(facts, id))
         return route_has_points(facts) && is_in_place;
     return route_is_app(facts->desired, facts->order->name) ||
            order_find_option_of_points(facts->order) != NULL;
+}
+
+/* The former name that has the folder which the id names, unless the app has one too; or NULL. */
+static const struct listing_item *find_former_folder(const struct route_facts *facts)
+{
+    const struct listing_item *items = facts->list->items, *end = items + facts->list->count;
+    const struct listing_item *found = NULL;
+    const char *id = facts->order->id;
+
+    for (const struct listing_item *own = items; id != NULL && own < end; own++) {
+        if (!route_names(facts, own))
+            continue;
+        if (item_has_folder(own, id))
+            return NULL;
+        for (const struct listing_item *former = items; former < end; former++)
+            if (former->workload[0] == '\0' && listing_is_heir(own, former) &&
+                item_has_folder(former, id))
+                found = former;
+    }
+    return found;
 }
 
 /* Sets @former to the removed workload whose data the app waits for, or that the id names. */
@@ -117,7 +139,7 @@ static bool find_former(const struct route_facts *facts, char former[NODE_NAME_M
     const char *id = facts->order->id;
     /* The id of a point begins with a digit, or is a snapshot's and so hexadecimal. */
     bool is_name = id != NULL && name_valid(id) && id[strspn(id, "0123456789abcdef")] != '\0' &&
-                   !is_folder_id(facts, id);
+                   !is_folder_id(facts, id) && choose_by_folder(facts->list, id) == NULL;
     const char *name = is_name ? id : NULL;
 
     for (size_t i = 0; i < facts->list->count && name == NULL; i++) {
@@ -129,6 +151,14 @@ static bool find_former(const struct route_facts *facts, char former[NODE_NAME_M
             (id == NULL || strcmp(id, item->folder) == 0))
             name = item->name;
     }
+    for (size_t i = 0; i < facts->list->count && name == NULL && id != NULL; i++) {
+        const struct listing_item *item = &facts->list->items[i];
+        bool is_not_taken_over = item->workload[0] == '\0' && item->claim.exists;
+
+        if (is_not_taken_over && text_starts_with(id, item->name) &&
+            text_starts_with(id + strlen(item->name), "/" LISTING_FOLDER_ON))
+            name = item->name;
+    }
     if (name != NULL)
         snprintf(former, NODE_NAME_MAX + 1, "%.*s", (int)strcspn(name, "."), name);
     return name != NULL;
@@ -136,8 +166,21 @@ static bool find_former(const struct route_facts *facts, char former[NODE_NAME_M
 
 /* ---- the route ---- */
 
-static enum route_kind find_kind(const struct route_facts *facts, char former[NODE_NAME_MAX + 1])
+/* An app that waits for that folder gets the databases too. Afterwards it has its own. */
+static enum route_kind take_former_folder(const struct route_facts *facts,
+                                          const struct listing_item *item, struct route *route)
 {
+    snprintf(route->id, sizeof route->id, "%s/%s", item->name, facts->order->id);
+    if (item->awaited_by == NULL || !route_is_app(facts->desired, facts->order->name))
+        return ROUTE_FOLDER;
+    snprintf(route->former, sizeof route->former, "%.*s", (int)strcspn(item->name, "."),
+             item->name);
+    return ROUTE_RENAME;
+}
+
+static enum route_kind find_kind(const struct route_facts *facts, struct route *route)
+{
+    const struct listing_item *with_folder = find_former_folder(facts);
     const struct order *order = facts->order;
 
     if (order->kind == ORDER_EMPTY || order->kind == ORDER_EXPORT)
@@ -145,7 +188,9 @@ static enum route_kind find_kind(const struct route_facts *facts, char former[NO
     if (order->kind == ORDER_TIME)
         return ROUTE_POINT;
     assert(order->kind == ORDER_NEWEST || order->kind == ORDER_ID);
-    if (route_is_app(facts->desired, order->name) && find_former(facts, former))
+    if (with_folder != NULL)
+        return take_former_folder(facts, with_folder, route);
+    if (route_is_app(facts->desired, order->name) && find_former(facts, route->former))
         return ROUTE_RENAME;
     if (order->kind == ORDER_ID)
         return is_point_id(facts, order->id) ? ROUTE_POINT : ROUTE_FOLDER;
@@ -174,7 +219,7 @@ int route_decide(const struct route_facts *facts, struct route *route, struct er
     const char *of_points = order_find_option_of_points(order), *former = route->former;
 
     *route = (struct route){0};
-    route->kind = find_kind(facts, route->former);
+    route->kind = find_kind(facts, route);
     if (route->kind == ROUTE_RENAME && desired_workload(facts->desired, former) != NULL)
         return err_set(err, ERR_CONFLICT,
                        "%s still exists, so it is not a former name of %s. To copy its data "

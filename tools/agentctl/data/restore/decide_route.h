@@ -24,6 +24,7 @@ enum route_kind {
 struct route {
     enum route_kind kind;
     char former[NODE_NAME_MAX + 1];
+    char id[2 * INSTANCE_MAX]; /* "NAME/ID" if the order's id is a former name's folder; else "" */
 };
 
 /* For ORDER_NEWEST, ORDER_ID, ORDER_TIME, ORDER_EMPTY and ORDER_EXPORT. Errors: ERR_USAGE as from

@@ -46,8 +46,11 @@ static int plan_entry(const struct restore_call *call, const char *id, struct fo
     const char *wanted = call->order->node;
     char age_text[AGE_TEXT];
 
-    snprintf(plan->of, sizeof plan->of, "%s (%s old)", source->id,
-             age_of(source->time, age_text, sizeof age_text));
+    age_of(listing_data_time(source), age_text, sizeof age_text);
+    if (source->kind == LISTING_FOLDER || source->kind == LISTING_ASIDE)
+        snprintf(plan->of, sizeof plan->of, "%s (last changed %s ago)", source->id, age_text);
+    else
+        snprintf(plan->of, sizeof plan->of, "%s (%s old)", source->id, age_text);
     if (wanted == NULL && text_equals(source->node, item->found_on) &&
         source->kind == LISTING_FOLDER)
         wanted = item->found_on; /* the folder may fill most of its disk, so it stays there */
@@ -73,6 +76,7 @@ int folder_plan_make(const struct restore_call *call, const struct listing_item 
                      const char *id, struct folder_plan *plan, struct err *err)
 {
     const struct source_query query = {&call->list, item, id, .use = SOURCE_TO_RESTORE};
+    bool names_folder = id != NULL && strchr(id, '/') != NULL;
     struct restore_choice choice;
     int rc = source_choose(&query, &choice, err);
 
@@ -85,6 +89,8 @@ int folder_plan_make(const struct restore_call *call, const struct listing_item 
     if (rc != ERR_NONE)
         return rc;
     plan->source = *(const struct listing_entry *)choice.source.origin;
+    if (!names_folder && item_check_sole_folder(&call->list, item, &plan->source, err) != ERR_NONE)
+        return err->code;
     if (id == NULL) {
         data_warn_incomplete(&call->list);
         data_warn_predates(item, choice.source.origin);
@@ -132,7 +138,19 @@ struct job_order folder_plan_order(const struct restore_call *call, const struct
         .is_forced = call->order->is_forced};
 }
 
-/* ---- what the owner is told ---- */
+void folder_note_for_undo(const struct restore_call *call, const struct folder_plan *plan)
+{
+    const struct listing_item *item = plan->item;
+    bool is_left_behind = item->state == LISTING_WAITING && item->standby == NULL &&
+                          !item->claim.renamed && !text_equals(item->node, plan->node);
+
+    if (is_left_behind)
+        data_note_left_folder(
+            call->context,
+            &(struct left_folder){item->name, plan->node, item->node, "restore", plan->of});
+}
+
+/* ---- output ---- */
 
 void folder_add_to_dry_run(const struct restore_call *call, const struct folder_plan *plan,
                            json_t *folders)
@@ -236,8 +254,10 @@ static int carry_out(const struct restore_call *call, const struct folder_plan *
     }
     rc = data_replace_folder(call->context, plan->item, folder_plan_order(call, plan), &operation,
                              err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE) {
+        folder_note_for_undo(call, plan);
         rc = folder_report(call, plan, operation, err);
+    }
     json_decref(operation);
     return rc;
 }
@@ -256,7 +276,7 @@ static int restore_item(const struct restore_call *call, const struct listing_it
     else if (order->kind == ORDER_EXPORT)
         rc = plan_export(call, item, &plan, err);
     else
-        rc = folder_plan_make(call, item, order->id, &plan, err);
+        rc = folder_plan_make(call, item, call->id, &plan, err);
     if (rc == ERR_NONE)
         rc = carry_out(call, &plan, err);
     if (order->kind == ORDER_EXPORT)

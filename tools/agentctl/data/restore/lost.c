@@ -151,6 +151,9 @@ int restore_all(const struct restore_call *call)
 
         status = own != 0 ? own : status;
     }
+    for (size_t i = 0; restored != NULL && i < call->list.count; i++)
+        if (restored[i].operation != NULL)
+            folder_note_for_undo(call, &restored[i].plan);
     if (call->order->is_dry)
         folder_end_dry_run(call, dry_run);
     else if (restored != NULL)

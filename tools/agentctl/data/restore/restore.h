@@ -13,6 +13,7 @@ struct restore_call {
     struct desired *desired;
     struct listing list;
     struct route_facts facts; /* of the three above */
+    const char *id;           /* that of the order, as the route has completed it; or NULL */
 };
 
 /* ---- cmd_restore.c ---- */
@@ -42,6 +43,9 @@ struct job_order folder_plan_order(const struct restore_call *call, const struct
 /* Errors: ERR_BUSY (an operation on it is running), ERR_CONFLICT. */
 int folder_check_replaceable(const struct restore_call *call, const struct listing_item *item,
                              struct err *err);
+
+/* After the restore of a lost folder: lets an undo take that folder, should its Pi return. */
+void folder_note_for_undo(const struct restore_call *call, const struct folder_plan *plan);
 
 /* Waits for the workload after @operation, and says what it has got. */
 int folder_report(const struct restore_call *call, const struct folder_plan *plan,

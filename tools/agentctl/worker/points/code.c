@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/points.h"
 #include "agent/desired/results.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/lib/wait.h"
@@ -12,15 +13,21 @@
 #define APPLY_POLL_MS 250
 #define STEPS_MAX 32 /* of later releases; the nodes remember no more */
 
+static struct desired *fetch_commit(const struct job *job, const char *commit, struct err *err)
+{
+    char path[QUERY_MAX];
+
+    snprintf(path, sizeof path, "/v1/files?rev=%.64s", commit);
+    return fetch_desired(job->context, path, NULL, err);
+}
+
 /* Tells all nodes whether the data has been through the release steps of @commit. */
 static int set_steps(const struct job *job, const char *commit, bool is_done, struct err *err)
 {
-    char path[QUERY_MAX], version[NODE_ID_TEXT];
-    struct desired *desired;
+    struct desired *desired = fetch_commit(job, commit, err);
+    char version[NODE_ID_TEXT];
     int rc = ERR_NONE;
 
-    snprintf(path, sizeof path, "/v1/files?rev=%.64s", commit);
-    desired = fetch_desired(job->context, path, NULL, err);
     if (desired == NULL)
         return err->code == ERR_INVALID ? ERR_NONE : err->code; /* it has never run */
     for (size_t i = 0; i < desired->workload_count && rc == ERR_NONE; i++) {
@@ -67,8 +74,17 @@ int code_forget_steps(const struct job *job, const char *commit, struct err *err
     return rc;
 }
 
-static bool is_applied_everywhere(const struct job *job, const json_t *before)
+struct rollback {
+    const struct job *job;
+    const json_t *nodes;
+    const char *commit;
+    char digest[NODE_ID_TEXT]; /* that a node has with that commit; "": it is not known */
+};
+
+/* A rollback that restarts nothing, as one of a nodeSelector, leaves a node's digest as it is. */
+static bool is_applied_everywhere(const struct rollback *rollback)
 {
+    const struct job *job = rollback->job;
     json_t *states, *state;
     const char *node;
     struct err err;
@@ -77,18 +93,15 @@ static bool is_applied_everywhere(const struct job *job, const json_t *before)
 
     json_object_foreach(states, node, state)
     {
-        if (member_is(json_object_get(before, node), "digest", member_string(state, "digest")))
+        const char *digest = member_string(state, "digest");
+
+        if (member_is(json_object_get(rollback->nodes, node), "digest", digest) &&
+            strcmp(digest, rollback->digest) != 0)
             is_applied = false;
     }
     json_decref(states);
     return is_applied;
 }
-
-struct rollback {
-    const struct job *job;
-    const json_t *nodes;
-    const char *commit;
-};
 
 static enum wait_state check_rollback(struct wait *wait, struct err *err)
 {
@@ -105,8 +118,7 @@ static enum wait_state check_rollback(struct wait *wait, struct err *err)
     if (member_is(release, "result", "failed")) {
         err_set(err, ERR_DEGRADED, "the rollback has failed: %s", member_string(release, "reason"));
         state = WAIT_FAILED;
-    } else if (!member_is(release, "result", "ready") &&
-               !is_applied_everywhere(rollback->job, rollback->nodes)) {
+    } else if (!member_is(release, "result", "ready") && !is_applied_everywhere(rollback)) {
         state = wait_pending(err, "the rollback is not applied. See: agentctl releases %s", app);
     }
     json_decref(list);
@@ -117,10 +129,14 @@ static enum wait_state check_rollback(struct wait *wait, struct err *err)
 static int await_commit(const struct job *job, const json_t *journal, const char *commit,
                         struct err *err)
 {
-    struct rollback rollback = {job, json_object_get(journal, "nodes"), commit};
+    struct rollback rollback = {job, json_object_get(journal, "nodes"), commit, ""};
+    struct desired *desired = fetch_commit(job, commit, NULL);
     struct wait wait = {job->context, &rollback, wait_deadline(APPLY_MS),
                         .interval_ms = APPLY_POLL_MS};
 
+    if (desired != NULL)
+        node_id_format((node_id){points_digest(desired, job->app)}, rollback.digest);
+    desired_free(desired);
     return wait_until(&wait, check_rollback, err);
 }
 

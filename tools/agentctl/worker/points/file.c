@@ -7,11 +7,11 @@
 #include "agent/data/copy/os_copies.h"
 #include "agent/desired/image/container.h"
 #include "agent/desired/kinds.h"
-#include "agent/supervisor/overlay/spec.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "tools/agentctl/data/file_path.h"
 #include "tools/agentctl/worker/points/job.h"
 
 #define COPY_MS 86400000
@@ -30,43 +30,12 @@ static int take_export(const char *top, struct err *err)
                            : err_errno(err, ERR_IO, errno, "rename %s", top);
 }
 
-/* Sets @full to the place in the data folder of what a service of a Compose file calls /@path. Its
- * mounts come outermost first. */
-static int locate_in_container(const struct kind_container *container, const char *path,
-                               char full[PATH_MAX], struct err *err)
-{
-    const struct kind_mount *mounts = container->mounts.items;
-    int rc = os_path_format(full, err, OVERLAY_CONTAINERS "/%s/" OVERLAY_MAIN "/%s",
-                            container->name, path);
-
-    for (size_t i = 0; i < container->mounts.count && rc == ERR_NONE; i++) {
-        const struct kind_mount *mount = &mounts[i];
-        const char *inside = mount->path + 1;
-        size_t length = strlen(inside);
-        bool has_path = text_starts_with(path, inside) && strcspn(path + length, "/") == 0;
-        bool is_whole_project = text_equals(mount->source, ".");
-
-        if (has_path && mount->type == CONTAINER_MOUNT_VOLUME)
-            rc = os_path_format(full, err, CONTAINER_VOLUMES "/%s%s", mount->source, path + length);
-        else if (has_path && mount->type == CONTAINER_MOUNT_PROJECT)
-            rc = os_path_format(full, err, CONTAINER_PROJECT "%s%s%s", is_whole_project ? "" : "/",
-                                is_whole_project ? "" : mount->source, path + length);
-    }
-    return rc;
-}
-
-/* The app's own workload is its service with the web page. NULL: it is no Compose app. */
-static const struct kind_container *find_container(const struct job *job)
-{
-    const struct desired_workload *w = desired_workload(job->survey.desired, job->app);
-
-    return w != NULL ? w->spec->container : NULL;
-}
-
 int file_fetch(const struct job *job, const struct restore_source *source, const char *path,
                json_t **found, struct err *err)
 {
-    const struct kind_container *container = find_container(job);
+    /* Of a Compose file, the app's own workload is the service with the web page. */
+    const struct desired_workload *w = desired_workload(job->survey.desired, job->app);
+    const struct kind_container *container = w != NULL ? w->spec->container : NULL;
     char as_seen[PATH_MAX];
     const char *const places[] = {path, as_seen, NULL};
     struct stat info;
@@ -84,8 +53,7 @@ int file_fetch(const struct job *job, const struct restore_source *source, const
         *found = json_string(path);
         return ERR_NONE;
     }
-    rc = container != NULL ? locate_in_container(container, path, as_seen, err)
-                           : os_path_format(as_seen, err, OVERLAY_MAIN "/%s", path);
+    rc = file_path_locate(w, path, as_seen, err);
     if (rc != ERR_NONE)
         return rc;
     for (size_t i = 0; places[i] != NULL && source->origin != NULL; i++) {

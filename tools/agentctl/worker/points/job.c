@@ -10,6 +10,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/os_tree.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -18,6 +19,7 @@
 #include "tools/agentctl/repository/branch/branch.h"
 
 #define DUMP_PATH "%s/%s.dump"
+#define NO_PATH ".covey-nothing" /* which no folder is expected to have */
 #define LINE_MAX_BYTES 1024
 
 void job_say(const char *format, ...)
@@ -145,6 +147,18 @@ int job_export(const struct job *job, const struct listing_entry *entry, const c
 
     return rc == ERR_NONE ? data_export_folder(job->context, &name, entry, only, JOB_SCRATCH, err)
                           : rc;
+}
+
+/* The sender of an export compares the whole copy with its checksum, whichever path it sends. */
+int job_check_source(const struct job *job, const struct listing_entry *source, struct err *err)
+{
+    int rc = copy_source_is_copy(source->path) ? job_export(job, source, NO_PATH, err) : ERR_NONE;
+
+    if (rc == ERR_CORRUPT)
+        return err_set(err, rc,
+                       "the copy %s on %s is damaged. For the others: agentctl data list %s",
+                       strrchr(source->path, '/') + 1, source->node, source->name);
+    return rc;
 }
 
 /* ---- the process ---- */

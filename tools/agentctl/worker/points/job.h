@@ -45,6 +45,8 @@ int job_load(const struct job *job, const struct part *part, const char *folder,
 /* Makes JOB_SCRATCH an export of the path @only of @entry. */
 int job_export(const struct job *job, const struct listing_entry *entry, const char *only,
                struct err *err);
+/* Has the node of @source read it, if it is a copy. Errors: ERR_CORRUPT, and those of an export. */
+int job_check_source(const struct job *job, const struct listing_entry *source, struct err *err);
 
 /* ---- make.c ---- */
 

@@ -188,6 +188,8 @@ static bool note_aside(const struct job *job, json_t *label, const json_t *folde
     bool is_final =
         json_object_get(files, "node") != NULL || (files != NULL && member_is(files, "id", ""));
 
+    if (aside != NULL && files != NULL && member_is(files, "id", ""))
+        json_object_set_new(files, "emptyAside", json_string(aside->id));
     if (aside != NULL && !is_final)
         json_object_set_new(all, name,
                             json_pack("{s:s, s:O, s:s, s:O*}", "id", aside->id, "time",
@@ -331,14 +333,44 @@ static int settle_point(const struct job *job, json_t *label, struct err *err)
     return discard_point(job, label, err);
 }
 
+/* ---- the job for a folder that is left on another Pi ---- */
+
+/* If the owner has only confirmed this node's folder, its epoch is not final before the other Pi
+ * has returned. */
+static int note_left_folder(const struct job *job, json_t *label, struct err *err)
+{
+    const struct part *part = restore_find_part(job, member_string(job->order, "left"), err);
+    const struct listing_entry *silent = job->survey.list.problems;
+    const char *node = json_string_value(json_object_get(job->order, "leftOn"));
+
+    if (part == NULL)
+        return ERR_CONFLICT;
+    if (node == NULL && silent == NULL)
+        return ERR_NONE;
+    if (node != NULL)
+        note_epochs(job, label);
+    else
+        node = silent->node;
+    json_object_set_new(json_object_get(label, "files"), part->name,
+                        json_pack("{s:s+, s:O, s:s, s:b}", "id", LISTING_FOLDER_ON, node, "time",
+                                  json_object_get(label, "time"), "node", node, "isLeft", true));
+    json_object_set(label, "by", json_object_get(job->order, "by"));
+    json_object_set(label, "of", json_object_get(job->order, "of"));
+    return make_store(job, label, err);
+}
+
 int keep_job_run(struct job *job, struct err *err)
 {
     const char *id = json_string_value(json_object_get(job->order, "point"));
     const struct point *point = id != NULL ? timeline_find(&job->survey.timeline, id) : NULL;
     json_t *label = id == NULL ? make_label(job, "restore")
                                : json_deep_copy(point != NULL ? point->label : NULL);
-    int rc = id == NULL ? keep_part(job, label, err) : settle_point(job, label, err);
+    int rc;
 
+    if (json_object_get(job->order, "left") != NULL)
+        rc = note_left_folder(job, label, err);
+    else
+        rc = id == NULL ? keep_part(job, label, err) : settle_point(job, label, err);
     json_decref(label);
     (void)job_clear(NULL); /* else the next job does */
     return rc;

@@ -368,6 +368,9 @@ static int add_folder(const struct plan *plan, const struct part *target,
     node = choose_node(item, NULL, plan->job->node, err);
     if (node == NULL)
         return err->code;
+    if (entry != NULL && !plan->job->restore.is_dry &&
+        job_check_source(plan->job, entry, err) != ERR_NONE)
+        return err->code;
     json_array_append_new(json_object_get(plan->journal, "folders"),
                           json_pack("{s:s, s:s, s:O*}", "name", item->name, "node", node, "source",
                                     entry != NULL ? entry->json : NULL));

@@ -83,14 +83,14 @@ int plan_choose_code(const struct plan *plan, struct err *err)
 
     if (then == NULL && plan->point.snapshot != NULL) {
         job_say(ROW "not known until the restore has fetched the snapshot", "code");
-    } else if (then == NULL || member_is(then, "code", "") || now == NULL) {
+    } else if (then == NULL || member_is(then, "code", "") || (now == NULL && !fills_other(plan))) {
         job_say(ROW "left as it is now: no release is known to have run then", "code");
         suggest_migrations(plan);
     } else if (fills_other(plan)) {
         job_say(ROW "left as it is now. %s ran %.10s (%s)", "code", plan->from->app, commit,
                 subject);
     } else if (member_is(now, "code", member_string(then, "code"))) {
-        job_say(ROW "the same as now (%s)", "code", subject);
+        job_say(ROW "the same as now, %.10s (%s)", "code", commit, subject);
         if (plan->file == NULL) /* a push may have failed after its release step */
             json_object_set_new(plan->journal, "ran", json_string(commit));
         if (!is_left_out && !job->restore.keeps_code)

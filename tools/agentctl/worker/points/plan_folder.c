@@ -29,11 +29,17 @@ static int add_folder(const struct job *job, json_t *journal, struct err *err)
 {
     const struct folder_order *folder = &job->restore.folder;
     const struct listing_item item = listing_find(&job->survey.list, folder->name);
+    const struct listing_entry source = {
+        .name = folder->name, .node = folder->source_node, .path = folder->source};
     json_t *entry;
 
     if (!job->restore.is_alone && item.claim.epoch != folder->epoch)
         return err_set(err, ERR_CONFLICT, "the folder of %s has just changed. Run this again",
                        folder->name);
+    /* The operation would find damage too, but under a hold the app has stopped by then. */
+    if (!job->restore.is_alone && source.path != NULL &&
+        job_check_source(job, &source, err) != ERR_NONE)
+        return err->code;
     entry = json_pack("{s:s, s:s, s:o}", "name", folder->name, "node", folder->node, "order",
                       folder_order_encode(folder));
     if (json_array_append_new(json_object_get(journal, "folders"), entry) != 0)
