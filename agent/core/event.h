@@ -432,7 +432,6 @@ struct node_event_claims {
 struct node_event_point {
     enum {
         NODE_POINT_MADE, /* answers the request .number of the workload .name */
-        NODE_POINT_HOLD, /* keep the app .name stopped on this node, or end that */
         NODE_POINT_STEP, /* whether restored data has been through the release step .number */
     } kind;
     char name[NODE_NAME_MAX + 1];
@@ -444,6 +443,7 @@ struct node_event_point {
 struct node_event_hold {
     char instance[DATA_INSTANCE_MAX];
     bool on;
+    bool is_stored; /* .instance then names an app, and the other nodes learn of the hold */
 };
 
 struct node_event_current {

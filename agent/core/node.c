@@ -335,6 +335,7 @@ void node_dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_HOLD:
         data_hold(&node->data, &event->hold);
+        work->dirty = work->dirty || event->hold.is_stored; /* for its release steps and jobs */
         break;
     case NODE_UPGRADE:
         systems_publish_upgrade(flock, event->hold.instance, event->hold.on);

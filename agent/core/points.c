@@ -144,9 +144,7 @@ void points_take_event(struct work *work, const struct node_event_point *event)
     struct release *release = release_find(work, event->name);
 
     work->dirty = true;
-    if (event->kind == NODE_POINT_HOLD)
-        data_hold_app(work->data, event->name, event->on);
-    else if (release != NULL && event->kind == NODE_POINT_MADE)
+    if (release != NULL && event->kind == NODE_POINT_MADE)
         take_result(work, release, event);
     else if (release != NULL && event->on)
         release_set_done(work, release, event->number);

@@ -397,8 +397,13 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->api.data = a->executor.data = &a->data.machine;
     a->offsite = (struct offsite_runner){self, journal, queue, jobs, .table = &a->job_table};
     a->api.offsite = &a->offsite;
-    a->executor.points = (struct point_runner){self,     journal,         queue,
-                                               &a->wire, &a->api.fetcher, .table = &a->job_table};
+    a->executor.points = (struct point_runner){self,
+                                               journal,
+                                               queue,
+                                               &a->wire,
+                                               &a->api.fetcher,
+                                               .table = &a->job_table,
+                                               .data = &a->data.machine};
     a->api.certifier = &a->certifier;
     a->api.jobs = &jobs->queue;
 }

@@ -303,18 +303,6 @@ void data_folder_seen(struct data *data, const struct data_folder *seen)
     data->unpublished = true;
 }
 
-void data_hold(struct data *data, const struct node_event_hold *event)
-{
-    struct local_folder *folder = data_add_folder(data, event->instance);
-
-    if (folder == NULL || (!event->on && folder->holds == 0))
-        return;
-    folder->holds = event->on ? folder->holds + 1 : folder->holds - 1;
-    if (folder->holds == 0)
-        folder->held_until = data->core->wall;
-    data->changed = data->unpublished = true;
-}
-
 /* Its index in .held_apps, or else their count. */
 static size_t find_held_app(const struct data *data, const char *app)
 {
@@ -325,7 +313,7 @@ static size_t find_held_app(const struct data *data, const char *app)
     return at;
 }
 
-void data_hold_app(struct data *data, const char *app, bool on)
+static void hold_app(struct data *data, const char *app, bool on)
 {
     size_t at = find_held_app(data, app);
 
@@ -333,6 +321,25 @@ void data_hold_app(struct data *data, const char *app, bool on)
         data->held_apps[data->held_app_count++] = hash64_string(app);
     else if (!on && at < data->held_app_count)
         data->held_apps[at] = data->held_apps[--data->held_app_count];
+}
+
+static void hold_instance(struct data *data, const char *instance, bool on)
+{
+    struct local_folder *folder = data_add_folder(data, instance);
+
+    if (folder == NULL || (!on && folder->holds == 0))
+        return;
+    folder->holds = on ? folder->holds + 1 : folder->holds - 1;
+    if (folder->holds == 0)
+        folder->held_until = data->core->wall;
+}
+
+void data_hold(struct data *data, const struct node_event_hold *event)
+{
+    if (event->is_stored)
+        hold_app(data, event->instance, event->on);
+    else
+        hold_instance(data, event->instance, event->on);
     data->changed = data->unpublished = true;
 }
 

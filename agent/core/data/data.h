@@ -54,7 +54,6 @@ void data_free(struct data *data);
 
 void data_folder_seen(struct data *data, const struct data_folder *folder); /* NODE_FOLDER */
 void data_hold(struct data *data, const struct node_event_hold *event);
-void data_hold_app(struct data *data, const char *app, bool on);
 void data_hold_all(struct data *data, bool on);
 int64_t data_held_until(const struct data *data, const char *instance);
 void data_assign(struct data *data, const struct data_claim *claim); /* NODE_ASSIGN */

@@ -3,7 +3,7 @@
 #define COVEY_DATA_MACHINE_INSIDE_H
 
 #include "agent/data/listing.h"
-#include "agent/data/machine/machine.h"
+#include "agent/data/machine/hold.h"
 #include "agent/data/machine/operation.h"
 
 #define DATA_TICK_MS 250
@@ -87,11 +87,10 @@ void data_wake(struct data_machine *machine, int64_t ms); /* asks for a tick wit
 void data_report(const struct data_machine *machine, enum effect_severity severity,
                  const char *subject, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-/* Stops @instance on this node and keeps it stopped until each hold is released. node_is_stopped
- * says when its processes are gone. Holds are not stored: after a restart of agentd the instance
- * runs again wherever its claim says. */
 /* Errors: ERR_BUSY, while the data root of @name is changing. */
 int data_check_root(const struct data_machine *machine, const char *name, struct err *err);
+/* For this node's own work: stops @instance until each such call is taken back, or agentd ends.
+ * node_is_stopped says when its processes are gone. */
 void data_set_held(const struct data_machine *machine, const char *instance, bool on);
 bool data_is_ready(const struct data_machine *machine, const char *instance, node_id node);
 
@@ -132,13 +131,12 @@ void upgrade_keep_standby(struct data_job *job); /* renews its hold, or ends it 
 void undo_prepare(struct data_job *job); /* when the job is accepted */
 bool undo_watch(struct data_job *job);   /* at each tick; returns whether it needs another */
 
-/* holds.c */
+/* owner.c */
 typedef json_t *data_verb(struct data_machine *machine, const json_t *request, struct err *err);
 data_verb data_verb_hold, data_verb_export, data_verb_switch, data_verb_release, data_verb_confirm,
     data_verb_retire, data_verb_forget;
-data_done data_report_failure; /* takes the machine */
-void data_holds_expire(struct data_machine *machine);
-void data_holds_free(struct data_machine *machine);
+data_done data_report_failure;                        /* takes the machine */
+bool data_holds_expire(struct data_machine *machine); /* returns whether it needs another tick */
 
 /* pair.c */
 data_verb data_verb_switchover, data_verb_promote;

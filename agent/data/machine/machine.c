@@ -150,10 +150,10 @@ void data_machine_tick(struct data_machine *machine)
         if (data_job_is_urgent(job))
             data_wake(machine, DATA_QUICK_TICK_MS);
     }
-    data_holds_expire(machine);
+    has_work = data_holds_expire(machine) || has_work;
     backups_check(machine);
     currents_check(machine);
-    if (has_work || machine->holds != NULL)
+    if (has_work)
         data_wake(machine, DATA_TICK_MS);
 }
 
@@ -173,7 +173,7 @@ void data_machine_free(struct data_machine *machine)
         machine->jobs = job->next;
         free(job);
     }
-    data_holds_free(machine);
+    holds_free(machine);
     backups_free(machine);
     currents_free(machine);
 }

@@ -138,7 +138,7 @@ static bool serve_release_steps(struct point_runner *runner)
             tell_step(job, 0);
     for (size_t at = 0; node_next_point_request(node, &at, &request);) {
         waits = true;
-        if (!request.is_made && point_holds_find(runner, request.app) == NULL)
+        if (!request.is_made && hold_find(runner->data, request.app, true) == NULL)
             start_push(runner, &request);
     }
     return waits;
@@ -154,16 +154,16 @@ static bool make_first_points(struct point_runner *runner)
         enum first_point state = node_check_first_point(runner->self->node, w);
 
         waits = waits || state != FIRST_POINT_NOT_HERE;
-        if (state == FIRST_POINT_DUE && point_holds_find(runner, w->app) == NULL)
+        if (state == FIRST_POINT_DUE && hold_find(runner->data, w->app, true) == NULL)
             (void)repeat_job(runner, json_pack("{s:s, s:s}", "type", "first", "app", w->app),
                              FIRST_RETRY_MAX_MS);
     }
     return waits;
 }
 
-static json_t *order_resumption(const struct point_hold *hold)
+static json_t *order_resumption(const struct data_hold *hold)
 {
-    return json_pack("{s:s, s:s, s:s, s:b}", "type", "resume", "app", hold->app, "restore",
+    return json_pack("{s:s, s:s, s:s, s:b}", "type", "resume", "app", hold->name, "restore",
                      hold->id, "wasAway", hold->is_inherited);
 }
 
@@ -171,7 +171,7 @@ static bool resume_restores(struct point_runner *runner)
 {
     bool waits = false;
 
-    for (const struct point_hold *hold = runner->holds; hold != NULL; hold = hold->next) {
+    for (struct data_hold *hold = NULL; (hold = hold_next_stored(runner->data, hold)) != NULL;) {
         bool is_own = node_id_equal(hold->owner, runner->self->identity.id);
 
         waits = waits || is_own;
@@ -229,7 +229,7 @@ bool point_runner_is_busy(const struct point_runner *runner)
         if (!keeps_failing && node_check_first_point(runner->self->node, w) == FIRST_POINT_DUE)
             return true;
     }
-    return runner->holds != NULL;
+    return hold_next_stored(runner->data, NULL) != NULL;
 }
 
 void point_runner_open(struct point_runner *runner)
@@ -246,7 +246,6 @@ void point_runner_close(struct point_runner *runner)
         return;
     runner->is_open = false;
     uv_close((uv_handle_t *)&runner->timer, NULL);
-    point_holds_free(runner);
 }
 
 /* ---- requests ---- */
@@ -263,7 +262,7 @@ struct call {
     const json_t *request;
     const char *app;
     struct agent_job *job; /* the newest of that app; it may be NULL, like its hold */
-    struct point_hold *hold;
+    struct data_hold *hold;
 };
 
 static bool is_working(const struct agent_job *job)
@@ -275,7 +274,7 @@ static json_t *verb_state(const struct call *call, struct err *err)
 {
     const struct node *node = call->runner->self->node;
     const struct desired *desired = node_desired(node);
-    const struct point_hold *hold = point_holds_find(call->runner, call->app);
+    const struct data_hold *hold = hold_find(call->runner->data, call->app, true);
     const struct agent_job *ended = call->job;
     char digest[NODE_ID_TEXT];
 
@@ -286,7 +285,7 @@ static json_t *verb_state(const struct call *call, struct err *err)
     return json_pack(
         "{s:s, s:s, s:b, s:s, s:s, s:b, s:b}", "job", is_working(call->job) ? call->job->id : "",
         "hold", hold != NULL ? hold->id : "", "stopped",
-        hold != NULL && hold->is_stored && node_has_stopped_app(node, call->app), "digest", digest,
+        hold != NULL && hold->is_written && node_has_stopped_app(node, call->app), "digest", digest,
         "lastError", ended != NULL ? ended->err.text : "", "keeps", true, "takesFolders", true);
 }
 
@@ -461,7 +460,7 @@ json_t *point_runner_answer(struct point_runner *runner, const json_t *request)
 {
     const char *app = listing_text(request, "app");
     const struct call call = {runner, request, app, point_jobs_find(runner, app),
-                              point_holds_find(runner, app)};
+                              hold_find(runner->data, app, true)};
     json_t *answer = NULL;
     struct err err;
 

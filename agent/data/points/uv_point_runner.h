@@ -13,10 +13,10 @@ struct point_runner {
     struct wire *wire;
     struct worker **worker; /* the one that lists the copies, so a list has each earlier label */
     struct job_table *table;
+    struct data_machine *data; /* has the holds */
 
     bool is_open;
     uv_timer_t timer;
-    struct point_hold *holds;
 };
 
 void point_runner_open(struct point_runner *runner); /* before the node has a commit */

@@ -1,6 +1,6 @@
-/* Keeps an app stopped on this node while its parts may be from different times. A hold is the file
- * APP.hold with the ids of the restore and of its node, so it outlasts a power cut. A third word
- * names the app that is restored, which is another one if APP only uses its database. */
+/* Stores the holds of restores (agent/data/machine/hold.h), and keeps them equal on all nodes. One
+ * is the file APP.hold with the ids of the restore and of its node. A third word names the app that
+ * is restored, which is another one if APP only uses its database. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,31 +15,23 @@
 
 struct hold_task {
     struct point_runner *runner;
-    struct point_hold hold; /* a copy */
+    struct data_hold hold; /* a copy */
     bool is_over;
 };
 
-struct point_hold *point_holds_find(const struct point_runner *runner, const char *app)
+bool point_hold_is_for_other(const struct point_runner *runner, const struct data_hold *hold)
 {
-    struct point_hold *hold = runner->holds;
-
-    while (hold != NULL && strcmp(hold->app, app) != 0)
-        hold = hold->next;
-    return hold;
-}
-
-bool point_hold_is_for_other(const struct point_runner *runner, const struct point_hold *hold)
-{
-    const struct point_hold *first = point_holds_find(runner, hold->restored);
+    const struct data_hold *first = hold_find(runner->data, hold->restored, true);
 
     return first != NULL && first != hold && strcmp(first->id, hold->id) == 0;
 }
 
-static struct point_hold *find_original(const struct hold_task *task)
+static struct data_hold *find_original(const struct hold_task *task)
 {
-    struct point_hold *hold = point_holds_find(task->runner, task->hold.app);
+    struct data_hold *hold = hold_find(task->runner->data, task->hold.name, true);
 
-    return hold != NULL && strcmp(hold->id, task->hold.id) == 0 ? hold : NULL;
+    return task->runner->is_open && hold != NULL && strcmp(hold->id, task->hold.id) == 0 ? hold
+                                                                                         : NULL;
 }
 
 /* ---- the file ---- */
@@ -51,14 +43,14 @@ static void write_hold(void *value, struct store *store)
 
     (void)store;
     if (os_path_format(path, NULL, "%s/" POINTS_AREA "/%s.hold",
-                       task->runner->self->config->state_dir, task->hold.app) != ERR_NONE)
+                       task->runner->self->config->state_dir, task->hold.name) != ERR_NONE)
         return;
     node_id_format(task->hold.owner, owner);
     snprintf(text, sizeof text, "%s %s %s\n", task->hold.id, owner, task->hold.restored);
     if (task->is_over && unlink(path) == 0)
         (void)os_file_sync_parent(AT_FDCWD, path, NULL); /* else its owner ends it again */
     else if (!task->is_over && os_folder_make_parents(path, 0700, true, NULL) == ERR_NONE)
-        task->hold.is_stored =
+        task->hold.is_written =
             os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_DURABLE, NULL) == ERR_NONE;
 }
 
@@ -66,73 +58,59 @@ static void write_hold(void *value, struct store *store)
 static void on_written(void *value)
 {
     const struct hold_task *task = value;
-    struct point_hold *hold = find_original(task);
+    struct data_hold *hold = find_original(task);
 
     if (hold != NULL)
-        hold->is_stored =
-            task->hold.is_stored || !node_id_equal(hold->owner, task->runner->self->identity.id);
+        hold->is_written =
+            task->hold.is_written || !node_id_equal(hold->owner, task->runner->self->identity.id);
 }
 
-static int store_hold(struct point_runner *runner, const struct point_hold *hold, bool is_over,
+static int store_hold(struct point_runner *runner, const struct data_hold *hold, bool is_over,
                       struct err *err)
 {
     const struct hold_task task = {runner, *hold, is_over};
 
-    return task_start_durable(*runner->worker, hash64_string(hold->app) | 1U, write_hold,
+    return task_start_durable(*runner->worker, hash64_string(hold->name) | 1U, write_hold,
                               on_written, &task, sizeof task, err);
 }
 
 /* ---- the node ---- */
 
-static void tell_node(const struct point_runner *runner, const struct point_hold *hold, bool on)
+static void report_hold(const struct point_runner *runner, const struct data_hold *hold, bool on)
 {
-    const char *app = hold->app;
-    struct node_event event = {.type = NODE_POINT, .point = {.kind = NODE_POINT_HOLD, .on = on}};
-    char subject[sizeof POINTS_TROUBLE + NODE_NAME_MAX];
+    char subject[sizeof POINTS_TROUBLE + DATA_INSTANCE_MAX];
     struct problem problem = {0};
 
-    snprintf(event.point.name, sizeof event.point.name, "%s", app);
-    queue_submit(runner->queue, &event);
-    snprintf(subject, sizeof subject, POINTS_TROUBLE "%s", app);
+    snprintf(subject, sizeof subject, POINTS_TROUBLE "%s", hold->name);
     if (on) {
-        problem_describe(&problem, "%s is stopped for a restore", app);
+        problem_describe(&problem, "%s is stopped for a restore", hold->name);
         advice_set(&problem.next, "To see how far it is, run: {}");
         advice_add_command(&problem.next, "agentctl restore %s --list", hold->restored);
     }
     queue_problem(runner->queue, subject, &problem);
 }
 
-static int add_hold(struct point_runner *runner, const struct point_hold *wanted, struct err *err)
+static int add_hold(struct point_runner *runner, const struct data_hold *wanted, struct err *err)
 {
-    struct point_hold *hold;
-    size_t count = 0;
-
-    for (hold = runner->holds; hold != NULL; hold = hold->next)
-        count++;
-    if (count == NODE_HELD_APPS_MAX)
-        return err_set(err, ERR_LIMIT, "%d apps are being restored already", NODE_HELD_APPS_MAX);
-    hold = malloc(sizeof *hold);
-    if (hold == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    *hold = *wanted;
-    hold->next = runner->holds;
-    runner->holds = hold;
-    tell_node(runner, hold, true);
+    if (hold_add(runner->data, wanted, err) == NULL)
+        return err->code;
+    report_hold(runner, wanted, true);
     return ERR_NONE;
 }
 
 int point_hold_begin(struct point_runner *runner, const json_t *request, struct err *err)
 {
-    const struct point_hold *present = point_holds_find(runner, listing_text(request, "app"));
+    const struct data_hold *present = hold_find(runner->data, listing_text(request, "app"), true);
     const char *restored = listing_text(request, "restored");
-    struct point_hold hold = {0};
+    struct data_hold hold = {.is_stored = true};
     node_id id;
 
     if (node_id_parse(listing_text(request, "id"), &id) != ERR_NONE ||
         node_id_parse(listing_text(request, "owner"), &hold.owner) != ERR_NONE)
         return err_set(err, ERR_INVALID, "expected the ids of a restore and of its node");
-    snprintf(hold.app, sizeof hold.app, "%s", listing_text(request, "app"));
-    snprintf(hold.restored, sizeof hold.restored, "%s", name_valid(restored) ? restored : hold.app);
+    snprintf(hold.name, sizeof hold.name, "%s", listing_text(request, "app"));
+    snprintf(hold.restored, sizeof hold.restored, "%.63s",
+             name_valid(restored) ? restored : hold.name);
     node_id_format(id, hold.id);
     if (present != NULL && strcmp(present->id, hold.id) != 0)
         return err_set(err, ERR_CONFLICT,
@@ -146,23 +124,22 @@ int point_hold_begin(struct point_runner *runner, const json_t *request, struct 
 }
 
 /* The holds of the apps that use its databases end with it. */
-void point_hold_end(struct point_runner *runner, struct point_hold *hold)
+void point_hold_end(struct point_runner *runner, struct data_hold *hold)
 {
-    const struct point_hold ended = *hold;
+    const struct data_hold ended = *hold;
+    struct data_hold *next;
     struct err ignored; /* the next agentd finds that the restore is over */
 
-    for (struct point_hold **at = &runner->holds; (hold = *at) != NULL;) {
+    for (hold = hold_next_stored(runner->data, NULL); hold != NULL; hold = next) {
         bool belongs_to_it =
-            strcmp(hold->app, ended.app) == 0 || strcmp(hold->restored, ended.app) == 0;
+            strcmp(hold->name, ended.name) == 0 || strcmp(hold->restored, ended.name) == 0;
 
-        if (!belongs_to_it || strcmp(hold->id, ended.id) != 0) {
-            at = &hold->next;
+        next = hold_next_stored(runner->data, hold);
+        if (!belongs_to_it || strcmp(hold->id, ended.id) != 0)
             continue;
-        }
-        *at = hold->next;
         (void)store_hold(runner, hold, true, &ignored);
-        tell_node(runner, hold, false);
-        free(hold);
+        report_hold(runner, hold, false);
+        hold_remove(hold);
     }
 }
 
@@ -172,7 +149,7 @@ static void on_owner_answered(void *context, int code, uint8_t *data, size_t siz
                               const char *reason)
 {
     struct hold_task *task = context;
-    struct point_hold *hold = find_original(task);
+    struct data_hold *hold = find_original(task);
     json_t *state = code == ERR_NONE ? json_loadb((char *)data, size, 0, NULL) : NULL;
     bool goes_on = text_equals(listing_text(state, "hold"), task->hold.id) ||
                    text_equals(listing_text(state, "job"), task->hold.id);
@@ -185,15 +162,15 @@ static void on_owner_answered(void *context, int code, uint8_t *data, size_t siz
     free(task);
 }
 
-void point_hold_ask_owner(struct point_runner *runner, const struct point_hold *hold)
+void point_hold_ask_owner(struct point_runner *runner, const struct data_hold *hold)
 {
     struct hold_task *task = malloc(sizeof *task);
-    char line[NODE_NAME_MAX + 64];
+    char line[DATA_INSTANCE_MAX + 64];
 
     if (task == NULL)
         return;
     *task = (struct hold_task){.runner = runner, .hold = *hold};
-    snprintf(line, sizeof line, "points {\"verb\":\"state\",\"app\":\"%s\"}", hold->app);
+    snprintf(line, sizeof line, "points {\"verb\":\"state\",\"app\":\"%s\"}", hold->name);
     wire_query(runner->wire, hold->owner, line, on_owner_answered, task);
 }
 
@@ -209,10 +186,10 @@ static void ignore_answer(void *context, int code, uint8_t *data, size_t size, c
     free(data);
 }
 
-void point_hold_extend(struct point_runner *runner, const struct point_hold *hold)
+void point_hold_extend(struct point_runner *runner, const struct data_hold *hold)
 {
     const struct agent_job *job = point_jobs_find(runner, hold->restored);
-    char line[2 * NODE_NAME_MAX + 128], owner[NODE_ID_TEXT];
+    char line[2 * DATA_INSTANCE_MAX + 128], owner[NODE_ID_TEXT];
     node_id peer;
 
     /* To a job that resumes the restore, a missing hold means that the owner has cancelled it. */
@@ -222,8 +199,8 @@ void point_hold_extend(struct point_runner *runner, const struct point_hold *hol
     snprintf(line, sizeof line,
              "points {\"verb\":\"hold\",\"app\":\"%s\",\"id\":\"%s\",\"owner\":\"%s\","
              "\"restored\":\"%s\"}",
-             hold->app, hold->id, owner, hold->restored);
-    for (size_t at = 0; node_next_unheld_peer(runner->self->node, hold->app, &at, &peer);)
+             hold->name, hold->id, owner, hold->restored);
+    for (size_t at = 0; node_next_unheld_peer(runner->self->node, hold->name, &at, &peer);)
         wire_query(runner->wire, peer, line, ignore_answer, NULL);
 }
 
@@ -232,18 +209,19 @@ void point_hold_extend(struct point_runner *runner, const struct point_hold *hol
 /* A file that cannot be read still holds its app, until the owner cancels the restore. */
 static void load_hold(struct point_runner *runner, const char *path)
 {
-    struct point_hold hold = {.is_stored = true, .is_inherited = true};
+    struct data_hold hold = {.is_stored = true, .is_written = true, .is_inherited = true};
     char text[HOLD_TEXT] = "", owner[NODE_ID_TEXT];
     const char *name = strrchr(path, '/') + 1, *at = text;
+    struct err ignored; /* no more are ever stored than fit */
 
-    snprintf(hold.app, sizeof hold.app, "%.*s", (int)strcspn(name, "."), name);
+    snprintf(hold.name, sizeof hold.name, "%.*s", (int)strcspn(name, "."), name);
     (void)os_file_read_into(AT_FDCWD, path, O_NOFOLLOW, text, sizeof text);
     if (copy_read_word(&at, hold.id, sizeof hold.id) && copy_read_word(&at, owner, sizeof owner))
         (void)node_id_parse(owner, &hold.owner);
     if (!copy_read_word(&at, hold.restored, sizeof hold.restored) || !name_valid(hold.restored))
-        memcpy(hold.restored, hold.app, sizeof hold.restored);
-    if (name_valid(hold.app))
-        (void)add_hold(runner, &hold, NULL);
+        (void)snprintf(hold.restored, sizeof hold.restored, "%.63s", hold.name);
+    if (name_valid(hold.name) && hold_find(runner->data, hold.name, true) == NULL)
+        (void)add_hold(runner, &hold, &ignored);
 }
 
 void point_holds_load(struct point_runner *runner)
@@ -254,14 +232,4 @@ void point_holds_load(struct point_runner *runner)
     for (size_t i = 0; i < found.gl_pathc; i++)
         load_hold(runner, found.gl_pathv[i]);
     globfree(&found);
-}
-
-void point_holds_free(struct point_runner *runner)
-{
-    while (runner->holds != NULL) {
-        struct point_hold *hold = runner->holds;
-
-        runner->holds = hold->next;
-        free(hold);
-    }
 }

@@ -4,33 +4,22 @@
 
 #include "agent/core/points.h"
 #include "agent/data/listing.h"
+#include "agent/data/machine/hold.h"
 #include "agent/data/points/uv_point_runner.h"
 #include "proto/base/text.h"
 #include "proto/wire/points.h"
-
-struct point_hold {
-    struct point_hold *next;
-    char app[NODE_NAME_MAX + 1];
-    char restored[NODE_NAME_MAX + 1]; /* .app, or the one whose database it uses */
-    char id[NODE_ID_TEXT];            /* of the restore */
-    node_id owner;                    /* runs that restore */
-    bool is_stored;
-    bool is_inherited; /* from the previous agentd */
-};
 
 /* uv_point_runner.c: the newest job of @app, or NULL. */
 struct agent_job *point_jobs_find(const struct point_runner *runner, const char *app);
 
 /* uv_point_runner_holds.c */
-struct point_hold *point_holds_find(const struct point_runner *runner, const char *app);
 int point_hold_begin(struct point_runner *runner, const json_t *request, struct err *err);
 /* Whether @hold only accompanies that of the restored app, and so has no job of its own. */
-bool point_hold_is_for_other(const struct point_runner *runner, const struct point_hold *hold);
-void point_hold_end(struct point_runner *runner, struct point_hold *hold);
-void point_hold_ask_owner(struct point_runner *runner, const struct point_hold *hold);
+bool point_hold_is_for_other(const struct point_runner *runner, const struct data_hold *hold);
+void point_hold_end(struct point_runner *runner, struct data_hold *hold);
+void point_hold_ask_owner(struct point_runner *runner, const struct data_hold *hold);
 /* Gives this node's own @hold to the present peers that lack it. */
-void point_hold_extend(struct point_runner *runner, const struct point_hold *hold);
+void point_hold_extend(struct point_runner *runner, const struct data_hold *hold);
 void point_holds_load(struct point_runner *runner);
-void point_holds_free(struct point_runner *runner);
 
 #endif

@@ -1,29 +1,10 @@
 /* The part of an operation that the instance's node performs: it stops the instance, and changes
- * the claim only if the instance has not run since. Holds are not stored, so after a restart of
+ * the claim only if the instance has not run since. Its hold is not stored, so after a restart of
  * this agent the instance runs here again and the operation fails. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/data/machine/inside.h"
-
-enum hold_state { HOLD_STOPPING, HOLD_SWITCHING, HOLD_SWITCHED };
-enum export_state { EXPORT_NONE, EXPORT_RUNNING, EXPORT_ENDED };
-
-struct data_hold {
-    struct data_hold *next;
-    struct data_machine *machine;
-    char name[DATA_INSTANCE_MAX];
-    char id[NODE_ID_TEXT]; /* of the operation */
-    uint32_t epoch;
-    int64_t renewed_ms;
-    enum hold_state state;
-    bool leaves;       /* the claim goes to another node */
-    int64_t copy_time; /* and the folder becomes the current copy as of this time; 0: it does not */
-    int64_t aside_time; /* or it was set aside under this name */
-    enum export_state export;
-    struct err export_result;
-};
 
 static json_t *answer_done(bool done)
 {
@@ -38,15 +19,6 @@ static bool is_instance(const char *name, struct err *err)
     return false;
 }
 
-static struct data_hold *find_by_name(const struct data_machine *machine, const char *name)
-{
-    struct data_hold *hold = machine->holds;
-
-    while (hold != NULL && strcmp(hold->name, name) != 0)
-        hold = hold->next;
-    return hold;
-}
-
 static bool is_ending(const struct data_hold *hold)
 {
     return hold->id[0] == '\0' && hold->export != EXPORT_NONE;
@@ -55,7 +27,7 @@ static bool is_ending(const struct data_hold *hold)
 static struct data_hold *find_own(const struct data_machine *machine, const json_t *request,
                                   struct err *err)
 {
-    struct data_hold *hold = find_by_name(machine, listing_text(request, "name"));
+    struct data_hold *hold = hold_find(machine, listing_text(request, "name"), false);
 
     if (hold != NULL && !is_ending(hold) && strcmp(hold->id, listing_text(request, "id")) == 0)
         return hold;
@@ -70,8 +42,7 @@ static struct data_hold *add_hold(struct data_machine *machine, const json_t *re
                                   struct err *err)
 {
     const char *name = listing_text(request, "name");
-    uint32_t epoch = data_epoch(machine->node, name);
-    struct data_hold *hold;
+    struct data_hold wanted = {.epoch = data_epoch(machine->node, name)};
 
     if (!is_instance(name, err) || data_check_root(machine, name, err) != ERR_NONE)
         return NULL;
@@ -79,40 +50,28 @@ static struct data_hold *add_hold(struct data_machine *machine, const json_t *re
         err_set(err, ERR_INVALID, "a hold needs the id of its operation");
         return NULL;
     }
-    if (find_by_name(machine, name) != NULL ||
-        json_integer_value(json_object_get(request, "epoch")) != epoch) {
+    if (hold_find(machine, name, false) != NULL ||
+        json_integer_value(json_object_get(request, "epoch")) != wanted.epoch) {
         err_set(err, ERR_CONFLICT, "another operation is changing the folder. Retry in %d s",
                 DATA_HOLD_MS / 1000);
         return NULL;
     }
-    hold = calloc(1, sizeof *hold);
-    if (hold == NULL)
-        return NULL;
-    *hold = (struct data_hold){.next = machine->holds, .machine = machine, .epoch = epoch};
-    snprintf(hold->name, sizeof hold->name, "%s", name);
-    snprintf(hold->id, sizeof hold->id, "%s", listing_text(request, "id"));
-    machine->holds = hold;
-    data_set_held(machine, name, true);
+    snprintf(wanted.name, sizeof wanted.name, "%s", name);
+    snprintf(wanted.id, sizeof wanted.id, "%s", listing_text(request, "id"));
     data_wake(machine, DATA_TICK_MS);
-    return hold;
+    return hold_add(machine, &wanted, err);
 }
 
 /* An export has the folder open, so its hold lasts until it has stopped. No request finds it. */
 static void end_hold(struct data_hold *hold)
 {
-    struct data_hold **at = &hold->machine->holds;
     bool is_exporting = hold->export == EXPORT_RUNNING;
 
     hold->id[0] = '\0';
     if (hold->export != EXPORT_NONE)
         hold->machine->io->end_export(hold->machine->context, hold->name);
-    if (is_exporting)
-        return;
-    while (*at != hold)
-        at = &(*at)->next;
-    *at = hold->next;
-    data_set_held(hold->machine, hold->name, false);
-    free(hold);
+    if (!is_exporting)
+        hold_remove(hold);
 }
 
 json_t *data_verb_hold(struct data_machine *machine, const json_t *request, struct err *err)
@@ -136,10 +95,15 @@ json_t *data_verb_release(struct data_machine *machine, const json_t *request, s
     return answer_done(true);
 }
 
-void data_holds_expire(struct data_machine *machine)
+bool data_holds_expire(struct data_machine *machine)
 {
+    bool has_any = false;
+
     for (struct data_hold *hold = machine->holds, *next; hold != NULL; hold = next) {
         next = hold->next;
+        if (hold->is_stored)
+            continue;
+        has_any = true;
         if (is_ending(hold) && hold->export == EXPORT_ENDED) {
             end_hold(hold);
             continue;
@@ -153,15 +117,7 @@ void data_holds_expire(struct data_machine *machine)
                         machine->name);
         end_hold(hold);
     }
-}
-
-void data_holds_free(struct data_machine *machine)
-{
-    while (machine->holds != NULL) {
-        struct data_hold *hold = machine->holds;
-        machine->holds = hold->next;
-        free(hold);
-    }
+    return has_any;
 }
 
 /* ---- exporting the folder ---- */
@@ -296,7 +252,7 @@ json_t *data_verb_confirm(struct data_machine *machine, const json_t *request, s
 {
     const char *name = listing_text(request, "name");
 
-    if (find_by_name(machine, name) == NULL &&
+    if (hold_find(machine, name, false) == NULL &&
         data_epoch(machine->node, name) <= json_integer_value(json_object_get(request, "epoch")))
         return answer_done(true);
     err_set(err, ERR_CONFLICT, "a move or restore may still choose that folder. Retry in %d s",
