@@ -168,10 +168,33 @@ static bool needs_name(enum restore_kind kind)
     return kind == RESTORE_FROM_FOLDER || kind == RESTORE_FROM_ASIDE;
 }
 
-/* A source that is named has no substitute. */
+/* Only a database has a log archive. */
+static enum restore_kind kind_of(const struct world *w, size_t part)
+{
+    return w->kind == RESTORE_FROM_ARCHIVE && part >= EACH_MAX ? RESTORE_FROM_BACKUP : w->kind;
+}
+
+/* A source that is named has no substitute, and neither has the archive. */
 static bool is_refused(const struct world *w)
 {
-    return w->damage == DAMAGE_BOTH || (w->damage == DAMAGE_NEWER && needs_name(w->kind));
+    bool is_last_replayed = w->kind == RESTORE_FROM_ARCHIVE && w->parts.folders == 0;
+
+    return w->damage == DAMAGE_BOTH ||
+           (w->damage == DAMAGE_NEWER && (needs_name(w->kind) || is_last_replayed));
+}
+
+/* A damaged archive ends before the time that is wanted. */
+static struct restore_source describe_newer(const struct world *w, size_t part, bool is_damaged)
+{
+    if (kind_of(w, part) == RESTORE_FROM_ARCHIVE)
+        return (struct restore_source){RESTORE_FROM_ARCHIVE, part, .since = OLDER_S,
+                                       .time = is_damaged ? NEWER_S : LATER_S};
+    return (struct restore_source){kind_of(w, part),
+                                   part,
+                                   .id = "named",
+                                   .time = NEWER_S,
+                                   .needs_name = needs_name(w->kind),
+                                   .is_damaged = is_damaged};
 }
 
 /* Asks for @point or @time. @kept, which may be NULL, is the point that one Pi has stored. */
@@ -199,12 +222,7 @@ static enum restore_refusal make_plan(const struct world *w, const struct point 
             (struct restore_source){RESTORE_FROM_BACKUP, part, .time = LATER_S};
         if (kept == NULL && needs_name(w->kind))
             request.parts[part].id = "named";
-        items[sources.count++] = (struct restore_source){w->kind,
-                                                         part,
-                                                         .id = "named",
-                                                         .time = NEWER_S,
-                                                         .needs_name = needs_name(w->kind),
-                                                         .is_damaged = damage >= DAMAGE_NEWER};
+        items[sources.count++] = describe_newer(w, part, damage >= DAMAGE_NEWER);
         items[sources.count++] = (struct restore_source){RESTORE_FROM_BACKUP, part, .time = OLDER_S,
                                                          .is_damaged = damage == DAMAGE_BOTH};
         damage = DAMAGE_NONE;
@@ -222,12 +240,16 @@ static bool plan_restore(struct world *w)
         return false;
     for (size_t part = 0; part < PARTS; part++) {
         const struct restore_source *source = &plan.choices[part].source;
+        int64_t moment_s = plan.choices[part].moment_ms / 1000;
 
         if (source->kind == RESTORE_FROM_NOTHING)
             continue;
-        require(w, !source->is_damaged && source->time <= WANTED_S,
+        require(w, !source->is_damaged && moment_s <= WANTED_S,
                 "a source is sound, and not too new");
-        require(w, w->damage != DAMAGE_NONE || source->kind == w->kind, "it is the best one");
+        require(w, w->damage != DAMAGE_NONE || source->kind == kind_of(w, part),
+                "it is the best one");
+        require(w, source->kind != RESTORE_FROM_ARCHIVE || moment_s == WANTED_S,
+                "the archive is replayed to the very time");
         parts.databases += part < EACH_MAX;
         parts.folders += part >= EACH_MAX && part != FILE_PART;
         parts.has_file = part == FILE_PART;
@@ -442,6 +464,8 @@ int main(void)
     static const enum restore_kind of_folders[] = {
         RESTORE_FROM_EMPTY,  RESTORE_FROM_FOLDER, RESTORE_FROM_ASIDE,   RESTORE_FROM_CURRENT,
         RESTORE_FROM_BACKUP, RESTORE_FROM_POINT,  RESTORE_FROM_SNAPSHOT};
+    static const enum restore_kind of_databases[] = {RESTORE_FROM_ARCHIVE, RESTORE_FROM_POINT,
+                                                     RESTORE_FROM_SNAPSHOT};
     unsigned long courses =
         explore_parts((struct restore_parts){.has_file = true}, RESTORE_FROM_BACKUP);
 
@@ -454,6 +478,10 @@ int main(void)
         courses +=
             explore_parts((struct restore_parts){.folders = 1, .is_alone = true}, of_folders[i]);
     }
+    for (size_t i = 0; i < sizeof of_databases / sizeof of_databases[0]; i++)
+        for (size_t folders = 0; folders <= 1; folders++)
+            courses +=
+                explore_parts((struct restore_parts){1, .folders = folders}, of_databases[i]);
     /* After a rename, the folder and the databases are those of the former name. */
     courses += explore_parts((struct restore_parts){1, .folders = 1}, RESTORE_FROM_FOLDER);
     printf("%lu courses of a restore keep the invariants\n", courses);
