@@ -122,9 +122,11 @@ TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/age
 SLEEPERS='tools/agentctl/(lib/wait|status/cmd_top|repository/os_address)'
 
 # agentctl's data commands: these files decide, from structs. They neither print, ask the agent nor read options.
-DECIDERS='tools/agentctl/data/(.*decide_[a-z_]*|restore/order|choose)'
+DECIDERS='tools/agentctl/(data/(.*decide_[a-z_]*|restore/order|choose|sources?|points/timeline)|worker/points/journal)'
 # And these get the agent's answers as structs, so that a mistyped name cannot read as "absent".
-TYPED="$DECIDERS|tools/agentctl/data/(restore/[a-z_]*|points/undo)"
+TYPED='tools/agentctl/(data/((restore|points)/)?|worker/points/)[a-z_]*'
+# The exceptions are the files that make those structs.
+DECODERS='tools/agentctl/data/(answers|label|points/releases)'
 
 sources() {
     { find proto agent store workloads tools -name '*.[ch]' 2>/dev/null || true; } | sort
@@ -254,9 +256,9 @@ check_decisions() {
     sources | { grep -E "^($DECIDERS)\.c$" || true; } |
         refuse '(^|[^A-Za-z0-9_.>])(f?printf|f?puts|fail|fail_with|usage|confirm|(print|client|os)_[a-z_]+|option_(given|value))\(' \
             "this file only decides: return the decision, and let the command print it"
-    sources | { grep -E "^($TYPED)\.c$" || true; } |
+    sources | { grep -E "^($TYPED)\.c$" | grep -vE "^($DECODERS)\.c$" || true; } |
         refuse '(^|[^A-Za-z0-9_])(member_[a-z]+|json_object_get|listing_text)\(' \
-            "decode the answer into a struct, as tools/agentctl/data/job_order.c does"
+            "decode the answer into a struct, as tools/agentctl/data/answers.c does"
 }
 
 check_lengths() {
@@ -333,6 +335,7 @@ self_test() {
     breaks agent/k3s/reconcile/x.c '    os_api_get(api);'
     breaks tools/agentctl/data/restore/decide_x.c '    printf("x");'
     breaks tools/agentctl/data/restore/x.c '    if (member_is(label, "reason", "push"))'
+    breaks tools/agentctl/worker/points/x.c '    x = json_object_get(journal, "of");'
     breaks agent/daemon/x.c '#include "agent/k3s/uv_k3s.h"'
     breaks tools/agentctl/data/x.c '#include "agent/k3s/storage/os_storage.h"'
     breaks agent/network/vip/uv_x.c '#include "agent/daemon/agent.h"'

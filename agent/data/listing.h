@@ -57,6 +57,8 @@ struct listing_entry {
     const char *written; /* of a folder that was set aside at .time: its last change */
     const char *folder;  /* the identity of the folder, or of the one that was copied */
     const char *from;    /* of a copy: the node that had the folder */
+    const char *label;   /* of a copy: docs/design/restore-points.md */
+    const char *release; /* that had run on the folder; only in the list of an app's points */
     struct listing_size size;
     bool damaged;
     bool empty, emptied; /* it has no files; it had some */

@@ -72,6 +72,8 @@ struct listing_entry listing_read_entry(json_t *json)
         .written = listing_text(json, "written"),
         .folder = listing_text(json, "folder"),
         .from = listing_text(json, "from"),
+        .label = listing_text(json, "label"),
+        .release = listing_text(json, "release"),
         .size = get_size(json, "bytes"),
         .damaged = get_flag(json, "damaged"),
         .empty = get_flag(json, "empty"),

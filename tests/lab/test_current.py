@@ -274,6 +274,9 @@ class Failover(CurrentTest):
         eventually(lambda: f"{other.name} has another one" in other.ctl("status").stdout,
                    lambda: other.ctl("status").stdout)
         self.assertEqual(self.home("notes"), home)
+        self.assertIn("Taking back the start without the other Pi",
+                      self.flock.must(home, "restore", "notes", "--undo").stderr)
+        self.expect("notes", "/notes", "first second")
 
 
 if __name__ == "__main__":

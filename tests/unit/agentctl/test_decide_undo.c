@@ -24,8 +24,10 @@ struct facts {
 
 static void expect(struct facts facts, enum undo_kind kind, const char *what, int64_t time)
 {
-    const struct listing_entry aside = {
-        .kind = LISTING_ASIDE, .id = "aside", .time_us = facts.set_aside * RFC3339_SECOND};
+    const struct listing_entry aside = {.kind = LISTING_ASIDE,
+                                        .id = "aside",
+                                        .time = "",
+                                        .time_us = facts.set_aside * RFC3339_SECOND};
     const struct tree_node spec = {0};
     struct listing_entry copies[LABELS_MAX] = {0};
     struct timeline timeline = {
@@ -35,7 +37,7 @@ static void expect(struct facts facts, enum undo_kind kind, const char *what, in
     struct undo_choice choice;
 
     for (size_t i = 0; i < LABELS_MAX && facts.labels[i] != NULL; i++) {
-        copies[i].json = json_pack("{s:s}", "label", facts.labels[i]);
+        copies[i].label = facts.labels[i];
         copies[i].next = timeline.stored.copies;
         timeline.stored.copies = &copies[i];
     }
@@ -43,9 +45,6 @@ static void expect(struct facts facts, enum undo_kind kind, const char *what, in
     assert_int_equal(choice.kind, kind);
     assert_string_equal(choice.what, what);
     assert_int_equal(choice.time, time);
-    json_decref(choice.label.json);
-    for (size_t i = 0; i < LABELS_MAX; i++)
-        json_decref(copies[i].json);
 }
 
 static void test_the_last_command_is_taken_back(void **state)
@@ -80,7 +79,7 @@ static void test_a_refusal_names_the_folder_with_the_newest_data(void **state)
                                         .time_us = 300 * RFC3339_SECOND,
                                         .written = "2026-01-01T00:01:00Z",
                                         .next = &left};
-    const struct listing_entry copy = {.json = json_pack("{s:s}", "label", FILES(200))};
+    const struct listing_entry copy = {.label = FILES(200)};
     const struct timeline timeline = {
         .parts = {{"a.0", .item = {.name = "a.0", .claim.epoch = 4, .others = &aside}}},
         .part_count = 1,
@@ -90,8 +89,6 @@ static void test_a_refusal_names_the_folder_with_the_newest_data(void **state)
     (void)state;
     assert_int_equal(choice.kind, UNDO_SUPERSEDED);
     assert_ptr_equal(choice.later, &left);
-    json_decref(choice.label.json);
-    json_decref(copy.json);
 }
 
 int main(void)

@@ -167,7 +167,7 @@ static void test_an_order_that_is_alone_only_replaces_a_folder(void **state)
 static void test_an_order_loses_nothing_on_its_way(void **state)
 {
     const struct job_order order = {"shop", .time = 5, .only = "db", .needs_one_moment = true};
-    json_t *json = job_order_encode(&order, "pi1");
+    json_t *json = job_order_encode(&order);
     struct job_order read;
     struct err err;
 
@@ -176,7 +176,7 @@ static void test_an_order_loses_nothing_on_its_way(void **state)
     assert_true(read.time == 5 && read.needs_one_moment && read.point == NULL);
     assert_string_equal(read.only, "db");
     json_decref(json);
-    assert_null(job_order_encode(&(struct job_order){"shop", .file = "\xff"}, "pi1"));
+    assert_null(job_order_encode(&(struct job_order){"shop", .file = "\xff"}));
     assert_int_equal(decode("{\"from\":\"shop\",\"point\":\"\",\"only\":5}"), ERR_INVALID);
 }
 

@@ -42,7 +42,7 @@ static int set_up(void **state)
     for (size_t i = 0; i < 3; i++)
         f->files[i].name = "shop.0";
     f->dump.name = "postgres.0";
-    f->stored.json = json_pack("{s:s}", "label", LABEL);
+    f->stored.label = LABEL;
     f->timeline = (struct timeline){
         .parts = {{"shop.0", .item = {.name = "shop.0",
                                       .copies = f->files,
@@ -61,7 +61,7 @@ static int tear_down(void **state)
     struct fixture *f = *state;
 
     timeline_free(&f->timeline);
-    json_decref(f->stored.json);
+    answer_free_releases(&f->timeline.releases);
     free(f);
     return 0;
 }
@@ -114,42 +114,42 @@ static void test_a_stored_point_takes_only_its_own_parts(void **state)
     assert_string_equal(of(f, "p", 0).before.id, "a");
 }
 
+/* The releases "new", which was committed at @time, and "old". */
+static const struct answer_release *add_releases(struct fixture *f, int64_t time, json_t *history)
+{
+    json_t *releases = json_pack("{s:[{s:s, s:s, s:o}, {s:s, s:s, s:o}]}", "items", "commit", "new",
+                                 "result", "ready", "time", listing_time(time), "commit", "old",
+                                 "result", "ready", "time", listing_time(50));
+
+    assert_true(answer_read_releases(releases, history, &f->timeline.releases));
+    json_decref(history);
+    return f->timeline.releases.items;
+}
+
 static void test_a_release_runs_from_when_it_was_applied(void **state)
 {
     struct fixture *f = *state;
-    json_t *releases =
-        json_pack("[{s:s, s:s, s:o}, {s:s, s:s, s:o}]", "commit", "new", "result", "ready", "time",
-                  listing_time(180), "commit", "old", "result", "ready", "time", listing_time(50));
-    json_t *deployments = json_pack("[{s:s, s:o}]", "commit", "new", "time", listing_time(220));
+    const struct answer_release *releases = add_releases(
+        f, 180, json_pack("{s:[{s:s, s:o}]}", "items", "commit", "new", "time", listing_time(220)));
 
-    f->timeline.releases = releases;
-    f->timeline.deployments = deployments;
     assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "b")),
-                     json_array_get(releases, 1));
+                     &releases[1]);
     assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "c")),
-                     json_array_get(releases, 0));
-    json_decref(releases);
-    json_decref(deployments);
+                     &releases[0]);
 }
 
 /* Another app's push has been applied with the commit "new" long before this app's step ran. */
 static void test_a_recorded_release_overrules_the_history(void **state)
 {
     struct fixture *f = *state;
-    json_t *releases =
-        json_pack("[{s:s, s:s, s:o}, {s:s, s:s, s:o}]", "commit", "new", "result", "ready", "time",
-                  listing_time(90), "commit", "old", "result", "ready", "time", listing_time(50));
-    const json_t *old = json_array_get(releases, 1);
+    const struct answer_release *releases = add_releases(f, 90, NULL), *old = &releases[1];
 
-    f->timeline.releases = releases;
-    f->files[1].json = json_pack("{s:s}", "release", "old");
+    f->files[1].release = "old";
     assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "b")), old);
     assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "d")), old);
     assert_ptr_equal(timeline_release(&f->timeline, &(struct point){.time = 199}), old);
     assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "c")),
-                     json_array_get(releases, 0));
-    json_decref(f->files[1].json);
-    json_decref(releases);
+                     &releases[0]);
 }
 
 static void test_times(void **state)

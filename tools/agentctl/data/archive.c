@@ -36,19 +36,18 @@ static int find_staging(const struct context *context, const char *type, const c
                         struct staging *staging, struct err *err)
 {
     json_t *status = NULL;
-    const char *state_dir;
+    struct answer_self self;
     int rc;
 
     if (geteuid() != 0)
         return err_set(err, ERR_DENIED, "only root may read and write data folders: use sudo");
     rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, err);
-    state_dir = member_string(json_object_get(status, "machine"), "stateDir");
+    self = answer_read_self(status);
     if (rc == ERR_NONE)
-        rc = os_data_check(state_dir, name, err);
+        rc = os_data_check(self.state_dir, name, err);
     if (rc == ERR_NONE)
-        rc = os_data_path(staging->path, err, state_dir, "data/staging/%s_%s", type, name);
-    snprintf(staging->node, sizeof staging->node, "%s",
-             member_string(json_object_get(status, "self"), "name"));
+        rc = os_data_path(staging->path, err, self.state_dir, "data/staging/%s_%s", type, name);
+    snprintf(staging->node, sizeof staging->node, "%s", self.name);
     json_decref(status);
     return rc;
 }
@@ -93,7 +92,8 @@ static int run_program(const struct context *context, const char *const *argv, i
     (void)wait_until(&wait, check_tar, NULL);
     if (!WIFEXITED(tar.status) || WEXITSTATUS(tar.status) != 0)
         return err_set(err, ERR_IO, "%s has failed (see above)", argv[0]);
-    if (tar.refreshed == ERR_NONE && operation != NULL && !member_is(*operation, "step", "offer"))
+    if (tar.refreshed == ERR_NONE && operation != NULL &&
+        !answer_read_operation(*operation).is_offered)
         return err_set(err, ERR_CONFLICT, "the export was cancelled");
     return tar.refreshed;
 }
@@ -349,15 +349,17 @@ static int check_unpacked(const struct staging *staging, const char *from, bool 
                           struct err *err)
 {
     char path[PATH_MAX], text[DESCRIPTION_MAX] = "";
+    const char *kind = "";
     json_t *description;
     struct stat info;
-    int rc = ERR_NONE;
+    int is_dump = 0, rc = ERR_NONE;
 
     if (os_path_format(path, NULL, "%s/" DATA_DESCRIPTION, staging->path) == ERR_NONE)
         os_file_read_into(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, text, sizeof text);
     description = json_loads(text, 0, NULL);
-    *dump = member_true(description, "dump");
-    if (!member_is(description, "kind", "DataExport") ||
+    (void)json_unpack(description, "{s:s, s?b}", "kind", &kind, "dump", &is_dump);
+    *dump = is_dump;
+    if (strcmp(kind, "DataExport") != 0 ||
         os_path_format(path, NULL, "%s/files", staging->path) != ERR_NONE ||
         os_lstat(path, &info) != 0 || !S_ISDIR(info.st_mode))
         rc = err_set(err, ERR_INVALID,
@@ -393,7 +395,7 @@ int data_import(const struct context *context, const struct listing_item *item,
                           json_pack("{s:s, s:s, s:s, s:b}", "type", "import", "name", name, "node",
                                     staging.node, "dump", dump),
                           &operation, err);
-    *copy = listing_read_entry(json_incref(json_object_get(operation, "copy")));
+    *copy = listing_read_entry(json_incref(answer_read_operation(operation).copy));
     json_decref(operation);
     return rc;
 }

@@ -36,14 +36,13 @@ static int run_move(const struct call *call, struct err *err)
 static void point_to_database(const struct call *call, struct err *err)
 {
     json_t *status = client_get(call->context, "/v1/status", NULL);
-    const json_t *app = member_find(json_object_get(status, "apps"), "name", call->item->workload);
-    const char *server = member_string(app, "database");
+    const struct answer_workload workload = answer_find_workload(status, call->item->workload);
 
-    if (server[0] != '\0')
+    if (workload.database[0] != '\0')
         err_set(err, err->code,
                 "%s has no files to back up yet. To back up its database: agentctl data backup %s "
                 "--with-db",
-                call->name, member_string(app, "app"));
+                call->name, workload.app);
     json_decref(status);
 }
 
@@ -73,8 +72,7 @@ static int run_backup(const struct call *call, struct err *err)
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)
-        printf("%s has a new copy, %s.\n", call->name,
-               member_string(json_object_get(operation, "copy"), "id"));
+        printf("%s has a new copy, %s.\n", call->name, answer_read_operation(operation).copy_id);
     json_decref(operation);
     if (rc == ERR_NONE && call->item->backup == LISTING_BACKUP_DUMP)
         rc = data_check_new_dump(call->context, call->name, err);
@@ -85,11 +83,8 @@ static int run_backup(const struct call *call, struct err *err)
 static bool has_stopped_for_good(const struct context *context, const struct listing_item *item)
 {
     json_t *status = client_get(context, "/v1/status", NULL);
-    const json_t *app = member_find(json_object_get(status, "apps"), "name", item->workload);
-    bool stopped =
-        member_true(json_object_get(status, "self"), "replaced") &&
-        member_integer(member_find(json_object_get(app, "instances"), "name", item->name), "pid") ==
-            0;
+    bool stopped = answer_read_self(status).is_replaced &&
+                   !answer_find_instance(status, item->name, NULL).has_process;
 
     json_decref(status);
     return stopped;
@@ -122,7 +117,7 @@ static int run_export(const struct call *call, struct err *err)
     data_note_database(call->context, call->item->workload, false);
     if ((is_k3s ? source_choose_own : source_choose)(&query, &choice, err) != ERR_NONE)
         return err->code;
-    source_warn(&choice);
+    data_warn_of_choice(&choice);
     source = choice.source.origin;
     if (!live && !call->context->quiet)
         fprintf(stderr, "Exporting %s, which is %s old\n", source->id,
@@ -134,13 +129,9 @@ static int remove_entry(const struct call *call, const char *node, const char *p
                         struct err *err)
 {
     json_t *request = data_make_request(call->item, "remove", node);
-    json_t *operation;
-    int rc;
 
     json_object_set_new(request, "source", json_string(path));
-    rc = data_perform(call->context, request, &operation, err);
-    json_decref(operation);
-    return rc;
+    return data_perform(call->context, request, NULL, err);
 }
 
 /* @only is the entry to delete; NULL: all are. */
@@ -205,8 +196,8 @@ static int run_remove(const struct call *call, struct err *err)
             "nothing was deleted, because %s may have a part of that data: %s. Repeat this "
             "when it answers, or name one copy from: agentctl data list %s",
             call->list->problems->node, call->list->problems->problem, call->name);
-    if (call->item->needed && (call->argument == NULL ||
-                               strncmp(call->argument, "folder-on-", strlen("folder-on-")) == 0))
+    if (call->item->needed &&
+        (call->argument == NULL || text_starts_with(call->argument, LISTING_FOLDER_ON)))
         return err_set(err, ERR_CONFLICT, "nothing was deleted. %s: %s", call->name,
                        call->item->note);
     if (call->argument != NULL)

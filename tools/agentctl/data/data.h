@@ -4,9 +4,11 @@
 #define COVEY_AGENTCTL_DATA_DATA_H
 
 #include "proto/base/mono.h"
+#include "tools/agentctl/data/answers.h"
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/data/job_order.h"
 #include "tools/agentctl/data/source.h"
+#include "tools/agentctl/data/sources.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* How long a command waits for a card that has just joined, or for a commit that was just pushed.
@@ -21,6 +23,8 @@ int data_list(const struct context *context, const char *name);
 
 /* Prints to stderr the nodes that are missing from @list. */
 void data_warn_incomplete(const struct listing *list);
+
+void data_warn_of_choice(const struct restore_choice *choice); /* as source_format_warning */
 
 /* Prints a warning if a folder of @item was set aside after @copy was made. */
 void data_warn_predates(const struct listing_item *item, const struct listing_entry *copy);
@@ -62,16 +66,19 @@ int data_move(const struct context *context, const struct listing_item *item, co
 
 #define POINTS_POLL_MS 100
 
-/* Sends @request, which it releases, and sets *@answers to an object with the answer of each node
- * that gave one. The caller releases that in any case; @answers may be NULL. A refusal is an error,
- * and so is the silence of a node that the request names. */
-int points_ask(const struct context *context, const char *verb, const char *app, json_t *request,
-               json_t **answers, struct err *err);
+/* Sends @request, which it releases, to @node, or with NULL to all. Sets *@answers to an object
+ * with the answer of each node that gave one. The caller releases that in any case; @answers may be
+ * NULL. A refusal is an error, and so is the silence of @node. */
+int points_ask(const struct context *context, const char *verb, const char *app, const char *node,
+               json_t *request, json_t **answers, struct err *err);
 
-/* Has the agent on the order's "node" run a job, and prints what the job says. Releases @order. The
- * caller releases *@result, which is NULL after a failure. */
-int points_run_job(const struct context *context, const char *app, json_t *order, json_t **result,
-                   struct err *err);
+/* The states of @app on the nodes that answer, which the caller releases. @err may be NULL. */
+json_t *points_ask_states(const struct context *context, const char *app, struct err *err);
+
+/* Has the agent on @node run a job, and prints what the job says. Releases @order. The caller
+ * releases *@result, which is NULL after a failure. @result may be NULL. */
+int points_run_job(const struct context *context, const char *app, const char *node, json_t *order,
+                   json_t **result, struct err *err);
 
 /* ---- replace.c ---- */
 
@@ -143,8 +150,8 @@ bool confirm_instance_is_gone(const struct context *context, const struct listin
 bool data_find_warning(const char *instance, const char *type, char warning[ERR_TEXT_MAX]);
 
 /* Starts the operation @request (taken over) and prints its progress until it ends, or until an
- * export is ready to be read. SIGINT cancels it. *@operation is its last state, which the caller
- * frees, also after a failure. */
+ * export is ready to be read. SIGINT cancels it. Unless @operation is NULL, *@operation is its last
+ * state, which the caller frees, also after a failure. */
 int data_perform(const struct context *context, json_t *request, json_t **operation,
                  struct err *err);
 
@@ -172,9 +179,9 @@ struct crash_count { /* of one instance; begins as {0} */
     mono_t since;
 };
 
-/* Whether @instance of the status, which may be NULL, has failed so often since the first call that
+/* Whether @instance, which may be missing, has failed so often since the first call that
  * its program counts as not starting. */
-bool data_keeps_crashing(struct crash_count *count, const json_t *instance);
+bool data_keeps_crashing(struct crash_count *count, const struct answer_instance *instance);
 
 /* Waits until the instance @name is ready on @node. */
 int data_wait_ready(const struct context *context, const char *name, const char *node,
@@ -201,8 +208,9 @@ void data_note_database(const struct context *context, const char *workload, boo
 
 /* ---- pair.c ---- */
 
-/* Prints the "pairs" of a status or a list after an empty line, if there are any. */
-void data_print_pairs(const struct context *context, const json_t *pairs);
+/* Prints the pairs of a status or a list after an empty line, if there are any. With @name, it
+ * prints only that one. */
+void data_print_pairs(const struct context *context, const json_t *document, const char *name);
 
 bool data_pair_is_whole(const struct context *context,
                         const char *name); /* with a current standby */

@@ -30,38 +30,37 @@ void data_end_progress(struct progress *progress)
 
 void data_print_progress(struct progress *progress, const json_t *operation)
 {
-    json_int_t total = member_integer(operation, "totalBytes");
-    json_int_t bytes = member_integer(operation, "bytes");
-    bool changed = !member_is(operation, "step", progress->step);
+    const struct answer_operation state = answer_read_operation(operation);
+    bool changed = strcmp(state.step, progress->step) != 0;
     bool terminal = isatty(STDERR_FILENO);
     int64_t now = os_clock_now().ms;
+    bool is_due = state.total > 0 && (terminal || now - progress->printed_ms >= LINE_MS);
     char done[SIZE_TEXT], all[SIZE_TEXT];
 
-    if (member_is(operation, "doing", "") ||
-        (!changed && (total == 0 || (!terminal && now - progress->printed_ms < LINE_MS))))
+    if (state.doing[0] == '\0' || (!changed && !is_due))
         return;
     if (changed)
         data_end_progress(progress);
     if (terminal)
         (void)os_write_all(STDERR_FILENO, CLEAR_LINE, strlen(CLEAR_LINE));
-    fputs(member_string(operation, "doing"), stderr);
-    if (total > 0)
-        fprintf(stderr, ": %s of %s", size_format((uint64_t)bytes, done),
-                size_format((uint64_t)total, all));
+    fputs(state.doing, stderr);
+    if (state.total > 0)
+        fprintf(stderr, ": %s of %s", size_format((uint64_t)state.bytes, done),
+                size_format((uint64_t)state.total, all));
     fputs(terminal ? "" : "\n", stderr);
-    snprintf(progress->step, sizeof progress->step, "%s", member_string(operation, "step"));
+    snprintf(progress->step, sizeof progress->step, "%s", state.step);
     progress->printed_ms = now;
     progress->open = terminal;
 }
 
 int data_refresh(const struct context *context, json_t **operation, struct err *err)
 {
+    const struct answer_operation state = answer_read_operation(*operation);
     json_t *now = NULL;
     char path[256];
     int rc;
 
-    snprintf(path, sizeof path, "/v1/data/operations?node=%.63s&id=%.64s",
-             member_string(*operation, "node"), member_string(*operation, "id"));
+    snprintf(path, sizeof path, "/v1/data/operations?node=%.63s&id=%.64s", state.node, state.id);
     rc = client_request(context, "GET", path, NULL, &now, NULL, err);
     if (rc == ERR_NONE) {
         json_decref(*operation);
@@ -72,10 +71,10 @@ int data_refresh(const struct context *context, json_t **operation, struct err *
 
 int data_cancel(const struct context *context, const json_t *operation, struct err *err)
 {
-    json_t *body = json_pack("{s:s, s:s}", "node", member_string(operation, "node"), "id",
-                             member_string(operation, "id"));
+    const struct answer_operation state = answer_read_operation(operation);
 
-    return client_post(context, "/v1/data/cancel", body, NULL, err);
+    return client_post(context, "/v1/data/cancel",
+                       json_pack("{s:s, s:s}", "node", state.node, "id", state.id), NULL, err);
 }
 
 static int submit_operation(struct job_call *call, struct err *err)
@@ -91,12 +90,13 @@ struct follower {
 static int read_operation(struct job_call *call, struct err *err)
 {
     struct follower *follower = call->own;
+    struct answer_operation state;
 
     if (call->asked > 0 && data_refresh(call->context, &call->state, err) != ERR_NONE)
         return err_wrap(err, "the operation was interrupted, and no data is lost. See agentctl "
                              "data, and run this again if it is needed. The cause");
-    call->is_done =
-        member_is(call->state, "step", "done") || member_is(call->state, "step", "offer");
+    state = answer_read_operation(call->state);
+    call->is_done = state.is_done || state.is_offered;
     if (call->asked == 0 && follower->began != NULL)
         follower->began(call->state);
     if (!call->is_done && !call->context->quiet)
@@ -131,14 +131,16 @@ int data_perform_observed(const struct context *context, json_t *request, data_o
     struct follower follower = {.began = began};
     struct job_call call = {context, &route, request, .own = &follower};
     int rc = job_call_run(&call, err);
+    const struct answer_operation state = answer_read_operation(call.state);
 
     data_end_progress(&follower.progress);
     json_decref(request);
-    *operation = call.state;
-    if (rc == ERR_NONE && !member_is(*operation, "error", ""))
-        return err_set(err,
-                       member_integer(*operation, "code") == ERR_CORRUPT ? ERR_CORRUPT : ERR_IO,
-                       "%s", member_string(*operation, "error"));
+    if (rc == ERR_NONE && state.error[0] != '\0')
+        rc = err_set(err, state.code == ERR_CORRUPT ? ERR_CORRUPT : ERR_IO, "%s", state.error);
+    if (operation != NULL)
+        *operation = call.state;
+    else
+        json_decref(call.state);
     return rc;
 }
 
@@ -148,37 +150,16 @@ int data_perform(const struct context *context, json_t *request, json_t **operat
     return data_perform_observed(context, request, NULL, operation, err);
 }
 
-/* NULL unless @node is alive and has the instance @name. */
-static const json_t *find_instance(const json_t *apps, const char *name, const char *node)
+/* Sets @err to why @instance is not ready; or to ERR_NONE. */
+static void check_ready(const struct answer_instance *instance, struct err *err)
 {
-    const json_t *app, *instance;
-    size_t i, k;
-
-    json_array_foreach(json_object_get(apps, "items"), i, app)
-    {
-        json_array_foreach(json_object_get(app, "instances"), k, instance)
-        {
-            if (member_is(instance, "name", name) && member_is(instance, "node", node) &&
-                member_true(instance, "nodeAlive"))
-                return instance;
-        }
-    }
-    return NULL;
-}
-
-/* Sets @err to why @instance, which may be NULL, is not ready; or to ERR_NONE. */
-static void check_ready(const json_t *instance, struct err *err)
-{
-    const char *reason = member_string(instance, "reason");
-
-    if (instance == NULL)
+    if (instance->json == NULL)
         err_set(err, ERR_TIMEOUT, "it has not started. See agentctl status");
-    else if (member_is(instance, "state", "ready") || member_is(instance, "state", "completed"))
+    else if (instance->is_ready || instance->has_completed)
         err->code = ERR_NONE;
     else
-        err_set(err, ERR_TIMEOUT, "it is %s%s%s. See agentctl logs %s",
-                member_string(instance, "state"), reason[0] != '\0' ? ": " : "", reason,
-                member_string(instance, "name"));
+        err_set(err, ERR_TIMEOUT, "it is %s%s%s. See agentctl logs %s", instance->state,
+                instance->reason[0] != '\0' ? ": " : "", instance->reason, instance->name);
 }
 
 /* The primary of a pair is ready a moment before it takes clients. */
@@ -186,49 +167,45 @@ static void check_serving(const struct context *context, const char *name, struc
 {
     json_t *status = client_get(context, "/v1/status", NULL);
     char workload[INSTANCE_MAX];
-    const json_t *pair;
+    struct answer_pair pair;
 
     snprintf(workload, sizeof workload, "%.*s", (int)strcspn(name, "."), name);
-    pair = member_find(json_object_get(status, "pairs"), "name", workload);
-    if (pair != NULL && !member_true(pair, "serving"))
-        err_set(err, ERR_TIMEOUT, "%s", member_string(pair, "message"));
+    pair = answer_find_pair(status, workload);
+    if (pair.json != NULL && !pair.is_serving)
+        err_set(err, ERR_TIMEOUT, "%s", pair.message);
     json_decref(status);
 }
 
 /* Returns whether @instance has crashed. The wait goes on, because a later start may succeed. */
-static bool report_crash(const json_t *instance, long wait_s)
+static bool report_crash(const struct answer_instance *instance, long wait_s)
 {
-    const char *name = member_string(instance, "name");
-
-    if (!member_is(instance, "state", "backoff") && !member_is(instance, "state", "failed"))
+    if (!instance->backs_off && !instance->has_failed)
         return false;
     fprintf(stderr,
             "%s has crashed: %s\n"
             "To read its last output, run: agentctl logs -p %s\n"
             "Its data is in place. Waiting up to %ld s for it to be ready; Ctrl-C ends only the "
             "wait.\n",
-            name, member_string(instance, "reason"), name, wait_s);
+            instance->name, instance->reason, instance->name, wait_s);
     return true;
 }
 
-bool data_keeps_crashing(struct crash_count *count, const json_t *instance)
+bool data_keeps_crashing(struct crash_count *count, const struct answer_instance *instance)
 {
-    long long restarts = member_integer(instance, "restarts");
-
-    if (instance == NULL)
+    if (instance->json == NULL)
         return false;
-    if (!count->is_known || restarts < count->restarts)
-        *count = (struct crash_count){true, restarts, os_clock_now()};
-    if (member_is(instance, "state", "failed")) /* it is not started again */
+    if (!count->is_known || instance->restarts < count->restarts)
+        *count = (struct crash_count){true, instance->restarts, os_clock_now()};
+    if (instance->has_failed) /* it is not started again */
         return mono_diff(os_clock_now(), count->since) >= OLD_STATE_MS;
-    return member_is(instance, "state", "backoff") && restarts - count->restarts >= RESTARTS_MAX;
+    return instance->backs_off && instance->restarts - count->restarts >= RESTARTS_MAX;
 }
 
 /* Replaces *@operation, which may be NULL, by its present state. */
 static bool is_undone(const struct context *context, json_t **operation)
 {
     return *operation != NULL && data_refresh(context, operation, NULL) == ERR_NONE &&
-           json_object_get(*operation, "undo") != NULL;
+           answer_read_operation(*operation).is_undone;
 }
 
 struct start {
@@ -242,23 +219,24 @@ static enum wait_state check_start(struct wait *wait, struct err *err)
 {
     struct start *start = wait->subject;
     /* A move waits until its agent takes it back. */
-    bool is_restore = text_starts_with(member_string(*start->operation, "type"), "restore");
+    bool is_restore = answer_read_operation(*start->operation).is_restore;
     json_t *apps = client_get(wait->context, "/v1/apps", err);
     bool has_failed = false;
 
     if (apps != NULL) {
-        const json_t *instance = find_instance(apps, start->name, start->node);
+        const struct answer_instance instance =
+            answer_find_instance(apps, start->name, start->node);
 
-        check_ready(instance, err);
+        check_ready(&instance, err);
         if (err->code == ERR_NONE)
             check_serving(wait->context, start->name, err);
         if (!start->is_silent)
-            start->is_silent = report_crash(instance, wait_timeout_s(wait->context, READY_S));
-        has_failed = is_restore && data_keeps_crashing(&start->crashes, instance);
+            start->is_silent = report_crash(&instance, wait_timeout_s(wait->context, READY_S));
+        has_failed = is_restore && data_keeps_crashing(&start->crashes, &instance);
         if (has_failed)
             err_set(err, ERR_DEGRADED,
                     "it does not start from that copy: %.120s. See agentctl logs -p %s",
-                    member_string(instance, "reason"), start->name);
+                    instance.reason, start->name);
     }
     json_decref(apps);
     if (has_failed)
@@ -291,21 +269,21 @@ int data_wait_ready(const struct context *context, const char *name, const char 
 
 int data_wait_started(const struct context *context, const json_t *operation, struct err *err)
 {
-    const char *name = member_string(operation, "name"), *node = member_string(operation, "node");
+    const struct answer_operation ended = answer_read_operation(operation);
+    const char *name = ended.name, *node = ended.node;
     json_t *state = json_deep_copy(operation);
     int rc = wait_ready(context, name, node, &state, err);
-    const json_t *undo = json_object_get(state, "undo");
-    const char *previous = member_string(undo, "node");
+    const struct answer_operation last = answer_read_operation(state);
 
-    if (undo != NULL && !context->quiet)
-        fprintf(stderr, "Going back to its folder on %s\n", previous);
-    if (undo != NULL)
-        rc = data_wait_ready(context, name, previous, err);
-    if (undo != NULL && rc == ERR_NONE)
+    if (last.is_undone && !context->quiet)
+        fprintf(stderr, "Going back to its folder on %s\n", last.undo_node);
+    if (last.is_undone)
+        rc = data_wait_ready(context, name, last.undo_node, err);
+    if (last.is_undone && rc == ERR_NONE)
         rc = err_set(err, ERR_CONFLICT,
                      "%s does not start on %s, so it runs on %s again, with its data: %.200s. To "
                      "read its output, run: agentctl logs %s --node %s",
-                     name, node, previous, member_string(undo, "cause"), name, node);
+                     name, node, last.undo_node, last.undo_cause, name, node);
     json_decref(state);
     return rc;
 }

@@ -50,7 +50,8 @@ int data_back_up(const struct context *context, const struct listing_item *item,
 int data_report_installed(const struct context *context, const struct listing_item *item,
                           const json_t *operation, const char *outcome, struct err *err)
 {
-    const char *node = member_string(operation, "node");
+    const struct answer_operation state = answer_read_operation(operation);
+    const char *node = state.node;
 
     if (!item->off && !context->quiet)
         fprintf(stderr, "Starting %s on %s\n", item->name, node);
@@ -61,7 +62,7 @@ int data_report_installed(const struct context *context, const struct listing_it
     } else if (!context->quiet) {
         printf("%s %s and %s %s.\n", item->name, outcome,
                item->off ? "is switched off. It will run on" : "is ready on", node);
-        if (member_true(operation, "keepsCopy"))
+        if (state.keeps_copy)
             printf("Its previous folder on %s is its current copy now.\n", item->node);
         else if (item->state == LISTING_IN_USE && !item->empty)
             printf("Its previous folder is kept on %s: agentctl data list %s\n", item->node,

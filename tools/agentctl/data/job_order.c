@@ -71,12 +71,12 @@ bool job_order_add_text(json_t *json, const char *name, const char *text)
     return text == NULL || json_object_set_new(json, name, json_string(text)) == 0;
 }
 
-json_t *job_order_encode(const struct job_order *order, const char *node)
+json_t *job_order_encode(const struct job_order *order)
 {
-    json_t *json = json_pack("{s:s, s:s, s:I, s:b, s:b, s:b, s:b, s:b}", "type", "restore", "node",
-                             node, "at", (json_int_t)order->time, "keepCode", order->keeps_code,
-                             "dryRun", order->is_dry, "needsOneMoment", order->needs_one_moment,
-                             "isAlone", order->is_alone, "force", order->is_forced);
+    json_t *json = json_pack("{s:s, s:I, s:b, s:b, s:b, s:b, s:b}", "type", "restore", "at",
+                             (json_int_t)order->time, "keepCode", order->keeps_code, "dryRun",
+                             order->is_dry, "needsOneMoment", order->needs_one_moment, "isAlone",
+                             order->is_alone, "force", order->is_forced);
     bool is_whole = job_order_add_text(json, "from", order->from) &&
                     job_order_add_text(json, "point", order->point) &&
                     job_order_add_text(json, "only", order->only) &&
@@ -125,4 +125,43 @@ int job_order_decode(json_t *json, struct job_order *order, struct err *err)
     if (!is_consistent(order))
         return err_set(err, ERR_INVALID, "the order names neither an app's points nor a folder");
     return ERR_NONE;
+}
+
+static bool is_complete(const struct job_task *task)
+{
+    if (task->type == JOB_FETCH)
+        return task->point != NULL;
+    if (task->type == JOB_RESUME)
+        return task->resumed != NULL;
+    if (task->type != JOB_KEEP || task->point != NULL)
+        return true;
+    return task->by != NULL && (task->left != NULL ? task->of != NULL : task->part != NULL);
+}
+
+int job_task_decode(json_t *json, struct job_task *task, struct err *err)
+{
+    static const char *const types[] = {"first", "create",  "push",   "fetch",
+                                        "keep",  "restore", "resume", NULL};
+    int is_forced = 0, has_succeeded = 0, was_away = 0;
+    json_error_t error;
+    const char *type;
+    unsigned index = 0;
+
+    *task = (struct job_task){0};
+    if (json_unpack_ex(json, &error, 0,
+                       "{s:s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?b, s?b, s?b}", "type",
+                       &type, "app", &task->app, "point", &task->point, "part", &task->part, "left",
+                       &task->left, "leftOn", &task->left_on, "by", &task->by, "of", &task->of,
+                       "restore", &task->resumed, "force", &is_forced, "succeeded", &has_succeeded,
+                       "wasAway", &was_away) != 0)
+        return err_set(err, ERR_INVALID, "the order is not valid: %s", error.text);
+    while (types[index] != NULL && strcmp(types[index], type) != 0)
+        index++;
+    task->type = index;
+    if (types[index] == NULL || !is_complete(task))
+        return err_set(err, ERR_INVALID, "the order has an unknown type, or lacks a member");
+    task->is_forced = is_forced;
+    task->has_succeeded = has_succeeded;
+    task->was_away = was_away;
+    return task->type == JOB_RESTORE ? job_order_decode(json, &task->restore, err) : ERR_NONE;
 }

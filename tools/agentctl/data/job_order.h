@@ -1,5 +1,5 @@
-/* The order that the job of a restore gets, and its result (proto/wire/points.h). Pure. Texts are
- * borrowed, and one that is missing is NULL. */
+/* The order that the job of a restore gets, and that of the other jobs (proto/wire/points.h). Pure.
+ * Texts are borrowed, and one that is missing is NULL. */
 #ifndef COVEY_AGENTCTL_DATA_JOB_ORDER_H
 #define COVEY_AGENTCTL_DATA_JOB_ORDER_H
 
@@ -36,6 +36,25 @@ struct job_order {
     bool is_forced;
 };
 
+enum job_type {
+    JOB_FIRST, /* these three make a point */
+    JOB_CREATE,
+    JOB_PUSH,
+    JOB_FETCH,   /* stores the snapshot .point as one */
+    JOB_KEEP,    /* stores the database .part, settles .point, or notes the folder .left */
+    JOB_RESTORE, /* .restore */
+    JOB_RESUME,  /* the restore .resumed */
+};
+
+struct job_task { /* the order of any job for restore points */
+    enum job_type type;
+    const char *app;
+    struct job_order restore;
+    const char *point, *part, *left, *left_on, *by, *of, *resumed;
+    bool is_forced, has_succeeded;
+    bool was_away; /* an earlier agentd has begun that restore */
+};
+
 /* By which @item gets a folder on @node from @source, or with NULL an empty one. */
 struct folder_order folder_order_make(const struct listing_item *item,
                                       const struct listing_entry *source, const char *node);
@@ -44,9 +63,10 @@ struct folder_order folder_order_make(const struct listing_item *item,
 json_t *folder_order_encode(const struct folder_order *folder);
 int folder_order_decode(json_t *json, struct folder_order *folder, struct err *err);
 
-/* The same for the job on @node. A Pi with Covey 0.7 refuses an order that lacks .from. */
-json_t *job_order_encode(const struct job_order *order, const char *node);
+/* The same for a job. A Pi with Covey 0.7 refuses an order that lacks .from. */
+json_t *job_order_encode(const struct job_order *order);
 int job_order_decode(json_t *json, struct job_order *order, struct err *err);
+int job_task_decode(json_t *json, struct job_task *task, struct err *err);
 
 /* Adds @text unless it is NULL. False: it is not UTF-8. json_pack would leave such a text out, and
  * the restore would then take more than was asked for. */

@@ -158,6 +158,14 @@ void data_warn_incomplete(const struct listing *list)
                 silent->problem);
 }
 
+void data_warn_of_choice(const struct restore_choice *choice)
+{
+    char text[ERR_TEXT_MAX];
+
+    if (source_format_warning(choice, text))
+        fprintf(stderr, "%s\n", harmless(text));
+}
+
 /* A restore keeps the folder's identity, so the newest copy may be of the data that it replaced. */
 void data_warn_predates(const struct listing_item *item, const struct listing_entry *copy)
 {
@@ -172,7 +180,8 @@ void data_warn_predates(const struct listing_item *item, const struct listing_en
     }
 }
 
-static void print_list(const struct context *context, const struct listing *list, bool copies)
+/* @name: it has only the items of that name; or NULL. */
+static void print_list(const struct context *context, const struct listing *list, const char *name)
 {
     static const char *const columns[] = {"NAME",   "NODE",        "SIZE",          "DATA", "STATE",
                                           "COPIES", "LAST BACKUP", "LAST VERIFIED", NULL};
@@ -184,9 +193,9 @@ static void print_list(const struct context *context, const struct listing *list
     if (list->count == 0)
         puts("No workload has stored any data.");
     print_current_copies(context, list);
-    data_print_pairs(context, json_object_get(list->json, "pairs"));
+    data_print_pairs(context, list->json, name != NULL ? list->items[0].workload : NULL);
     print_notes(list);
-    print_entries(context, list, copies);
+    print_entries(context, list, name != NULL || context->form == FORM_WIDE);
     fflush(stdout);
     data_warn_incomplete(list);
 }
@@ -195,7 +204,6 @@ int data_list(const struct context *context, const char *name)
 {
     struct listing list = {0};
     struct err err;
-    json_t *pairs;
     int status = 0;
 
     if (client_get_data(context, "/v1/data", &list, &err) != ERR_NONE)
@@ -205,17 +213,13 @@ int data_list(const struct context *context, const char *name)
     for (size_t i = list.count; name != NULL && i-- > 0;)
         if (!item_has_name(&list.items[i], name))
             listing_remove(&list, i);
-    pairs = json_object_get(list.json, "pairs");
-    for (size_t i = json_array_size(pairs); name != NULL && !context->json && i-- > 0;)
-        if (list.count == 0 || !member_is(json_array_get(pairs, i), "name", list.items[0].workload))
-            json_array_remove(pairs, i);
     if (name != NULL && list.count == 0) {
         data_warn_incomplete(&list);
         status = fail(&err);
     } else if (context->json) {
         print_json(context, list.json);
     } else {
-        print_list(context, &list, name != NULL || context->form == FORM_WIDE);
+        print_list(context, &list, name);
     }
     if (name != NULL && !context->json)
         data_note_database(context, name, false);

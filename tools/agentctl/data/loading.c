@@ -4,7 +4,6 @@
 
 #include "agent/desired/backup.h"
 #include "agent/desired/desired.h"
-#include "proto/base/advice.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
 
@@ -49,8 +48,7 @@ static int verify_item(const struct context *context, const struct listing_item 
     if (rc == ERR_NONE && context->json)
         print_json(context, operation);
     else if (rc == ERR_NONE && !context->quiet)
-        print_verified(context, item, copy,
-                       member_string(json_object_get(operation, "copy"), "id"));
+        print_verified(context, item, copy, answer_read_operation(operation).copy_id);
     json_decref(operation);
     return rc;
 }
@@ -71,16 +69,14 @@ int data_check_new_dump(const struct context *context, const char *name, struct 
     int rc = client_get_data(context, "/v1/data?all=1", &list, err);
     const struct listing_item *item = choose_item(&list, name, NULL);
     const struct listing_entry *copy = item != NULL ? choose_verified_copy(item) : NULL;
-    json_t *operation = NULL;
 
     fflush(stdout);
     if (copy != NULL && copy->awaits_verification &&
         is_verified_on_schedule(context, item->workload))
         rc = data_perform(
             context,
-            json_pack("{s:s, s:s, s:s}", "type", "verify", "name", name, "node", copy->node),
-            &operation, err);
-    json_decref(operation);
+            json_pack("{s:s, s:s, s:s}", "type", "verify", "name", name, "node", copy->node), NULL,
+            err);
     listing_free(&list);
     if (rc == ERR_NONE)
         return rc;
@@ -117,17 +113,8 @@ int data_check_restored(const struct context *context, const char *name, struct 
 bool data_has_disk_failure(const struct context *context, const char *node)
 {
     json_t *status = client_get(context, "/v1/status", NULL);
-    const json_t *trouble;
-    bool found = false;
-    size_t i;
+    bool found = answer_has_disk_failure(status, node);
 
-    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
-    {
-        bool is_only_full = member_is(trouble, "code", problem_code_name(PROBLEM_DISK_FULL));
-
-        if (member_is(trouble, "node", node) && member_is(trouble, "subject", "disk"))
-            found = !is_only_full;
-    }
     json_decref(status);
     return found;
 }
@@ -145,20 +132,15 @@ int data_check_moved(const struct context *context, const struct listing_item *i
     struct listing list = {0};
     int rc = client_get_data(context, "/v1/data?all=1", &list, err);
     const struct listing_item *moved = rc == ERR_NONE ? choose_item(&list, item->name, err) : NULL;
-    json_t *operation = NULL;
 
     fflush(stdout);
     if (!context->quiet)
         fprintf(stderr, "Checking the data from the card of %s with a backup\n", item->node);
-    rc = moved != NULL ? data_back_up(context, moved, &operation, err) : err->code;
+    rc = moved != NULL ? data_back_up(context, moved, NULL, err) : err->code;
     /* The first dump may connect while the server's address is still arriving. Damage fails both.
      */
-    if (moved != NULL && rc != ERR_NONE) {
-        json_decref(operation);
-        operation = NULL;
-        rc = data_back_up(context, moved, &operation, err);
-    }
-    json_decref(operation);
+    if (moved != NULL && rc != ERR_NONE)
+        rc = data_back_up(context, moved, NULL, err);
     listing_free(&list);
     if (rc == ERR_NONE)
         rc = data_check_new_dump(context, item->name, err);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/data/label.h"
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/lib/stored_points.h"
 
@@ -18,17 +19,15 @@ int data_remove_points(const struct context *context, const char *app, const cha
     *count = 0;
     for (const struct listing_entry *copy = stored.copies; copy != NULL && rc == ERR_NONE;
          copy = copy->next) {
-        json_t *label = stored_point_label(copy), *operation = NULL;
+        struct point_label label;
 
-        if (id == NULL || member_is(label, "id", id)) {
+        if (id == NULL || (label_read(copy, &label) && strcmp(label.id, id) == 0)) {
             rc = data_perform(context,
                               json_pack("{s:s, s:s, s:s, s:s}", "type", "remove", "name",
                                         copy->name, "node", copy->node, "source", copy->path),
-                              &operation, err);
+                              NULL, err);
             ++*count;
         }
-        json_decref(operation);
-        json_decref(label);
     }
     listing_free(&list);
     return rc;
@@ -59,15 +58,12 @@ int data_remove_points_if_confirmed(const struct context *context, const char *a
 /* The point before the restore of a folder only names copies of the files. */
 static bool has_contents(const struct listing_entry *copy)
 {
-    bool found = false;
+    struct point_label label;
 
-    for (; copy != NULL && !found; copy = copy->next) {
-        json_t *label = stored_point_label(copy);
-
-        found = json_object_get(label, "folder") == NULL;
-        json_decref(label);
-    }
-    return found;
+    for (; copy != NULL; copy = copy->next)
+        if (!label_read(copy, &label) || label_has_contents(&label))
+            return true;
+    return false;
 }
 
 void data_note_points(const struct context *context, const char *name)
@@ -89,13 +85,13 @@ void data_note_points(const struct context *context, const char *name)
 void data_note_database(const struct context *context, const char *workload, bool backs_up)
 {
     json_t *status = context->quiet ? NULL : client_get(context, "/v1/status", NULL);
-    const json_t *found = member_find(json_object_get(status, "apps"), "name", workload);
+    const struct answer_workload found = answer_find_workload(status, workload);
 
-    if (!member_is(found, "database", ""))
+    if (found.database[0] != '\0')
         fprintf(stderr,
                 "This leaves out what %s has in %s. For its files and databases together: "
                 "agentctl %s %s %s\n",
-                workload, member_string(found, "database"), backs_up ? "data backup" : "restore",
-                member_string(found, "app"), backs_up ? "--with-db" : "--list");
+                workload, found.database, backs_up ? "data backup" : "restore", found.app,
+                backs_up ? "--with-db" : "--list");
     json_decref(status);
 }

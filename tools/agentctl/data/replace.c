@@ -14,18 +14,17 @@ static int place_job(const struct context *context, const char *name, const char
                      struct submission *to, struct err *err)
 {
     json_t *status = client_get(context, "/v1/status", err), *states;
-    const char *node = member_string(json_object_get(status, "self"), "name");
-    const json_t *workload;
-    struct err ignored; /* that node then counts as one with Covey 0.7 */
+    const char *node = answer_read_self(status).name;
+    struct answer_workload workload;
 
     if (status == NULL)
         return err->code;
     snprintf(to->app, sizeof to->app, "%.*s", (int)strcspn(name, "."), name);
-    workload = member_find(json_object_get(status, "apps"), "name", to->app);
-    if (workload != NULL)
-        snprintf(to->app, sizeof to->app, "%s", member_string(workload, "app"));
-    (void)points_ask(context, "state", to->app, json_object(), &states, &ignored);
-    if (wanted != NULL && member_true(json_object_get(states, wanted), "takesFolders"))
+    workload = answer_find_workload(status, to->app);
+    if (workload.json != NULL)
+        snprintf(to->app, sizeof to->app, "%s", workload.app);
+    states = points_ask_states(context, to->app, NULL);
+    if (wanted != NULL && answer_find_state(states, wanted).takes_folders)
         node = wanted;
     snprintf(to->node, sizeof to->node, "%s", node);
     json_decref(states);
@@ -51,9 +50,9 @@ static int submit(const struct context *context, const struct submission *to,
     int rc;
 
     aside.json = true;
-    rc = points_run_job(&aside, to->app, job_order_encode(order, to->node), &result, err);
+    rc = points_run_job(&aside, to->app, to->node, job_order_encode(order), &result, err);
     if (operation != NULL)
-        *operation = json_incref(json_object_get(result, "operation"));
+        *operation = json_incref(answer_read_result(result).operation);
     json_decref(result);
     return rc;
 }
@@ -96,17 +95,15 @@ void data_note_left_folder(const struct context *context, const struct left_fold
     struct context silent = *context;
     char instance[INSTANCE_MAX];
     struct submission to;
-    json_t *result = NULL;
     struct err ignored;
 
     silent.quiet = true;
     snprintf(instance, sizeof instance, "%s%s", left->name,
              strchr(left->name, '.') == NULL ? ".0" : "");
     if (place_job(context, instance, left->node, &to, &ignored) == ERR_NONE)
-        (void)points_run_job(&silent, to.app,
-                             json_pack("{s:s, s:s, s:s, s:s*, s:s, s:s}", "type", "keep", "node",
-                                       to.node, "left", instance, "leftOn", left->left_on, "by",
-                                       left->by, "of", left->of),
-                             &result, &ignored);
-    json_decref(result);
+        (void)points_run_job(&silent, to.app, to.node,
+                             json_pack("{s:s, s:s, s:s*, s:s, s:s}", "type", "keep", "left",
+                                       instance, "leftOn", left->left_on, "by", left->by, "of",
+                                       left->of),
+                             NULL, &ignored);
 }

@@ -4,24 +4,13 @@
 
 #define POLL_MS 1000
 
-/* Pending while another member runs a commit, and this one none yet. */
 static enum wait_state check_first_commit(struct wait *wait, struct err *err)
 {
     json_t *status = client_get(wait->context, "/v1/status", NULL);
-    bool has_own = false, has_any = false;
-    const json_t *node;
-    size_t i;
+    bool is_lacking = answer_lacks_first_commit(status);
 
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        bool has_commit = member_string(json_object_get(node, "commit"), "commit")[0] != '\0';
-
-        if (member_true(node, "self"))
-            has_own = has_commit || member_is(node, "role", "witness");
-        has_any = has_any || has_commit;
-    }
     json_decref(status);
-    if (has_own || !has_any)
+    if (!is_lacking)
         return WAIT_DONE;
     err_set(err, ERR_BUSY,
             "this node has not loaded the cluster's workloads yet, so nothing was changed. Run "

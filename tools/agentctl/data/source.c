@@ -4,110 +4,9 @@
 #include <string.h>
 
 #include "agent/k3s/k3s.h"
-#include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
-#include "proto/wire/points.h"
 #include "tools/agentctl/data/choose.h"
-#include "tools/agentctl/lib/agentctl.h"
-
-/* ---- what there is ---- */
-
-struct restore_source source_describe(const struct listing_entry *entry)
-{
-    bool is_folder = entry->kind == LISTING_FOLDER || entry->kind == LISTING_ASIDE;
-    /* Otherwise a restore that is typed again would bring back what it is meant to replace. */
-    bool was_replaced = member_is(entry->json, "label", POINTS_REPLACED);
-
-    return (struct restore_source){.kind = !is_folder                     ? RESTORE_FROM_BACKUP
-                                           : entry->kind == LISTING_ASIDE ? RESTORE_FROM_ASIDE
-                                                                          : RESTORE_FROM_FOLDER,
-                                   .id = entry->id,
-                                   .place = entry->node,
-                                   .folder = entry->folder,
-                                   .time = entry->time_us / RFC3339_SECOND,
-                                   .is_damaged = entry->damaged,
-                                   .has_failed =
-                                       entry->problem != NULL && entry->problem[0] != '\0',
-                                   .needs_name = is_folder || was_replaced,
-                                   .is_emptied = entry->emptied,
-                                   .origin = entry};
-}
-
-struct restore_source source_describe_snapshot(const json_t *snapshot)
-{
-    return (struct restore_source){.kind = RESTORE_FROM_SNAPSHOT,
-                                   .id = member_string(snapshot, "id"),
-                                   .time = member_time(snapshot, "time") / RFC3339_SECOND,
-                                   .origin = snapshot};
-}
-
-/* Only the agent knows until when the copy was equal to its folder. If it says that no backup has
- * newer data, the copy is as recent as any of them. */
-static void add_current(struct restore_sources *sources, const struct listing_item *item)
-{
-    bool is_lost = item->current.is_newest_data || item->state == LISTING_WAITING;
-    struct restore_source current = {.kind = RESTORE_FROM_CURRENT,
-                                     .id = LISTING_CURRENT,
-                                     .place = item->current.node,
-                                     .time = item->current.time,
-                                     .needs_name = !is_lost};
-    int64_t backed_up = item->copies != NULL ? item->copies->time_us / RFC3339_SECOND : 0;
-
-    if (item->current.is_newest_data && backed_up > current.time)
-        current.time = backed_up;
-    if (item->current.node != NULL)
-        restore_sources_add(sources, current);
-}
-
-/* The data of k3s has no claim, so its present folder is that of its newest copy. */
-static const char *find_present_folder(const struct listing_item *item)
-{
-    return k3s_is_data_name(item->name) && item->copies != NULL ? item->copies->folder
-                                                                : item->folder;
-}
-
-/* Whether @item's claim names another folder than @entry. A restore and a move keep the identity,
- * so a card that has returned, or the target of an interrupted move, has an outdated folder with
- * the same one. */
-static bool is_outdated(const struct listing_item *item, const struct listing_entry *entry)
-{
-    return item->claim.exists &&
-           (strcmp(entry->node, item->node) != 0 ||
-            (strcmp(entry->folder, item->folder) != 0 && entry->folder[0] != '\0'));
-}
-
-/* With @offers_folder, the item's folder is taken as it is, because no workload writes to it. */
-static struct restore_part add_entries(struct restore_sources *sources,
-                                       const struct listing_item *item, bool offers_folder)
-{
-    for (const struct listing_entry *entry = NULL; (entry = listing_next(item, entry)) != NULL;) {
-        struct restore_source source = source_describe(entry);
-
-        if (offers_folder && entry->kind == LISTING_FOLDER && !is_outdated(item, entry))
-            source.needs_name = false;
-        /* It was in use until its disk was unplugged, so no copy has more. */
-        if (entry->kind == LISTING_FOLDER && text_equals(entry->node, item->found_on) &&
-            strcmp(entry->folder, item->folder) == 0 && !entry->emptied)
-            source.needs_name = false;
-        restore_sources_add(sources, source);
-    }
-    if (item->standby != NULL && item->standby_size.known)
-        restore_sources_add(sources,
-                            (struct restore_source){RESTORE_FROM_STANDBY, .place = item->standby});
-    return (struct restore_part){.folder = find_present_folder(item),
-                                 .is_lost = item->state == LISTING_WAITING};
-}
-
-struct restore_part source_add_item(struct restore_sources *sources, const struct listing *list,
-                                    const struct listing_item *item)
-{
-    struct restore_part part;
-
-    add_current(sources, item); /* first, so that it counts as newer than a backup of its time */
-    part = add_entries(sources, item, false);
-    part.is_on_silent_pi = listing_lacks(list, item->node);
-    return part;
-}
+#include "tools/agentctl/data/sources.h"
 
 /* ---- the words that all commands share ---- */
 
@@ -156,14 +55,6 @@ bool source_format_warning(const struct restore_choice *choice, char text[ERR_TE
         text_join(text, ERR_TEXT_MAX, " ", "Warning: the copy %s has failed its verification: %s",
                   source->id, ((const struct listing_entry *)source->origin)->problem);
     return text[0] != '\0';
-}
-
-void source_warn(const struct restore_choice *choice)
-{
-    char text[ERR_TEXT_MAX];
-
-    if (source_format_warning(choice, text))
-        fprintf(stderr, "%s\n", harmless(text));
 }
 
 /* ---- the refusals for one instance. @prefix is what to type before an id ---- */
@@ -305,12 +196,13 @@ static int plan_item(const struct source_query *query, const struct listing_item
     char prefix[SOURCE_COMMAND_TEXT] = "";
     struct restore_plan plan;
 
-    if (takes_current)
-        add_current(&sources, item);
     if (query->live != NULL)
         restore_sources_add(&sources,
                             (struct restore_source){RESTORE_FROM_FOLDER, .origin = query->live});
-    request.parts[0] = add_entries(&sources, item, reach == REACH_FOREIGN);
+    request.parts[0] =
+        sources_add_item(&sources, item,
+                         (struct sources_scope){.has_current = takes_current,
+                                                .offers_folder = reach == REACH_FOREIGN});
     request.parts[0].id = id;
     request.parts[0].is_repeated = takes_current && item->current.is_restored &&
                                    item->state == LISTING_IN_USE &&
@@ -362,7 +254,7 @@ static const struct listing_item *find_identity(const struct listing *list, cons
 
         for (*folder = item->others; *folder != NULL; *folder = (*folder)->next)
             if ((*folder)->kind == LISTING_FOLDER && strcmp((*folder)->folder, id) == 0 &&
-                !(is_former_name && is_outdated(item, *folder)))
+                !(is_former_name && sources_is_outdated(item, *folder)))
                 return item;
         if (has_identity && copied == NULL && listing_newest_copy(item, NULL) != NULL)
             copied = item;

@@ -1,5 +1,5 @@
 /* Asks the planner (agent/data/restore/plan.h) which copy or folder of one instance a command
- * takes, and puts its refusals into words. Results are borrowed from the list. */
+ * takes, and puts its refusals into words. Pure. Results are borrowed from the list. */
 #ifndef COVEY_AGENTCTL_DATA_SOURCE_H
 #define COVEY_AGENTCTL_DATA_SOURCE_H
 
@@ -39,13 +39,6 @@ const struct listing_entry *source_find_entry(const struct listing_item *item, c
 
 /* ---- for commands that have other sources too ---- */
 
-struct restore_source source_describe(const struct listing_entry *entry);
-struct restore_source source_describe_snapshot(const json_t *snapshot);
-
-/* Adds the current copy and all entries of @item to @sources, and returns its part. */
-struct restore_part source_add_item(struct restore_sources *sources, const struct listing *list,
-                                    const struct listing_item *item);
-
 /* Writes @prefix and the name of @source, and returns @text. */
 const char *source_format_command(const char *prefix, const struct restore_source *source,
                                   char text[SOURCE_COMMAND_TEXT]);
@@ -57,6 +50,5 @@ int source_refuse_unsound(const struct restore_choice *choice, const char *name,
 
 /* Writes what the owner must know about an accepted @choice. False: there is nothing. */
 bool source_format_warning(const struct restore_choice *choice, char text[ERR_TEXT_MAX]);
-void source_warn(const struct restore_choice *choice); /* prints that to stderr */
 
 #endif

@@ -17,27 +17,14 @@ struct tour {
 
 /* ---- systems ---- */
 
-static struct debian read_system(const json_t *owner)
-{
-    const json_t *system = json_object_get(owner, "debian");
-
-    return (struct debian){(uint16_t)member_integer(system, "release"),
-                           (uint16_t)member_integer(system, "bits")};
-}
-
-static const json_t *find_member(const json_t *members, const char *node)
-{
-    return member_find(json_object_get(members, "items"), "name", node);
-}
-
 static struct debian system_of_node(const json_t *members, const char *node)
 {
-    return read_system(find_member(members, node));
+    return answer_find_member(members, node).system;
 }
 
 static struct debian system_of_data(const json_t *members, const struct listing_item *item)
 {
-    struct debian system = read_system(item->data_format);
+    struct debian system = answer_read_format(item->data_format).system;
 
     return system.release != 0 ? system : system_of_node(members, item->node);
 }
@@ -45,23 +32,18 @@ static struct debian system_of_data(const json_t *members, const struct listing_
 static bool needs_conversion(const json_t *members, const struct listing_item *item,
                              const char *node)
 {
-    return member_true(item->data_format, "converts") &&
+    return answer_read_format(item->data_format).converts &&
            debian_differs(system_of_data(members, item), system_of_node(members, node));
 }
 
 static struct debian find_newest_system(const json_t *members)
 {
     struct debian newest = {0};
-    const json_t *member;
-    size_t i;
 
-    json_array_foreach(json_object_get(members, "items"), i, member)
-    {
-        bool counts = member_is(member, "state", "alive") && !member_is(member, "role", "witness");
-
-        if (counts && (newest.release == 0 || debian_is_older(newest, read_system(member))))
-            newest = read_system(member);
-    }
+    for (struct answer_member m = {0}; answer_next_member(members, &m);)
+        if (m.is_alive && !m.is_witness &&
+            (newest.release == 0 || debian_is_older(newest, m.system)))
+            newest = m.system;
     return newest;
 }
 
@@ -90,8 +72,7 @@ static const char *find_node(const json_t *members, const struct listing_item *i
 static bool is_ready(const struct context *context, const struct listing_item *item)
 {
     json_t *apps = client_get(context, "/v1/apps", NULL);
-    const json_t *app = member_find(json_object_get(apps, "items"), "name", item->workload);
-    bool ready = member_integer(app, "ready") > 0;
+    bool ready = answer_find_workload(apps, item->workload).has_ready;
 
     json_decref(apps);
     return ready;
@@ -299,7 +280,7 @@ static int run_tour(const struct context *context, const char *only, const char 
         rc = err.code;
     if (rc == ERR_NONE)
         rc = client_request(context, "GET", "/v1/members", NULL, &tour.members, NULL, &err);
-    if (rc == ERR_NONE && node != NULL && find_member(tour.members, node) == NULL)
+    if (rc == ERR_NONE && node != NULL && answer_find_member(tour.members, node).json == NULL)
         rc = err_set(&err, ERR_NOTFOUND, "there is no node %.64s. See agentctl members", node);
     if (rc == ERR_NONE && node != NULL && !converts)
         rc = check_all_can_move(&tour, &list, &err);
@@ -352,7 +333,8 @@ bool data_refuse_as_upgrade(const struct context *context, const struct listing_
 bool data_refuse_other_system(const struct context *context, const struct listing_item *item,
                               const struct listing_entry *source, const char *node, struct err *err)
 {
-    bool may_refuse = member_true(item->data_format, "converts") && source->kind == LISTING_ASIDE;
+    bool may_refuse =
+        answer_read_format(item->data_format).converts && source->kind == LISTING_ASIDE;
     json_t *members = may_refuse ? client_get(context, "/v1/members", NULL) : NULL;
     struct debian written = system_of_node(members, source->node);
     struct debian own = system_of_node(members, node);
@@ -372,30 +354,22 @@ bool data_refuse_other_system(const struct context *context, const struct listin
 void data_warn_of_system(const struct context *context)
 {
     json_t *members = client_get(context, "/v1/members", NULL);
-    const json_t *member, *self = NULL, *other = NULL;
+    struct answer_member self = {0}, other = {0};
     char own_text[DEBIAN_TEXT], other_text[DEBIAN_TEXT];
-    size_t i;
 
-    json_array_foreach(json_object_get(members, "items"), i, member)
-    {
-        if (member_true(member, "self") && !member_is(member, "role", "witness"))
-            self = member;
-    }
-    json_array_foreach(json_object_get(members, "items"), i, member)
-    {
-        if (other == NULL && !member_is(member, "role", "witness") &&
-            debian_differs(read_system(self), read_system(member)))
-            other = member;
-    }
-    if (other != NULL) {
-        struct debian own = read_system(self), theirs = read_system(other);
-
+    for (struct answer_member m = {0}; answer_next_member(members, &m);)
+        if (m.is_self && !m.is_witness)
+            self = m;
+    for (struct answer_member m = {0}; other.json == NULL && answer_next_member(members, &m);)
+        if (!m.is_witness && debian_differs(self.system, m.system))
+            other = m;
+    if (other.json != NULL) {
         fprintf(stderr,
                 "Note: %s has %s, and %s has %s. Apps run on both, and backups go on. But a "
                 "database may not open its files on the other system, and a pair then has no "
                 "standby. For the next step, run: agentctl status\n",
-                member_string(self, "name"), debian_describe(own, theirs, own_text),
-                member_string(other, "name"), debian_describe(theirs, own, other_text));
+                self.name, debian_describe(self.system, other.system, own_text), other.name,
+                debian_describe(other.system, self.system, other_text));
     }
     json_decref(members);
 }

@@ -65,7 +65,7 @@ int data_k3s(const struct context *context, const struct listing *list, const ch
         return err->code;
     if (restore && source_choose_own(&query, &choice, err) != ERR_NONE)
         return err->code;
-    source_warn(&choice);
+    data_warn_of_choice(&choice);
     entry = choice.source.origin;
     /* A new card has the name of the one that the copy came from. */
     snprintf(node, sizeof node, "%s",

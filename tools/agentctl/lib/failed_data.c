@@ -53,7 +53,7 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
                 prefix, first->node, suggest_program(), name, first->id);
 }
 
-/* The labels of the stored restore points of @app (points/timeline.h), the newest first. */
+/* The labels of the stored restore points of @app (data/label.h), the newest first. */
 static json_t *fetch_labels(const struct context *context, const char *app)
 {
     struct listing_item stored;
@@ -62,7 +62,7 @@ static json_t *fetch_labels(const struct context *context, const char *app)
 
     (void)stored_points_fetch(context, app, &list, &stored, NULL);
     for (const struct listing_entry *c = stored.copies; c != NULL; c = c->next)
-        json_array_append_new(labels, stored_point_label(c));
+        json_array_append_new(labels, json_loads(c->label, 0, NULL));
     listing_free(&list);
     return labels;
 }

@@ -1,4 +1,4 @@
-/* The copies that hold an app's restore points. points/timeline.h describes their labels. */
+/* The copies that hold an app's restore points. data/label.h describes their labels. */
 #ifndef COVEY_AGENTCTL_LIB_STORED_POINTS_H
 #define COVEY_AGENTCTL_LIB_STORED_POINTS_H
 
@@ -22,12 +22,6 @@ static inline int stored_points_fetch(const struct context *context, const char 
     if (stored->json == NULL)
         stored->name = "";
     return rc;
-}
-
-/* The caller releases it. NULL: it has none. */
-static inline json_t *stored_point_label(const struct listing_entry *copy)
-{
-    return json_loads(member_string(copy->json, "label"), 0, NULL);
 }
 
 #endif

@@ -351,7 +351,7 @@ static void print_status(const struct context *context, const json_t *document)
     disk_view_print_table(context, json_object_get(document, "disks"));
     print_apps(context, json_object_get(document, "apps"));
     app_revisions_print(context, document);
-    data_print_pairs(context, json_object_get(document, "pairs"));
+    data_print_pairs(context, document, NULL);
     print_current_copies(json_object_get(document, "data"));
     print_k3s(context, json_object_get(document, "k3s"));
     print_tunnels(json_object_get(document, "apps"));
@@ -373,7 +373,7 @@ static void print_app(const struct context *context, const json_t *app, const js
     app_table_print(context, workloads);
     print_apps(context, workloads);
     app_revisions_print(context, app);
-    data_print_pairs(context, json_object_get(app, "pairs"));
+    data_print_pairs(context, app, NULL);
     disk_view_print_app(document, workloads);
     print_current_copies(json_object_get(app, "data"));
     print_tunnels(workloads);

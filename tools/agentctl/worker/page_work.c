@@ -1,9 +1,9 @@
 /* The job that lists an app's releases and restore points for its view on the status page.
  * struct page_app in agent/daemon/web/page.h describes the lines of its output, a JSON array. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/apps/change/releases.h"
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/limited_key.h"
@@ -19,36 +19,33 @@ static void add_line(json_t *lines, const char *list, json_t *line)
 }
 
 /* A rollback brings back code and keeps the settings, so the same code would change nothing. */
-static bool can_return_to(const struct timeline *timeline, const json_t *release)
+static bool can_return_to(const struct timeline *timeline, const struct answer_release *release)
 {
-    const json_t *running = timeline_flagged_release(timeline, "running");
+    const struct answer_release *running = answer_find_running(&timeline->releases);
 
-    return member_is(release, "result", "ready") && !member_is(release, "code", "") &&
-           !member_is(release, "code", member_string(running, "code"));
+    return release->outcome == ANSWER_RELEASE_READY && release->code[0] != '\0' &&
+           (running == NULL || strcmp(release->code, running->code) != 0);
 }
 
-static void add_release(json_t *lines, const struct timeline *timeline, const json_t *release)
+static void add_release(json_t *lines, const struct timeline *timeline,
+                        const struct answer_release *release)
 {
     static const char *const members[] = {"commit", "time",    "subject", "result",
                                           "reason", "running", NULL};
-    const json_t *push = releases_find_push(timeline->releases, release);
-    json_t *line = json_pack("{s:s, s:b}", "source", member_string(push, "sourceCommit"),
-                             "canReturn", can_return_to(timeline, release));
+    json_t *line = json_pack("{s:s, s:b}", "source", release->source, "canReturn",
+                             can_return_to(timeline, release));
 
     for (const char *const *name = members; *name != NULL; name++)
-        json_object_set(line, *name, json_object_get(release, *name));
+        json_object_set(line, *name, json_object_get(release->json, *name));
     add_line(lines, "releases", line);
 }
 
 /* Many failed pushes must not hide the release that runs. */
 static void add_releases(json_t *lines, const struct timeline *timeline)
 {
-    for (size_t i = 0; i < json_array_size(timeline->releases); i++) {
-        const json_t *release = json_array_get(timeline->releases, i);
-
-        if (i < RELEASES_SHOWN || member_true(release, "running"))
-            add_release(lines, timeline, release);
-    }
+    for (size_t i = 0; i < timeline->releases.count; i++)
+        if (i < RELEASES_SHOWN || timeline->releases.items[i].is_running)
+            add_release(lines, timeline, &timeline->releases.items[i]);
 }
 
 static bool lacks_part(const struct timeline *timeline, const struct point *point)
@@ -100,7 +97,7 @@ int page_work(const struct context *context, const char *id, json_t *order)
     lines = json_array();
     rc = survey_read(context, app, &survey, &err);
     add_releases(lines, &survey.timeline);
-    if (rc != ERR_NONE && survey.timeline.releases == NULL)
+    if (rc != ERR_NONE && survey.timeline.releases.json == NULL)
         add_line(lines, "releases", json_pack("{s:s}", "problem", err.text));
     if (rc != ERR_NONE)
         add_line(lines, "points", json_pack("{s:s}", "problem", err.text));

@@ -95,9 +95,9 @@ static void describe_ports(const struct image_report *report, const struct desir
 static const struct point *find_point_before(const struct timeline *timeline, int64_t began_ms)
 {
     for (size_t i = 0; i < timeline->count && timeline->points[i].time >= began_ms / 1000; i++) {
-        const json_t *release = timeline_release(timeline, &timeline->points[i]);
+        const struct answer_release *release = timeline_release(timeline, &timeline->points[i]);
 
-        if (release != NULL && release != json_array_get(timeline->releases, 0))
+        if (release != NULL && release != timeline->releases.items)
             return &timeline->points[i];
     }
     return NULL;

@@ -107,7 +107,7 @@ static int find_on_pis(struct search *search, const char *name, struct err *err)
     for (const struct listing_entry *entry = NULL;
          search->item != NULL && (entry = listing_next(search->item, entry)) != NULL;)
         if (entry->file != NULL)
-            add_version(search, source_describe(entry), json_copy(entry->file));
+            add_version(search, sources_describe_entry(entry), json_copy(entry->file));
     return rc;
 }
 
@@ -122,7 +122,7 @@ static void add_match(void *context, const json_t *found)
 
     snprintf(id, sizeof id, "%.8s", member_string(found, "snapshot"));
     snapshot = snapshot_find(search->snapshots, id, search->offsite.host, NULL);
-    source = source_describe_snapshot(snapshot);
+    source = sources_describe_snapshot(snapshot);
     source.place = OUTSIDE;
     source.is_damaged = member_true(snapshot, "damaged");
     json_array_foreach(json_object_get(found, "matches"), i, match)
@@ -424,7 +424,7 @@ static int get_version(const struct search *search, const char *id, struct err *
 
     if (choice.refusal != RESTORE_ACCEPTED)
         return refuse_version(search, id, &choice, err);
-    source_warn(&choice);
+    data_warn_of_choice(&choice);
     rc = choose_target(search, target, err);
     if (rc == ERR_NONE)
         rc = os_copies_lock(search->offsite.state_dir, "fetched", NULL, NULL, folder, &lock, err);

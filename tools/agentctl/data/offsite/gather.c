@@ -171,14 +171,12 @@ static bool make_copies(const struct offsite *offsite, const struct listing *lis
 
     for (size_t i = 0; i < list->count; i++) {
         const struct listing_item *item = &list->items[i];
-        json_t *operation = NULL;
 
         if (!is_wanted(item) || !wants_new_copy(offsite, item) || item->empty || item->off)
             continue;
         made = true;
-        if (data_back_up(offsite->context, item, &operation, &err) != ERR_NONE)
+        if (data_back_up(offsite->context, item, NULL, &err) != ERR_NONE)
             gather_note_missing(gathering, &err);
-        json_decref(operation);
     }
     return made;
 }

@@ -216,7 +216,7 @@ static void add_snapshots(const struct offsite *offsite, const json_t *snapshots
     (void)offsite_load(offsite, OFFSITE_INDEX, &index, NULL);
     json_array_foreach(snapshots, i, snapshot)
     {
-        struct restore_source source = source_describe_snapshot(snapshot);
+        struct restore_source source = sources_describe_snapshot(snapshot);
 
         source.needs_name = has_own ? !member_is(snapshot, "cluster", offsite->host)
                                     : member_find(index, "id", source.id) == NULL;
@@ -267,15 +267,17 @@ static int restore_chosen(const struct offsite *offsite, const struct listing *l
                           struct err *err)
 {
     bool is_k3s = k3s_is_data_name(item->name);
+    const struct sources_scope scope = {.has_current = true};
     struct restore_sources sources = {0};
     struct restore_request request = {.sources = &sources,
-                                      .parts = {source_add_item(&sources, list, item)},
+                                      .parts = {sources_add_item(&sources, item, scope)},
                                       .part_count = 1,
                                       .wants_snapshot = true,
                                       .only_if_lost = !is_k3s && !(is_named && offsite->snapshot)};
     struct restore_plan plan;
 
     request.parts[0].id = offsite->snapshot;
+    request.parts[0].is_on_silent_pi = listing_lacks(list, item->node);
     add_snapshots(offsite, snapshots, item->name, &sources);
     restore_plan_make(&request, &plan);
     restore_sources_free(&sources);

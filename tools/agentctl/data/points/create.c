@@ -5,14 +5,14 @@ int points_create(const struct context *context, const char *app)
 {
     struct err err;
     json_t *status = client_get(context, "/v1/status", &err), *result = NULL;
-    const char *self = member_string(json_object_get(status, "self"), "name");
+    const char *self = answer_read_self(status).name;
     int rc = status != NULL ? ERR_NONE : err.code;
 
     if (rc == ERR_NONE)
-        rc = points_run_job(context, app, json_pack("{s:s, s:s}", "type", "create", "node", self),
-                            &result, &err);
+        rc =
+            points_run_job(context, app, self, json_pack("{s:s}", "type", "create"), &result, &err);
     if (rc == ERR_NONE && context->json)
-        print_member(context, "RestorePoint", "id", member_string(result, "id"));
+        print_member(context, "RestorePoint", "id", answer_read_result(result).point);
     json_decref(result);
     json_decref(status);
     return rc == ERR_NONE ? 0 : fail(&err);

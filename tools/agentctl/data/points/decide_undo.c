@@ -14,36 +14,33 @@ static bool may_have_replaced(const struct timeline *timeline, const struct poin
 {
     const struct part *part = timeline_find_part(timeline, label->part);
 
-    if (label->is_settled || part == NULL)
-        return label->is_settled;
+    if (label_is_settled(label) || part == NULL)
+        return label_is_settled(label);
     return !part_is_folder(part) || label_find_aside(label, &part->item) != NULL;
 }
 
-/* The label of the newest replacement before the point @before, or with NULL of all. With
- * @database, only those of that part count. A Pi that was off may have a label that is not settled,
- * so this reads all copies. The caller releases the result. */
-static struct point_label find_last(const struct timeline *timeline, const char *database,
-                                    const char *before)
+/* Sets @last to the label of the newest replacement before the point @before, or with NULL of all.
+ * With @database, only those of that part count. A Pi that was off may have a label that is not
+ * settled, so this reads all copies. False: there is none. */
+static bool find_last(const struct timeline *timeline, const char *database, const char *before,
+                      struct point_label *last)
 {
-    struct point_label last = {0};
+    struct point_label label;
 
+    memset(last, 0, sizeof *last);
     for (const struct listing_entry *copy = timeline->stored.copies; copy; copy = copy->next) {
-        struct point_label label = label_read(copy);
-        bool has_part = database == NULL || text_equals(label.part, database) ||
-                        label_has_dump(&label, database);
+        bool is_of_restore = label_read(copy, &label) && label.reason == POINT_RESTORE;
+        bool has_part = database == NULL || strcmp(label.part, database) == 0 ||
+                        label_find_part(&label, database)->dumped != 0;
         bool is_wanted =
-            label.is_of_restore && has_part && (before == NULL || strcmp(label.id, before) < 0);
-        int order = is_wanted && last.id != NULL ? strcmp(label.id, last.id) : 1; /* by time */
-        bool is_better = order > 0 || (order == 0 && label.is_settled);
+            is_of_restore && has_part && (before == NULL || strcmp(label.id, before) < 0);
+        int order = strcmp(label.id, last->id); /* by time */
+        bool is_better = order > 0 || (order == 0 && label_is_settled(&label));
 
-        if (is_wanted && is_better && may_have_replaced(timeline, &label)) {
-            json_decref(last.json);
-            last = label;
-        } else {
-            json_decref(label.json);
-        }
+        if (is_wanted && is_better && may_have_replaced(timeline, &label))
+            *last = label;
     }
-    return last;
+    return last->id[0] != '\0';
 }
 
 /* Whether the last replacement of @database before the point @before, which may be NULL, was
@@ -51,11 +48,9 @@ static struct point_label find_last(const struct timeline *timeline, const char 
 static bool was_last_replaced(const struct timeline *timeline, const char *database,
                               const char *before, bool by_job)
 {
-    struct point_label last = find_last(timeline, database, before);
-    bool is_so = last.json != NULL && (last.part == NULL) == by_job;
+    struct point_label last;
 
-    json_decref(last.json);
-    return is_so;
+    return find_last(timeline, database, before, &last) && (last.part[0] == '\0') == by_job;
 }
 
 /* The database with the last import that is later than the command of @label. Covey 0.6 stored no
@@ -88,9 +83,11 @@ static const struct listing_entry *find_later_folder(const struct timeline *time
     for (size_t i = 0; i < timeline->part_count && part_is_folder(&timeline->parts[i]); i++) {
         const struct part *part = &timeline->parts[i];
         const struct listing_entry *own = label_find_aside(label, &part->item);
+        const struct label_files *files = &label_find_part(label, part->name)->files;
 
         for (const struct listing_entry *e = part->item.others; e != NULL; e = e->next) {
-            bool is_own = e == own || label_has_files(label, part->name, e->id);
+            bool is_own =
+                e == own || strcmp(files->id, e->id) == 0 || strcmp(files->empty_aside, e->id) == 0;
             bool is_later = e->kind == LISTING_ASIDE ? e->time_us / RFC3339_SECOND > time && !is_own
                                                      : counts_left && !e->emptied;
 
@@ -108,9 +105,12 @@ static bool is_superseded(const struct timeline *timeline, const struct undo_cho
 {
     if (!choice->label.has_epochs)
         return find_later_folder(timeline, &choice->label, choice->time, false) != NULL;
-    for (const struct part *p = timeline->parts; p < timeline->parts + timeline->part_count; p++)
-        if (part_is_folder(p) && label_has_other_epoch(&choice->label, &p->item))
+    for (const struct part *p = timeline->parts; p < timeline->parts + timeline->part_count; p++) {
+        const struct label_part *then = label_find_part(&choice->label, p->name);
+
+        if (then->has_epoch && then->epoch != p->item.claim.epoch)
             return true;
+    }
     return false;
 }
 
@@ -120,24 +120,25 @@ static bool is_kept_by_server(const struct timeline *timeline, const struct undo
 {
     const struct point_label *label = &choice->label;
 
-    return label->json == NULL || label->is_settled ||
+    return label->id[0] == '\0' || label_is_settled(label) ||
            !was_last_replaced(timeline, choice->database->name, label->id, true);
 }
 
 struct undo_choice undo_decide(const struct timeline *timeline)
 {
-    struct undo_choice choice = {.label = find_last(timeline, NULL, NULL)};
-    const struct part *part = timeline_find_part(timeline, choice.label.part);
+    struct undo_choice choice = {0};
+    const struct part *part;
 
+    (void)find_last(timeline, NULL, NULL, &choice.label);
+    part = timeline_find_part(timeline, choice.label.part);
     choice.database = find_later_import(timeline, &choice.label);
     if (choice.database != NULL) {
-        json_decref(choice.label.json);
-        choice.label = (struct point_label){0};
-        choice.what = "db import";
+        memset(&choice.label, 0, sizeof choice.label);
+        (void)LABEL_COPY(choice.what, "db import");
         choice.time = choice.database->imported;
     } else {
         choice.database = part != NULL && !part_is_folder(part) ? part : NULL;
-        choice.what = choice.label.by != NULL ? choice.label.by : "restore";
+        (void)LABEL_COPY(choice.what, choice.label.by[0] != '\0' ? choice.label.by : "restore");
         choice.time = choice.label.time;
     }
     choice.later = find_later_folder(timeline, &choice.label, choice.time, true);
@@ -149,7 +150,7 @@ struct undo_choice undo_decide(const struct timeline *timeline)
         choice.kind = UNDO_EXCHANGE;
     else
         choice.kind = UNDO_POINT;
-    assert(choice.kind != UNDO_POINT || choice.label.id != NULL);
-    assert(choice.kind != UNDO_SUPERSEDED || choice.label.id != NULL || choice.later != NULL);
+    assert(choice.kind != UNDO_POINT || choice.label.id[0] != '\0');
+    assert(choice.kind != UNDO_SUPERSEDED || choice.label.id[0] != '\0' || choice.later != NULL);
     return choice;
 }

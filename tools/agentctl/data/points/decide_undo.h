@@ -3,7 +3,7 @@
 #ifndef COVEY_AGENTCTL_POINTS_DECIDE_UNDO_H
 #define COVEY_AGENTCTL_POINTS_DECIDE_UNDO_H
 
-#include "tools/agentctl/data/points/label.h"
+#include "tools/agentctl/data/label.h"
 #include "tools/agentctl/data/points/timeline.h"
 
 enum undo_kind {
@@ -15,8 +15,8 @@ enum undo_kind {
 
 struct undo_choice {
     enum undo_kind kind;
-    struct point_label label; /* the caller releases its .json. An import may have none */
-    const char *what;         /* such as "restore" or "db import" */
+    struct point_label label; /* an import may have none */
+    char what[LABEL_ID_TEXT]; /* such as "restore" or "db import" */
     int64_t time;
     const struct part *database;
     /* Of the folders that have gone out of use after the label, the one that was changed last. */

@@ -4,11 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/lib/stored_points.h"
 
 #define ROWS_MAX 5 /* for each reason, without --all */
 #define FIXED_COLUMNS 5
@@ -16,40 +14,42 @@
 #define DAY_LEN (sizeof "2026-01-31 " - 1)
 #define PLACES_TEXT 128
 
-const char *points_describe_reason(const char *reason)
+const char *points_describe_reason(enum point_reason reason)
 {
-    static const char *const words[][2] = {
-        {"first", "as the first"},         {"create", "on request"},
-        {"push", "before a release step"}, {"restore", "before a restore"},
-        {"copy", "with a copy"},           {"dump", "with a dump"},
-        {POINT_OFFSITE, "as a snapshot"}};
+    static const char *const words[] = {
+        [POINT_OTHER] = "by a newer Covey",   [POINT_FIRST] = "as the first",
+        [POINT_CREATE] = "on request",        [POINT_PUSH] = "before a release step",
+        [POINT_RESTORE] = "before a restore", [POINT_OFFSITE] = "as a snapshot",
+        [POINT_COPY] = "with a copy",         [POINT_DUMP] = "with a dump"};
 
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-        if (strcmp(words[i][0], reason) == 0)
-            return words[i][1];
-    return reason;
+    return words[reason];
 }
 
 static json_t *list_places(const struct timeline *timeline, const struct point *point)
 {
     json_t *places = json_array();
+    struct point_label label;
 
-    for (const struct listing_entry *copy = timeline->stored.copies; copy; copy = copy->next) {
-        json_t *label = stored_point_label(copy);
-
-        if (member_is(label, "id", point->id) && !copy->damaged)
-            json_array_insert_new(places, 0, json_string(copy->node));
-        json_decref(label);
-    }
     if (point->label == NULL && point->copy != NULL)
         json_array_append_new(places, json_string(point->copy->node));
-    if (member_find(timeline->snapshots, "id", point->id) != NULL)
-        json_array_append_new(places, json_string("off-site"));
+    for (const struct listing_entry *copy = timeline->stored.copies; copy; copy = copy->next)
+        if (point->label != NULL && !copy->damaged && label_read(copy, &label) &&
+            strcmp(label.id, point->id) == 0)
+            json_array_insert_new(places, 0, json_string(copy->node));
+    for (size_t i = 0; i < json_array_size(timeline->snapshots); i++)
+        if (strcmp(answer_read_snapshot(json_array_get(timeline->snapshots, i)).id, point->id) == 0)
+            json_array_append_new(places, json_string("off-site"));
     return places;
+}
+
+static bool has_source(const struct restore_choice *choice)
+{
+    return choice->refusal == RESTORE_ACCEPTED && choice->source.kind != RESTORE_FROM_NOTHING;
 }
 
 json_t *points_describe(const struct timeline *timeline, const struct point *point)
 {
+    const struct answer_release *release = timeline_release(timeline, point);
     json_t *parts = json_object();
     struct restore_plan plan;
 
@@ -57,56 +57,57 @@ json_t *points_describe(const struct timeline *timeline, const struct point *poi
     for (size_t i = 0; i < timeline->part_count; i++) {
         const struct restore_choice *choice = &plan.choices[i];
 
-        if (choice->refusal == RESTORE_ACCEPTED && choice->source.kind != RESTORE_FROM_NOTHING)
+        if (has_source(choice))
             json_object_set_new(parts, timeline->parts[i].name,
                                 json_pack("{s:o, s:b}", "time",
                                           listing_time(choice->moment_ms / 1000), "empty",
                                           choice->source.kind == RESTORE_FROM_EMPTY));
     }
-    return json_pack("{s:s, s:o, s:s, s:s, s:o, s:O*, s:o}", "id", point->id, "time",
-                     listing_time(point->time), "reason", point->reason, "release",
-                     member_string(timeline_release(timeline, point), "commit"), "parts", parts,
-                     "file", json_object_get(point->label, "file"), "on",
-                     list_places(timeline, point));
+    return json_pack("{s:s, s:o, s:s, s:s, s:o, s:s*, s:o}", "id", point->id, "time",
+                     listing_time(point->time), "reason", point_reason_names[point->reason],
+                     "release", release != NULL ? release->commit : "", "parts", parts, "file",
+                     point_find_file(point), "on", list_places(timeline, point));
 }
 
 /* ---- the table ---- */
 
-static const char *format_part(const json_t *point, const char *name, char text[POINT_TIME_TEXT])
+static const char *format_part(const struct point *point, const struct restore_choice *choice,
+                               char text[POINT_TIME_TEXT])
 {
-    const json_t *part = json_object_get(json_object_get(point, "parts"), name);
-    int64_t time = member_time(part, "time") / RFC3339_SECOND;
     char day[POINT_TIME_TEXT];
 
-    if (part == NULL)
+    if (!has_source(choice))
         return "-";
-    if (member_true(part, "empty"))
+    if (choice->source.kind == RESTORE_FROM_EMPTY)
         return "none";
-    if (json_object_get(point, "file") != NULL)
+    if (point_find_file(point) != NULL)
         return "one file";
-    point_time_format(member_time(point, "time") / RFC3339_SECOND, day);
-    point_time_format(time, text);
+    point_time_format(point->time, day);
+    point_time_format(choice->moment_ms / 1000, text);
     text[strlen("2026-01-31 16:55")] = '\0';
     return strncmp(text, day, DAY_LEN) == 0 ? text + DAY_LEN : text;
 }
 
-static void add_row(struct table *table, const json_t *point, const struct part *parts,
-                    size_t count)
+/* It has a column for each part from @first on. */
+static void add_row(struct table *table, const struct timeline *timeline, const struct point *point,
+                    size_t first)
 {
-    const json_t *nodes = json_object_get(point, "on");
-    const char *release = member_string(point, "release");
+    const struct answer_release *release = timeline_release(timeline, point);
+    json_t *nodes = list_places(timeline, point);
     char text[POINT_TIME_TEXT], places[PLACES_TEXT] = "";
+    struct restore_plan plan;
 
-    table_cell(table, TABLE_PLAIN, "%s", member_string(point, "id"));
-    table_cell(table, TABLE_PLAIN, "%s",
-               point_time_format(member_time(point, "time") / RFC3339_SECOND, text));
-    for (size_t i = 0; i < count; i++)
-        table_cell(table, TABLE_PLAIN, "%s", format_part(point, parts[i].name, text));
-    table_cell(table, TABLE_PLAIN, "%.10s", release[0] != '\0' ? release : "-");
+    timeline_describe(timeline, point, &plan);
+    table_cell(table, TABLE_PLAIN, "%s", point->id);
+    table_cell(table, TABLE_PLAIN, "%s", point_time_format(point->time, text));
+    for (size_t i = first; i < timeline->part_count; i++)
+        table_cell(table, TABLE_PLAIN, "%s", format_part(point, &plan.choices[i], text));
+    table_cell(table, TABLE_PLAIN, "%.10s", release != NULL ? release->commit : "-");
     for (size_t i = 0; i < json_array_size(nodes); i++)
         text_join(places, sizeof places, ",", "%s", json_string_value(json_array_get(nodes, i)));
     table_cell(table, TABLE_PLAIN, "%s", places);
-    table_cell(table, TABLE_PLAIN, "%s", points_describe_reason(member_string(point, "reason")));
+    table_cell(table, TABLE_PLAIN, "%s", points_describe_reason(point->reason));
+    json_decref(nodes);
 }
 
 /* The hourly copies must not hide the point before yesterday's migration. */
@@ -115,13 +116,13 @@ size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index)
     size_t count = 0;
 
     for (size_t i = 0; i < index; i++)
-        count += strcmp(timeline->points[i].reason, timeline->points[index].reason) == 0;
+        count += timeline->points[i].reason == timeline->points[index].reason;
     return count;
 }
 
 /* Of too many parts, the first folders have no column. */
 static void print_table(const struct context *context, const struct timeline *timeline,
-                        const json_t *points, bool shows_all)
+                        bool shows_all)
 {
     size_t count =
         timeline->part_count < PART_COLUMNS_MAX ? timeline->part_count : PART_COLUMNS_MAX;
@@ -143,9 +144,9 @@ static void print_table(const struct context *context, const struct timeline *ti
     columns[used++] = "ON";
     columns[used] = "MADE";
     table = table_new(context, columns);
-    for (size_t i = 0; i < json_array_size(points); i++) {
+    for (size_t i = 0; i < timeline->count; i++) {
         if (shows_all || points_count_newer_of_kind(timeline, i) < ROWS_MAX)
-            add_row(table, json_array_get(points, i), parts, count);
+            add_row(table, timeline, &timeline->points[i], timeline->part_count - count);
         else
             hidden++;
     }
@@ -194,19 +195,15 @@ static void print_other_folders(const char *app, const struct part *part)
 
 static void print_restore(const struct context *context, const char *app)
 {
-    json_t *states, *state;
+    json_t *states = points_ask_states(context, app, NULL); /* the status has the restore too */
     bool is_held = false;
-    const char *node;
-    struct err ignored; /* the status has the restore too */
 
-    (void)points_ask(context, "state", app, json_object(), &states, &ignored);
-    json_object_foreach(states, node, state)
-    {
-        if (member_is(state, "hold", ""))
+    for (struct answer_state state = {0}; answer_next_state(states, &state);) {
+        if (state.hold[0] == '\0')
             continue;
         is_held = true;
-        if (!member_is(state, "lastError", ""))
-            print_paragraph("The last attempt on %s: %s", node, member_string(state, "lastError"));
+        if (state.last_error[0] != '\0')
+            print_paragraph("The last attempt on %s: %s", state.node, state.last_error);
     }
     if (is_held)
         print_paragraph(
@@ -216,40 +213,29 @@ static void print_restore(const struct context *context, const char *app)
     json_decref(states);
 }
 
-static json_t *describe_all(const struct timeline *timeline)
-{
-    json_t *points = json_array();
-
-    for (size_t i = 0; i < timeline->count; i++)
-        json_array_append_new(points, points_describe(timeline, &timeline->points[i]));
-    return points;
-}
-
 struct listed { /* an app, and its former name unless that has no .app */
     struct survey own, former;
     bool shows_all;
 };
 
-static void print_former(const struct context *context, const struct listed *listed,
-                         const json_t *points)
+static void print_former(const struct context *context, const struct listed *listed)
 {
     const struct timeline *timeline = &listed->former.timeline;
 
     printf("\nFrom before it was renamed, as %s. These leave the code as it is:\n",
            listed->former.app);
-    print_table(context, timeline, points, listed->shows_all);
+    print_table(context, timeline, listed->shows_all);
     for (size_t i = 0; i < timeline->part_count; i++)
         print_spans(timeline, &timeline->parts[i], listed->own.timeline.renamed);
 }
 
-static void print_text(const struct context *context, const struct listed *listed,
-                       const json_t *points, const json_t *earlier)
+static void print_text(const struct context *context, const struct listed *listed)
 {
     const struct timeline *timeline = &listed->own.timeline;
     const char *app = listed->own.app;
 
     if (timeline->count > 0)
-        print_table(context, timeline, points, listed->shows_all);
+        print_table(context, timeline, listed->shows_all);
     else
         printf("%s has no restore point yet. To make one: agentctl data backup %s --with-db\n", app,
                app);
@@ -257,32 +243,39 @@ static void print_text(const struct context *context, const struct listed *liste
         print_spans(timeline, &timeline->parts[i], INT64_MAX);
         print_other_folders(app, &timeline->parts[i]);
     }
-    if (json_array_size(earlier) > 0)
-        print_former(context, listed, earlier);
+    if (listed->former.timeline.count > 0)
+        print_former(context, listed);
     print_restore(context, app);
+}
+
+static json_t *describe_all(const struct listed *listed)
+{
+    const struct timeline *own = &listed->own.timeline, *former = &listed->former.timeline;
+    json_t *points = json_array();
+
+    for (size_t i = 0; i < own->count; i++)
+        json_array_append_new(points, points_describe(own, &own->points[i]));
+    for (size_t i = 0; i < former->count; i++) {
+        json_t *point = points_describe(former, &former->points[i]);
+
+        json_object_set_new(point, "formerName", json_string(listed->former.app));
+        json_array_append_new(points, point);
+    }
+    return json_pack("{s:o}", "items", points);
 }
 
 static void print_list(const struct context *context, const struct listed *listed)
 {
     const struct survey *survey = &listed->own;
-    json_t *points = describe_all(&survey->timeline);
-    json_t *earlier = describe_all(&listed->former.timeline);
 
     data_warn_incomplete(&survey->list);
     if (survey->desired->offsite != NULL && survey->offsite == NULL && !context->quiet)
         fputs("No responding Pi has the list of off-site snapshots. See: agentctl offsite list\n",
               stderr);
-    if (context->json) {
-        for (size_t i = 0; i < json_array_size(earlier); i++)
-            json_object_set_new(json_array_get(earlier, i), "formerName",
-                                json_string(listed->former.app));
-        json_array_extend(points, earlier);
-        print_document(context, "RestorePointList", json_pack("{s:O}", "items", points));
-    } else {
-        print_text(context, listed, points, earlier);
-    }
-    json_decref(points);
-    json_decref(earlier);
+    if (context->json)
+        print_document(context, "RestorePointList", describe_all(listed));
+    else
+        print_text(context, listed);
 }
 
 static void read_spans(const struct context *context, struct timeline *timeline)

@@ -19,7 +19,7 @@ struct survey { /* what the cluster has of one app; begins as {0} */
     struct desired *desired; /* as applied */
     struct listing list;
     struct catalog catalog;
-    json_t *releases, *deployments, *offsite;
+    json_t *offsite; /* the index of the snapshots, or NULL */
     char stored_name[INSTANCE_MAX];
 };
 
@@ -33,6 +33,10 @@ int survey_read_source(const struct context *context, const char *app, struct su
 /* Reads only the folders and copies again, which costs the agent much less. */
 int survey_read_data(const struct context *context, struct survey *survey, struct err *err);
 void survey_free(struct survey *survey);
+
+/* The releases of @app; with @running, as if that commit ran. Free them after a failure too. */
+int survey_read_releases(const struct context *context, const char *app, const char *running,
+                         struct answer_releases *releases, struct err *err);
 
 /* Asks the server of @part what its log archive has. One without an archive is no error. */
 int survey_read_spans(const struct context *context, struct part *part, struct err *err);
@@ -55,7 +59,7 @@ const char *point_time_format(int64_t time, char text[POINT_TIME_TEXT]);
 /* ---- list.c ---- */
 
 json_t *points_describe(const struct timeline *timeline, const struct point *point); /* an item */
-const char *points_describe_reason(const char *reason); /* what follows "made" */
+const char *points_describe_reason(enum point_reason reason); /* what follows "made" */
 size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index);
 
 /* ---- submit.c ---- */

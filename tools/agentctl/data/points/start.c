@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/points/points.h"
@@ -16,19 +15,14 @@ struct start {
     struct crash_count crashes;
 };
 
-/* The first workload of @app that should run and has no ready replica, or NULL. */
-static const json_t *find_unready(const json_t *status, const char *app)
+/* The first workload of @app that is down, if there is one. */
+static struct answer_workload find_unready(const json_t *status, const char *app)
 {
-    const json_t *workloads = json_object_get(status, "apps");
+    struct answer_workload w = {0};
 
-    for (size_t i = 0; i < json_array_size(workloads); i++) {
-        const json_t *w = json_array_get(workloads, i);
-
-        if (member_is(w, "app", app) && member_is(w, "schedule", "") &&
-            member_integer(w, "desired") > 0 && member_integer(w, "ready") == 0)
-            return w;
-    }
-    return NULL;
+    while (answer_next_workload(status, &w) && !(w.is_down && strcmp(w.app, app) == 0))
+        continue;
+    return w;
 }
 
 /* Errors: ERR_DEGRADED (the app cannot start, because a silent node has its files). */
@@ -52,22 +46,25 @@ static int check_files_are_present(const struct context *context, const char *ap
     return rc;
 }
 
-static enum wait_state judge_start(struct start *start, const json_t *workload, struct err *err)
+static enum wait_state judge_start(struct start *start, const struct answer_workload *workload,
+                                   struct err *err)
 {
-    const json_t *instance =
-        member_find(json_object_get(workload, "instances"), "name", start->instance);
+    struct answer_instance instance = {0};
 
-    if (instance == NULL) {
-        instance = json_array_get(json_object_get(workload, "instances"), 0);
-        snprintf(start->instance, sizeof start->instance, "%s", member_string(instance, "name"));
+    while (answer_next_instance(workload, &instance) && strcmp(instance.name, start->instance) != 0)
+        continue;
+    if (instance.json == NULL) {
+        instance.next = 0;
+        (void)answer_next_instance(workload, &instance);
+        snprintf(start->instance, sizeof start->instance, "%s", instance.name);
         start->crashes = (struct crash_count){0};
     }
-    if (!data_keeps_crashing(&start->crashes, instance))
+    if (!data_keeps_crashing(&start->crashes, &instance))
         return wait_pending(err, "the data is restored, but %s is not ready. See: agentctl logs %s",
                             start->app, start->app);
     err_set(err, ERR_DEGRADED,
             "the data is restored, but %s does not start from it: %.120s. See: agentctl logs -p %s",
-            start->app, member_string(instance, "reason"), start->instance);
+            start->app, instance.reason, start->instance);
     return WAIT_FAILED;
 }
 
@@ -75,29 +72,18 @@ static enum wait_state check_app(struct wait *wait, struct err *err)
 {
     struct start *start = wait->subject;
     json_t *status = client_get(wait->context, "/v1/status", NULL);
-    const json_t *workload = find_unready(status, start->app);
+    const struct answer_workload workload = find_unready(status, start->app);
     enum wait_state state =
-        status != NULL && workload == NULL ? WAIT_DONE : judge_start(start, workload, err);
+        status != NULL && workload.json == NULL ? WAIT_DONE : judge_start(start, &workload, err);
 
     json_decref(status);
     return state;
 }
 
-/* The newest point from before all the @parts that were restored, or NULL. */
-static const struct point *find_before(const struct timeline *timeline, json_t *parts)
+static const struct point *find_before(const struct timeline *timeline, int64_t time)
 {
-    int64_t oldest = INT64_MAX;
-    const char *name;
-    json_t *text;
-
-    json_object_foreach(parts, name, text)
-    {
-        int64_t time = member_time(parts, name) / RFC3339_SECOND;
-
-        oldest = time < oldest ? time : oldest;
-    }
     for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++)
-        if (p->time < oldest && strcmp(p->reason, "restore") != 0)
+        if (p->time < time && p->reason != POINT_RESTORE)
             return p;
     return NULL;
 }
@@ -113,7 +99,7 @@ static void suggest_before(const struct context *context, const char *app,
     struct err ignored; /* there is no point then */
 
     (void)survey_read(context, from, &survey, &ignored);
-    point = find_before(&survey.timeline, json_object_get(result, "parts"));
+    point = find_before(&survey.timeline, answer_read_result(result).oldest_part);
     if (point != NULL) {
         text_put(&command, "agentctl restore %s %s", from, point->id);
         if (order->only != NULL)
@@ -148,12 +134,13 @@ static int await_ready(const struct context *context, struct start *start)
 int points_await_start(const struct context *context, const char *app,
                        const struct job_order *order, const json_t *result)
 {
+    const char *commit = answer_read_result(result).commit;
     struct start start = {.app = app};
     struct err err;
     int status;
 
-    if (!member_is(result, "commit", ""))
-        status = apps_await_commit(context, member_string(result, "commit"), app);
+    if (commit[0] != '\0')
+        status = apps_await_commit(context, commit, app);
     else if (check_app(&(struct wait){context, .subject = &start}, &err) == WAIT_DONE)
         return 0;
     else if (check_files_are_present(context, app, &err) != ERR_NONE)

@@ -20,7 +20,7 @@ static const struct point *find_snapshot(const struct timeline *timeline,
 
         if (point->time > order->time)
             break;
-        if (strcmp(point->reason, POINT_OFFSITE) != 0)
+        if (point->reason != POINT_OFFSITE)
             return NULL;
         found = point;
     }
@@ -32,20 +32,15 @@ static int fetch_snapshot(const struct context *context, const struct survey *su
                           struct job_order *order, struct submission *to, struct err *err)
 {
     const struct point *point = find_snapshot(&survey->timeline, order);
-    json_t *result = NULL;
-    int rc = ERR_NONE;
 
     if (point == NULL)
         return ERR_NONE;
     snprintf(to->snapshot, sizeof to->snapshot, "%s", point->id);
     order->point = to->snapshot;
-    if (!order->is_dry)
-        rc = points_run_job(context, survey->app,
-                            json_pack("{s:s, s:s, s:s}", "type", "fetch", "point", point->id,
-                                      "node", member_string(survey->offsite, "node")),
-                            &result, err);
-    json_decref(result);
-    return rc;
+    if (order->is_dry)
+        return ERR_NONE;
+    return points_run_job(context, survey->app, answer_read_index(survey->offsite).node,
+                          json_pack("{s:s, s:s}", "type", "fetch", "point", point->id), NULL, err);
 }
 
 /* What is from before the app was renamed is among the points of its former name. */
@@ -61,7 +56,7 @@ static bool is_before_rename(const struct timeline *timeline, const struct job_o
 static bool stays_here(const struct context *context, bool is_one_file)
 {
     json_t *repository = client_get(context, "/v1/repository", NULL);
-    bool needs_signatures = member_true(repository, "mustBeSigned");
+    bool needs_signatures = answer_needs_signatures(repository);
 
     json_decref(repository);
     return needs_signatures && !is_one_file;
@@ -77,21 +72,14 @@ static const char *choose_job_node(const struct timeline *timeline, bool is_one_
     return timeline->part_count > 0 ? timeline->parts[0].item.node : "";
 }
 
-/* The point that undoes the restore of one file has only that file. */
-static bool restores_one_file(const struct timeline *timeline, const struct job_order *order)
-{
-    const struct point *point = timeline_find(timeline, order->point);
-
-    return order->file != NULL || (point != NULL && json_object_get(point->label, "file") != NULL);
-}
-
 static int prepare(const struct context *context, const char *target, struct job_order *order,
                    struct submission *to, struct err *err)
 {
     json_t *states = NULL, *status = client_get(context, "/v1/status", err);
     struct survey survey = {0};
     int rc = status != NULL ? survey_read(context, order->from, &survey, err) : err->code;
-    bool is_one_file = restores_one_file(&survey.timeline, order);
+    bool is_one_file = order->file != NULL ||
+                       point_find_file(timeline_find(&survey.timeline, order->point)) != NULL;
     const char *node;
 
     if (rc == ERR_NONE && is_before_rename(&survey.timeline, order)) {
@@ -103,10 +91,10 @@ static int prepare(const struct context *context, const char *target, struct job
     if (rc == ERR_NONE && !text_equals(target, survey.app))
         rc = survey_read(context, target, &survey, err);
     if (rc == ERR_NONE)
-        rc = points_ask(context, "state", target, json_object(), &states, err);
+        rc = points_ask(context, "state", target, NULL, json_object(), &states, err);
     node = choose_job_node(&survey.timeline, is_one_file);
-    if (json_object_get(states, node) == NULL || stays_here(context, is_one_file))
-        node = member_string(json_object_get(status, "self"), "name");
+    if (answer_find_state(states, node).node == NULL || stays_here(context, is_one_file))
+        node = answer_read_self(status).name;
     snprintf(to->node, sizeof to->node, "%s", node);
     json_decref(states);
     json_decref(status);
@@ -123,7 +111,7 @@ int points_submit(const struct context *context, const char *app, const struct j
 
     *result = NULL;
     if (rc == ERR_NONE)
-        rc = points_run_job(context, app, job_order_encode(&prepared, to.node), result, err);
+        rc = points_run_job(context, app, to.node, job_order_encode(&prepared), result, err);
     json_object_del(*result, "operation");
     return rc;
 }
@@ -149,16 +137,14 @@ int points_restore(const struct context *context, const char *app, struct job_or
 int points_cancel(const struct context *context, const char *app, bool is_forced,
                   struct points_work *work, struct err *err)
 {
-    json_t *states, *state;
-    const char *node;
-    int rc =
-        points_ask(context, "cancel", app, json_pack("{s:b}", "force", is_forced), &states, err);
+    json_t *states;
+    int rc = points_ask(context, "cancel", app, NULL, json_pack("{s:b}", "force", is_forced),
+                        &states, err);
 
     *work = (struct points_work){0};
-    json_object_foreach(states, node, state)
-    {
-        work->has_job = work->has_job || !member_is(state, "job", "");
-        work->is_held = work->is_held || !member_is(state, "hold", "");
+    for (struct answer_state state = {0}; answer_next_state(states, &state);) {
+        work->has_job = work->has_job || state.job[0] != '\0';
+        work->is_held = work->is_held || state.hold[0] != '\0';
     }
     json_decref(states);
     return rc;

@@ -8,15 +8,13 @@
 
 #include "agent/deploy/git/releases/os_git_releases.h"
 #include "agent/desired/points.h"
-#include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/data/offsite/index.h"
-#include "tools/agentctl/data/points/label.h"
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/lib/stored_points.h"
 
-#define QUERY_MAX 128
+#define QUERY_MAX 192
 #define SPAN_TEXT 44
 #define LAST_WORDS_MAX 200 /* bytes */
 
@@ -41,16 +39,12 @@ static bool is_left_folder(const struct survey *survey, const struct listing_ite
 
 static bool has_stored_dump(const struct survey *survey, const char *entry)
 {
-    bool found = false;
+    struct point_label label;
 
-    for (const struct listing_entry *copy = survey->timeline.stored.copies; copy != NULL && !found;
-         copy = copy->next) {
-        struct point_label label = label_read(copy);
-
-        found = label_has_dump(&label, entry);
-        json_decref(label.json);
-    }
-    return found;
+    for (const struct listing_entry *copy = survey->timeline.stored.copies; copy; copy = copy->next)
+        if (label_read(copy, &label) && label_find_part(&label, entry)->dumped != 0)
+            return true;
+    return false;
 }
 
 static int add_folders(struct survey *survey, struct err *err)
@@ -92,28 +86,47 @@ static int add_database(struct survey *survey, const struct tree_node *entry, st
     return add_part(survey, &part, err);
 }
 
+static int fetch_releases(const struct context *context, const char *app, const char *running,
+                          const json_t *history, struct answer_releases *releases, struct err *err)
+{
+    char path[QUERY_MAX];
+    json_t *json;
+
+    *releases = (struct answer_releases){0};
+    snprintf(path, sizeof path, "/v1/releases?app=%.63s", app);
+    if (running != NULL)
+        text_join(path, sizeof path, "&", "running=%s", running);
+    json = client_get(context, path, err);
+    if (json == NULL)
+        return err->code;
+    if (!answer_read_releases(json, history, releases))
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return ERR_NONE;
+}
+
+int survey_read_releases(const struct context *context, const char *app, const char *running,
+                         struct answer_releases *releases, struct err *err)
+{
+    return fetch_releases(context, app, running, NULL, releases, err);
+}
+
 static int read_history(const struct context *context, struct survey *survey, struct err *err)
 {
     struct timeline *timeline = &survey->timeline;
-    char path[QUERY_MAX];
-    size_t count;
+    json_t *history = client_get(context, "/v1/history?limit=200", err);
+    int rc;
 
-    snprintf(path, sizeof path, "/v1/releases?app=%s", survey->app);
-    survey->releases = client_get(context, path, err);
-    if (survey->releases == NULL && err->code != ERR_NOTFOUND)
+    if (history == NULL)
         return err->code;
-    survey->deployments = client_get(context, "/v1/history?limit=200", err);
-    if (survey->deployments == NULL)
-        return err->code;
+    rc = fetch_releases(context, survey->app, NULL, history, &timeline->releases, err);
+    json_decref(history);
+    if (rc != ERR_NONE && rc != ERR_NOTFOUND)
+        return rc;
     if (survey->desired->offsite != NULL && !survey->is_removed)
         survey->offsite = offsite_fetch_index(context);
-    timeline->snapshots = json_object_get(survey->offsite, "items");
-    timeline->deployments = json_object_get(survey->deployments, "items");
-    timeline->releases = json_object_get(survey->releases, "items");
-    count = json_array_size(timeline->releases);
-    if (count > 0 && count < GIT_RELEASES_MAX)
-        timeline->began =
-            member_time(json_array_get(timeline->releases, count - 1), "time") / RFC3339_SECOND;
+    timeline->snapshots = answer_read_index(survey->offsite).snapshots;
+    if (timeline->releases.count < GIT_RELEASES_MAX)
+        timeline->began = timeline->releases.first_committed;
     return ERR_NONE;
 }
 
@@ -172,8 +185,7 @@ void survey_free(struct survey *survey)
     desired_free(survey->desired);
     listing_free(&survey->list);
     catalog_free(&survey->catalog);
-    json_decref(survey->releases);
-    json_decref(survey->deployments);
+    answer_free_releases(&survey->timeline.releases);
     json_decref(survey->offsite);
     *survey = (struct survey){0};
 }

@@ -24,10 +24,10 @@ static int restore_point(const struct undo *undo)
     struct undo_point point = {0};
 
     /* That names the folder which was set aside, if its command could not. */
-    if (!label->is_settled && label->node != NULL && !undo->is_dry) {
+    if (!label_is_settled(label) && label->part_node[0] != '\0' && !undo->is_dry) {
         snprintf(point.app, sizeof point.app, "%s", undo->app);
         snprintf(point.id, sizeof point.id, "%s", label->id);
-        snprintf(point.node, sizeof point.node, "%s", label->node);
+        snprintf(point.node, sizeof point.node, "%s", label->part_node);
         undo_point_settle(undo->context, &point, true);
     }
     return points_restore(
@@ -35,7 +35,7 @@ static int restore_point(const struct undo *undo)
         (struct job_order){.from = undo->app,
                            .point = label->id,
                            .only = choice->database != NULL ? choice->database->name : NULL,
-                           .keeps_code = label->by != NULL,
+                           .keeps_code = label->by[0] != '\0',
                            .is_dry = undo->is_dry,
                            .is_forced = undo->is_forced});
 }
@@ -51,7 +51,7 @@ static int exchange(const struct undo *undo)
     char *const consent[] = {yes, NULL};
     const struct db_script script = {.verb = "undo",
                                      .operation = "undo",
-                                     .arguments = label->is_settled ? consent : NULL,
+                                     .arguments = label_is_settled(label) ? consent : NULL,
                                      .input = -1,
                                      .output = STDOUT_FILENO};
     struct undo_point point;
@@ -68,7 +68,7 @@ static int exchange(const struct undo *undo)
         db_try_script(undo->context, link, &script, &status, &err) != ERR_NONE)
         return fail(&err);
     undo_point_settle(undo->context, &point, status == 0);
-    if (status == EXIT_FAILURE && label_has_dump(label, link->entry))
+    if (status == EXIT_FAILURE && label_find_part(label, link->entry)->dumped != 0)
         fprintf(stderr,
                 "If the server no longer has the data from before, restore the dump of that time: "
                 "agentctl restore %s %s --only %s\n",
@@ -86,7 +86,7 @@ static int refuse(const struct undo *undo)
                          "no restore or import of %s is known. For its restore points, see: "
                          "agentctl restore %s --list",
                          app, app);
-    if (id == NULL)
+    if (id[0] == '\0')
         return fail_with(ERR_NOTFOUND,
                          "no %srestore or import of %s is known. To get the last folder back that "
                          "it has had: agentctl restore %s %s",
@@ -116,8 +116,7 @@ static int take_back(const struct undo *undo)
         fprintf(stderr, "Taking back the %s of %s at %s%s%s\n", choice->what, undo->app,
                 choice->time == IMPORTED_AT_UNKNOWN_TIME ? "a time that Covey 0.5 did not note"
                                                          : point_time_format(choice->time, time),
-                choice->label.of != NULL ? ", which went to " : "",
-                choice->label.of != NULL ? choice->label.of : "");
+                choice->label.of[0] != '\0' ? ", which went to " : "", choice->label.of);
     return choice->kind == UNDO_EXCHANGE ? exchange(undo) : restore_point(undo);
 }
 
@@ -137,7 +136,6 @@ int points_undo(const struct context *context, const char *app, bool is_dry, boo
     if (rc == ERR_NONE)
         undo.choice = undo_decide(&survey.timeline);
     status = rc == ERR_NONE ? take_back(&undo) : fail(&err);
-    json_decref(undo.choice.label.json);
     survey_free(&survey);
     return status;
 }

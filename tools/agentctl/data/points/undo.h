@@ -4,8 +4,7 @@
 #define COVEY_AGENTCTL_POINTS_UNDO_H
 
 #include "tools/agentctl/data/db/db.h"
-
-#define UNDO_ID_TEXT 32
+#include "tools/agentctl/data/label.h"
 
 /* undo.c: takes back the newest restore, import or undo. Returns the exit status. */
 int points_undo(const struct context *context, const char *app, bool is_dry, bool is_forced);
@@ -15,7 +14,7 @@ int points_undo(const struct context *context, const char *app, bool is_dry, boo
 
 struct undo_point {
     char app[NODE_NAME_MAX + 1], node[NODE_NAME_MAX + 1];
-    char id[UNDO_ID_TEXT]; /* "": there is none */
+    char id[LABEL_ID_TEXT]; /* "": there is none */
 };
 
 /* Stores the point for the command @by, such as "db import". What can have no point is no

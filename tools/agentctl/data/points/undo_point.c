@@ -14,20 +14,16 @@ static int run_keep_job(const struct context *context, const struct undo_point *
 
     aside.json = true;
     json_object_set_new(order, "type", json_string("keep"));
-    json_object_set_new(order, "node", json_string(point->node));
-    return points_run_job(&aside, point->app, order, result, err);
+    return points_run_job(&aside, point->app, point->node, order, result, err);
 }
 
 /* Whether the node of @part can run the job. A restore must not need a card that has failed. */
 static bool can_keep(const struct context *context, const char *app, const struct part *part)
 {
     const char *node = part->item.node;
-    json_t *states;
-    struct err ignored; /* the node then counts as silent */
-    bool is_able;
+    json_t *states = points_ask_states(context, app, NULL);
+    bool is_able = answer_find_state(states, node).node != NULL;
 
-    (void)points_ask(context, "state", app, json_object(), &states, &ignored);
-    is_able = json_object_get(states, node) != NULL;
     json_decref(states);
     return is_able && !data_has_disk_failure(context, node);
 }
@@ -52,7 +48,7 @@ int undo_point_keep_database(const struct context *context, const struct app_lin
                           json_pack("{s:s, s:s, s:b}", "part", name, "by", by, "force", is_forced),
                           &result, err);
     }
-    snprintf(point->id, sizeof point->id, "%s", member_string(result, "id"));
+    snprintf(point->id, sizeof point->id, "%s", answer_read_result(result).point);
     json_decref(result);
     survey_free(&survey);
     if (rc != ERR_NONE && !is_forced)
@@ -65,13 +61,11 @@ int undo_point_keep_database(const struct context *context, const struct app_lin
 void undo_point_settle(const struct context *context, const struct undo_point *point,
                        bool succeeded)
 {
-    json_t *result = NULL;
     struct err ignored; /* undo.c also reads a point that was never settled */
 
     if (point->id[0] == '\0')
         return;
     (void)run_keep_job(context, point,
-                       json_pack("{s:s, s:b}", "point", point->id, "succeeded", succeeded), &result,
+                       json_pack("{s:s, s:b}", "point", point->id, "succeeded", succeeded), NULL,
                        &ignored);
-    json_decref(result);
 }

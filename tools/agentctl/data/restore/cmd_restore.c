@@ -74,25 +74,23 @@ static int give_silent_node_up(struct restore_call *call)
 
 static int follow_route(struct restore_call *call)
 {
-    struct route route;
+    const struct route *route = &call->route;
     struct err err;
     int status;
 
-    if (route_decide(&call->facts, &route, &err) != ERR_NONE)
+    if (route_decide(&call->facts, &call->route, &err) != ERR_NONE)
         return err.code == ERR_USAGE ? usage("restore", "%s", err.text) : fail(&err);
-    if (route.kind == ROUTE_ASK)
+    if (route->kind == ROUTE_ASK)
         return ask_for_choice(call);
-    if (route.kind == ROUTE_POINT)
+    if (route->kind == ROUTE_POINT)
         return restore_point(call);
     status = give_silent_node_up(call);
     if (status != 0)
         return status;
-    if (route.id[0] != '\0')
-        call->id = route.id;
-    if (route.kind == ROUTE_LOST)
+    if (route->kind == ROUTE_LOST)
         return restore_lost(call);
-    if (route.kind == ROUTE_RENAME)
-        return restore_renamed(call, route.former);
+    if (route->kind == ROUTE_RENAME)
+        return restore_renamed(call, route->former);
     return restore_folder(call, call->order->name);
 }
 
@@ -133,7 +131,7 @@ static int run_with_list(struct restore_call *call)
 
 static int read_and_run(const struct context *context, const struct order *order)
 {
-    struct restore_call call = {.context = context, .order = order, .id = order->id};
+    struct restore_call call = {.context = context, .order = order};
     bool chooses_node = order->kind != ORDER_CANCEL && order->kind != ORDER_VERIFY &&
                         order->kind != ORDER_ACCEPT_LOSS;
     struct err err;

@@ -95,7 +95,7 @@ int folder_plan_make(const struct restore_call *call, const struct listing_item 
         data_warn_incomplete(&call->list);
         data_warn_predates(item, choice.source.origin);
     }
-    source_warn(&choice);
+    data_warn_of_choice(&choice);
     /* The copies of another name are not known by their ids alone. */
     if (has_name(&choice.before, item->name))
         plan->before = choice.before.id;
@@ -239,7 +239,7 @@ int folder_report(const struct restore_call *call, const struct folder_plan *pla
 
 /* ---- the restore ---- */
 
-static int carry_out(const struct restore_call *call, const struct folder_plan *plan,
+int folder_carry_out(const struct restore_call *call, const struct folder_plan *plan,
                      struct err *err)
 {
     json_t *operation;
@@ -276,9 +276,9 @@ static int restore_item(const struct restore_call *call, const struct listing_it
     else if (order->kind == ORDER_EXPORT)
         rc = plan_export(call, item, &plan, err);
     else
-        rc = folder_plan_make(call, item, call->id, &plan, err);
+        rc = folder_plan_make(call, item, restore_find_id(call), &plan, err);
     if (rc == ERR_NONE)
-        rc = carry_out(call, &plan, err);
+        rc = folder_carry_out(call, &plan, err);
     if (order->kind == ORDER_EXPORT)
         json_decref(plan.source.json);
     return rc;

@@ -158,7 +158,7 @@ int restore_renamed(const struct restore_call *call, const char *former)
     if (route_has_folder(&call->list, former)) {
         item = choose_item(&call->list, call->order->name, &err);
         if (item == NULL || folder_check_replaceable(call, item, &err) != ERR_NONE ||
-            folder_plan_make(call, item, call->id, &plan, &err) != ERR_NONE)
+            folder_plan_make(call, item, restore_find_id(call), &plan, &err) != ERR_NONE)
             return fail(&err);
     }
     if (item != NULL && item->standby != NULL) /* a pair is in no point */

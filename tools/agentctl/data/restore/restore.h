@@ -13,8 +13,14 @@ struct restore_call {
     struct desired *desired;
     struct listing list;
     struct route_facts facts; /* of the three above */
-    const char *id;           /* that of the order, as the route has completed it; or NULL */
+    struct route route;       /* all zero for an order that needs none */
 };
+
+/* The id of the order, as its route has completed it; or NULL. */
+static inline const char *restore_find_id(const struct restore_call *call)
+{
+    return call->route.id[0] != '\0' ? call->route.id : call->order->id;
+}
 
 /* ---- cmd_restore.c ---- */
 
@@ -58,6 +64,10 @@ int folder_report_loss(const struct restore_call *call, const struct folder_plan
 void folder_add_to_dry_run(const struct restore_call *call, const struct folder_plan *plan,
                            json_t *folders);
 void folder_end_dry_run(const struct restore_call *call, json_t *folders); /* releases it */
+
+/* Replaces the folder and reports that, or describes the dry run. */
+int folder_carry_out(const struct restore_call *call, const struct folder_plan *plan,
+                     struct err *err);
 
 /* ---- each returns the exit status ---- */
 

@@ -119,25 +119,11 @@ static int start_anew(const struct restore_call *call, const struct listing_item
                       struct err *err)
 {
     struct folder_plan plan;
-    json_t *operation = NULL;
     int rc = folder_check_replaceable(call, item, err);
 
     if (rc == ERR_NONE)
         rc = folder_plan_empty(call, item, &plan, err);
-    if (rc == ERR_NONE && call->order->is_dry) {
-        json_t *folders = json_array();
-
-        folder_add_to_dry_run(call, &plan, folders);
-        folder_end_dry_run(call, folders);
-        return ERR_NONE;
-    }
-    if (rc == ERR_NONE)
-        rc = data_replace_folder(call->context, item, folder_plan_order(call, &plan), &operation,
-                                 err);
-    if (rc == ERR_NONE)
-        rc = folder_report(call, &plan, operation, err);
-    json_decref(operation);
-    return rc;
+    return rc == ERR_NONE ? folder_carry_out(call, &plan, err) : rc;
 }
 
 /* One failure does not keep the other apps from their databases. */

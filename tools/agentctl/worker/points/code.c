@@ -37,7 +37,7 @@ static int set_steps(const struct job *job, const char *commit, bool is_done, st
             continue;
         node_id_format((node_id){result_release_version(w)}, version);
         rc = points_ask(
-            job->context, "step", job->app,
+            job->context, "step", job->app, NULL,
             json_pack("{s:s, s:s, s:b}", "workload", w->name, "version", version, "done", is_done),
             NULL, err);
     }
@@ -46,12 +46,12 @@ static int set_steps(const struct job *job, const char *commit, bool is_done, st
 }
 
 /* The index of the oldest release with the code of @release. */
-static size_t find_age(const json_t *releases, const json_t *release)
+static size_t find_age(const struct answer_releases *releases, const struct answer_release *release)
 {
     size_t age = 0;
 
-    for (size_t i = 0; i < json_array_size(releases); i++)
-        if (member_is(json_array_get(releases, i), "code", member_string(release, "code")))
+    for (size_t i = 0; i < releases->count; i++)
+        if (strcmp(releases->items[i].code, release->code) == 0)
             age = i;
     return age;
 }
@@ -59,17 +59,17 @@ static size_t find_age(const json_t *releases, const json_t *release)
 /* The restore has undone their migrations, so those must run again if their code comes back. */
 int code_forget_steps(const struct job *job, const char *commit, struct err *err)
 {
-    const json_t *releases = job->survey.timeline.releases;
-    const json_t *restored = member_find(releases, "commit", commit);
+    const struct answer_releases *releases = &job->survey.timeline.releases;
+    const struct answer_release *restored = answer_find_release(releases, commit);
     int rc = ERR_NONE;
 
     for (size_t i = 0; restored != NULL && i < STEPS_MAX && rc == ERR_NONE; i++) {
-        const json_t *later = json_array_get(releases, i);
+        const struct answer_release *later = &releases->items[i];
 
         if (later == restored)
             break;
         if (find_age(releases, later) < find_age(releases, restored))
-            rc = set_steps(job, member_string(later, "commit"), false, err);
+            rc = set_steps(job, later->commit, false, err);
     }
     return rc;
 }
@@ -85,20 +85,14 @@ struct rollback {
 static bool is_applied_everywhere(const struct rollback *rollback)
 {
     const struct job *job = rollback->job;
-    json_t *states, *state;
-    const char *node;
     struct err err;
-    bool is_applied =
-        points_ask(job->context, "state", job->app, json_object(), &states, &err) == ERR_NONE;
+    json_t *states = points_ask_states(job->context, job->app, &err);
+    bool is_applied = err.code == ERR_NONE;
 
-    json_object_foreach(states, node, state)
-    {
-        const char *digest = member_string(state, "digest");
-
-        if (member_is(json_object_get(rollback->nodes, node), "digest", digest) &&
-            strcmp(digest, rollback->digest) != 0)
+    for (struct answer_state now = {0}; answer_next_state(states, &now);)
+        if (strcmp(now.digest, answer_find_state(rollback->nodes, now.node).digest) == 0 &&
+            strcmp(now.digest, rollback->digest) != 0)
             is_applied = false;
-    }
     json_decref(states);
     return is_applied;
 }
@@ -107,29 +101,29 @@ static enum wait_state check_rollback(struct wait *wait, struct err *err)
 {
     const struct rollback *rollback = wait->subject;
     const char *app = rollback->job->app;
+    const struct answer_release *release;
+    struct answer_releases releases;
     enum wait_state state = WAIT_DONE;
-    const json_t *release;
-    char path[QUERY_MAX];
-    json_t *list;
+    enum answer_outcome outcome;
 
-    snprintf(path, sizeof path, "/v1/releases?app=%s", app);
-    list = client_get(wait->context, path, NULL);
-    release = member_find(json_object_get(list, "items"), "commit", rollback->commit);
-    if (member_is(release, "result", "failed")) {
-        err_set(err, ERR_DEGRADED, "the rollback has failed: %s", member_string(release, "reason"));
+    (void)survey_read_releases(wait->context, app, NULL, &releases, err); /* else it is pending */
+    release = answer_find_release(&releases, rollback->commit);
+    outcome = release != NULL ? release->outcome : ANSWER_RELEASE_UNKNOWN;
+    if (outcome == ANSWER_RELEASE_FAILED) {
+        err_set(err, ERR_DEGRADED, "the rollback has failed: %s", release->reason);
         state = WAIT_FAILED;
-    } else if (!member_is(release, "result", "ready") && !is_applied_everywhere(rollback)) {
+    } else if (outcome != ANSWER_RELEASE_READY && !is_applied_everywhere(rollback)) {
         state = wait_pending(err, "the rollback is not applied. See: agentctl releases %s", app);
     }
-    json_decref(list);
+    answer_free_releases(&releases);
     return state;
 }
 
 /* The newer code must not start, because it might migrate the data again. */
-static int await_commit(const struct job *job, const json_t *journal, const char *commit,
+static int await_commit(const struct job *job, const json_t *nodes, const char *commit,
                         struct err *err)
 {
-    struct rollback rollback = {job, json_object_get(journal, "nodes"), commit, ""};
+    struct rollback rollback = {job, nodes, commit, ""};
     struct desired *desired = fetch_commit(job, commit, NULL);
     struct wait wait = {job->context, &rollback, wait_deadline(APPLY_MS),
                         .interval_ms = APPLY_POLL_MS};
@@ -140,41 +134,44 @@ static int await_commit(const struct job *job, const json_t *journal, const char
     return wait_until(&wait, check_rollback, err);
 }
 
-void code_withdraw_failed(const struct job *job, const json_t *journal)
+void code_withdraw_failed(const struct job *job, const struct job_journal *journal)
 {
-    const struct timeline *timeline = &job->survey.timeline;
-    const json_t *head = timeline_flagged_release(timeline, "inBranch");
-    const char *running = member_string(timeline_flagged_release(timeline, "running"), "commit");
+    const struct answer_release *head = answer_find_head(&job->survey.timeline.releases);
+    const struct answer_release *running = answer_find_running(&job->survey.timeline.releases);
     json_t *done = NULL;
     struct err err;
 
-    if (!json_equal(json_object_get(head, "commit"), json_object_get(journal, "withdrawn")))
+    if (head == NULL || running == NULL || strcmp(head->commit, journal->withdrawn) != 0)
         return;
-    if (apps_roll_back_to(job->context, job->app, running, &done, &err) != ERR_NONE)
+    if (apps_roll_back_to(job->context, job->app, running->commit, &done, &err) != ERR_NONE)
         job_say("The failed push is not withdrawn: %s. Push a fix, or run: agentctl rollback %s",
                 err.text, job->app);
     json_decref(done);
 }
 
-int code_roll_back(struct job *job, const json_t *journal, struct err *err)
+int code_roll_back(struct job *job, const struct job_journal *journal, struct err *err)
 {
-    const struct timeline *timeline = &job->survey.timeline;
-    const char *commit = member_string(journal, "release");
-    const json_t *release = member_find(timeline->releases, "commit", commit);
-    const json_t *head = timeline_flagged_release(timeline, "inBranch");
-    bool is_retried =
-        json_equal(json_object_get(head, "commit"), json_object_get(journal, "retried"));
+    const struct answer_releases *releases = &job->survey.timeline.releases;
+    const struct answer_release *release = answer_find_release(releases, journal->release);
+    const struct answer_release *head = answer_find_head(releases);
+    const char *commit;
     json_t *done = NULL;
+    bool is_committed;
     int rc;
 
     if (release == NULL)
-        return err_set(err, ERR_NOTFOUND, "the release %.10s is no longer listed", commit);
-    job_say("Going back to the code of %.10s", commit);
-    rc = set_steps(job, commit, true, err);
-    if (rc == ERR_NONE && (is_retried || !member_is(head, "code", member_string(release, "code"))))
-        rc = apps_roll_back_to(job->context, job->app, commit, &done, err);
-    json_object_set(job->result, "commit", json_object_get(done != NULL ? done : head, "commit"));
+        return err_set(err, ERR_NOTFOUND, "the release %.10s is no longer listed",
+                       journal->release);
+    is_committed = head != NULL && strcmp(head->code, release->code) == 0 &&
+                   strcmp(head->commit, journal->retried) != 0;
+    job_say("Going back to the code of %.10s", release->commit);
+    rc = set_steps(job, release->commit, true, err);
+    if (rc == ERR_NONE && !is_committed)
+        rc = apps_roll_back_to(job->context, job->app, release->commit, &done, err);
+    commit = is_committed ? head->commit : answer_read_result(done).commit;
+    json_object_set_new(job->result, "commit", json_string(commit));
+    if (rc == ERR_NONE)
+        rc = await_commit(job, journal->nodes, commit, err);
     json_decref(done);
-    return rc == ERR_NONE ? await_commit(job, journal, member_string(job->result, "commit"), err)
-                          : rc;
+    return rc;
 }

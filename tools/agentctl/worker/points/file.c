@@ -30,8 +30,14 @@ static int take_export(const char *top, struct err *err)
                            : err_errno(err, ERR_IO, errno, "rename %s", top);
 }
 
+static int note_path(struct job_journal *journal, const char *path, struct err *err)
+{
+    return LABEL_COPY(journal->file, path) ? ERR_NONE
+                                           : err_set(err, ERR_LIMIT, "the path is too long");
+}
+
 int file_fetch(const struct job *job, const struct restore_source *source, const char *path,
-               json_t **found, struct err *err)
+               struct job_journal *journal, struct err *err)
 {
     /* Of a Compose file, the app's own workload is the service with the web page. */
     const struct desired_workload *w = desired_workload(job->survey.desired, job->app);
@@ -50,8 +56,7 @@ int file_fetch(const struct job *job, const struct restore_source *source, const
         if (job_export(job, source->origin, POINT_FILES, err) != ERR_NONE ||
             take_export(JOB_SCRATCH "/" POINT_FILES, err) != ERR_NONE)
             return err->code;
-        *found = json_string(path);
-        return ERR_NONE;
+        return note_path(journal, path, err);
     }
     rc = file_path_locate(w, path, as_seen, err);
     if (rc != ERR_NONE)
@@ -65,8 +70,7 @@ int file_fetch(const struct job *job, const struct restore_source *source, const
             continue;
         if (take_export(JOB_SCRATCH, err) != ERR_NONE)
             return err->code;
-        *found = json_string(full);
-        return ERR_NONE;
+        return note_path(journal, full, err);
     }
     if (container != NULL)
         return err_set(err, ERR_NOTFOUND,
@@ -78,15 +82,15 @@ int file_fetch(const struct job *job, const struct restore_source *source, const
 
 /* ---- the app's folder ---- */
 
-static int find_folder(const struct job *job, const json_t *file, char folder[PATH_MAX],
-                       struct err *err)
+static int find_folder(const struct job *job, const struct job_journal *journal,
+                       char folder[PATH_MAX], struct err *err)
 {
     char parent[PATH_MAX];
     struct stat info;
 
-    if (os_data_path(folder, err, job->state_dir, "instances/%s", member_string(file, "name")) !=
+    if (os_data_path(folder, err, job->state_dir, "instances/%s", journal->file_instance) !=
             ERR_NONE ||
-        os_path_format(parent, err, "%s", member_string(file, "path")) != ERR_NONE)
+        os_path_format(parent, err, "%s", journal->file) != ERR_NONE)
         return ERR_LIMIT;
     for (char *slash; (slash = strrchr(parent, '/')) != NULL;) {
         *slash = '\0';
@@ -118,32 +122,32 @@ static int mirror(const char *from, const char *to, const char *path, struct err
     return rc;
 }
 
-int file_keep(const struct job *job, const json_t *file, struct err *err)
+int file_keep(const struct job *job, const struct job_journal *journal, struct err *err)
 {
     char folder[PATH_MAX], kept[PATH_MAX];
-    int rc = find_folder(job, file, folder, err);
+    int rc = find_folder(job, journal, folder, err);
 
     if (rc == ERR_NONE)
         rc = os_path_format(kept, err, "%s/" POINTS_AREA "/%s/" POINTS_NEW "/" POINT_FILES,
                             job->state_dir, job->app);
     if (rc == ERR_NONE)
         rc = os_folder_make(kept, 0700, 0700, err);
-    return rc == ERR_NONE ? mirror(folder, kept, member_string(file, "path"), err) : rc;
+    return rc == ERR_NONE ? mirror(folder, kept, journal->file, err) : rc;
 }
 
-int file_replace(const struct job *job, const json_t *file, struct err *err)
+int file_replace(const struct job *job, const struct job_journal *journal, struct err *err)
 {
     char folder[PATH_MAX];
     struct stat owner;
-    int rc = find_folder(job, file, folder, err);
+    int rc = find_folder(job, journal, folder, err);
 
     if (rc != ERR_NONE)
         return rc;
     if (os_stat(folder, &owner) != 0)
         return err_errno(err, ERR_IO, errno, "find %s", folder);
-    job_say("Replacing %s", member_string(file, "path"));
+    job_say("Replacing %s", journal->file);
     rc = os_folder_give(FETCHED, owner.st_uid, owner.st_gid, NULL, err);
     if (rc == ERR_NONE)
-        rc = mirror(FETCHED, folder, member_string(file, "path"), err);
+        rc = mirror(FETCHED, folder, journal->file, err);
     return rc == ERR_NONE ? os_folder_sync(folder, err) : rc;
 }

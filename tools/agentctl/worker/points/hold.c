@@ -8,23 +8,18 @@
 
 #define STOP_MS 900000 /* a release step that has begun is not interrupted */
 
-/* A present node that has an instance of @app in @state (NULL: any) and is not among @states. */
-static const char *find_unheld(const json_t *status, const char *app, const char *state,
+/* A present node that is not among @states and has an instance of @app, or with @must_be_ready a
+ * ready one. */
+static const char *find_unheld(const json_t *status, const char *app, bool must_be_ready,
                                const json_t *states)
 {
-    const json_t *workload, *instance;
-    size_t i, k;
+    for (struct answer_workload w = {0}; answer_next_workload(status, &w);) {
+        for (struct answer_instance i = {0}; answer_next_instance(&w, &i);) {
+            bool counts =
+                strcmp(w.app, app) == 0 && i.is_node_alive && (i.is_ready || !must_be_ready);
 
-    json_array_foreach(json_object_get(status, "apps"), i, workload)
-    {
-        json_array_foreach(json_object_get(workload, "instances"), k, instance)
-        {
-            const char *node = member_string(instance, "node");
-            bool has_state = state == NULL || member_is(instance, "state", state);
-
-            if (has_state && member_is(workload, "app", app) &&
-                member_true(instance, "nodeAlive") && json_object_get(states, node) == NULL)
-                return node;
+            if (counts && answer_find_state(states, i.node).node == NULL)
+                return i.node;
         }
     }
     return NULL;
@@ -34,7 +29,7 @@ static int check_nodes(const struct job *job, const char *app, const json_t *sta
                        struct err *err)
 {
     json_t *status = client_get(job->context, "/v1/status", err);
-    const char *node = find_unheld(status, app, NULL, states);
+    const char *node = find_unheld(status, app, false, states);
     int rc = status != NULL ? ERR_NONE : err->code;
 
     if (node != NULL)
@@ -49,10 +44,10 @@ static int check_nodes(const struct job *job, const char *app, const json_t *sta
 static int ask_to_hold(const struct job *job, const char *app, const char *node, json_t **states,
                        struct err *err)
 {
-    return points_ask(job->context, "hold", app,
-                      json_pack("{s:s, s:s, s:s, s:s*}", "id", job->id, "restored", job->app,
-                                "owner", job->node_id, "node", node),
-                      states, err);
+    return points_ask(
+        job->context, "hold", app, node,
+        json_pack("{s:s, s:s, s:s}", "id", job->id, "restored", job->app, "owner", job->node_id),
+        states, err);
 }
 
 struct stop {
@@ -65,7 +60,7 @@ static enum wait_state check_stop(struct wait *wait, struct err *err)
     const struct stop *stop = wait->subject;
     json_t *states;
     int rc = ask_to_hold(stop->job, stop->app, stop->node, &states, err);
-    bool has_stopped = member_true(json_object_get(states, stop->node), "stopped");
+    bool has_stopped = answer_find_state(states, stop->node).has_stopped;
 
     json_decref(states);
     if (rc != ERR_NONE)
@@ -87,25 +82,20 @@ static int stop_app(const struct job *job, const char *app, json_t **states, str
 {
     /* Another node ends the hold of an app of which this one has neither a job nor a hold. */
     bool is_restored = strcmp(app, job->app) == 0;
-    const char *node, *first = job->node;
-    json_t *state;
-    int rc = points_ask(job->context, "state", app, json_object(), states, err);
+    const char *first = job->node;
+    int rc = points_ask(job->context, "state", app, NULL, json_object(), states, err);
 
     if (rc == ERR_NONE)
         rc = check_nodes(job, app, *states, err);
-    json_object_foreach(*states, node, state)
-    {
-        if (is_restored && strcmp(node, first) < 0)
-            first = node;
-    }
+    for (struct answer_state state = {0}; answer_next_state(*states, &state);)
+        if (is_restored && strcmp(state.node, first) < 0)
+            first = state.node;
     if (rc == ERR_NONE) /* of two restores at once, that node lets one go on */
         rc = ask_to_hold(job, app, first, NULL, err);
     if (rc == ERR_NONE)
         rc = ask_to_hold(job, app, NULL, NULL, err);
-    json_object_foreach(*states, node, state)
-    {
-        rc = rc == ERR_NONE ? await_stop(job, app, node, err) : rc;
-    }
+    for (struct answer_state state = {0}; rc == ERR_NONE && answer_next_state(*states, &state);)
+        rc = await_stop(job, app, state.node, err);
     return rc;
 }
 
@@ -153,23 +143,22 @@ static void find_users(const struct job *job, const struct part *part, json_t *o
     text_free(&database);
 }
 
-int hold_begin(const struct job *job, json_t *journal, struct err *err)
+int hold_begin(const struct job *job, struct job_journal *journal, struct err *err)
 {
     json_t *others = json_object(), *states = NULL, *database;
     const char *app;
     int rc;
 
-    json_object_set_new(journal, "others", others);
-    for (size_t i = 0; i < json_array_size(json_object_get(journal, "databases")); i++) {
-        const struct part *part = restore_find_database(job, journal, i, err);
+    journal->other_apps = others;
+    for (size_t i = 0; i < journal->database_count; i++) {
+        const struct part *part = restore_find_part(job, journal->databases[i], err);
 
         if (part == NULL)
             return err->code;
         find_users(job, part, others);
     }
     job_say("Stopping %s", job->app);
-    rc = stop_app(job, job->app, &states, err);
-    json_object_set_new(journal, "nodes", states);
+    rc = stop_app(job, job->app, &journal->nodes, err);
     json_object_foreach(others, app, database)
     {
         if (rc != ERR_NONE)
@@ -186,26 +175,25 @@ int hold_begin(const struct job *job, json_t *journal, struct err *err)
 
 int hold_confirm(const struct job *job, json_t *before, bool *is_cancelled, struct err *err)
 {
-    json_t *states, *state;
-    const char *node;
-    int rc = points_ask(job->context, "state", job->app, json_object(), &states, err);
+    json_t *states;
+    int rc = points_ask(job->context, "state", job->app, NULL, json_object(), &states, err);
 
     *is_cancelled = false;
-    json_object_foreach(before, node, state)
-    {
-        const json_t *now = json_object_get(states, node);
+    for (struct answer_state then = {0}; answer_next_state(before, &then);) {
+        const struct answer_state now = answer_find_state(states, then.node);
 
-        if (now == NULL && rc == ERR_NONE && member_true(job->order, "wasAway"))
+        if (now.node == NULL && rc == ERR_NONE && job->task.was_away)
             rc = err_set(err, ERR_UNREACHABLE,
-                         "it waits for %s, which knows whether the restore was cancelled", node);
-        *is_cancelled = *is_cancelled || (now != NULL && !member_is(now, "hold", job->id));
+                         "it waits for %s, which knows whether the restore was cancelled",
+                         then.node);
+        *is_cancelled = *is_cancelled || (now.node != NULL && strcmp(now.hold, job->id) != 0);
     }
     json_decref(states);
     if (rc == ERR_NONE && !*is_cancelled) { /* on a node that was away at the beginning */
         json_t *status = client_get(job->context, "/v1/status", err);
 
         rc = status != NULL ? ERR_NONE : err->code;
-        *is_cancelled = find_unheld(status, job->app, "ready", before) != NULL;
+        *is_cancelled = find_unheld(status, job->app, true, before) != NULL;
         json_decref(status);
     }
     return rc;
@@ -215,18 +203,18 @@ static void release_app(const struct job *job, const char *app)
 {
     struct err ignored; /* this node's agent resumes the job, and the others ask it */
 
-    (void)points_ask(job->context, "release", app, json_pack("{s:s}", "id", job->id), NULL,
+    (void)points_ask(job->context, "release", app, NULL, json_pack("{s:s}", "id", job->id), NULL,
                      &ignored);
 }
 
 /* A node that has missed the hold of the restored app cannot end the others with it. */
-void hold_end(const struct job *job, const json_t *journal)
+void hold_end(const struct job *job, const struct job_journal *journal)
 {
     const char *app;
     json_t *database;
 
     release_app(job, job->app);
-    json_object_foreach(json_object_get(journal, "others"), app, database)
+    json_object_foreach(journal->other_apps, app, database)
     {
         release_app(job, app);
     }

@@ -14,6 +14,7 @@
 #include "agent/data/copy/os_tree.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/shorten.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/repository/branch/branch.h"
@@ -31,6 +32,18 @@ void job_say(const char *format, ...)
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
     dprintf(JOBS_OUTPUT_FD, "%s\n", harmless(line));
+}
+
+void job_announce(const struct job *job, const char *format, ...)
+{
+    char line[LINE_MAX_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    shorten_vformat(line, sizeof line, format, args);
+    va_end(args);
+    json_object_set_new(job->result, "message", json_string(line));
+    job_say("%s", line);
 }
 
 void job_print_result(const struct job *job)
@@ -55,13 +68,14 @@ int job_clear(struct err *err)
     return rc;
 }
 
-int job_write_json(const char *path, const json_t *json, struct err *err)
+int job_write_json(const char *path, json_t *json, struct err *err)
 {
     char *text = json_dumps(json, JSON_COMPACT);
     int rc = text != NULL
                  ? os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_DURABLE, err)
-                 : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+                 : err_set(err, ERR_LIMIT, "the restore point cannot be described");
 
+    json_decref(json);
     free(text);
     return rc;
 }
@@ -165,39 +179,41 @@ int job_check_source(const struct job *job, const struct listing_entry *source, 
 
 static int run_type(struct job *job, struct err *err)
 {
-    const char *type = member_string(job->order, "type");
+    enum job_type type = job->task.type;
     int rc;
 
-    if (strcmp(type, "resume") == 0)
+    if (type == JOB_RESUME)
         return restore_job_resume(job, err);
     rc = job_clear(err);
     if (rc == ERR_NONE)
         rc = job_refresh(job, err);
     if (rc != ERR_NONE)
         return rc;
-    if (strcmp(type, "restore") == 0)
+    if (type == JOB_RESTORE)
         return restore_job_begin(job, err);
-    if (strcmp(type, "keep") == 0)
-        return keep_job_run(job, err);
-    rc = strcmp(type, "fetch") == 0 ? make_from_snapshot(job, err) : make_point(job, err);
+    if (type == JOB_KEEP)
+        rc = keep_job_run(job, err);
+    else
+        rc = type == JOB_FETCH ? make_from_snapshot(job, err) : make_point(job, err);
     (void)job_clear(NULL); /* else the next job does */
     return rc;
 }
 
-static int run_in_folder(struct job *job, const json_t *status, struct err *err)
+static int run_in_folder(struct job *job, json_t *order, const json_t *status, struct err *err)
 {
+    const struct answer_self self = answer_read_self(status);
     char folder[PATH_MAX];
     int lock = -1, rc;
 
-    job->node = member_string(json_object_get(status, "self"), "name");
-    job->node_id = member_string(json_object_get(status, "self"), "id");
-    job->state_dir = member_string(json_object_get(status, "machine"), "stateDir");
-    if (!name_valid(job->app) || job->state_dir[0] != '/')
-        return err_set(err, ERR_USAGE, "only the agent runs this job");
-    if (member_is(job->order, "type", "restore") &&
-        job_order_decode(job->order, &job->restore, err) != ERR_NONE)
+    if (job_task_decode(order, &job->task, err) != ERR_NONE)
         return err->code;
-    if (job->restore.is_alone) /* this card may have failed */
+    job->app = job->task.app;
+    job->node = self.name;
+    job->node_id = self.id;
+    job->state_dir = self.state_dir;
+    if (job->app == NULL || !name_valid(job->app) || job->state_dir[0] != '/')
+        return err_set(err, ERR_USAGE, "only the agent runs this job");
+    if (job->task.restore.is_alone) /* this card may have failed */
         return restore_job_begin(job, err);
     rc = os_path_format(folder, err, "%s/" POINTS_AREA "/%s", job->state_dir, job->app);
     if (rc == ERR_NONE)
@@ -215,13 +231,13 @@ int points_work(const struct context *context, const char *id, json_t *order)
 {
     const struct context patient = branch_extend_timeout(context);
     json_t *status;
-    struct job job = {&patient, id, member_string(order, "app"), order, .result = json_object()};
+    struct job job = {&patient, id, .result = json_object()};
     struct err err;
     int rc;
 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the next agentd resumes the work */
     status = client_get(&patient, "/v1/status", &err);
-    rc = status != NULL ? run_in_folder(&job, status, &err) : err.code;
+    rc = status != NULL ? run_in_folder(&job, order, status, &err) : err.code;
     if (rc == ERR_NONE)
         job_print_result(&job);
     survey_free(&job.survey);

@@ -5,8 +5,8 @@
 #include <limits.h>
 
 #include "tools/agentctl/data/db/db.h"
-#include "tools/agentctl/data/points/label.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/worker/points/journal.h"
 
 /* A job works in STATE/data/points/APP, which is its current directory. POINTS_NEW is there too. */
 #define JOB_LOAD "load"       /* what a restore has fetched */
@@ -16,8 +16,7 @@
 struct job {
     const struct context *context;
     const char *id, *app;
-    json_t *order;
-    struct job_order restore;               /* the order of the type restore; else all zero */
+    struct job_task task;
     const char *node, *node_id, *state_dir; /* of the agent */
     struct survey survey;                   /* of the app */
     json_t *result;
@@ -26,10 +25,14 @@ struct job {
 /* ---- job.c ---- */
 
 void job_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* The same, and it becomes an event when the job has ended. */
+void job_announce(const struct job *job, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 void job_print_result(const struct job *job);      /* to the agent */
 int job_refresh(struct job *job, struct err *err); /* reads .survey again */
 int job_clear(struct err *err);                    /* leaves the folder without files */
-int job_write_json(const char *path, const json_t *json, struct err *err); /* durably */
+/* Writes @json durably, and releases it. NULL is an error. */
+int job_write_json(const char *path, json_t *json, struct err *err);
 
 /* Runs @script with the dump of @part in @folder as its input, or with @writes as its output. */
 int job_run_on_dump(const struct job *job, const struct part *part, struct db_script script,
@@ -53,84 +56,80 @@ int job_check_source(const struct job *job, const struct listing_entry *source, 
 int make_point(struct job *job, struct err *err);         /* the types first, create and push */
 int make_from_snapshot(struct job *job, struct err *err); /* snapshot.c: the type fetch */
 
-json_t *make_label(const struct job *job, const char *reason);
-void make_note_files(json_t *label, const struct part *part, const char *id, int64_t time);
-int make_dump(const struct job *job, const struct part *part, json_t *label, struct err *err);
+void make_label(const struct job *job, enum point_reason reason, struct point_label *label);
+void make_note_files(struct point_label *label, const struct part *part, const char *id,
+                     int64_t time);
+int make_dump(const struct job *job, const struct part *part, struct point_label *label,
+              struct err *err);
 int make_copy(const struct job *job, const struct part *part, struct err *err); /* of a folder */
 int make_label_copy(const struct job *job, const struct listing_entry *copy, const char *label,
                     struct err *err);
 /* These store POINTS_NEW on this node, change the label of its copies in the survey, and store it
  * on another node too. The last says why a node cannot; ERR_UNREACHABLE: no other one is on. */
-int make_store(const struct job *job, const json_t *label, struct err *err);
-int make_relabel(const struct job *job, const json_t *label, struct err *err);
-int make_store_elsewhere(const struct job *job, const json_t *label);
+int make_store(const struct job *job, const struct point_label *label, struct err *err);
+int make_relabel(const struct job *job, const struct point_label *label, struct err *err);
+int make_store_elsewhere(const struct job *job, const struct point_label *label);
 
 /* ---- verify.c ---- */
 
-/* Loads the dumps of the point that was just stored in scratch servers. ERR_DEGRADED: one fails. */
-int verify_point(const struct job *job, struct err *err);
+/* Loads the dumps of the new point @id in scratch servers. ERR_DEGRADED: one fails. */
+int verify_point(const struct job *job, const char *id, struct err *err);
 
 /* ---- plan.c ---- */
 
-/* Says where each part comes from and, unless it is a dry run, fetches all but whole folders.
- * Adds to @journal: of; databases, their entries; folders, [{name, node, source}]; and perhaps
- * file, {name, path}, ran, the commit whose code and data the app gets, and release, the same if
- * that takes a rollback. */
-int plan_restore(struct job *job, json_t *journal, struct err *err);
+/* Says where each part comes from and, unless it is a dry run, fetches all but whole folders. Adds
+ * the plan to @journal. */
+int plan_restore(struct job *job, struct job_journal *journal, struct err *err);
 
 /* ---- plan_folder.c ---- */
 
-/* The same for an order whose command has chosen the sources. Its folder is {name, node, order}. */
-int plan_folder(struct job *job, json_t *journal, struct err *err);
+/* The same for an order whose command has chosen the sources. */
+int plan_folder(struct job *job, struct job_journal *journal, struct err *err);
 
 /* ---- hold.c ---- */
 
-/* Returns when the app has stopped, and the others that use the databases of @journal. Adds to
- * that: nodes, their states by name; and others, for each of those apps one such database. */
-int hold_begin(const struct job *job, json_t *journal, struct err *err);
+/* Returns when the app has stopped, and the others that use the databases of @journal. Sets its
+ * .nodes and .other_apps. */
+int hold_begin(const struct job *job, struct job_journal *journal, struct err *err);
 /* Asks the nodes of @before whether the app has been stopped ever since. */
 int hold_confirm(const struct job *job, json_t *before, bool *is_cancelled, struct err *err);
-void hold_end(const struct job *job, const json_t *journal);
+void hold_end(const struct job *job, const struct job_journal *journal);
 
 /* ---- restore.c ---- */
 
 int restore_job_begin(struct job *job, struct err *err);
 int restore_job_resume(struct job *job, struct err *err);
 
-/* The part @name, and the database @index of @journal. NULL: @err. */
+/* NULL: @err. */
 const struct part *restore_find_part(const struct job *job, const char *name, struct err *err);
-const struct part *restore_find_database(const struct job *job, const json_t *journal, size_t index,
-                                         struct err *err);
 
 /* ---- keep.c: the point that undoes a restore ---- */
 
-/* Stores the present state of the parts of @journal on this node, and adds the label to it. */
-int keep_present(struct job *job, json_t *journal, struct err *err);
+/* Stores the present state of the parts of @journal on this node, and sets its .label. */
+int keep_present(struct job *job, struct job_journal *journal, struct err *err);
 /* Stores that point on another node too. It is no error that none is on. */
-int keep_share(const struct job *job, const json_t *label, struct err *err);
+int keep_share(const struct job *job, const struct point_label *label, struct err *err);
 /* Notes in its label that the restore has taken effect, and which folders were set aside. */
-int keep_complete(struct job *job, const json_t *journal, struct err *err);
-void keep_say_how_to_undo(const struct job *job, const json_t *label);
-/* The type keep: {part, by, force} stores a database, and {point, succeeded} settles it (undo.h).
- */
-int keep_job_run(struct job *job, struct err *err);
+int keep_complete(struct job *job, struct job_journal *journal, struct err *err);
+void keep_say_how_to_undo(const struct job *job, const struct point_label *label);
+int keep_job_run(struct job *job, struct err *err); /* JOB_KEEP */
 
 /* ---- code.c: each may be repeated ---- */
 
-int code_roll_back(struct job *job, const json_t *journal, struct err *err);
+int code_roll_back(struct job *job, const struct job_journal *journal, struct err *err);
 /* Takes the failed push that @journal names out of the branch, unless another has followed it. The
  * running code stays, so the restore neither waits for this nor fails with it. */
-void code_withdraw_failed(const struct job *job, const json_t *journal);
+void code_withdraw_failed(const struct job *job, const struct job_journal *journal);
 /* Makes the nodes forget the release steps after @commit, which may be "". */
 int code_forget_steps(const struct job *job, const char *commit, struct err *err);
 
 /* ---- file.c: one path of a folder on this node ---- */
 
-/* Fetches it into JOB_LOAD. *@found, which the caller releases, is its path in the data folder. */
+/* Fetches it into JOB_LOAD, and sets the .file of @journal to its path in the data folder. */
 int file_fetch(const struct job *job, const struct restore_source *source, const char *path,
-               json_t **found, struct err *err);
-/* While the app is stopped: copies the journal's @file to POINTS_NEW, and replaces it. */
-int file_keep(const struct job *job, const json_t *file, struct err *err);
-int file_replace(const struct job *job, const json_t *file, struct err *err);
+               struct job_journal *journal, struct err *err);
+/* While the app is stopped: copies that path to POINTS_NEW, and replaces it. */
+int file_keep(const struct job *job, const struct job_journal *journal, struct err *err);
+int file_replace(const struct job *job, const struct job_journal *journal, struct err *err);
 
 #endif

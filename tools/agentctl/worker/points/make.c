@@ -1,4 +1,5 @@
-/* Makes and stores a restore point. timeline.h describes its label. */
+/* Makes and stores a restore point. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +11,6 @@
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
 #include "tools/agentctl/data/data.h"
-#include "tools/agentctl/lib/stored_points.h"
 #include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/worker/points/job.h"
 
@@ -20,104 +20,100 @@
 /* ---- the label ---- */
 
 /* An id has the form of a copy's, and is that of no other stored point. */
-static json_t *choose_id(const struct timeline *timeline, int64_t time)
+static void choose_id(const struct timeline *timeline, struct point_label *label)
 {
-    for (;; time++) {
-        char t[RFC3339_TEXT], id[RFC3339_TEXT];
+    for (int64_t time = label->time;; time++) {
+        char t[RFC3339_TEXT];
 
         rfc3339_format(time * RFC3339_SECOND, 0, t);
-        snprintf(id, sizeof id, "%.4s%.2s%.5s%.2s%.3s", t, t + 5, t + 8, t + 14, t + 17);
-        if (timeline_find(timeline, id) == NULL)
-            return json_string(id);
+        snprintf(label->id, sizeof label->id, "%.4s%.2s%.5s%.2s%.3s", t, t + 5, t + 8, t + 14,
+                 t + 17);
+        if (timeline_find(timeline, label->id) == NULL)
+            return;
     }
 }
 
-json_t *make_label(const struct job *job, const char *reason)
+void make_label(const struct job *job, enum point_reason reason, struct point_label *label)
 {
-    const struct timeline *timeline = &job->survey.timeline;
-    json_int_t now = os_clock_wall_ms() / 1000;
+    const struct answer_release *running = answer_find_running(&job->survey.timeline.releases);
 
-    return json_pack("{s:o, s:I, s:s, s:s, s:{}, s:{}}", "id", choose_id(timeline, now), "time",
-                     now, "reason", reason, "release",
-                     member_string(timeline_flagged_release(timeline, "running"), "commit"),
-                     "files", "dumps");
+    *label = (struct point_label){
+        .time = os_clock_wall_ms() / 1000, .reason = reason, .has_release = true};
+    (void)LABEL_COPY(label->release, running != NULL ? running->commit : NULL);
+    choose_id(&job->survey.timeline, label);
 }
 
-void make_note_files(json_t *label, const struct part *part, const char *id, int64_t time)
+void make_note_files(struct point_label *label, const struct part *part, const char *id,
+                     int64_t time)
 {
-    json_object_set_new(json_object_get(label, "files"), part->name,
-                        json_pack("{s:s, s:I}", "id", id, "time", (json_int_t)time));
+    struct label_files *files = &label_add_part(label, part->name)->files;
+
+    *files = (struct label_files){.exists = true, .time = time};
+    (void)LABEL_COPY(files->id, id);
 }
 
 int make_label_copy(const struct job *job, const struct listing_entry *copy, const char *label,
                     struct err *err)
 {
-    return points_ask(
-        job->context, "label", job->app,
-        json_pack("{s:s, s:s, s:s}", "node", copy->node, "copy", copy->path, "label", label), NULL,
-        err);
+    return points_ask(job->context, "label", job->app, copy->node,
+                      json_pack("{s:s, s:s}", "copy", copy->path, "label", label), NULL, err);
 }
 
-int make_relabel(const struct job *job, const json_t *label, struct err *err)
+int make_relabel(const struct job *job, const struct point_label *label, struct err *err)
 {
     const struct listing_entry *copy = job->survey.timeline.stored.copies;
+    json_t *json = label_encode(label);
     char text[POINTS_LABEL_MAX] = "";
-    size_t count = 0;
+    size_t count = 0, size = json_dumpb(json, text, sizeof text - 1, JSON_COMPACT);
+    struct point_label old;
     int rc = ERR_NONE;
 
-    if (json_dumpb(label, text, sizeof text - 1, JSON_COMPACT) >= sizeof text)
+    json_decref(json);
+    if (size == 0 || size >= sizeof text)
         return err_set(err, ERR_LIMIT, "the description of the point is too long");
     for (; copy != NULL && rc == ERR_NONE; copy = copy->next) {
-        json_t *old = stored_point_label(copy);
-
-        if (member_is(old, "id", member_string(label, "id"))) {
+        if (label_read(copy, &old) && strcmp(old.id, label->id) == 0) {
             rc = make_label_copy(job, copy, text, err);
             count++;
         }
-        json_decref(old);
     }
     return count > 0 ? rc : make_store(job, label, err);
 }
 
 /* ---- storing ---- */
 
-static int store_on(const struct job *job, const char *node, const json_t *label, struct err *err)
+static int store_on(const struct job *job, const char *node, const struct point_label *label,
+                    struct err *err)
 {
     char folder[NODE_ID_TEXT];
-    json_t *operation = NULL;
-    int rc = job_write_json(POINTS_NEW "/" POINTS_FIRST_LABEL, label, err);
+    int rc = job_write_json(POINTS_NEW "/" POINTS_FIRST_LABEL, label_encode(label), err);
 
     node_id_format((node_id){points_folder(job->survey.desired, job->app)}, folder);
     if (rc == ERR_NONE)
         rc = data_perform(job->context,
                           json_pack("{s:s, s:b, s:s, s:s, s:s}", "type", "import", "forPoint", true,
                                     "name", job->survey.stored_name, "folder", folder, "to", node),
-                          &operation, err);
-    json_decref(operation);
+                          NULL, err);
     return rc;
 }
 
-int make_store(const struct job *job, const json_t *label, struct err *err)
+int make_store(const struct job *job, const struct point_label *label, struct err *err)
 {
     return store_on(job, job->node, label, err);
 }
 
-int make_store_elsewhere(const struct job *job, const json_t *label)
+int make_store_elsewhere(const struct job *job, const struct point_label *label)
 {
-    json_t *states, *state;
+    json_t *states = points_ask_states(job->context, job->app, NULL);
     int rc = ERR_UNREACHABLE;
-    const char *node;
     struct err err;
 
-    (void)points_ask(job->context, "state", job->app, json_object(), &states, &err);
-    json_object_foreach(states, node, state)
-    {
-        if (rc == ERR_NONE || strcmp(node, job->node) == 0)
+    for (struct answer_state state = {0}; rc != ERR_NONE && answer_next_state(states, &state);) {
+        if (strcmp(state.node, job->node) == 0)
             continue;
-        rc = store_on(job, node, label, &err) == ERR_NONE ? ERR_NONE : ERR_IO;
+        rc = store_on(job, state.node, label, &err) == ERR_NONE ? ERR_NONE : ERR_IO;
         if (rc != ERR_NONE)
-            job_say("%s cannot store the point %s too: %s", node, member_string(label, "id"),
-                    err.text);
+            job_say("%s cannot store the point %s too: %s", state.node, label->id, err.text);
     }
     json_decref(states);
     return rc;
@@ -125,25 +121,22 @@ int make_store_elsewhere(const struct job *job, const json_t *label)
 
 /* ---- the parts ---- */
 
-int make_dump(const struct job *job, const struct part *part, json_t *label, struct err *err)
+int make_dump(const struct job *job, const struct part *part, struct point_label *label,
+              struct err *err)
 {
-    json_object_set_new(json_object_get(label, "dumps"), part->name,
-                        json_integer(os_clock_wall_ms() / 1000));
+    label_add_part(label, part->name)->dumped = os_clock_wall_ms() / 1000;
     return job_dump(job, part, 0, POINTS_NEW, err);
 }
 
 int make_copy(const struct job *job, const struct part *part, struct err *err)
 {
     const struct listing_item *item = &part->item;
-    json_t *operation;
-    int rc = data_perform(job->context,
-                          json_pack("{s:s, s:b, s:s, s:s}", "type", "backup", "forPoint", true,
-                                    "name", item->name, "node",
-                                    item->dump_node != NULL ? item->dump_node : item->node),
-                          &operation, err);
 
-    json_decref(operation);
-    return rc;
+    return data_perform(job->context,
+                        json_pack("{s:s, s:b, s:s, s:s}", "type", "backup", "forPoint", true,
+                                  "name", item->name, "node",
+                                  item->dump_node != NULL ? item->dump_node : item->node),
+                        NULL, err);
 }
 
 static bool has_files_to_copy(const struct part *part)
@@ -187,7 +180,7 @@ static int copy_folders(struct job *job, bool is_requested, struct err *err)
     return survey_read_data(job->context, &job->survey, err);
 }
 
-static int add_parts(const struct job *job, json_t *label, struct err *err)
+static int add_parts(const struct job *job, struct point_label *label, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;
     int rc = ERR_NONE;
@@ -199,7 +192,7 @@ static int add_parts(const struct job *job, json_t *label, struct err *err)
         if (!part_is_folder(part))
             rc = make_dump(job, part, label, err);
         else if (part_is_empty(part))
-            make_note_files(label, part, "", member_integer(label, "time"));
+            make_note_files(label, part, "", label->time);
         else if (copy != NULL)
             make_note_files(label, part, copy->id, copy->time_us / RFC3339_SECOND);
         else
@@ -209,16 +202,16 @@ static int add_parts(const struct job *job, json_t *label, struct err *err)
 }
 
 /* A copy without the label is kept only as long as any other. */
-static void keep_copies(const struct job *job, json_t *label)
+static void keep_copies(const struct job *job, const struct point_label *label)
 {
     const struct timeline *timeline = &job->survey.timeline;
     struct err ignored;
 
     for (size_t i = 0; i < timeline->part_count; i++) {
-        const struct listing_entry *copy = timeline_find_files(label, &timeline->parts[i]);
+        const struct listing_entry *copy = label_find_files(label, &timeline->parts[i].item);
 
         if (copy != NULL)
-            (void)make_label_copy(job, copy, member_string(label, "id"), &ignored);
+            (void)make_label_copy(job, copy, label->id, &ignored);
     }
 }
 
@@ -249,55 +242,50 @@ static bool measure_lead(const struct job *job, const struct part *part, int64_t
 }
 
 /* An app that is stopped for its step gets one more copy, which has its last writes. */
-static void note_last_copy(json_t *label, const struct part *part)
+static void note_last_copy(struct point_label *label, const struct part *part)
 {
-    const json_t *known = json_object_get(json_object_get(label, "files"), part->name);
+    int64_t known = label_find_part(label, part->name)->files.time;
     int64_t time = part->item.copy_before;
 
     for (const struct listing_entry *copy = part->item.copies; copy != NULL; copy = copy->next)
-        if (copy->time_us / RFC3339_SECOND == time && time >= member_integer(known, "time")) {
+        if (copy->time_us / RFC3339_SECOND == time && time >= known) {
             make_note_files(label, part, copy->id, time);
             return;
         }
 }
 
-/* Lets the step begin, and returns when it has. *@began_ms is 0 if it will not. */
-static json_t *await_step(const struct job *job, int64_t *began_ms)
+/* Lets the step begin, and notes when it has. False: it will not. */
+static bool await_step(const struct job *job, struct point_label *label)
 {
     const struct timeline *timeline = &job->survey.timeline;
-    json_t *times = json_object(), *time;
+    bool is_measured[PARTS_MAX] = {false};
+    int64_t began_ms, leads_ms[PARTS_MAX];
     char line[NUMBER_TEXT];
-    const char *name;
 
     for (size_t i = 0; i < timeline->part_count; i++) {
         const struct part *part = &timeline->parts[i];
-        int64_t lead_ms;
 
-        if (!part_is_folder(part) && !part->link.has_own_server &&
-            measure_lead(job, part, &lead_ms))
-            json_object_set_new(times, part->name, json_integer(lead_ms));
+        if (!part_is_folder(part) && !part->link.has_own_server)
+            is_measured[i] = measure_lead(job, part, &leads_ms[i]);
     }
     dprintf(STDOUT_FILENO, POINTS_STORED "\n");
-    *began_ms = fgets(line, sizeof line, stdin) != NULL ? strtoll(line, NULL, 10) : 0;
-    json_object_foreach(times, name, time)
-    {
-        json_integer_set(time, *began_ms + json_integer_value(time));
-    }
-    return times;
+    began_ms = fgets(line, sizeof line, stdin) != NULL ? strtoll(line, NULL, 10) : 0;
+    if (began_ms == 0)
+        return false;
+    label->has_steps = true;
+    label->time = began_ms / 1000;
+    for (size_t i = 0; i < timeline->part_count; i++)
+        if (is_measured[i])
+            label_add_part(label, timeline->parts[i].name)->step_ms = began_ms + leads_ms[i];
+    return true;
 }
 
-static int note_step(struct job *job, json_t *label, struct err *err)
+static int note_step(struct job *job, struct point_label *label, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;
-    int64_t began_ms;
-    json_t *times = await_step(job, &began_ms);
 
-    if (began_ms == 0) {
-        json_decref(times);
+    if (!await_step(job, label))
         return ERR_NONE;
-    }
-    json_object_set_new(label, "steps", times);
-    json_object_set_new(label, "time", json_integer(began_ms / 1000));
     if (survey_read_data(job->context, &job->survey, err) != ERR_NONE)
         return err->code;
     for (size_t i = 0; i < timeline->part_count && part_is_folder(&timeline->parts[i]); i++)
@@ -320,39 +308,36 @@ static bool has_first_point(const struct job *job)
 
 int make_point(struct job *job, struct err *err)
 {
-    const char *reason = member_string(job->order, "type");
-    bool is_push = strcmp(reason, "push") == 0, is_requested = strcmp(reason, "create") == 0;
-    json_t *label;
+    static const enum point_reason reasons[] = {
+        [JOB_FIRST] = POINT_FIRST, [JOB_CREATE] = POINT_CREATE, [JOB_PUSH] = POINT_PUSH};
+    const struct answer_releases *releases = &job->survey.timeline.releases;
+    bool is_push = job->task.type == JOB_PUSH, is_requested = job->task.type == JOB_CREATE;
+    struct point_label label;
     int rc;
 
+    assert(job->task.type <= JOB_PUSH);
     if (is_requested && job->survey.timeline.part_count == 0)
         return err_set(err, ERR_NOTFOUND, POINTS_NO_PARTS, job->app);
     if (!is_requested && !is_push && has_first_point(job))
         return ERR_NONE;
     if (!is_push && copy_folders(job, is_requested, err) != ERR_NONE) /* a push has copied them */
         return err->code;
-    label = make_label(job, reason);
-    if (is_push)
-        json_object_set(
-            label, "before",
-            json_object_get(json_array_get(job->survey.timeline.releases, 0), "commit"));
-    rc = add_parts(job, label, err);
+    make_label(job, reasons[job->task.type], &label);
+    if (is_push && releases->count > 0)
+        (void)LABEL_COPY(label.before, releases->items[0].commit);
+    rc = add_parts(job, &label, err);
     if (rc == ERR_NONE)
-        rc = make_store(job, label, err);
+        rc = make_store(job, &label, err);
     if (rc == ERR_NONE) /* later, it would slow down the step, for which clients may wait */
-        (void)make_store_elsewhere(job, label);
+        (void)make_store_elsewhere(job, &label);
     if (rc == ERR_NONE && is_push)
-        rc = note_step(job, label, err);
-    if (rc == ERR_NONE) {
-        const char *id = member_string(label, "id");
-
-        keep_copies(job, label);
-        json_object_set_new(job->result, "id", json_string(id));
-        json_object_set_new(job->result, "message",
-                            json_sprintf("%s has a new restore point, %s", job->app, id));
-        job_say("%s.", member_string(job->result, "message"));
-        rc = verify_point(job, err);
-    }
-    json_decref(label);
-    return rc;
+        rc = note_step(job, &label, err);
+    if (rc != ERR_NONE)
+        return rc;
+    keep_copies(job, &label);
+    json_object_set_new(job->result, "id", json_string(label.id));
+    json_object_set_new(job->result, "message",
+                        json_sprintf("%s has a new restore point, %s", job->app, label.id));
+    job_say("%s has a new restore point, %s.", job->app, label.id);
+    return verify_point(job, label.id, err);
 }

@@ -105,7 +105,7 @@ static const char *format_command(const struct plan *plan, const char *point, in
         text_join(text, SOURCE_COMMAND_TEXT, " ", "--file %s", plan->file);
     if (fills_other(plan))
         text_join(text, SOURCE_COMMAND_TEXT, " ", "--into %s", plan->job->app);
-    if (plan->job->restore.keeps_code)
+    if (plan->job->task.restore.keeps_code)
         text_join(text, SOURCE_COMMAND_TEXT, " ", "--keep-code");
     return text;
 }
@@ -168,8 +168,7 @@ static void say_source(const struct plan *plan, size_t index)
         job_say(ROW "%s", "", warning);
     if (part_is_folder(part) && data_find_warning(part->name, "restore", warning))
         job_say(ROW "%s", "", warning);
-    json_object_set_new(json_object_get(plan->job->result, "parts"), part->name,
-                        listing_time(time));
+    json_object_set_new(plan->times, part->name, listing_time(time));
 }
 
 static void say_no_target(const struct plan *plan, const char *title, const struct part *part)
@@ -223,8 +222,7 @@ static void say_other_parts(const struct plan *plan)
 static int choose_sources(struct plan *plan, struct err *err)
 {
     struct timeline *timeline = &plan->from->timeline;
-    const json_t *label = plan->point.label;
-    bool may_replay = label == NULL || json_object_get(label, "steps") != NULL;
+    bool may_replay = plan->point.label == NULL || plan->point.label->has_steps;
     bool is_taken[PARTS_MAX] = {false};
 
     for (size_t i = 0; i < timeline->part_count; i++) {
@@ -268,15 +266,14 @@ static void note_moments(const struct plan *plan)
 
     json_object_set_new(result, "oneMoment", json_boolean(chosen->is_one_moment));
     if (chosen->is_one_moment) {
-        json_object_set_new(plan->journal, "of",
-                            json_string(point_time_format(chosen->moment, time)));
+        (void)LABEL_COPY(plan->journal->of, point_time_format(chosen->moment, time));
         return;
     }
     for (size_t i = 0; i < plan->request.part_count; i++)
         if (chosen->choices[i].source.kind != RESTORE_FROM_NOTHING)
             text_join(moments, sizeof moments, ", ", "%s as of %s", title_of(plan, i),
                       point_time_format(chosen->choices[i].moment_ms / 1000, time));
-    json_object_set_new(plan->journal, "of", json_sprintf("different moments (%s)", moments));
+    snprintf(plan->journal->of, sizeof plan->journal->of, "different moments (%s)", moments);
     common = restore_find_common_moment(&plan->request, chosen->moment);
     if (common == 0) {
         job_say("These parts may not fit together, and no earlier backup has all of them from one "
@@ -341,16 +338,11 @@ static int fetch_dump(struct plan *plan, size_t index, struct err *err)
 static int add_file(const struct plan *plan, const struct part *target,
                     const struct restore_source *source, struct err *err)
 {
-    json_t *path = NULL;
-
     if (target->item.state != LISTING_IN_USE || strcmp(target->item.node, plan->job->node) != 0)
         return err_set(err, ERR_CONFLICT, "the folder of %s is not available. See: agentctl data",
                        target->name);
-    if (file_fetch(plan->job, source, plan->file, &path, err) != ERR_NONE)
-        return err->code;
-    json_object_set_new(plan->journal, "file",
-                        json_pack("{s:s, s:o}", "name", target->name, "path", path));
-    return ERR_NONE;
+    (void)LABEL_COPY(plan->journal->file_instance, target->name);
+    return file_fetch(plan->job, source, plan->file, plan->journal, err);
 }
 
 static int add_folder(const struct plan *plan, const struct part *target,
@@ -358,6 +350,7 @@ static int add_folder(const struct plan *plan, const struct part *target,
 {
     const struct listing_item *item = &target->item;
     const struct listing_entry *entry = source->origin;
+    struct journal_folder *folder;
     const char *node;
 
     if (item->claim.exists && listing_lacks(&plan->job->survey.list, item->node))
@@ -368,12 +361,13 @@ static int add_folder(const struct plan *plan, const struct part *target,
     node = choose_node(item, NULL, plan->job->node, err);
     if (node == NULL)
         return err->code;
-    if (entry != NULL && !plan->job->restore.is_dry &&
+    if (entry != NULL && !plan->job->task.restore.is_dry &&
         job_check_source(plan->job, entry, err) != ERR_NONE)
         return err->code;
-    json_array_append_new(json_object_get(plan->journal, "folders"),
-                          json_pack("{s:s, s:s, s:O*}", "name", item->name, "node", node, "source",
-                                    entry != NULL ? entry->json : NULL));
+    folder = journal_add_folder(plan->journal, item->name, node);
+    if (folder == NULL)
+        return err_set(err, ERR_LIMIT, JOURNAL_FULL);
+    folder->source = entry != NULL ? json_incref(entry->json) : NULL;
     return ERR_NONE;
 }
 
@@ -383,7 +377,7 @@ static int fetch_part(struct plan *plan, size_t index, struct err *err)
     const struct restore_source *source = &plan->chosen.choices[index].source;
 
     /* A dry run makes the checks of the files too. It fetches no dump and no snapshot. */
-    if (plan->job->restore.is_dry &&
+    if (plan->job->task.restore.is_dry &&
         (!part_is_folder(target) || source->kind == RESTORE_FROM_SNAPSHOT))
         return ERR_NONE;
     if (source->kind == RESTORE_FROM_SNAPSHOT)
@@ -392,7 +386,8 @@ static int fetch_part(struct plan *plan, size_t index, struct err *err)
         return add_file(plan, target, source, err);
     if (part_is_folder(target))
         return add_folder(plan, target, source, err);
-    json_array_append_new(json_object_get(plan->journal, "databases"), json_string(target->name));
+    if (!journal_add_database(plan->journal, target->name))
+        return err_set(err, ERR_LIMIT, JOURNAL_FULL);
     return fetch_dump(plan, index, err);
 }
 
@@ -400,7 +395,7 @@ static int fetch_part(struct plan *plan, size_t index, struct err *err)
 
 static int choose_point(struct plan *plan, struct err *err)
 {
-    const char *id = plan->job->restore.point, *app = plan->from->app;
+    const char *id = plan->job->task.restore.point, *app = plan->from->app;
     const struct point *point = id != NULL ? timeline_find(&plan->from->timeline, id) : NULL;
     const struct listing_entry *absent = plan->from->list.problems;
     const char *own_file;
@@ -419,13 +414,13 @@ static int choose_point(struct plan *plan, struct err *err)
                        "%s has no point %.40s. A time needs --at. For the ids, see: agentctl "
                        "restore %s --list",
                        app, id, app);
-    plan->point = point != NULL ? *point : (struct point){.time = plan->job->restore.time};
-    own_file = json_string_value(json_object_get(plan->point.label, "file"));
+    plan->point = point != NULL ? *point : (struct point){.time = plan->job->task.restore.time};
+    own_file = point_find_file(point);
     if (own_file != NULL && (plan->file != NULL || plan->only != NULL))
         return err_set(err, ERR_USAGE, "that point has only %.100s: leave --file and --only out",
                        own_file);
     plan->file = own_file != NULL ? own_file : plan->file;
-    if (point != NULL && plan->job->restore.time != 0)
+    if (point != NULL && plan->job->task.restore.time != 0)
         job_say("The Pis have nothing from that time, so this takes the last snapshot before it.");
     return ERR_NONE;
 }
@@ -433,7 +428,7 @@ static int choose_point(struct plan *plan, struct err *err)
 static int make_plan(struct plan *plan, struct err *err)
 {
     size_t count = plan->from->timeline.part_count;
-    const struct job_order *order = &plan->job->restore;
+    const struct job_order *order = &plan->job->task.restore;
     bool must_ask = order->needs_one_moment && order->point == NULL && !order->is_dry;
     bool has_target = false;
     int rc = plan->only != NULL && count > 0 ? check_only(plan, err) : ERR_NONE;
@@ -464,18 +459,19 @@ static int make_plan(struct plan *plan, struct err *err)
     return rc;
 }
 
-int plan_restore(struct job *job, json_t *journal, struct err *err)
+int plan_restore(struct job *job, struct job_journal *journal, struct err *err)
 {
-    const char *from = job->restore.from;
+    const char *from = job->task.restore.from;
     struct plan plan = {.job = job,
                         .from = &job->survey,
-                        .only = job->restore.only,
-                        .file = job->restore.file,
-                        .journal = journal};
+                        .only = job->task.restore.only,
+                        .file = job->task.restore.file,
+                        .journal = journal,
+                        .times = json_object()};
     struct survey other = {0};
     int rc = ERR_NONE;
 
-    json_object_set_new(job->result, "parts", json_object());
+    json_object_set(job->result, "parts", plan.times);
     if (strcmp(from, job->app) != 0) {
         plan.from = &other;
         rc = survey_read_source(job->context, from, &other, err);
@@ -484,5 +480,6 @@ int plan_restore(struct job *job, json_t *journal, struct err *err)
         rc = make_plan(&plan, err);
     restore_sources_free(&plan.sources);
     survey_free(&other);
+    json_decref(plan.times);
     return rc;
 }

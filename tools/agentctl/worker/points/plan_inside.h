@@ -11,7 +11,8 @@ struct plan {
     struct survey *from; /* the job's own, unless another app is filled */
     struct point point;
     const char *only, *file; /* each may be NULL */
-    json_t *journal;
+    struct job_journal *journal;
+    json_t *times; /* of the job's result: to which each part goes back */
     struct restore_sources sources;
     struct restore_request request;
     struct restore_plan chosen;            /* by the parts of .from */

@@ -1,8 +1,4 @@
-/* Performs the steps of a restore. agent/data/restore/machine.h decides their order.
- *
- * The journal has the plan (job.h), and: id; nodes and others (hold_begin); label,
- * of the point with what is replaced; and struct restore_journal as begun, installs, forward and
- * each folder's isDone. The journals of Covey 0.6 and 0.7 are read as they are. */
+/* Performs the steps of a restore. agent/data/restore/machine.h decides their order. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,7 +11,7 @@
 
 struct run {
     struct job *job;
-    json_t *journal;
+    struct job_journal journal;
     struct restore machine;
     struct err err;   /* of the last step that has failed */
     struct err cause; /* of the first one; or ERR_NONE */
@@ -23,57 +19,17 @@ struct run {
 
 const struct part *restore_find_part(const struct job *job, const char *name, struct err *err)
 {
-    const struct part *part = name != NULL ? timeline_find_part(&job->survey.timeline, name) : NULL;
+    const struct part *part = timeline_find_part(&job->survey.timeline, name);
 
     if (part == NULL)
         err_set(err, ERR_CONFLICT, "%s has lost a folder or a link during the restore", job->app);
     return part;
 }
 
-const struct part *restore_find_database(const struct job *job, const json_t *journal, size_t index,
-                                         struct err *err)
-{
-    const json_t *name = json_array_get(json_object_get(journal, "databases"), index);
-
-    return restore_find_part(job, json_string_value(name), err);
-}
-
-static json_t *get_folder(const struct run *run, size_t index)
-{
-    return json_array_get(json_object_get(run->journal, "folders"), index);
-}
-
-/* ---- the journal ---- */
-
-static struct restore_parts read_parts(const json_t *journal)
-{
-    return (struct restore_parts){json_array_size(json_object_get(journal, "databases")),
-                                  json_array_size(json_object_get(journal, "folders")),
-                                  json_object_get(journal, "file") != NULL, false};
-}
-
-static struct restore_journal read_progress(const struct run *run)
-{
-    struct restore_journal progress = {.begun = (size_t)member_integer(run->journal, "begun"),
-                                       .installs = member_true(run->journal, "installs"),
-                                       .forward = member_true(run->journal, "forward")};
-
-    while (member_true(get_folder(run, progress.installed), "isDone"))
-        progress.installed++;
-    return progress;
-}
-
 static int store_journal(struct run *run)
 {
-    const struct restore_journal *progress = &run->machine.journal;
-    json_t *members = json_pack("{s:I, s:b, s:b}", "begun", (json_int_t)progress->begun, "installs",
-                                progress->installs, "forward", progress->forward);
-    bool is_whole = json_object_update_new(run->journal, members) == 0;
-
-    for (size_t i = 0; i < progress->installed && is_whole; i++)
-        is_whole = json_object_set_new(get_folder(run, i), "isDone", json_true()) == 0;
-    return is_whole ? job_write_json(JOB_JOURNAL, run->journal, &run->err)
-                    : err_set(&run->err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    run->journal.progress = run->machine.journal;
+    return job_write_json(JOB_JOURNAL, journal_encode(&run->journal), &run->err);
 }
 
 /* ---- the steps ---- */
@@ -87,7 +43,7 @@ static enum restore_outcome outcome_of(int rc)
  * for the very folder that a command has chosen, and the code stays then. */
 static int check_no_push(const struct job *job, struct err *err)
 {
-    if (job->restore.from != NULL && timeline_has_open_push(job->survey.timeline.releases))
+    if (job->task.restore.from != NULL && answer_has_open_push(&job->survey.timeline.releases))
         return err_set(err, ERR_CONFLICT,
                        "a push of %s is under way. Wait for it, or take it back: agentctl rollback "
                        "%s",
@@ -97,16 +53,17 @@ static int check_no_push(const struct job *job, struct err *err)
 
 static int fetch(struct run *run, struct err *err)
 {
-    const struct job_order *order = &run->job->restore;
+    const struct job_order *order = &run->job->task.restore;
 
     if (check_no_push(run->job, err) != ERR_NONE ||
-        (order->from != NULL ? plan_restore : plan_folder)(run->job, run->journal, err) != ERR_NONE)
+        (order->from != NULL ? plan_restore : plan_folder)(run->job, &run->journal, err) !=
+            ERR_NONE)
         return err->code;
     if (order->is_dry) {
         job_say(DATA_DRY_RUN);
         return ERR_NONE;
     }
-    run->machine.parts = read_parts(run->journal);
+    run->machine.parts = journal_count_parts(&run->journal);
     run->machine.parts.is_alone = order->is_alone;
     return ERR_NONE;
 }
@@ -115,12 +72,13 @@ static int share(const struct run *run, struct err *err)
 {
     if (check_no_push(run->job, err) != ERR_NONE)
         return err->code;
-    return keep_share(run->job, json_object_get(run->journal, "label"), err);
+    return keep_share(run->job, &run->journal.label, err);
 }
 
 static enum restore_outcome load(const struct run *run, struct err *err)
 {
-    const struct part *part = restore_find_database(run->job, run->journal, run->machine.part, err);
+    const struct part *part =
+        restore_find_part(run->job, run->journal.databases[run->machine.part], err);
     bool puts_back = run->machine.step == RESTORE_PUT_BACK, is_unchanged;
 
     if (part == NULL)
@@ -154,17 +112,16 @@ static int replace_folder(const struct job *job, const struct folder_order *orde
 /* The folder of a point keeps its identity, so that its copies stay one series. */
 static int install(const struct run *run, struct err *err)
 {
-    const json_t *folder = get_folder(run, run->machine.part);
-    struct listing_entry source = listing_read_entry(json_object_get(folder, "source"));
-    json_t *chosen = json_object_get(folder, "order");
+    const struct journal_folder *folder = &run->journal.folders[run->machine.part];
+    struct listing_entry source = listing_read_entry(folder->source);
     struct folder_order order;
     const struct part *part;
 
-    if (chosen != NULL)
-        return folder_order_decode(chosen, &order, err) == ERR_NONE
+    if (folder->order != NULL)
+        return folder_order_decode(folder->order, &order, err) == ERR_NONE
                    ? replace_folder(run->job, &order, err)
                    : ERR_INVALID;
-    part = restore_find_part(run->job, member_string(folder, "name"), err);
+    part = restore_find_part(run->job, folder->name, err);
     if (part == NULL)
         return ERR_CONFLICT;
     job_say("Replacing the files of %s", part->name);
@@ -172,23 +129,21 @@ static int install(const struct run *run, struct err *err)
         source.name = part->name;
         source.folder = part->item.folder;
     }
-    order = folder_order_make(&part->item, source.json != NULL ? &source : NULL,
-                              member_string(folder, "node"));
+    order = folder_order_make(&part->item, source.json != NULL ? &source : NULL, folder->node);
     return replace_folder(run->job, &order, err);
 }
 
 static int roll_back(const struct run *run, struct err *err)
 {
-    if (json_object_get(run->journal, "release") != NULL &&
-        code_roll_back(run->job, run->journal, err) != ERR_NONE)
+    if (run->journal.release[0] != '\0' && code_roll_back(run->job, &run->journal, err) != ERR_NONE)
         return err->code;
-    return code_forget_steps(run->job, member_string(run->journal, "ran"), err);
+    return code_forget_steps(run->job, run->journal.ran, err);
 }
 
 static enum restore_outcome confirm_hold(const struct run *run, struct err *err)
 {
     bool is_overruled;
-    int rc = hold_confirm(run->job, json_object_get(run->journal, "nodes"), &is_overruled, err);
+    int rc = hold_confirm(run->job, run->journal.nodes, &is_overruled, err);
 
     return is_overruled ? RESTORE_OVERRULED : outcome_of(rc);
 }
@@ -196,22 +151,21 @@ static enum restore_outcome confirm_hold(const struct run *run, struct err *err)
 /* An operation that was interrupted may have replaced the folder, which only its node can tell. */
 static enum restore_outcome inspect(const struct run *run, struct err *err)
 {
-    const json_t *folder = get_folder(run, 0);
-    const char *node = member_string(folder, "node");
+    const struct journal_folder *folder = &run->journal.folders[0];
+    const char *node = folder->node;
     const struct part *part;
 
     if (job_refresh(run->job, err) != ERR_NONE)
         return RESTORE_FAILED;
     if (!restore_is_in_doubt(&run->machine))
         return RESTORE_SUCCEEDED;
-    part = restore_find_part(run->job, member_string(folder, "name"), err);
+    part = restore_find_part(run->job, folder->name, err);
     if (part == NULL)
         return RESTORE_FAILED;
     if (!listing_has_name(run->job->survey.list.nodes, node) || part->item.operation != NULL)
         return outcome_of(
             err_set(err, ERR_BUSY, "it waits for %s, which was replacing the files", node));
-    if (part->item.claim.epoch != member_integer(folder, "epoch") ||
-        label_find_aside_after(folder, &part->item) != NULL)
+    if (part->item.claim.epoch != folder->epoch || journal_find_aside(folder, &part->item) != NULL)
         return RESTORE_REPLACED;
     return RESTORE_SUCCEEDED;
 }
@@ -223,7 +177,7 @@ static int release(const struct run *run, struct err *err)
         return err_errno(err, ERR_IO, errno, "remove the restore's journal");
     if (os_file_sync_parent(AT_FDCWD, JOB_JOURNAL, err) != ERR_NONE)
         return ERR_IO;
-    hold_end(run->job, run->journal);
+    hold_end(run->job, &run->journal);
     return ERR_NONE;
 }
 
@@ -237,9 +191,9 @@ static enum restore_outcome perform(struct run *run)
     case RESTORE_FETCH:
         return outcome_of(fetch(run, err));
     case RESTORE_HOLD:
-        return outcome_of(hold_begin(run->job, run->journal, err));
+        return outcome_of(hold_begin(run->job, &run->journal, err));
     case RESTORE_KEEP:
-        return outcome_of(keep_present(run->job, run->journal, err));
+        return outcome_of(keep_present(run->job, &run->journal, err));
     case RESTORE_SHARE:
         return outcome_of(share(run, err));
     case RESTORE_LOAD:
@@ -248,9 +202,9 @@ static enum restore_outcome perform(struct run *run)
     case RESTORE_INSTALL:
         return outcome_of(install(run, err));
     case RESTORE_PATCH:
-        return outcome_of(file_replace(run->job, json_object_get(run->journal, "file"), err));
+        return outcome_of(file_replace(run->job, &run->journal, err));
     case RESTORE_RECORD:
-        return outcome_of(keep_complete(run->job, run->journal, err));
+        return outcome_of(keep_complete(run->job, &run->journal, err));
     case RESTORE_ROLL_BACK:
         return outcome_of(roll_back(run, err));
     case RESTORE_CONFIRM:
@@ -269,17 +223,16 @@ static enum restore_outcome perform(struct run *run)
 /* ---- the jobs ---- */
 
 /* Otherwise the newest copy would be of the files that were replaced. */
-static void copy_restored_folders(const struct job *job, const json_t *folders)
+static void copy_restored_folders(const struct job *job, const struct job_journal *journal)
 {
     struct err ignored; /* the status reports a backup that fails */
 
-    for (size_t i = 0; i < json_array_size(folders); i++) {
-        const json_t *folder = json_array_get(folders, i);
-        const char *name = member_string(folder, "name");
+    for (size_t i = 0; i < journal->folder_count; i++) {
+        const char *name = journal->folders[i].name;
         const struct part *part = timeline_find_part(&job->survey.timeline, name);
 
         /* The owner may go on to another copy, which a new one could displace. */
-        if (json_object_get(folder, "order") != NULL)
+        if (journal->folders[i].order != NULL)
             continue;
         if (part == NULL || part->item.backup != LISTING_BACKUP_FILES || part_is_empty(part))
             continue;
@@ -301,22 +254,20 @@ static void run_steps(struct run *run)
     if (run->machine.step != RESTORE_DONE || run->machine.result != RESTORE_COMPLETE ||
         !run->machine.is_kept)
         return;
-    code_withdraw_failed(run->job, run->journal);
-    keep_say_how_to_undo(run->job, json_object_get(run->journal, "label"));
-    copy_restored_folders(run->job, json_object_get(run->journal, "folders"));
+    code_withdraw_failed(run->job, &run->journal);
+    keep_say_how_to_undo(run->job, &run->journal.label);
+    copy_restored_folders(run->job, &run->journal);
 }
 
 int restore_job_begin(struct job *job, struct err *err)
 {
-    struct run run = {job, json_pack("{s:s, s:[], s:[]}", "id", job->id, "databases", "folders"),
-                      .machine = restore_begin()};
+    struct run run = {job, .machine = restore_begin()};
 
-    if (run.journal == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    (void)LABEL_COPY(run.journal.id, job->id);
     run_steps(&run);
-    json_decref(run.journal);
+    journal_free(&run.journal);
     *err = run.cause;
-    if (job->restore.is_alone)
+    if (job->task.restore.is_alone)
         return err->code;
     if (run.machine.step == RESTORE_WAIT)
         return err_wrap(err,
@@ -332,19 +283,17 @@ int restore_job_begin(struct job *job, struct err *err)
 /* A journal of another restore was left by one that the owner has cancelled with --force. */
 static int load_journal(struct run *run, struct err *err)
 {
-    struct restore_journal progress;
-    struct restore_parts parts;
-    bool is_own, is_lost;
+    json_t *json = json_load_file(JOB_JOURNAL, 0, NULL);
+    bool is_lost = json == NULL && (access(JOB_JOURNAL, F_OK) == 0 || errno != ENOENT);
+    bool is_sound = journal_decode(json, &run->journal);
+    bool is_own = strcmp(run->journal.id, run->job->id) == 0;
 
-    run->journal = json_load_file(JOB_JOURNAL, 0, NULL);
-    is_own = member_is(run->journal, "id", run->job->id);
-    is_lost = run->journal == NULL && (access(JOB_JOURNAL, F_OK) == 0 || errno != ENOENT);
-    parts = read_parts(run->journal);
-    progress = read_progress(run);
-    if (is_lost || (is_own && !restore_journal_fits(parts, &progress)))
+    json_decref(json);
+    if (is_lost || (is_own && !is_sound))
         return err_set(err, ERR_CORRUPT, "the restore's journal on %s cannot be read",
                        run->job->node);
-    run->machine = restore_resume(parts, is_own ? &progress : NULL);
+    run->machine =
+        restore_resume(journal_count_parts(&run->journal), is_own ? &run->journal.progress : NULL);
     return ERR_NONE;
 }
 
@@ -353,11 +302,11 @@ int restore_job_resume(struct job *job, struct err *err)
     struct run run = {.job = job};
     int rc;
 
-    job->id = member_string(job->order, "restore");
+    job->id = job->task.resumed;
     rc = load_journal(&run, err);
     if (rc == ERR_NONE)
         run_steps(&run);
-    json_decref(run.journal);
+    journal_free(&run.journal);
     if (rc != ERR_NONE)
         return rc;
     if (run.machine.step == RESTORE_WAIT) {
@@ -365,13 +314,11 @@ int restore_job_resume(struct job *job, struct err *err)
         return err->code;
     }
     if (run.machine.result == RESTORE_UNFINISHED)
-        json_object_set_new(job->result, "message",
-                            json_sprintf("a restore of %s is left unfinished, because the app was "
-                                         "started again. Its parts may be from different times",
-                                         job->app));
+        job_announce(job,
+                     "a restore of %s is left unfinished, because the app was started again. "
+                     "Its parts may be from different times",
+                     job->app);
     else if (run.machine.result == RESTORE_UNCHANGED && run.machine.is_kept)
-        json_object_set_new(
-            job->result, "message",
-            json_sprintf("a restore of %s was interrupted, and is undone", job->app));
+        job_announce(job, "a restore of %s was interrupted, and is undone", job->app);
     return job_clear(err);
 }

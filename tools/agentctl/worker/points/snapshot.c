@@ -3,20 +3,16 @@
 
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "proto/base/rfc3339.h"
-#include "tools/agentctl/apps/change/releases.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/offsite/index.h"
 #include "tools/agentctl/worker/points/job.h"
-
-#define QUERY_MAX 192
 
 struct download {
     const struct job *job;
     const char *snapshot;
     const struct part *part;
     int64_t time;
-    json_t *label;
+    struct point_label *label;
 };
 
 /* After a fire, the index has only the snapshot's time, and a dump in it may be much older. */
@@ -27,8 +23,8 @@ static void read_time(struct download *d, const char *folder)
 
     if (os_path_format(path, NULL, "%s/" DATA_DESCRIPTION, folder) == ERR_NONE)
         description = json_load_file(path, 0, NULL);
-    if (member_time(description, "time") > 0)
-        d->time = member_time(description, "time") / RFC3339_SECOND;
+    if (answer_read_time(description) > 0)
+        d->time = answer_read_time(description);
     json_decref(description);
 }
 
@@ -48,7 +44,7 @@ static int fetch_folder(struct download *d, struct err *err)
         data_import(d->job->context, &d->part->item, unpack_folder, d, "the snapshot", &copy, err);
 
     if (rc == ERR_NONE)
-        rc = make_label_copy(d->job, &copy, POINT_OFFSITE, err);
+        rc = make_label_copy(d->job, &copy, POINT_FETCHED, err);
     make_note_files(d->label, d->part, copy.id, d->time);
     json_decref(copy.json);
     return rc;
@@ -80,21 +76,19 @@ static int fetch_dump(struct download *d, struct err *err)
     if (rc == ERR_NONE)
         rc = job_take_dump(JOB_SCRATCH "/files", path.data, d->part, POINTS_NEW, err);
     if (rc == ERR_NONE)
-        json_object_set_new(json_object_get(d->label, "dumps"), d->part->name,
-                            json_integer(d->time));
+        label_add_part(d->label, d->part->name)->dumped = d->time;
     text_free(&path);
     return is_fetched && rc == ERR_NOTFOUND ? ERR_NONE : rc; /* the app was linked later */
 }
 
 /* A failure must not keep the owner from the data. Only a pushed app goes back to such a release,
  * because another would get secrets that may be sealed to lost Pis. */
-static void note_release(const struct job *job, const json_t *snapshot, json_t *label)
+static void note_release(const struct job *job, const json_t *snapshot, struct point_label *label)
 {
-    char commit[COMMIT_TEXT], path[QUERY_MAX];
-    struct timeline then = {0};
-    const json_t *release;
+    const struct answer_release *release;
+    struct answer_releases then;
+    char commit[COMMIT_TEXT];
     struct err err;
-    json_t *list;
 
     if (offsite_fetch_revision(job->context, snapshot, job->app, commit, &err) != ERR_NONE) {
         job_say("The snapshot's release cannot be read: %s", err.text);
@@ -102,21 +96,19 @@ static void note_release(const struct job *job, const json_t *snapshot, json_t *
     }
     if (commit[0] == '\0')
         return;
-    snprintf(path, sizeof path, "/v1/releases?app=%.63s&running=%s", job->app, commit);
-    list = client_get(job->context, path, NULL);
-    then.releases = json_object_get(list, "items");
-    release = timeline_flagged_release(&then, "running");
-    if (release != NULL && releases_find_push(then.releases, release) != NULL)
-        json_object_set(label, "release", json_object_get(release, "commit"));
-    json_decref(list);
+    (void)survey_read_releases(job->context, job->app, commit, &then, &err);
+    release = answer_find_running(&then);
+    if (release != NULL && release->source[0] != '\0')
+        label->has_release = LABEL_COPY(label->release, release->commit);
+    answer_free_releases(&then);
 }
 
 int make_from_snapshot(struct job *job, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;
-    const struct point *point = timeline_find(timeline, member_string(job->order, "point"));
+    const struct point *point = timeline_find(timeline, job->task.point);
     struct restore_plan plan;
-    json_t *label;
+    struct point_label label = {.reason = POINT_OFFSITE};
     int rc = ERR_NONE;
 
     if (point == NULL)
@@ -128,21 +120,20 @@ int make_from_snapshot(struct job *job, struct err *err)
     if (plan.refusal == RESTORE_NO_MEMORY)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     job_say("Fetching %s from the off-site snapshot %s", job->app, point->id);
-    label = json_pack("{s:s, s:I, s:s, s:{}, s:{}}", "id", point->id, "time",
-                      (json_int_t)point->time, "reason", POINT_OFFSITE, "files", "dumps");
+    (void)LABEL_COPY(label.id, point->id);
+    label.time = point->time;
     if (timeline_release(timeline, point) == NULL)
-        note_release(job, point->snapshot, label);
+        note_release(job, point->snapshot, &label);
     /* The folders come last, because a later failure would leave their copies behind. */
     for (size_t i = timeline->part_count; i-- > 0 && rc == ERR_NONE;) {
         const struct part *part = &timeline->parts[i];
         const struct restore_source *source = &plan.choices[i].source;
-        struct download download = {job, point->id, part, source->time, label};
+        struct download download = {job, point->id, part, source->time, &label};
 
         if (source->kind == RESTORE_FROM_SNAPSHOT)
             rc = part_is_folder(part) ? fetch_folder(&download, err) : fetch_dump(&download, err);
     }
     if (rc == ERR_NONE)
-        rc = make_store(job, label, err);
-    json_decref(label);
+        rc = make_store(job, &label, err);
     return rc == ERR_NONE ? rc : err_wrap(err, "nothing was restored");
 }

@@ -11,21 +11,21 @@
 
 static enum wait_state check_push(struct wait *wait, struct err *err)
 {
-    json_t *releases = client_get(wait->context, wait->subject, err);
-    bool is_pushing = timeline_has_open_push(json_object_get(releases, "items"));
+    struct answer_releases releases;
+    bool is_pushing;
 
-    json_decref(releases);
+    (void)survey_read_releases(wait->context, wait->subject, NULL, &releases, err);
+    is_pushing = answer_has_open_push(&releases);
+    answer_free_releases(&releases);
     return is_pushing ? WAIT_PENDING : WAIT_DONE;
 }
 
 /* The test would slow down the release step and the start, for which clients may wait. */
 static void await_push(const struct job *job)
 {
-    char path[sizeof "/v1/releases?app=" + NODE_NAME_MAX];
-    struct wait wait = {job->context, path, wait_deadline(PUSH_WAIT_MS), PUSH_POLL_MS,
+    struct wait wait = {job->context, (void *)job->app, wait_deadline(PUSH_WAIT_MS), PUSH_POLL_MS,
                         .pauses_first = true};
 
-    snprintf(path, sizeof path, "/v1/releases?app=%.63s", job->app);
     (void)wait_until(&wait, check_push, NULL);
 }
 
@@ -39,7 +39,7 @@ static void tell_status(const struct job *job, const struct part *part)
         (void)make_copy(job, part, &ignored);
 }
 
-static int try_dump(const struct job *job, const struct part *part, struct err *err)
+static int try_dump(const struct job *job, const char *id, const struct part *part, struct err *err)
 {
     const struct db_script script = {.verb = "try"};
     int status, rc;
@@ -52,7 +52,7 @@ static int try_dump(const struct job *job, const struct part *part, struct err *
         return err_wrap(err,
                         "the database of %s in the point %s does not load. Correct it with db "
                         "open, and make another point. The cause",
-                        job->app, member_string(job->result, "id"));
+                        job->app, id);
     }
     if (rc == ERR_NONE)
         job_say("It loads.");
@@ -63,14 +63,14 @@ static int try_dump(const struct job *job, const struct part *part, struct err *
     return ERR_NONE;
 }
 
-int verify_point(const struct job *job, struct err *err)
+int verify_point(const struct job *job, const char *id, struct err *err)
 {
     const struct timeline *timeline = &job->survey.timeline;
     int rc = ERR_NONE;
 
     job_print_result(job);
     dprintf(STDOUT_FILENO, POINTS_TESTING "\n");
-    if (member_is(job->order, "type", "push"))
+    if (job->task.type == JOB_PUSH)
         await_push(job);
     for (size_t i = 0; i < timeline->part_count && rc == ERR_NONE; i++) {
         const struct part *part = &timeline->parts[i];
@@ -80,7 +80,7 @@ int verify_point(const struct job *job, struct err *err)
             continue;
         server = desired_workload(job->survey.desired, part->link.server);
         if (server != NULL && server->backup.verify_schedule != NULL)
-            rc = try_dump(job, part, err);
+            rc = try_dump(job, id, part, err);
     }
     return rc;
 }

@@ -1,0 +1,178 @@
+/* The agents' answers as structs, so that a mistyped name cannot read as "absent". Pure.
+ *
+ * A struct borrows from its JSON, which may be NULL. A text that is missing is "". A function
+ * answer_next_X replaces a struct that begins as {0} by the next one; false: there is none. */
+#ifndef COVEY_AGENTCTL_DATA_ANSWERS_H
+#define COVEY_AGENTCTL_DATA_ANSWERS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/wire/debian.h"
+
+/* ---- GET /v1/status; the workloads also of GET /v1/apps, and the pairs of GET /v1/data ---- */
+
+struct answer_self {
+    const char *name, *id, *state_dir;
+    bool is_replaced;
+};
+
+struct answer_workload {
+    const json_t *json; /* NULL: there is none */
+    size_t next;
+    const char *name, *app;
+    const char *database; /* the server that it is linked to */
+    bool has_ready;
+    bool is_down; /* it should run, and has no ready replica */
+};
+
+struct answer_instance {
+    const json_t *json; /* likewise */
+    size_t next;
+    const char *name, *node, *state, *reason;
+    int64_t restarts;
+    bool is_node_alive, has_process;
+    bool is_ready, has_completed, backs_off, has_failed;
+};
+
+enum answer_pair_state {
+    ANSWER_PAIR_OTHER,
+    ANSWER_PAIR_PAIRED,
+    ANSWER_PAIR_ALONE,
+    ANSWER_PAIR_COPYING,
+    ANSWER_PAIR_STARTING,
+    ANSWER_PAIR_WAITING,
+    ANSWER_PAIR_SPLIT,
+};
+
+struct answer_pair {
+    json_t *json; /* likewise */
+    size_t next;
+    enum answer_pair_state state;
+    const char *name, *state_name, *primary, *standby, *address, *message;
+    int64_t term;
+    bool is_serving;
+};
+
+struct answer_folder {
+    size_t next;
+    const char *instance, *node;
+    bool may_be_replaced; /* by newer data on a Pi that is absent */
+};
+
+struct answer_self answer_read_self(const json_t *status);
+bool answer_next_workload(const json_t *status, struct answer_workload *workload);
+struct answer_workload answer_find_workload(const json_t *status, const char *name);
+bool answer_next_instance(const struct answer_workload *workload, struct answer_instance *instance);
+/* With @node, only one on that node counts, and it must be alive. */
+struct answer_instance answer_find_instance(const json_t *status, const char *name,
+                                            const char *node);
+bool answer_next_pair(const json_t *status, struct answer_pair *pair);
+struct answer_pair answer_find_pair(const json_t *status, const char *name);
+bool answer_next_folder(const json_t *status, struct answer_folder *folder);
+
+/* Whether another member runs a commit, and this one none yet. */
+bool answer_lacks_first_commit(const json_t *status);
+/* Whether the card of @node has a problem other than being full. */
+bool answer_has_disk_failure(const json_t *status, const char *node);
+
+/* ---- GET /v1/members, and the .data_format of a listing's item ---- */
+
+struct answer_member {
+    const json_t *json; /* NULL: there is none */
+    size_t next;
+    const char *name;
+    struct debian system;
+    bool is_self, is_alive, is_witness;
+};
+
+struct answer_format {
+    struct debian system; /* that has written the folder */
+    bool converts;
+};
+
+bool answer_next_member(const json_t *members, struct answer_member *member);
+struct answer_member answer_find_member(const json_t *members, const char *name);
+struct answer_format answer_read_format(const json_t *data_format);
+
+/* ---- a DataOperation ---- */
+
+struct answer_operation {
+    const char *id, *name, *node, *step, *doing;
+    const char *error; /* "": it has not failed */
+    int code;
+    int64_t bytes, total;
+    json_t *copy; /* the entry that it has made, or NULL */
+    const char *copy_id;
+    bool is_restore, is_done, is_offered, keeps_copy;
+    bool is_undone; /* because its program does not start */
+    const char *undo_node, *undo_cause;
+};
+
+struct answer_operation answer_read_operation(const json_t *operation);
+
+/* ---- POST /v1/points (proto/wire/points.h) ---- */
+
+struct answer_reply { /* of one node */
+    size_t next;
+    const char *node, *problem;
+    json_t *answer; /* NULL: it has given none, because of .problem */
+    int refusal;    /* an enum err_code */
+    const char *error;
+};
+
+struct answer_state { /* of an app on one node */
+    void *next;
+    const char *node; /* NULL: that node has not answered */
+    const char *job, *hold, *digest, *last_error;
+    bool has_stopped, takes_folders;
+};
+
+struct answer_job {
+    const char *id, *output, *error;
+    int code;
+    bool is_done;
+    json_t *result; /* may be NULL */
+};
+
+struct answer_result { /* of a job */
+    const char *point; /* that it has stored */
+    const char *commit;
+    json_t *operation;   /* that it waits for, or that has replaced a folder; or NULL */
+    int64_t oldest_part; /* Unix seconds; INT64_MAX: it has restored none */
+};
+
+bool answer_next_reply(const json_t *document, struct answer_reply *reply);
+/* @states has the answer of each node, by its name. */
+bool answer_next_state(json_t *states, struct answer_state *state);
+struct answer_state answer_find_state(const json_t *states, const char *node);
+struct answer_job answer_read_job(const json_t *states, const char *node);
+struct answer_result answer_read_result(const json_t *result);
+
+/* ---- the index of the off-site snapshots, and single members ---- */
+
+struct answer_snapshot {
+    const json_t *json;
+    const char *id;
+    int64_t time; /* Unix seconds */
+};
+
+struct answer_index {
+    const char *node; /* that makes the snapshots */
+    const json_t *snapshots;
+};
+
+struct answer_index answer_read_index(const json_t *index);
+struct answer_snapshot answer_read_snapshot(const json_t *snapshot);
+/* When the data of the instance @name in @snapshot was saved; 0: it has none. */
+int64_t answer_find_saved_time(const json_t *snapshot, const char *name);
+
+bool answer_needs_signatures(const json_t *repository);
+const char *answer_read_node(const json_t *answer); /* that has performed a request */
+int64_t answer_read_time(const json_t *json);       /* such as an export's; 0: it has none */
+
+/* The index of @member in @names, whose first one stands for what this version does not know. */
+unsigned answer_read_choice(const json_t *json, const char *member, const char *const *names);
+
+#endif
