@@ -64,7 +64,8 @@ class Network(ImageTest):
             f"link set lo up\naddress add {INTERNET} dev lo\n"
             f"address replace {cls.name_server} dev lo"))
         for pi in cls.flock.pis:
-            cls.flock.inside(pi.name, "sysctl", "net.ipv4.ip_forward=0")
+            cls.flock.inside(pi.name, "sysctl", "net.ipv4.ip_forward=0",
+                             "net.ipv4.conf.all.rp_filter=2")
             cls.flock.inside(pi.name, "ip", "route", "add", "10.0.0.0/8", "dev", "wlan0")
         cls.flock.inside("pi2", "ip", "route", "add", "172.16.0.0/12", "dev", "wlan0")
         for host in "ap", "client", "pi1", "pi2":
@@ -276,6 +277,7 @@ class Network(ImageTest):
         self.assert_all("silent", shop, closed, f"{PI1}:{OUTSIDE}", f"{inner}:80")
         for place in self.client, self.pi1.inside():
             self.assert_all("silent", place, f"{front}:80")
+        self.assert_all("silent", self.client, f"{INTERNET}:{OUTSIDE}")  # its route is via the Pi
         self.pi1.start()
         eventually(lambda: ask(self.pi2.inside(), endpoint, wait_s=SILENCE_S) == [PI2],
                    "the rules do not return")

@@ -105,6 +105,8 @@ static int make_pair(const struct building *b, struct err *err)
                            &b->parts[NAMESPACE_GUARD], err);
     if (rc == ERR_NONE)
         rc = os_sysctl_set(b->link, "forwarding", 1, err);
+    if (rc == ERR_NONE) /* as in os_transit_open */
+        rc = os_sysctl_set(b->link, "src_valid_mark", 1, err);
     if (rc == ERR_NONE) /* stable addresses and probes have loopback addresses */
         rc = os_sysctl_set(b->link, "route_localnet", 1, err);
     return rc;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "agent/desired/reference.h"
+#include "agent/network/net/transit.h"
 #include "agent/network/policy/inside.h"
 #include "agent/network/proxy/plan/rules.h"
 
@@ -28,6 +29,7 @@ static void put_chains(struct text *script)
 {
     static const char *const chains[][2] = {{"sources", "filter hook prerouting priority -350"},
                                             {"from", "filter hook prerouting priority -140"},
+                                            {"routed", "filter hook prerouting priority 0"},
                                             {"transit", "filter hook forward priority -200"},
                                             {"translated", "filter hook output priority -90"},
                                             {"sent", "filter hook postrouting priority -140"},
@@ -81,7 +83,7 @@ static void put_tests(struct text *script)
 static void put_judgement(struct text *script)
 {
     text_put(script, RULE "from " FROM "goto container\n");
-    text_put(script, RULE "container " SET_JUDGED, CONTAINER_JUDGED_MARK);
+    text_put(script, RULE "container " SET_JUDGED, CONTAINER_JUDGED_MARK | TRANSIT_MARK);
     text_put(script,
              RULE "container tcp flags & (syn|ack) != syn ct state established,untracked accept\n");
     text_put(script, RULE "container ct direction reply accept\n");
@@ -107,6 +109,8 @@ static void put_destinations(struct text *script)
 /* A packet for a container that has ended must not go to the router. */
 static void put_transit(const struct policy_view *view, struct text *script)
 {
+    text_put(script, RULE "routed ip daddr " SUBNET " == @subnets " TRANSIT_SET_MARK " accept\n");
+    text_put(script, RULE "routed ct status dnat " TRANSIT_SET_MARK "\n");
     text_put(script, RULE "transit ip daddr " SUBNET " == @subnets oifname != " CONTAINER_LINKS
                           " goto refuse\n");
     text_put(script, RULE "translated ct status dnat ip daddr " SUBNET

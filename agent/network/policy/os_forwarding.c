@@ -11,17 +11,17 @@
 #include "agent/network/container/network.h"
 #include "agent/network/container/os_range.h"
 #include "agent/network/net/os_sysctl.h"
+#include "agent/network/net/os_transit.h"
 #include "agent/network/proxy/os_nat.h"
 #include "agent/sys/os_file.h"
 
 #define NOTE "forwarding." /* begins the name of an empty file, and the interface's follows */
 
-static bool needs_forwarding(const struct ifaddrs *one)
+static bool can_forward(const struct ifaddrs *one)
 {
     /* The label of an address may follow a colon, and nftables cannot quote the other bytes. */
     return one->ifa_addr != NULL && one->ifa_addr->sa_family == AF_INET &&
-           (one->ifa_flags & IFF_LOOPBACK) == 0 && strpbrk(one->ifa_name, ":\"\\*") == NULL &&
-           !os_nat_forwards(one->ifa_name);
+           (one->ifa_flags & IFF_LOOPBACK) == 0 && strpbrk(one->ifa_name, ":\"\\*") == NULL;
 }
 
 static bool is_container(const struct ifaddrs *one)
@@ -43,7 +43,7 @@ static int note_interfaces(const char *folder, struct err *err)
     if (getifaddrs(&all) != 0)
         return err_errno(err, ERR_IO, errno, "list the addresses of this node");
     for (const struct ifaddrs *one = all; rc == ERR_NONE && one != NULL; one = one->ifa_next) {
-        if (!needs_forwarding(one) || is_container(one))
+        if (!can_forward(one) || is_container(one) || os_nat_forwards(one->ifa_name))
             continue;
         rc = os_path_format(path, err, "%s/" NOTE "%s", folder, one->ifa_name);
         if (rc == ERR_NONE)
@@ -84,12 +84,14 @@ int os_forwarding_switch_on(const char *run_dir, struct err *err)
     if (getifaddrs(&all) != 0)
         return err_errno(err, ERR_IO, errno, "list the addresses of this node");
     for (const struct ifaddrs *one = all; rc == ERR_NONE && one != NULL; one = one->ifa_next) {
-        if (!needs_forwarding(one))
+        if (!can_forward(one))
             continue;
         rc = os_path_format(path, err, "%s/" CONTAINER_NETWORKS "/" NOTE "%s", run_dir,
                             one->ifa_name);
-        if (rc == ERR_NONE && (is_container(one) || access(path, F_OK) == 0))
+        if (rc == ERR_NONE && is_container(one) && !os_nat_forwards(one->ifa_name))
             rc = os_sysctl_set(one->ifa_name, "forwarding", 1, err);
+        else if (rc == ERR_NONE && access(path, F_OK) == 0)
+            rc = os_transit_open(one->ifa_name, err);
         if (rc == ERR_NOTFOUND) /* it has just been removed */
             rc = ERR_NONE;
     }
@@ -109,8 +111,7 @@ void os_forwarding_switch_off(const char *run_dir)
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
         if (!is_note(entry))
             continue;
-        if (!os_nat_forwards("all"))
-            (void)os_sysctl_set(entry->d_name + strlen(NOTE), "forwarding", 0, NULL);
+        (void)os_transit_close(entry->d_name + strlen(NOTE), NULL);
         (void)unlinkat(dirfd(folder), entry->d_name, 0);
     }
     closedir(folder);

@@ -11,6 +11,7 @@
 
 #include "agent/network/net/os_mnl.h"
 #include "agent/network/net/os_sysctl.h"
+#include "agent/network/net/os_transit.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 
@@ -36,13 +37,11 @@ static int set_forwarding(const char *folder, const char *interface, bool needed
     if (rc != ERR_NONE)
         return rc;
     if (!needed)
-        return unlink(path) == 0 && !os_nat_forwards("all")
-                   ? os_sysctl_set(interface, "forwarding", 0, err)
-                   : ERR_NONE;
-    if (os_nat_forwards(interface))
+        return unlink(path) == 0 ? os_transit_close(interface, err) : ERR_NONE;
+    if (os_nat_forwards(interface) && access(path, F_OK) != 0)
         return ERR_NONE;
     rc = os_file_replace(AT_FDCWD, path, interface, strlen(interface), 0600, OS_VOLATILE, err);
-    return rc == ERR_NONE ? os_sysctl_set(interface, "forwarding", 1, err) : rc;
+    return rc == ERR_NONE ? os_transit_open(interface, err) : rc;
 }
 
 /* ---- tracked flows ---- */

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "agent/network/net/transit.h"
 #include "agent/network/proxy/plan/rules.h"
 
 #define TABLE "inet " PROXY_UDP_TABLE
@@ -27,6 +28,8 @@ static const char chains[] =
 
 static const char no_routing[] =
     "add chain " TABLE " transit { type filter hook forward priority 0; }\n"
+    "add chain " TABLE " routed { type filter hook prerouting priority 0; }\n"
+    "add rule " TABLE " routed ct status dnat " TRANSIT_SET_MARK "\n"
     "add rule " TABLE " transit ct status dnat accept\n"
     "add rule " TABLE " transit oifname " CONTAINER_LINKS " accept\n"
     "add rule " TABLE " transit meta nfproto ipv4 iifname \"%s\" drop\n";
