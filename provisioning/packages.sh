@@ -32,7 +32,7 @@ packages_of() {
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
             ntfs-3g exfatprogs exfat-fuse \
             lego pebble busybox-static nginx redis-server util-linux-extra
-        echo docker-registry gosu s6
+        echo docker-registry gosu s6 wireguard-tools wireguard-go python3-zeroconf unbound dbus-daemon dbus-bin
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
     recipes) # what provisioning/recipes names, and the clients that its test uses
@@ -47,7 +47,7 @@ packages_of() {
         rabbitmq-server python3-pika python3-prometheus-client dnsmasq-base dnsperf postgresql wrk nginx gunicorn python3-flask \
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
         "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic sqlite3 \
-        docker-registry podman ;;
+        docker-registry podman iptables aardvark-dns ;;
     fresh) echo git mmdebstrap arch-test rsync ;;
     fuzz) echo clang libclang-rt-dev ;;
     picture) echo chromium-headless-shell ;;

@@ -242,6 +242,9 @@ struct node_event_proxy {
     bool open;
     bool refused;   /* the proxy was open, and HAProxy rejects the new configuration */
     bool reloading; /* HAProxy gets a new configuration; another event follows with the result */
+    /* This node takes packets with a client's address for its published ports, and answers through
+     * the virtual IP. */
+    bool returns_answers;
 };
 
 struct node_event_desired {

@@ -113,6 +113,7 @@ static void mark_readers(struct node *node, const struct flock_news *news)
     bool is_instance = text_starts_with(key, "instance/");
     const struct desired_workload *w = NULL;
 
+    node->proxy_number += strcmp(key, "returning") == 0;
     if (!flock_is_for_work(key) && flock_has_record(&node->flock, news->author, key))
         return;
     node->number++;

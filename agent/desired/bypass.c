@@ -5,6 +5,7 @@
 
 #include "agent/desired/exposure.h"
 #include "agent/desired/image/fields.h"
+#include "agent/desired/image/grants.h"
 #include "agent/desired/policy/policy.h"
 
 #define WHAT_MAX (EXPOSURE_AT_MAX + NODE_NAME_MAX)
@@ -44,9 +45,10 @@ const struct desired_route *bypass_find_guard(const struct desired *desired, con
 const struct desired_route *bypass_find_user_guard(const struct desired *desired,
                                                    const struct desired_workload *w)
 {
-    bool has_own_user = w->user == NULL && w->image == NULL;
+    bool is_pushed_program = w->links->is_pushed && w->user == NULL && w->image == NULL;
+    bool has_host_network = (w->grants & GRANT_HOST_NETWORK) != 0;
 
-    return w->links->is_pushed && has_own_user ? bypass_find_guard(desired, w->app) : NULL;
+    return is_pushed_program || has_host_network ? bypass_find_guard(desired, w->app) : NULL;
 }
 
 bool bypass_is_checked(const struct desired *desired, const char *app)
@@ -88,7 +90,8 @@ bool bypass_may_serve_pages(const struct desired_workload *w, const struct desir
 
     if (port->udp)
         return false;
-    if (desired_speaks_http(w, port) || port->app_protocol != DESIRED_APP_AUTO)
+    if (desired_speaks_http(w, port) || port->app_protocol != DESIRED_APP_AUTO ||
+        port->following > 0)
         return true;
     for (size_t i = 0; i < w->port_count; i++)
         has_udp_twin |= w->ports[i].udp && find_own_number(&w->ports[i]) == find_own_number(port);

@@ -103,6 +103,7 @@ struct desired_port {
     uint16_t port;    /* wanted; 0: any free one */
     uint16_t inside;  /* what an image binds, while @port is 0; else 0 */
     uint16_t published; /* on the virtual IPs; 0: it is not */
+    uint16_t following; /* so many ports after it are published too, under their own numbers */
     bool proxy;         /* the reverse proxy begins with the client's address: PROXY protocol 2 */
     bool udp;
     enum desired_app_protocol app_protocol;
@@ -248,6 +249,8 @@ struct desired_workload {
     size_t result_count;
     const struct desired_result *image; /* its first result, if that is an image; else NULL */
     const struct desired_container *container; /* image/container.h; or NULL */
+    unsigned grants;                           /* bits of image/grants.h, for this process */
+    const char *const *granted;                /* spec.grants of its data folder's owner */
     const char *data_from; /* the workload whose data folder, node and user it shares; or NULL */
     bool shares_lease;     /* it runs only while that workload has its lease on this node */
     const struct desired_content *files;
@@ -591,10 +594,5 @@ const char *desired_map_get(const struct desired_map *map, const char *name);
 
 /* The document number @index of .foreign says more than its files here: @hash tells that. */
 void desired_mix_foreign(struct desired *desired, size_t index, uint64_t hash);
-
-/* What changed between @from (NULL: nothing) and @new, one line each for people:
- * "+ Workload rest-api", "~ Workload metrics-app (env)", "- VirtualIP front". Freed by the caller;
- * NULL only when memory ran out. */
-char *desired_diff(const struct desired *from, const struct desired *new);
 
 #endif

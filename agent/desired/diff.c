@@ -1,6 +1,8 @@
 /* What changed between two commits, for people. The field tables say what there is to compare.
  * Code here names only what a manifest takes from elsewhere: files, secrets, sources and other
  * workloads. */
+#include "agent/desired/diff.h"
+
 #include <stdlib.h>
 #include <string.h>
 

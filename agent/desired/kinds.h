@@ -219,7 +219,7 @@ struct kind_workload {
     struct schema_list downloads; /* struct kind_download */
     const char *image, *image_from, *image_pull_secret, *image_user;
     const char *const *volumes;
-    const char *const *published_ports;
+    const char *const *published_ports, *const *grants;
     bool resets_image_files;
     const struct kind_container *container; /* image/container.h */
 

@@ -6,6 +6,7 @@
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
+#include "agent/desired/image/grants.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/results.h"
@@ -284,6 +285,16 @@ static const struct schema_field process_fields[] = {
      .since = SCHEMA_0_7,
      .offset = offsetof(struct kind_workload, folders),
      .help = "existing folders of its node, which it sees as its own; read-only without :rw"},
+    {.name = "grants", /* what it gets of them enters the generation in parse/workload_grants.c */
+     .type = SCHEMA_TEXTS,
+     .high = GRANTS_MAX,
+     .format = &format_grant,
+     .unordered = true,
+     .no_restart = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_workload, grants),
+     .help = "what the images of its data folder may have, such as NET_ADMIN, hostNetwork or "
+             "/run/dbus"},
     {.name = "dataFrom",
      .type = SCHEMA_TEXT,
      .format = &format_name,

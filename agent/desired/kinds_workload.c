@@ -174,6 +174,11 @@ static const char *const listens[] = {
     NULL,
 };
 
+static unsigned published_port_since(const char *port)
+{
+    return strchr(port, '-') != NULL ? SCHEMA_0_8 : 0;
+}
+
 static unsigned listen_since(const char *text)
 {
     return strcmp(text, listens[DESIRED_LISTEN_CLUSTER]) == 0 ? SCHEMA_0_2 : 0;
@@ -261,6 +266,7 @@ static const struct schema_field workload_spec_fields[] = {
      .format = &format_published_port,
      .unordered = true,
      .since = SCHEMA_0_7,
+     .value_since = published_port_since,
      .offset = offsetof(struct kind_workload, published_ports),
      .help = "ports of an image that the virtual IPs serve to the whole network, without a Route's "
              "password"},

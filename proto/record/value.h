@@ -17,6 +17,7 @@
  *                     tested it (struct value_register)
  *   "door"            whether the node's reverse proxy is open (struct value_proxy); none: it has
  *                     nothing to serve. The record "trouble/door" says why it is not
+ *   "returning"       the node takes clients' own packets for its published ports (no value)
  *   "keys"            the newest key epoch that the node has (struct value_keys)
  *   "paths"           which nodes it hears, and how well (struct value_paths)
  *   "turn/WORKLOAD"   which replicas it replaces or wants to, and whom it lets (struct value_turn)

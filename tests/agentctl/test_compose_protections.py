@@ -153,20 +153,22 @@ class Protections(Case):
                        f"  {name}: {{image: x, cap_add: [NET_ADMIN], container_name: own}}\n"
                        f"  torrent: {{image: x, network_mode: '{mode}'}}")
             said = self.refuse(compose)
-            self.assertRegex(said, "compose.yaml:3: .*would leave by the home's address")
+            self.assertRegex(said, "compose.yaml:2: .*not been granted NET_ADMIN")
             self.assertNotRegex(said, "skip|Remove")
             self.assertIn("source.skip cannot leave it out, because torrent uses its network",
                           self.refuse(compose, source=f"skip: {name}"))
+        self.assertRegex(self.refuse(one("network_mode: service:gluetun", "  gluetun: {image: x}")),
+                         "compose.yaml:4: .*would leave by the home's address")
 
     def test_no_advice_removes_the_device_of_a_vpn(self):
         said = self.refuse(one("devices: [/dev/net/tun]", "  b: {image: x}"))
-        self.assertRegex(said, "compose.yaml:2: a: this VPN .* by the home's address")
+        self.assertRegex(said, "compose.yaml:4: a: the app has not been granted tun")
         self.assertNotRegex(said, "skip|[Rr]emove|devices=")
 
     def test_advice_says_what_an_unknown_vpn_or_a_filter_has_done(self):
         compose = one("cap_add: [NET_ADMIN]", "  fail2ban: {image: x, privileged: true}\n"
                                               "  b: {image: x}")
-        self.assertRegex(self.refuse(compose), "skip=fail2ban,a\nWithout a, any VPN .*\n"
+        self.assertRegex(self.refuse(compose), "skip=a,fail2ban\nWithout a, any VPN .*\n"
                                                "Without fail2ban, the requests that it blocks")
         self.plan(compose, source="skip: 'a,fail2ban'")
         self.assertEqual(self.answer["notes"].count("warning: source.skip leaves out"), 2)

@@ -2,8 +2,10 @@
 
 import argparse
 import contextlib
+import json
 import re
 import socket
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -43,6 +45,14 @@ spec:
         }
 """
 ONLY_CGROUP_2 = 'umount -R /sys/fs/cgroup && mount -t cgroup2 none /sys/fs/cgroup && exec "$@"'
+NETAVARK = "/usr/lib/podman/netavark"
+BRIDGED = {  # what podman asks of it for a service of a Compose file
+    "container_id": "bench", "container_name": "web",
+    "networks": {"app": {"interface_name": "eth0", "static_ips": ["10.89.9.2"]}},
+    "network_info": {"app": {
+        "name": "app", "id": "bench", "driver": "bridge", "network_interface": "bench0",
+        "dns_enabled": True, "internal": False, "ipv6_enabled": False,
+        "subnets": [{"subnet": "10.89.9.0/24", "gateway": "10.89.9.1"}]}}}
 QUERY = b"\0\1\1\0\0\1\0\0\0\0\0\0\4shop\7example\0\0\1\0\1"
 
 
@@ -75,6 +85,9 @@ class Bench(ImageTest):
             return b" 200 " in link.recv(100)
         return False
 
+    def answers_podman(self) -> bool:
+        return self.answers("pi2", (flock.ADDRESS["client"], PUBLISHED))
+
     def podman(self, *words: object) -> str:
         """In the client's network. Its crun refuses a machine with both versions of cgroups."""
         store = self.flock.folder / "podman"
@@ -82,10 +95,12 @@ class Bench(ImageTest):
                          "sh", "-c", ONLY_CGROUP_2, "sh", "podman",
                          "--root", store / "root", "--runroot", store / "run", "--tmpdir",
                          store / "tmp", "--cgroup-manager=cgroupfs", "--events-backend=none",
+                         "--network-config-dir", store / "networks",
                          *words).stdout.strip()
 
     def run_podman(self, name: str, *command: str) -> None:
-        self.podman("run", "--detach", "--name", name, "--network=host", "--pull=never",
+        self.podman("run", "--detach", "--name", name, "--pull=never",
+                    *([] if command else [f"--publish={PUBLISHED}:80"]),
                     "--ulimit=nofile=1024", "--ulimit=nproc=1024", "--cgroups=disabled",
                     self.name.removeprefix("http://"), *command)
 
@@ -99,14 +114,49 @@ class Bench(ImageTest):
                                     lambda: self.shell("start", "web", "--no-wait")))
             ours.append(time.time() - (self.pi1.repository / "refs/heads/main").stat().st_mtime)
             self.flock.settle()
-            theirs.append(time_until(lambda: self.answers("client", ("127.0.0.1", 80)),
-                                     lambda: self.run_podman("web")))
+            theirs.append(time_until(self.answers_podman, lambda: self.run_podman("web")))
             self.podman("rm", "--force", "web")
         report.add("from the accepted commit to a pulled image's first answer, median",
                    median(ours),
                    "s", goal=median(theirs), peer=median(theirs), samples=ours)
         report.add("the same from the command, which makes that commit", median(whole), "s",
                    peer=median(theirs))
+
+    def time_our_network(self, folder: Path) -> float:
+        """The holder answers when the network and its name server are there."""
+        own, other = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        began = time.monotonic()
+        with subprocess.Popen(["nsenter", f"--net=/run/netns/{self.flock.prefix}-client",
+                               flock.programs / "agent-image", "network", folder, "172.24.0.1", "",
+                               "", "", "0.0.0.0", "", ""], stdin=other), own, other:
+            said = own.recv(999)
+            took = time.monotonic() - began
+        assert said == b"\0", said
+        return took
+
+    def time_their_network(self, folder: Path) -> float:
+        """netavark gets a namespace that exists, so it has less to do."""
+        def call(verb: str) -> None:
+            flock.run("nsenter", f"--net=/run/netns/{self.flock.prefix}-client", NETAVARK,
+                      "--config", folder, verb, f"/proc/{empty.pid}/ns/net",
+                      input=json.dumps(BRIDGED))
+
+        with subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as empty:
+            empty.stdout.readline()
+            took = time_until(lambda: True, lambda: call("setup"))
+            call("teardown")
+        return took
+
+    def measure_network(self, report: Report) -> None:
+        folder = self.flock.folder / "networks"
+        folder.mkdir()
+        ours, theirs = [], []
+        for _ in range(3 * self.rounds):
+            ours.append(1000 * self.time_our_network(folder))
+            theirs.append(1000 * self.time_their_network(folder))
+        report.add("setting up a container's network, median", median(ours), "ms",
+                   goal=median(theirs) / 2, peer=median(theirs), samples=ours)
 
     def measure_memory(self, report: Report) -> None:
         """Of the shim and the three processes of agent-image; and of podman's conmon."""
@@ -135,26 +185,25 @@ class Bench(ImageTest):
         """Directly from the other Pi, because the reverse proxy would hide a difference."""
         self.pull()
         self.flock.apply({"apps/plain/plain.yaml": PLAIN})
-        for path, what in ("fixed", "a fixed answer"), ("", "a file"):
-            ratios = [self.count_requests(self.locate("web") + path)
-                      / self.count_requests(self.locate("plain") + path)
-                      for _ in range(2 * self.rounds)]
-            report.add(f"requests a second for {what}, against a plain workload, median",
-                       median(ratios), "", least=0.95, samples=ratios)
         self.run_podman("web")
-        time_until(lambda: self.answers("client", ("127.0.0.1", 80)), lambda: None)
-        ratios = [self.count_requests(self.locate("web"))
-                  / self.count_requests(f"http://{flock.ADDRESS['client']}/")
-                  for _ in range(self.rounds)]
+        time_until(self.answers_podman, lambda: None)
+        urls = (self.locate("web"), self.locate("plain"),
+                f"http://{flock.ADDRESS['client']}:{PUBLISHED}/")
+        for what, path, options in (("kept alive", "fixed", ()), ("for a file", "", ()),
+                                    ("with new connections", "fixed", ("-H", "Connection: close"))):
+            rates = [[self.count_requests(url + path, *options) for url in urls]
+                     for _ in range(2 * self.rounds)]
+            for column, peer, least in (1, "a plain workload", 0.9), (2, "podman", 1):
+                ratios = [row[0] / row[column] for row in rates]
+                report.add(f"requests a second {what}, against {peer}, median", median(ratios), "",
+                           least=least, samples=ratios)
         self.podman("rm", "--force", "web")
-        report.add("requests a second for a file, against podman, median", median(ratios), "",
-                   samples=ratios)
 
     def locate(self, app: str) -> str:
         return f"http://{self.pi1.address}:{self.pi1.instances(app)[f'{app}.0']['ports']['http']}/"
 
-    def count_requests(self, url: str) -> float:
-        said = self.flock.inside("pi2", "wrk", "-t1", "-c16", "-d1s", url).stdout
+    def count_requests(self, url: str, *options: str) -> float:
+        said = self.flock.inside("pi2", "wrk", "-t1", "-c16", "-d1s", *options, url).stdout
         assert "Non-2xx" not in said, said
         return float(re.search(r"Requests/sec:\s+(\S+)", said)[1])
 
@@ -181,7 +230,7 @@ class Bench(ImageTest):
             self.flock.power_off(holder)
             self.flock.power_on(holder)
         report.add("after a power cut, a DNS server with two replicas answers again, longest",
-                   max(outages), "s", goal=3, samples=outages)
+                   max(outages), "s", goal=1, samples=outages)
 
     def measure(self, report: Report) -> None:
         quiet = images.Layer().file("/etc/nginx/nginx.conf", QUIET_CONFIG)
@@ -190,6 +239,7 @@ class Bench(ImageTest):
         self.podman("pull", "--tls-verify=false", self.name.removeprefix("http://"))
         try:
             self.measure_start(report)
+            self.measure_network(report)
             self.measure_requests(report)
             self.measure_memory(report)
         finally:

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/diff.h"
 #include "agent/desired/parse/sources.h"
 #include "tests/fuzz/fuzz.h"
 

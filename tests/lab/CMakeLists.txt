@@ -33,7 +33,7 @@ set_tests_properties(
   lab.lego5 lab.gitea lab.images_data lab.previous_release lab.skipped_version
   lab.going_back lab.links_older lab.log_archive_update lab.offsite_older lab.older_cluster lab.openings
   lab.openings_compose lab.openings_ports lab.restore_beside_older lab.restore_points_older lab.revisions_upgrade
-  lab.container_upgrade lab.watcher_older lab.default_copies_older
+  lab.container_upgrade lab.home_assistant lab.watcher_older lab.default_copies_older
   PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 set_tests_properties(lab.current lab.system lab.offsite_recover lab.restore_points
                      lab.restore_points_faults lab.undo lab.compose lab.compose_data

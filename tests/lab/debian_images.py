@@ -53,6 +53,18 @@ class Layer:
             self.add(library, Path(library).read_bytes(), mode=0o755)
         return self
 
+    def tree(self, source: Path, path: str = "", left_out: tuple[str, ...] = ()) -> "Layer":
+        """A folder of this machine, with the libraries of its modules."""
+        for file in source.rglob("*"):
+            inside = Path(path or source, file.relative_to(source))
+            if not file.is_file() or not set(left_out).isdisjoint(inside.parts):
+                continue
+            if file.suffix == ".so":
+                self.program(str(file), str(inside))
+            else:
+                self.add(str(inside), file.read_bytes(), mode=0o644, mtime=file.stat().st_mtime)
+        return self
+
     @functools.cached_property
     def archive(self) -> bytes:
         written = io.BytesIO()
@@ -206,6 +218,18 @@ def dnsmasq(address: str = "192.0.2.1") -> Image:
                                     f"hostsdir=/data/hosts\naddress=/shop.example/{address}\n")
     return Image([base(), layer], {"Entrypoint": ["dnsmasq", "-k"],
                                    "ExposedPorts": ports("53/tcp", "53/udp")})
+
+
+# ---- Python ----
+
+def python(*packages: str) -> Layer:
+    """Debian's, with those of its @packages that it has."""
+    layer = Layer().program("/usr/bin/python3")
+    library = Path("/usr/lib", Path("/usr/bin/python3").resolve().name)
+    layer.tree(library, left_out=("test", "idlelib", *(f.name for f in library.glob("config-*"))))
+    for name in packages:
+        layer.tree(Path("/usr/lib/python3/dist-packages", name))
+    return layer
 
 
 # ---- databases ----

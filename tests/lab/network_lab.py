@@ -3,12 +3,17 @@
 import contextlib
 import functools
 import os
+import re
+import signal
+import subprocess
 import sys
 from pathlib import Path
 
 import debian_images as images
 import flock
 from debian_images import Image, Layer
+from image_lab import ImageTest
+from policy_lab import INTERNET
 
 # Prints the last line of the answer, or the error, for each argument HOST:PORT[/udp][@SOURCE].
 ASK = """import socket, sys
@@ -25,31 +30,37 @@ def ask(target):
             return link.recv(999).decode().strip().split("\\n")[-1]
         except ConnectionRefusedError:
             return "refused"
-        except (TimeoutError, PermissionError):
+        except OSError:
             return "silent"
 print(*map(ask, sys.argv[2:]), sep="\\n")
 """
-# Answers with the client's address on each argument, a port of TCP and UDP.
+# Answers with the client's address on each argument, a port of TCP and UDP. A request of digits
+# names the length of the answer.
 TELL = """import select, socket, sys
 streams = [socket.create_server(("", int(port))) for port in sys.argv[1:]]
 grams = [socket.socket(type=socket.SOCK_DGRAM) for _ in streams]
 for gram, stream in zip(grams, streams):
     gram.bind(stream.getsockname())
+def answer(request, client):
+    return client[0].rjust(int(request) if request.isdigit() else 0).encode()
 print(flush=True)
 while True:
     for ready in select.select(streams + grams, [], [])[0]:
         if ready in grams:
-            client = ready.recvfrom(99)[1]
-            ready.sendto(client[0].encode(), client)
+            request, client = ready.recvfrom(99)
+            ready.sendto(answer(request, client), client)
             continue
         link, client = ready.accept()
         try:
-            link.recv(99), link.send(client[0].encode())
+            link.sendall(answer(link.recv(99), client))
         except OSError:
             pass
         link.close()
 """
 PYTHON = [sys.executable, "-IS", "-c"]
+DNSMASQ = ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
+           "--bind-interfaces"]
+OUTSIDE = 7000  # a port of the router, of a device at home, and of each Pi's system
 SILENCE_S = 1  # an answer takes microseconds
 
 
@@ -84,3 +95,73 @@ def find_holder(pid: int) -> int:
 
 def ask(place: list[str], *targets: str, wait_s: int = 30) -> list[str]:
     return flock.run(*place, *PYTHON, ASK, str(wait_s), *targets).stdout.splitlines()
+
+
+def find_name_server() -> str:
+    """The lab's Pis have this machine's resolv.conf, so the lab needs a server at its address."""
+    found = re.search(r"(?m)^nameserver\s+([\d.]+)", Path("/etc/resolv.conf").read_text())
+    return found[1] if found else "127.0.0.1"
+
+
+class NetworkTest(ImageTest):
+    """The router has the address INTERNET too. It tells a client its address on the port OUTSIDE,
+    and so do the client and each Pi's system. The Pis' name server knows far.example."""
+
+    @classmethod
+    def start(cls, host: str | list[str], *command: str) -> subprocess.Popen:
+        """Runs @command on a host of the lab or at a place, and waits for its first line."""
+        process = cls.enterClassContext(subprocess.Popen(
+            [*(cls.place(host) if isinstance(host, str) else host), *command],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+        cls.addClassCleanup(process.kill)
+        process.stdout.readline()
+        return process
+
+    @classmethod
+    def place(cls, host: str) -> list[str]:
+        return ["nsenter", f"--net=/run/netns/{cls.flock.prefix}-{host}"]
+
+    @classmethod
+    def set_up_cluster(cls) -> None:
+        super().set_up_cluster()
+        cls.name_server = find_name_server()
+        cls.client = cls.place("client")
+        cls.flock.inside("ap", "ip", "-batch", "-", input=(
+            f"link set lo up\naddress add {INTERNET} dev lo\n"
+            f"address replace {cls.name_server} dev lo"))
+        for pi in cls.flock.pis:
+            cls.flock.inside(pi.name, "sysctl", "net.ipv4.ip_forward=0",
+                             "net.ipv4.conf.all.rp_filter=2")
+        for host in "ap", "client", "pi1", "pi2":
+            cls.start(host, *PYTHON, TELL, str(OUTSIDE))
+        cls.start("pi1" if cls.name_server.startswith("127.") else "ap", *DNSMASQ,
+                  f"--listen-address={cls.name_server}", f"--address=/far.example/{INTERNET}")
+
+    def pin(self, app: str, pi: str) -> None:
+        self.shell("settings", app, "set", f"nodeSelector={{covey.dev/node: {pi}}}")
+
+    def assert_all(self, answer: str, place: list[str], *targets: str) -> None:
+        said = ask(place, *targets, wait_s=SILENCE_S if answer == "silent" else 30)
+        self.assertEqual(dict(zip(targets, said, strict=True)), dict.fromkeys(targets, answer))
+
+    def await_all(self, answer: str, place: list[str], *targets: str) -> None:
+        def ask_all() -> list[str]:
+            return ask(place, *targets, wait_s=SILENCE_S)
+
+        flock.eventually(lambda: set(ask_all()) == {answer}, lambda: (answer, targets, ask_all()),
+                         4 * flock.WAIT_S)
+
+    def grant(self, app: str, files: dict[str, str]) -> str:
+        """Pushes, runs the command in the refusal, and pushes again. Returns the refusal."""
+        said = self.push(app, files, succeeds=False)
+        self.shell("settings", app, "set", re.search(r'set "(grants=\S+)"', said)[1])
+        self.push(app, None)
+        return said
+
+    def shut_down(self, pi: flock.Pi) -> None:
+        """As for a reboot. Its apps move first."""
+        self.await_all_good()
+        self.flock.await_votes()
+        pi.kill(signal.SIGPWR)
+        flock.run("sync", "--file-system", pi.state)
+        self.flock.power_off(pi)

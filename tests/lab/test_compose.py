@@ -256,7 +256,7 @@ class Compose(ImageTest):
         self.assertIn("its mount at /uploads", said)
         self.assertRegex(self.push("shop", {"compose.yaml": self.compose.replace(
             "container_name: cache", "network_mode: host")}, succeeds=False),
-            r"compose.yaml:\d+: db: network_mode: a container cannot")
+            r"compose.yaml:\d+: db: network_mode: the app has not been granted")
         self.push("shop", {"compose.yaml": self.compose})
 
     def test_8_the_files_of_a_service_stay_its_own_under_another_web_service(self) -> None:

@@ -6,16 +6,13 @@ import os
 import re
 import signal
 import socket
-import subprocess
-from pathlib import Path
 
 import debian_images as images
 import flock
 from app_lab import server
 from flock import eventually
 from front import document
-from image_lab import ImageTest
-from network_lab import PYTHON, SILENCE_S, TELL, ask, enter, find_holder, web
+from network_lab import OUTSIDE, PYTHON, SILENCE_S, NetworkTest, ask, enter, find_holder, web
 from policy_lab import INTERNET, LAN, PI1, PI2, program
 
 COMPOSE = """
@@ -27,7 +24,6 @@ services:
     command: --server=127.0.0.11
     ports: ["53:53/udp", "53:53"]
 """
-OUTSIDE = 7000  # a port of the router, of a device at home, and of each Pi's system
 K3S = f"""table ip pods {{
     chain arriving {{ type nat hook prerouting priority -100;
         ip daddr 10.43.0.10 tcp dport 80 dnat to {LAN}:{OUTSIDE}; }}
@@ -41,45 +37,15 @@ K3S = f"""table ip pods {{
 """
 
 
-def find_name_server() -> str:
-    """The lab's Pis have this machine's resolv.conf, so the lab needs a server at its address."""
-    found = re.search(r"(?m)^nameserver\s+([\d.]+)", Path("/etc/resolv.conf").read_text())
-    return found[1] if found else "127.0.0.1"
-
-
-class Network(ImageTest):
-    @classmethod
-    def start(cls, host: str, *command: str) -> subprocess.Popen:
-        process = cls.enterClassContext(subprocess.Popen(
-            ["nsenter", f"--net=/run/netns/{cls.flock.prefix}-{host}", *command],
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
-        cls.addClassCleanup(process.kill)
-        process.stdout.readline()
-        return process
-
+class Network(NetworkTest):
     @classmethod
     def prepare(cls) -> None:
-        cls.name_server = find_name_server()
-        cls.flock.inside("ap", "ip", "-batch", "-", input=(
-            f"link set lo up\naddress add {INTERNET} dev lo\n"
-            f"address replace {cls.name_server} dev lo"))
         for pi in cls.flock.pis:
-            cls.flock.inside(pi.name, "sysctl", "net.ipv4.ip_forward=0",
-                             "net.ipv4.conf.all.rp_filter=2")
             cls.flock.inside(pi.name, "ip", "route", "add", "10.0.0.0/8", "dev", "wlan0")
         cls.flock.inside("pi2", "ip", "route", "add", "172.16.0.0/12", "dev", "wlan0")
-        for host in "ap", "client", "pi1", "pi2":
-            cls.start(host, *PYTHON, TELL, str(OUTSIDE))
-        cls.start("pi1" if cls.name_server.startswith("127.") else "ap", "dnsmasq", "--no-daemon",
-                  "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--bind-interfaces",
-                  f"--listen-address={cls.name_server}", f"--address=/far.example/{INTERNET}")
         cls.web = cls.registry.push("web:1", web())
         cls.compose = COMPOSE.format(web=cls.web,
                                      dnsmasq=cls.registry.push("dnsmasq:1", images.dnsmasq()))
-        cls.client = ["nsenter", f"--net=/run/netns/{cls.flock.prefix}-client"]
-
-    def pin(self, app: str, pi: str) -> None:
-        self.shell("settings", app, "set", f"nodeSelector={{covey.dev/node: {pi}}}")
 
     def inside(self, workload: str) -> list[str]:
         return enter(self.pi1, workload)
@@ -91,10 +57,6 @@ class Network(ImageTest):
     def find_endpoint(self, workload: str) -> str:
         instance = self.pi1.instances(workload)[f"{workload}.0"]
         return f"{flock.ADDRESS[instance['node']]}:{next(iter(instance['ports'].values()))}"
-
-    def assert_all(self, answer: str, place: list[str], *targets: str) -> None:
-        said = ask(place, *targets, wait_s=SILENCE_S if answer == "silent" else 30)
-        self.assertEqual(dict(zip(targets, said, strict=True)), dict.fromkeys(targets, answer))
 
     def nft(self, script: str) -> str:
         return self.flock.inside("pi1", "nft", script).stdout

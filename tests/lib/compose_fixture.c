@@ -57,8 +57,9 @@ static const char *refuse_port(void *context, struct image_port port, bool was_o
     return port.published == 9999 ? "another app has that number" : NULL;
 }
 
-/* Adds "invalid" to @answer unless the parser of commits takes the manifest. */
-static void check_manifest(const struct text *manifest, json_t *answer)
+/* Adds "invalid" to @answer unless the parser of commits takes the manifest, with the text of
+ * @settings if that is not NULL. */
+static void check_manifest(const struct text *manifest, const char *settings, json_t *answer)
 {
     struct desired_file files[FILES_MAX] = {{MANIFEST, manifest->data, manifest->size},
                                             {"cluster.yaml", CLUSTER, strlen(CLUSTER)}};
@@ -67,6 +68,9 @@ static void check_manifest(const struct text *manifest, json_t *answer)
     size_t count = 2;
     struct err err;
 
+    if (settings != NULL)
+        files[count++] =
+            (struct desired_file){"apps/app/settings.yaml", settings, strlen(settings)};
     (void)sources_scan(&sources, &files[0], &err);
     for (size_t i = 0; i < sources.count && count < FILES_MAX; i++)
         files[count++] = (struct desired_file){sources.items[i].marker, ID, strlen(ID)};
@@ -146,6 +150,7 @@ json_t *compose_fixture_plan(const json_t *request)
         input.source = settings != NULL ? settings->root : NULL;
     input.devices = tree_get(input.source, "devices");
     input.folders = tree_get(input.source, "folders");
+    input.grants = tree_get(input.source, "grants");
     input.workloads = tree_get(input.source, "workloads");
     input.route = tree_get(input.source, "route");
     input.deployed_route = tree_get(input.source, "deployedRoute");
@@ -167,7 +172,8 @@ json_t *compose_fixture_plan(const json_t *request)
         json_object_update_new(answer,
                                json_pack("{s:s, s:O, s:O}", "manifest", output.manifest.data,
                                          "clear", output.clear, "private", output.private));
-        check_manifest(&output.manifest, answer);
+        check_manifest(&output.manifest, json_string_value(json_object_get(request, "settings")),
+                       answer);
     } else {
         json_object_set_new(answer, "error", json_string_nocheck(err.text));
     }

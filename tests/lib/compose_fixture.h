@@ -13,7 +13,8 @@
  *
  * It is the owner's push, unless the request has "limited", "command" or "protect" as true, or the
  * manifest of the "release" of a rollback. "hasKey": the app has a limited key. "before" has the
- * deployed "files", if those were others. The answer also has the "openings". */
+ * deployed "files", if those were others. The answer also has the "openings". "settings" is the
+ * app's settings.yaml, which only the cluster's parser gets. */
 json_t *compose_fixture_plan(const json_t *request);
 
 #endif

@@ -7,12 +7,17 @@
 
 void proxy_publish(struct addresses *addresses, const struct node_event_proxy *event)
 {
+    static const uint8_t yes[] = {0xc3}; /* msgpack's true; only the record's existence matters */
     struct value_proxy proxy = {.open = event->open};
 
     if (!event->needed)
         flock_unpublish(addresses->flock, "door");
     else
         flock_publish_value(addresses->flock, "door", &value_proxy_codec, &proxy);
+    if (event->returns_answers)
+        flock_publish(addresses->flock, "returning", yes, sizeof yes);
+    else
+        flock_unpublish(addresses->flock, "returning");
     addresses_rank(addresses);
 }
 

@@ -8,10 +8,11 @@
 struct replica {
     const struct desired_workload *workload;
     uint32_t number;
-    struct addr address; /* of its node; port 0 */
-    bool here;           /* on this node */
-    bool doubtful;       /* its node is suspected to be down */
-    bool running;        /* it has a process that is neither being started nor being stopped */
+    struct addr address;  /* of its node; port 0 */
+    bool here;            /* on this node */
+    bool doubtful;        /* its node is suspected to be down */
+    bool returns_answers; /* see node_event_proxy */
+    bool running;         /* it has a process that is neither being started nor being stopped */
     uint32_t pid;
     uint8_t port_count;
     struct value_port ports[VALUE_PORTS_MAX];

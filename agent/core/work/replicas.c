@@ -97,15 +97,16 @@ static int list_replicas(const struct work *work, enum selection selection, stru
         }
         found = out;
         out = &found[used++];
-        *out =
-            (struct replica){.workload = w,
-                             .number = number,
-                             .address = peer->head.addr,
-                             .here = peer->self,
-                             .doubtful = !peer->self && peer->state == MEMBER_SUSPECT,
-                             .running = value.state == VALUE_READY || value.state == VALUE_RUNNING,
-                             .pid = value.pid,
-                             .port_count = value.port_count};
+        *out = (struct replica){
+            .workload = w,
+            .number = number,
+            .address = peer->head.addr,
+            .here = peer->self,
+            .doubtful = !peer->self && peer->state == MEMBER_SUSPECT,
+            .returns_answers = flock_has_record(work->flock, peer->id, "returning"),
+            .running = value.state == VALUE_READY || value.state == VALUE_RUNNING,
+            .pid = value.pid,
+            .port_count = value.port_count};
         out->address.port = 0;
         memcpy(out->ports, value.ports, sizeof out->ports);
     }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/desired/image/grants.h"
 #include "agent/desired/image/network.h"
 #include "agent/desired/image/restrictions.h"
 #include "agent/desired/versions.h"
@@ -14,7 +15,7 @@
 #define CAPABILITIES_MAX 41
 
 const char *const container_mount_types[] = {"volume", "project", "file", "tmpfs",
-                                             "image",  "folder",  NULL};
+                                             "image",  "folder",  "host", NULL};
 
 static bool is_name(const char *text)
 {
@@ -102,15 +103,21 @@ bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX]
     return true;
 }
 
+static unsigned mount_type_since(const char *type)
+{
+    return strcmp(type, container_mount_types[CONTAINER_MOUNT_HOST]) == 0 ? SCHEMA_0_8 : 0;
+}
+
 static const struct schema_field mount_fields[] = {
     {.name = "type",
      .type = SCHEMA_CHOICE,
      .choices = container_mount_types,
+     .value_since = mount_type_since,
      .offset = offsetof(struct kind_mount, type),
      .help = "volume: a folder that is filled from the image while it is empty; project: a file or "
              "folder that pushes can fill; file: one of spec.files; tmpfs: a folder in memory; "
              "image: the image's own folder, inside another mount; folder: one of spec.folders, "
-             "or a part of it"},
+             "or a part of it; host: a path of spec.grants, which is always read-only"},
     {.name = "path",
      .type = SCHEMA_TEXT,
      .required = true,
@@ -121,7 +128,7 @@ static const struct schema_field mount_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_mount_source,
      .offset = offsetof(struct kind_mount, source),
-     .help = "the volume's name, the path in the project or in spec.files, or the folder's path "
+     .help = "the volume's name, the path in the project or in spec.files, or the path on the Pi "
              "without its first slash"},
     {.name = "revision",
      .type = SCHEMA_TEXT,
@@ -223,6 +230,15 @@ static const struct schema_field container_fields[] = {
      .offset = offsetof(struct kind_container, networks),
      .help = "it reaches only the containers that list one of these too, or list nothing; the name "
              "none connects nobody"},
+    {.name = "externalNetworks",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_NETWORKS_MAX,
+     .format = &format_container_name,
+     .unordered = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, external_networks),
+     .help = "it knows the containers of linked apps that list one of these too by name, and "
+             "reaches their declared ports"},
     {.name = "internal",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_8,
@@ -263,6 +279,14 @@ static const struct schema_field container_fields[] = {
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_container, sysctls),
      .help = "settings of its own network in the kernel"},
+    {.name = "grants",
+     .type = SCHEMA_TEXTS,
+     .high = GRANTS_MAX,
+     .format = &format_grant,
+     .unordered = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, grants),
+     .help = "what it gets of the grants of its data folder's owner; a path needs a mount instead"},
     {.name = NULL},
 };
 

@@ -22,6 +22,7 @@ enum container_mount_type {
     CONTAINER_MOUNT_TMPFS,
     CONTAINER_MOUNT_IMAGE,
     CONTAINER_MOUNT_FOLDER, /* its source lacks the first slash; hardware/storage.h has the rest */
+    CONTAINER_MOUNT_HOST,   /* likewise; it is one of spec.grants */
 };
 
 extern const char *const container_mount_types[]; /* their names; the list ends with NULL */
@@ -42,7 +43,7 @@ struct kind_container {
     bool has_read_only_root;
     const char *const *dropped_capabilities, *const *ulimits;
     const char *network_of;
-    const char *const *networks, *const *sysctls;
+    const char *const *networks, *const *external_networks, *const *sysctls, *const *grants;
     bool is_internal;
     const char *const *name_servers, *const *search_domains, *const *resolver_options;
 };

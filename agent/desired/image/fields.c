@@ -68,12 +68,20 @@ static bool take_number(const char **text, uint16_t *number)
     return true;
 }
 
-bool image_port_parse(const char *text, struct image_port *port)
+bool image_port_parse_published(const char *text, struct image_port *port)
 {
+    uint16_t last;
+
     if (!take_number(&text, &port->published))
         return false;
     port->number = port->published;
-    if (*text == ':') {
+    port->following = 0;
+    if (*text == '-') {
+        text++;
+        if (!take_number(&text, &last) || last <= port->number)
+            return false;
+        port->following = (uint16_t)(last - port->number);
+    } else if (*text == ':') {
         text++;
         if (!take_number(&text, &port->number))
             return false;
@@ -82,16 +90,21 @@ bool image_port_parse(const char *text, struct image_port *port)
     return *text == '\0' || port->udp || strcasecmp(text, "/tcp") == 0;
 }
 
+bool image_port_parse(const char *text, struct image_port *port)
+{
+    return image_port_parse_published(text, port) && port->following == 0;
+}
+
 static bool is_published_port(const char *text)
 {
     struct image_port port;
 
-    return image_port_parse(text, &port);
+    return image_port_parse_published(text, &port);
 }
 
 const struct schema_format format_published_port = {
-    .expected = "[OUTSIDE:]INSIDE[/udp], such as 53/udp or 2222:22",
-    .pattern = "^[1-9][0-9]{0,4}(:[1-9][0-9]{0,4})?(/([Tt][Cc][Pp]|[Uu][Dd][Pp]))?$",
+    .expected = "[OUTSIDE:]INSIDE[/udp] or FIRST-LAST[/udp], such as 53/udp or 2222:22",
+    .pattern = "^[1-9][0-9]{0,4}([:-][1-9][0-9]{0,4})?(/([Tt][Cc][Pp]|[Uu][Dd][Pp]))?$",
     .check = is_published_port,
 };
 const struct schema_format format_image = {

@@ -20,11 +20,13 @@ struct image_port {
     uint16_t number; /* inside the image */
     bool udp;
     uint16_t published; /* on the virtual IPs */
+    uint16_t following; /* the further ports of a range */
 };
 
-/* Parses "[OUTSIDE:]INSIDE[/tcp|/udp]", as in spec.publishedPorts and in an image's ExposedPorts.
- */
+/* Parses "[OUTSIDE:]INSIDE[/tcp|/udp]", as in an image's ExposedPorts. */
 bool image_port_parse(const char *text, struct image_port *port);
+/* Parses that or "FIRST-LAST[/tcp|/udp]", as in spec.publishedPorts. */
+bool image_port_parse_published(const char *text, struct image_port *port);
 
 enum image_port_protocol {
     IMAGE_PORT_OTHER,

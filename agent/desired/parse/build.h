@@ -290,6 +290,9 @@ int containers_finish(struct build *build);
 int workload_check_devices(struct build *build, const struct desired_workload *w);
 int workload_read_storage(struct build *build, struct desired_workload *w);
 
+/* workload_grants.c, after containers_finish. */
+int workload_read_grants(struct build *build, struct workload_item *item);
+
 /* spec.build, spec.buildFrom and spec.downloads. results_finish adds them to the generations. */
 int workload_read_results(const struct object *object, const struct kind_workload *spec,
                           struct workload_item *item);

@@ -190,22 +190,35 @@ static int resolve_target(struct build *build, const char *file, struct desired_
 
 /* ---- published ports ---- */
 
-/* The workload or the VirtualIP that serves the number which @port is to be published under. */
+static bool overlaps(const struct desired_port *port, uint16_t first, uint16_t following, bool udp)
+{
+    return first != 0 && udp == port->udp && first <= port->published + port->following &&
+           port->published <= first + following;
+}
+
+/* The workload or the VirtualIP that serves a number which @port is to be published under. */
 static const char *find_rival(const struct desired *desired, const struct desired_port *port)
 {
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
-        if (declares_port(desired, w, port->published, port->udp))
-            return w->name;
-        for (const struct desired_port *other = w->ports; other < w->ports + w->port_count; other++)
-            if (other != port && other->published == port->published && other->udp == port->udp)
+        for (const struct desired_port *other = w->ports; other < w->ports + w->port_count;
+             other++) {
+            bool is_declared = overlaps(port, other->port, 0, other->udp) &&
+                               declares_port(desired, w, other->port, other->udp);
+
+            if (is_declared ||
+                (other != port && overlaps(port, other->published, other->following, other->udp)))
                 return w->name;
+        }
     }
-    for (size_t i = 0; i < desired->vip_count; i++)
-        if (!desired->vips[i].pair &&
-            desired_vip_port(&desired->vips[i], port->published, port->udp) != NULL)
-            return desired->vips[i].name;
+    for (size_t i = 0; i < desired->vip_count; i++) {
+        const struct desired_vip *vip = &desired->vips[i];
+
+        for (size_t k = 0; !vip->pair && k < vip->port_count; k++)
+            if (overlaps(port, vip->ports[k].port, 0, vip->ports[k].udp))
+                return vip->name;
+    }
     return NULL;
 }
 
@@ -214,15 +227,16 @@ static int check_published(struct build *build, const struct desired_workload *w
 {
     const char *rival = find_rival(build->desired, port);
 
-    for (size_t k = 0; !port->udp && k < sizeof web_ports / sizeof web_ports[0]; k++)
-        if (port->published == web_ports[k])
+    for (size_t k = 0; k < sizeof web_ports / sizeof web_ports[0]; k++)
+        if (overlaps(port, web_ports[k], 0, false))
             rival = "the host names of all apps";
     if (rival != NULL)
         return report_add(
             &build->report, ERR_INVALID, w->file, w->line,
-            "spec.publishedPorts: %s port %u of the virtual IPs is in use for %s: publish %s "
+            "spec.publishedPorts: %s port %u%s of the virtual IPs is in use for %s: publish %s "
             "under another number",
-            kind_protocols[port->udp], (unsigned)port->published, rival, port->name);
+            kind_protocols[port->udp], (unsigned)port->published,
+            port->following > 0 ? " or one of its range" : "", rival, port->name);
     return 0;
 }
 

@@ -423,6 +423,7 @@ int workloads_finish(struct build *build)
     count = 0;
     for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
         workload_read_storage(build, &item->workload);
+        workload_read_grants(build, item);
         if (workload_secrets(build, item) == 0 && item->workload.release.hook.command != NULL)
             read_earlier_steps(build, &item->workload);
         apply_default_data(build->desired, &item->workload);

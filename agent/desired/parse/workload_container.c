@@ -151,7 +151,8 @@ static int check_network(struct build *build, const struct desired_workload *w)
 {
     const struct kind_container *spec = w->container->spec;
     const struct desired_container *owner = container_find_network_owner(w->container);
-    bool has_own_settings = spec->is_internal || spec->networks != NULL || spec->sysctls != NULL ||
+    bool has_own_settings = spec->is_internal || spec->networks != NULL ||
+                            spec->external_networks != NULL || spec->sysctls != NULL ||
                             spec->name_servers != NULL || spec->search_domains != NULL ||
                             spec->resolver_options != NULL;
 

@@ -47,6 +47,8 @@ static int check_without_image(const struct object *object, const struct kind_wo
          "only a workload with spec.image can have this; for another, set listen: all"},
         {spec->resets_image_files, "spec.resetImageFiles", why},
         {spec->container != NULL, "spec.container", why},
+        {spec->grants != NULL, "spec.grants",
+         "only a workload with spec.image can have this; for another, see securityContext"},
         {spec->volumes != NULL, "spec.volumes",
          "only a workload with spec.image can have this; other programs keep their data in $HOME"},
     };
@@ -143,6 +145,7 @@ static int publish_port(const struct object *object, struct image_port wanted,
                             "the port %u is published as %u already, and can have only one number",
                             (unsigned)wanted.number, (unsigned)port->published);
     port->published = wanted.published;
+    port->following = wanted.following;
     return 0;
 }
 
@@ -163,7 +166,7 @@ static int publish_ports(const struct object *object, struct workload_item *item
         ports[i] = w->ports[i];
     w->ports = item->ports = ports;
     for (; rc == 0 && *texts != NULL; texts++)
-        if (image_port_parse(*texts, &wanted)) /* format_published_port has checked it */
+        if (image_port_parse_published(*texts, &wanted)) /* format_published_port has checked it */
             rc = publish_port(object, wanted, item);
     return rc;
 }

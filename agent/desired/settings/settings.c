@@ -201,7 +201,7 @@ static bool is_inherited(const char *name, const struct tree_node *spec, bool sh
 {
     static const char *const of_program[] = {"command", "args", "lifecycle", "dataFrom", NULL};
     static const char *const of_build[] = {"build", "downloads", NULL};
-    static const char *const of_data[] = {"user", "nodeSelector", NULL};
+    static const char *const of_data[] = {"user", "nodeSelector", "grants", NULL};
 
     return !text_list_has(of_program, name) &&
            !(text_list_has(of_build, name) && tree_get(spec, "build") != NULL) &&

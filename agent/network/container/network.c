@@ -14,7 +14,7 @@
 #define WIDEST_MASK UINT32_C(0xff000000)  /* a wider route leads to the internet, or into a VPN */
 
 static_assert((ID_BLOCK_COUNT << SUBNET_BITS) <= ~CONTAINER_RANGE_MASK, "each block has a subnet");
-static_assert(sizeof "255.255.255.255 i affffffff" +
+static_assert(sizeof "255.255.255.255 i m affffffff" +
                       CONTAINER_FORWARDS_MAX * sizeof "t65535:65535" <=
                   CONTAINER_NOTE_MAX,
               "no note is cut");
@@ -97,6 +97,8 @@ void container_write_note(const struct container_network *network, char note[CON
     container_format_address(network->address, note);
     if (network->is_internal)
         text_join(note, CONTAINER_NOTE_MAX, " ", "i");
+    if (network->is_managed)
+        text_join(note, CONTAINER_NOTE_MAX, " ", "m");
     if (network->apart != 0)
         text_join(note, CONTAINER_NOTE_MAX, " ", "a%" PRIx32, network->apart);
     for (uint8_t i = 0; i < network->forward_count; i++) {
@@ -130,6 +132,8 @@ bool container_read_note(const char *note, struct container_network *network)
     network->address = addr_ipv4_number(&address);
     network->is_internal = text_starts_with(rest, " i");
     rest += network->is_internal ? strlen(" i") : 0;
+    network->is_managed = text_starts_with(rest, " m");
+    rest += network->is_managed ? strlen(" m") : 0;
     if (text_starts_with(rest, " a")) {
         char *end;
 

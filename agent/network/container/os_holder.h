@@ -8,7 +8,16 @@
 
 #include "agent/network/container/os_namespace.h"
 
+/* A container that manages its network expects a new one at each start, as under Docker. */
+enum holder_entry {
+    HOLDER_JOINS,  /* or builds it, if there is none */
+    HOLDER_RENEWS, /* it ends the holders of the present one, and so their containers */
+    HOLDER_AWAITS, /* the one that renews it */
+};
+
 struct holder_order {
+    enum holder_entry entry;
+    bool is_confined;    /* its container may send only through a tunnel */
     const char *folder;  /* CONTAINER_NETWORKS */
     const char *hosts;   /* the names of the app, in the format of /etc/hosts */
     const char *servers; /* see struct name_server */

@@ -1,13 +1,13 @@
 /* The name server of a container. Its sockets are in the container's network. It answers for the
- * app's services and the cluster's .local names. A child passes each other question on, by the C
- * library's resolver. */
+ * app's services, the cluster's .local names and the services of linked apps. A child passes each
+ * other question on, by the C library's resolver. */
 #ifndef COVEY_CONTAINER_OS_NAME_SERVER_H
 #define COVEY_CONTAINER_OS_NAME_SERVER_H
 
 #define NAME_SERVER_CHILDREN_MAX                                                                   \
     128 /* open questions and TCP connections; further ones are lost                               \
          */
-#define NAME_SERVER_FILES 2
+#define NAME_SERVER_FILES 3
 
 struct name_server {
     int udp, tcp;                         /* non-blocking; other processes may serve them too */

@@ -5,9 +5,12 @@
 #include <inttypes.h>
 #include <net/if.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/desired/reference.h"
@@ -15,13 +18,14 @@
 #include "agent/network/net/os_guard.h"
 #include "agent/network/net/os_sysctl.h"
 #include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/namespaces/os_user_namespace.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 
 #define PROGRAM_MS 30000
 #define SYSCTL_LINE_MAX 128
 #define OWN_NAMESPACE "/proc/self/ns/net"
-#define INSIDE "eth0"
+#define INSIDE CONTAINER_INTERFACE
 #define GATEWAY_MAC "02:63:6f:76:65:79"
 #define TABLE "ip covey"
 
@@ -82,17 +86,23 @@ static void remove_old_pair(const struct building *b)
 }
 
 /* Nothing passes while the other end is down. Avahi ignores an interface without multicast, and
- * udev would replace a random MAC address, perhaps after the container has learnt it. */
+ * udev would replace a random MAC address, perhaps after the container has learnt it.
+ *
+ * A VPN client leaves only the neighbours of eth0 out of its tunnel, so a managed network has its
+ * whole subnet there. Without ARP, a frame goes to its sender's own MAC address, which is then that
+ * of both ends. */
 static int make_pair(const struct building *b, struct err *err)
 {
+    bool is_managed = b->order->is_managed;
     struct text script = {0};
     int rc;
 
     remove_old_pair(b);
     text_put(&script,
              "link add %s group %" PRIu32 " address " GATEWAY_MAC
-             " multicast off up type veth peer name " INSIDE " netns /proc/%ld/fd/%d\n",
-             b->link, container_find_user(b->order->address), (long)getpid(),
+             " multicast off %s up type veth peer name " INSIDE " %s netns /proc/%ld/fd/%d\n",
+             b->link, container_find_user(b->order->address), is_managed ? "arp off" : "",
+             is_managed ? "arp off address " GATEWAY_MAC : "", (long)getpid(),
              b->parts[NAMESPACE_ITSELF]);
     text_put(&script, "address add %s/32 dev %s\n", b->gateway, b->link);
     text_put(&script, "route replace %s/32 dev %s\n", b->address, b->link);
@@ -151,11 +161,14 @@ static int add_routes(const struct building *b, struct err *err)
     struct text script = {0};
     int rc = os_sysctl_set(INSIDE, "route_localnet", 1, err);
 
+    if (rc == ERR_NONE && b->order->is_managed) /* VPN servers expect it, as Docker has it */
+        rc = os_sysctl_set("all", "forwarding", 1, err);
     if (rc != ERR_NONE)
         return rc;
     switch_ipv6_off(INSIDE);
     text_put(&script, "link set lo up\nlink set " INSIDE " up\n");
-    text_put(&script, "address add %s/24 dev " INSIDE " noprefixroute\n", b->address);
+    text_put(&script, "address add %s/24 dev " INSIDE " %s\n", b->address,
+             b->order->is_managed ? "" : "noprefixroute");
     text_put(&script, "route add %s/32 dev " INSIDE "\n", b->gateway);
     text_put(&script, "route add default via %s\n", b->gateway);
     text_put(&script, "route add " STABLE_ADDRESS_NETWORK " via %s src %s table local\n",
@@ -163,9 +176,10 @@ static int add_routes(const struct building *b, struct err *err)
     return run_ip(&script, err);
 }
 
-/* The container may want port 53 for itself. So the socket gets any port, and a rule leads there.
- */
-static int open_dns_socket(int type, int *fd, struct text *rules, struct err *err)
+/* The container may want port 53 for itself. So the socket gets any port, and a rule in @chain
+ * leads there. */
+static int open_dns_socket(int type, const char *chain, int *fd, struct text *rules,
+                           struct err *err)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {inet_addr(CONTAINER_NAME_SERVER)}};
     socklen_t size = sizeof at;
@@ -176,10 +190,37 @@ static int open_dns_socket(int type, int *fd, struct text *rules, struct err *er
         getsockname(*fd, (struct sockaddr *)&at, &size) != 0)
         return err_errno(err, ERR_IO, errno, "open a socket for the name server");
     text_put(rules,
-             "add rule " TABLE " out ip daddr " CONTAINER_NAME_SERVER
+             "add rule " TABLE " %s ip daddr " CONTAINER_NAME_SERVER
              " %s dport 53 dnat to " CONTAINER_NAME_SERVER ":%u\n",
-             type == SOCK_STREAM ? "tcp" : "udp", (unsigned)ntohs(at.sin_port));
+             chain, type == SOCK_STREAM ? "tcp" : "udp", (unsigned)ntohs(at.sin_port));
     return ERR_NONE;
+}
+
+static int open_dns_sockets(const char *chain, int fds[2], struct text *rules, struct err *err)
+{
+    int rc = open_dns_socket(SOCK_DGRAM, chain, &fds[0], rules, err);
+
+    return rc == ERR_NONE ? open_dns_socket(SOCK_STREAM, chain, &fds[1], rules, err) : rc;
+}
+
+/* A confined container may use eth0 only for answers, its app's containers and its links. What a
+ * tunnel has wrapped lacks the mark. Its questions go to a name server that is confined too. */
+static int confine(const struct building *b, struct text *rules, struct err *err)
+{
+    text_put(rules,
+             "add chain " TABLE " confined_names\n"
+             "add chain " TABLE " confined\n"
+             "add chain " TABLE " tunnel { type filter hook postrouting priority 0; }\n"
+             "add rule " TABLE " out meta mark %#" PRIx32 " jump confined_names\n"
+             "add rule " TABLE " tunnel oifname != " INSIDE " accept\n"
+             "add rule " TABLE " tunnel meta mark %#" PRIx32 " goto confined\n"
+             "add rule " TABLE " tunnel meta mark 0 meta skgid %d th dport 53 goto confined\n"
+             "add rule " TABLE " confined ct direction reply accept\n"
+             "add rule " TABLE " confined ip daddr %s drop\n"
+             "add rule " TABLE " confined ip daddr != { %s/24, " STABLE_ADDRESS_NETWORK " } drop\n",
+             CONTAINER_CONFINED_MARK, CONTAINER_CONFINED_MARK, NAMESPACE_CONFINED_GROUP, b->gateway,
+             b->address);
+    return open_dns_sockets("confined_names", &b->parts[NAMESPACE_CONFINED_DNS_UDP], rules, err);
 }
 
 static void put_links(const struct namespace_order *order, struct text *rules)
@@ -213,9 +254,9 @@ static int add_rules(const struct building *b, struct err *err)
              "add rule " TABLE " out ip daddr 127.0.0.1 goto localhost\n",
              b->gateway);
     put_links(b->order, &rules);
-    rc = open_dns_socket(SOCK_DGRAM, &b->parts[NAMESPACE_DNS_UDP], &rules, err);
+    rc = b->order->is_managed ? confine(b, &rules, err) : ERR_NONE;
     if (rc == ERR_NONE)
-        rc = open_dns_socket(SOCK_STREAM, &b->parts[NAMESPACE_DNS_TCP], &rules, err);
+        rc = open_dns_sockets("out", &b->parts[NAMESPACE_DNS_UDP], &rules, err);
     if (rc == ERR_NONE)
         rc = run_nft(&rules, err);
     text_free(&rules);
@@ -223,6 +264,45 @@ static int add_rules(const struct building *b, struct err *err)
 }
 
 /* ---- both ---- */
+
+/* A network belongs to the user namespace of the process that makes it, which cannot leave that
+ * again. So a child does it. Returns -1 with errno. */
+static int make_managed_namespace(const struct namespace_order *order)
+{
+    uint32_t uid = container_find_user(order->address);
+    int users = os_user_namespace_open(
+        (struct id_mapping){0, uid, uid, ID_BLOCK_SIZE, order->groups, order->group_count, NULL});
+    pid_t child = users >= 0 ? fork() : -1;
+    char path[sizeof "/proc/2147483647/ns/net"];
+    int status = 0, fd;
+
+    if (child == 0) {
+        if (setns(users, CLONE_NEWUSER) == 0 && unshare(CLONE_NEWNET) == 0 &&
+            prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
+            (void)raise(SIGSTOP);
+        _exit(errno);
+    }
+    if (users >= 0)
+        close(users);
+    if (child < 0 || waitpid(child, &status, WUNTRACED) != child)
+        return -1;
+    if (!WIFSTOPPED(status)) {
+        errno = WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
+        return -1;
+    }
+    snprintf(path, sizeof path, "/proc/%d/ns/net", (int)child);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    (void)kill(child, SIGKILL);
+    (void)waitpid(child, NULL, 0);
+    return fd;
+}
+
+static int make_namespace(const struct namespace_order *order)
+{
+    if (order->is_managed)
+        return make_managed_namespace(order);
+    return unshare(CLONE_NEWNET) == 0 ? open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC) : -1;
+}
 
 static int build(const struct building *b, struct err *err)
 {
@@ -255,8 +335,7 @@ int os_namespace_create(const struct namespace_order *order, int parts[NAMESPACE
     container_format_address(order->address, b.address);
     container_format_address(container_find_gateway(order->address), b.gateway);
     container_format_address(container_find_link_source(order->address), b.link_source);
-    parts[NAMESPACE_ITSELF] =
-        unshare(CLONE_NEWNET) == 0 ? open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC) : -1;
+    parts[NAMESPACE_ITSELF] = make_namespace(order);
     if (parts[NAMESPACE_ITSELF] < 0)
         rc = err_errno(err, ERR_IO, errno, "create a network namespace");
     else

@@ -4,6 +4,7 @@
 #define COVEY_CONTAINER_OS_NAMESPACE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"
@@ -14,8 +15,14 @@ enum namespace_part {
     NAMESPACE_GUARD, /* agent/network/net/os_guard.h */
     NAMESPACE_DNS_UDP,
     NAMESPACE_DNS_TCP,
+    NAMESPACE_CONFINED_DNS_UDP, /* only a managed network has these two */
+    NAMESPACE_CONFINED_DNS_TCP,
     NAMESPACE_PARTS
 };
+
+/* The group, in the id block, of a name server whose questions may leave only through a tunnel. It
+ * is -1 for old system calls, so no image uses it. */
+#define NAMESPACE_CONFINED_GROUP 65535
 
 struct namespace_order {
     uint32_t address;
@@ -24,6 +31,11 @@ struct namespace_order {
     const char *sysctls;   /* "NAME=VALUE" on each line */
     bool replaces_links;   /* else they are added to those of the other processes */
     uint32_t localhost_is; /* another container, to which all TCP for localhost goes; or 0 */
+    /* It belongs to a new user namespace of its id block, which also maps the @groups of devices.
+     */
+    bool is_managed;
+    const uint32_t *groups;
+    size_t group_count;
 };
 
 /* Replaces whatever has the address. After an error, the caller must exit, because it may be in

@@ -237,7 +237,7 @@ int os_sets_count_rules(struct os_mnl *netlink, const char *table)
 {
     _Alignas(struct nlmsghdr) char bytes[STEP_BYTES] = {0};
     struct nlmsghdr *request =
-        os_mnl_put_netfilter(bytes, NFT_TYPE(NFT_MSG_GETRULE), NLM_F_DUMP, NFPROTO_INET, 0);
+        os_mnl_put_netfilter(bytes, NFT_TYPE(NFT_MSG_GETRULE), NLM_F_DUMP, NFPROTO_UNSPEC, 0);
     int count = 0;
 
     mnl_attr_put_strz(request, NFTA_RULE_TABLE, table);

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "agent/desired/image/grants.h"
 #include "agent/desired/reference.h"
 #include "agent/network/net/transit.h"
 #include "agent/network/policy/inside.h"
@@ -52,6 +53,7 @@ static void put_chains(struct text *script)
 static void put_source_checks(struct text *script)
 {
     text_put(script, RULE "sources " FROM "meta nfproto != ipv4 drop\n");
+    text_put(script, RULE "sources " FROM "ip saddr 0.0.0.0/8 drop\n"); /* fib passes these */
     text_put(script, RULE "sources " FROM "fib saddr . iif oif missing drop\n");
     text_put(script, RULE "sources " FROM "accept\n");
     text_put(script, RULE "sources iifname != lo ip saddr " SUBNET " == @subnets drop\n");
@@ -131,11 +133,16 @@ static void put_transit(const struct policy_view *view, struct text *script)
 static void put_translation(struct text *script)
 {
     text_put(script, RULE "nat_in " FROM FORWARD_PORT);
+    text_put(script, RULE "nat_in " FROM "dnat ip to ip saddr . ip daddr . " PORT " map @peers\n");
     text_put(script, RULE "nat_in ip saddr @machines " FORWARD_PORT);
     text_put(script, RULE "nat_own " FORWARD_PORT);
     text_put(script, RULE "nat_local " FROM HAS_PORT
                           " fib daddr type local snat ip to ip daddr : " HIGH_PORTS "\n");
     text_put(script, RULE "nat_out " TO "ip saddr 127.0.0.0/8 masquerade\n");
+    /* A VPN client would send its answers for the reverse proxy, probes and links into its tunnel.
+     */
+    text_put(script, RULE "nat_out " TO "ip daddr @managed ip saddr @machines masquerade\n");
+    text_put(script, RULE "nat_out " FROM TO "ip daddr @managed ct status dnat masquerade\n");
     text_put(script, RULE "nat_out " FROM TO HAS_PORT
                           " ct status dnat snat ip to ct original ip daddr : " HIGH_PORTS "\n");
     text_put(script, RULE "nat_out " TO "accept\n");
@@ -154,6 +161,20 @@ void policy_put_containers(const struct policy_view *view, struct text *script)
     put_destinations(script);
     put_transit(view, script);
     put_translation(script);
+}
+
+void policy_put_host_containers(const struct policy_view *view, struct text *script)
+{
+    for (size_t i = 0; i < view->caller_count; i++) {
+        const struct policy_caller *caller = &view->callers[i];
+        const struct desired_workload *w = caller->workload;
+
+        if (caller->is_build || w->container == NULL || (w->grants & GRANT_HOST_NETWORK) == 0 ||
+            !id_block_has(caller->uid))
+            continue;
+        text_put(script, RULE "judge " BLOCK " == %" PRIu32 " oifgroup %" PRIu32 " accept\n",
+                 caller->uid, caller->uid);
+    }
 }
 
 /* ---- containers that Covey 0.7 has started, until their next start ---- */

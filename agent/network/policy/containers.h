@@ -18,9 +18,11 @@
 enum policy_way { POLICY_TO_PI, POLICY_OUTWARD, POLICY_INWARD, POLICY_WAYS };
 extern const char *const policy_way_names[POLICY_WAYS];
 
-/* Both append rules that use the sets and chains of policy_rules. The second is for the containers
- * that Covey 0.7 has started, and comes before the other rules of the chain "judge". */
+/* These append rules that use the sets and chains of policy_rules. */
 void policy_put_containers(const struct policy_view *view, struct text *script);
+/* The next two come before the other rules of the chain "judge". The first lets a container in the
+ * Pi's network reach those of its app, and the second is for those that Covey 0.7 has started. */
+void policy_put_host_containers(const struct policy_view *view, struct text *script);
 void policy_put_shared_containers(const struct policy_view *view, struct text *script);
 
 #endif

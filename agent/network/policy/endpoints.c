@@ -68,6 +68,7 @@ void policy_list_process(struct policy_lister *lister, const struct replica *pro
             w != NULL ? desired_port(w, process->ports[i].name, false) : NULL;
 
         endpoint.port = process->ports[i].port;
+        endpoint.inside = port != NULL ? port->inside : 0;
         /* The protocol of a port that has left the manifest is not known. */
         for (int udp = 0; udp <= 1; udp++) {
             endpoint.udp = udp == 1;
@@ -132,8 +133,8 @@ mono_t policy_list_remembered(struct policy_lister *lister, struct policy_memory
 static void add_address(struct policy_lister *lister, enum policy_claim claim,
                         const struct addr *at, bool udp, const struct desired_workload *w)
 {
-    add_endpoint(
-        lister, (struct policy_endpoint){POLICY_AT, claim, addr_ipv4_number(at), at->port, udp, w});
+    add_endpoint(lister, (struct policy_endpoint){POLICY_AT, claim, addr_ipv4_number(at), at->port,
+                                                  udp, .workload = w});
 }
 
 static void add_workload(struct policy_lister *lister, const struct desired_workload *w)
@@ -143,7 +144,7 @@ static void add_workload(struct policy_lister *lister, const struct desired_work
 
         if (w->replicas > 0)
             add_endpoint(lister, (struct policy_endpoint){POLICY_ELSEWHERE, POLICY_CURRENT, 0,
-                                                          port->port, port->udp, w});
+                                                          port->port, port->udp, .workload = w});
     }
 }
 

@@ -138,7 +138,7 @@ static void put_elements(const struct policy_elements *wanted, struct text *scri
         const struct policy_element *element = &wanted->items[i];
         const struct policy_set_type *type = &policy_set_types[element->set];
         struct addr address = addr_from_ipv4_number(element->ip);
-        char ip[ADDR_TEXT], key[2 * ADDR_TEXT] = "";
+        char ip[ADDR_TEXT], key[3 * ADDR_TEXT] = "";
 
         if (type->has_source)
             text_join(key, sizeof key, " . ", "%s", container_format_address(element->source, ip));
@@ -224,12 +224,13 @@ static bool meets_forward(const struct policy_elements *these, const struct poli
     for (size_t i = 0; i < these->count; i++) {
         const struct policy_element *element = &these->items[i];
 
-        if (element->set != POLICY_SET_FORWARDS || !element->udp ||
+        if (!policy_set_types[element->set].is_map || !element->udp ||
             policy_elements_has(others, *element))
             continue;
         if (flow == NULL)
             return true;
-        if (element->port == flow->at.port &&
+        if (!flow->is_tcp && element->port == flow->at.port &&
+            (element->ip == 0 || element->ip == addr_ipv4_number(&flow->at)) &&
             (element->to_ip == addr_ipv4_number(&flow->to)) == reaches)
             return true;
     }

@@ -166,7 +166,8 @@ static void put_home_ports(const struct home *home, struct text *script)
 static bool is_listed_before(const struct policy_view *view, const struct policy_caller *caller)
 {
     for (const struct policy_caller *other = view->callers; other < caller; other++)
-        if (other->uid == caller->uid && other->desired == caller->desired)
+        if (other->uid == caller->uid && other->desired == caller->desired &&
+            bypass_find_user_guard(other->desired, other->workload) != NULL)
             return true;
     return false;
 }
@@ -188,25 +189,30 @@ static void put_guarded(const struct policy_view *view, struct text *script)
 
 static void put_guard(const struct desired_route *guard, uint32_t uid, struct text *script)
 {
+    const char *user = id_block_has(uid) ? BLOCK " ==" : USER;
     struct text answer = {0};
 
-    text_put(&answer, USER " %" PRIu32 " meta l4proto tcp ct direction reply", uid);
+    text_put(&answer, "%s %" PRIu32 " meta l4proto tcp ct direction reply", user, uid);
     for (size_t k = 0; k < text_list_count(guard->spec->exempt_ports); k++)
         text_put(&answer, " tcp sport != %s", guard->spec->exempt_ports[k]);
     script->failed |= answer.failed;
     if (!answer.failed) {
+        if (id_block_has(uid))
+            text_put(script,
+                     RULE "undeclared " GROUP " %" PRIu32 " ct mark set %" PRIu32 " return\n", uid,
+                     uid);
         text_put(script, RULE "out oifname != lo %s jump guarded\n", answer.data);
         text_put(script, RULE "out oifname lo %s ct mark != { 0, %" PRIu32 " } goto refuse\n",
                  answer.data, uid);
-        text_put(script, RULE "undeclared " USER " %" PRIu32 " ct mark set %" PRIu32 " return\n",
+        text_put(script, RULE "undeclared %s %" PRIu32 " ct mark set %" PRIu32 " return\n", user,
                  uid, uid);
     }
     text_free(&answer);
 }
 
 /* A port that a pushed app with a password opens without declaring it answers only that app and the
- * node's system. Each packet is judged, because with SYN cookies the first one has no user. Returns
- * whether there is such an app. */
+ * node's system, and so does one of an image in the Pi's network. Each packet is judged, because
+ * with SYN cookies the first one has no user. Returns whether there is such an app. */
 static bool put_guards(const struct policy_view *view, struct text *script)
 {
     bool has_guard = false;
@@ -215,7 +221,8 @@ static bool put_guards(const struct policy_view *view, struct text *script)
         const struct policy_caller *caller = &view->callers[i];
         const struct desired_route *guard =
             bypass_find_user_guard(caller->desired, caller->workload);
-        bool has_own_user = caller->uid >= view->first_uid && caller->uid <= view->last_uid;
+        bool has_own_user = (caller->uid >= view->first_uid && caller->uid <= view->last_uid) ||
+                            id_block_has(caller->uid);
 
         if (guard == NULL || caller->is_build || !has_own_user || is_listed_before(view, caller))
             continue;
@@ -236,6 +243,7 @@ static void put_entry(const struct policy_view *view, const struct features *fea
     if (view->has_images)
         text_put(script, RULE "out meta skuid %" PRIu32 "-%" PRIu32 " goto judge\n", ID_BLOCK_FIRST,
                  ID_BLOCK_LAST);
+    policy_put_host_containers(view, script);
     policy_put_shared_containers(view, script);
     if (features->serves_udp && (features->closes_udp || features->limits_egress))
         text_put(script, RULE "judge meta l4proto udp ct direction reply accept\n");

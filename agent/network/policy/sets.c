@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
+#include "agent/network/policy/peers.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "proto/base/array.h"
 
@@ -31,7 +32,10 @@ const struct policy_set_type policy_set_types[POLICY_SETS] = {
     [POLICY_SET_SUBNETS] = {"subnets", .has_ip = true},
     [POLICY_SET_OWN_SUBNETS] = {"own_subnets", true, true, .is_by_group = true},
     [POLICY_SET_INTERNAL] = {"internal", .has_ip = true},
+    [POLICY_SET_MANAGED] = {"managed", .has_ip = true},
     [POLICY_SET_APART] = {"apart", .has_ip = true, .has_source = true},
+    [POLICY_SET_PEERS] = {"peers", .has_ip = true, .has_port = true, .has_source = true,
+                          .is_map = true},
     [POLICY_SET_FORWARDS] = {"forwards", .has_port = true, .is_map = true},
     [POLICY_SET_GROUP_GRANTED + POLICY_AT] = {"group_at", true, true, true, .is_by_group = true},
     [POLICY_SET_GROUP_GRANTED +
@@ -340,6 +344,8 @@ static void add_container(const struct container_network *network, struct policy
     if (network->is_shared)
         return;
     add_restrictions(network, elements);
+    if (network->is_managed)
+        add_to(elements, POLICY_SET_MANAGED, (struct policy_element){.ip = network->address});
     add_to(elements, POLICY_SET_SUBNETS, subnet);
     add_to(elements, POLICY_SET_OWN_SUBNETS, subnet);
     for (uint8_t i = 0; i < network->forward_count; i++) {
@@ -410,8 +416,10 @@ void policy_elements_make(struct policy_view *view, const struct policy_elements
     for (size_t i = 0; i < before->count; i++)
         if (stays(view, &before->items[i]))
             policy_elements_add(elements, before->items[i]);
-    for (size_t i = 0; i < view->container_count; i++)
+    for (size_t i = 0; i < view->container_count; i++) {
         add_container(&view->containers[i], elements);
+        policy_list_peers(view, &view->containers[i], elements, NULL);
+    }
     add_twins(elements);
     policy_elements_sort(elements);
 }

@@ -21,7 +21,9 @@ enum policy_set {
     POLICY_SET_SUBNETS,     /* in which a container has an address */
     POLICY_SET_OWN_SUBNETS, /* the same, each with its app */
     POLICY_SET_FORWARDS,    /* maps an assigned port to a container */
+    POLICY_SET_PEERS,       /* maps what a container calls a port of another app to its place */
     POLICY_SET_INTERNAL,    /* the addresses of containers that connect only within their app */
+    POLICY_SET_MANAGED,     /* those of networks that their containers may change */
     POLICY_SET_APART,       /* pairs of containers that share no network */
     /* nftables compares a user only with a user. So these repeat the elements of id blocks, for the
      * group of a container's interface. */

@@ -6,6 +6,7 @@
 
 #include "agent/core/node.h"
 #include "agent/network/policy/os_forwarding.h"
+#include "agent/network/policy/os_peer_names.h"
 #include "agent/supervisor/process/os_users.h"
 #include "agent/sys/os_clock.h"
 
@@ -59,6 +60,8 @@ static int apply(struct enforcer *enforcer, struct policy_view *view, bool neede
                                                    : os_table_remove(&enforcer->table, err);
     if (rc == ERR_NONE && view->has_containers)
         rc = os_forwarding_switch_on(run_dir, err);
+    if (rc == ERR_NONE)
+        rc = os_peer_names_write(run_dir, view, err);
     view->closed_interfaces = "";
     text_free(&interfaces);
     return rc;

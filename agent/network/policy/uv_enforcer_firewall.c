@@ -41,8 +41,11 @@ static void send_test(pid_t container, uint32_t source, const char *target)
 
     if (fd < 0)
         return;
-    /* No other network has the container's address, so no test packet leaves the Pi. */
-    if (bind(fd, (const struct sockaddr *)&from, sizeof from) == 0)
+    /* No other network has the container's address, and no tunnel takes the packet. So it does not
+     * leave the Pi. */
+    if (setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, CONTAINER_INTERFACE,
+                   sizeof CONTAINER_INTERFACE) == 0 &&
+        bind(fd, (const struct sockaddr *)&from, sizeof from) == 0)
         (void)sendto(fd, "", 0, 0, (const struct sockaddr *)&to, sizeof to);
     close(fd);
 }

@@ -38,6 +38,7 @@ struct policy_endpoint {
     uint16_t port;
     bool udp;
     const struct desired_workload *workload; /* NULL: it has none, or none that this node knows */
+    uint16_t inside;                         /* the port of a container to which it leads; or 0 */
 };
 
 struct policy_view {

@@ -71,8 +71,8 @@ static const struct nlattr *find_nested(const struct nlattr *parent, uint16_t ty
     return find_attribute(mnl_attr_get_payload(parent), mnl_attr_get_payload_len(parent), type);
 }
 
-/* Reads the source or the destination of @tuple. False unless it is UDP over IPv4. */
-static bool read_end(const struct nlattr *tuple, bool source, struct addr *end)
+/* Reads the source or the destination of @tuple. False unless it is UDP or TCP over IPv4. */
+static bool read_end(const struct nlattr *tuple, bool source, struct addr *end, bool *is_tcp)
 {
     const struct nlattr *protocol = find_nested(tuple, CTA_TUPLE_PROTO);
     const struct nlattr *number = find_nested(protocol, CTA_PROTO_NUM);
@@ -81,11 +81,12 @@ static bool read_end(const struct nlattr *tuple, bool source, struct addr *end)
     const struct nlattr *ip =
         find_nested(find_nested(tuple, CTA_TUPLE_IP), source ? CTA_IP_V4_SRC : CTA_IP_V4_DST);
 
-    if (number == NULL || port == NULL || ip == NULL || mnl_attr_get_u8(number) != IPPROTO_UDP)
+    if (number == NULL || port == NULL || ip == NULL)
         return false;
+    *is_tcp = mnl_attr_get_u8(number) == IPPROTO_TCP;
     *end = os_mnl_addr(mnl_attr_get_u32(ip));
     end->port = ntohs(mnl_attr_get_u16(port));
-    return true;
+    return *is_tcp || mnl_attr_get_u8(number) == IPPROTO_UDP;
 }
 
 static int delete_if_stale(const struct nlmsghdr *message, void *context)
@@ -95,11 +96,11 @@ static int delete_if_stale(const struct nlmsghdr *message, void *context)
     size_t size = mnl_nlmsg_get_payload_len(message) - sizeof(struct nfgenmsg);
     const struct nlattr *original = find_attribute(first, size, CTA_TUPLE_ORIG);
     _Alignas(struct nlmsghdr) char bytes[2 * TUPLE_MAX] = {0};
-    struct proxy_udp_target flow;
+    struct proxy_udp_target flow = {0};
     struct nlmsghdr *request;
 
-    if (!read_end(original, false, &flow.at) ||
-        !read_end(find_attribute(first, size, CTA_TUPLE_REPLY), true, &flow.to) ||
+    if (!read_end(original, false, &flow.at, &flow.is_tcp) ||
+        !read_end(find_attribute(first, size, CTA_TUPLE_REPLY), true, &flow.to, &flow.is_tcp) ||
         !sweep->is_stale(sweep->context, &flow) || mnl_attr_get_payload_len(original) > TUPLE_MAX)
         return MNL_CB_OK;
     request = os_mnl_put_netfilter(bytes, CT_TYPE(IPCTNL_MSG_CT_DELETE), NLM_F_ACK, AF_INET, 0);
@@ -171,12 +172,14 @@ int os_nat_apply(const char *folder, const char *interface, const struct proxy_u
                  struct proxy_udp *applied, struct err *err)
 {
     static const char *const argv[] = {"nft", "-f", "-", NULL};
-    bool needed = udp->target_count > 0;
+    bool needed = udp->rule_count + udp->published_rule_count > 0;
     int rc = ERR_NONE;
 
-    if (udp->rules.size == 0 || (applied->rules.data != NULL && same_targets(udp, applied) &&
-                                 strcmp(udp->rules.data, applied->rules.data) == 0))
+    if (udp->rules.size == 0)
         return ERR_NONE;
+    if (applied->rules.data != NULL && same_targets(udp, applied) &&
+        strcmp(udp->rules.data, applied->rules.data) == 0) /* the node may have become a router */
+        return needed ? set_forwarding(folder, interface, true, err) : ERR_NONE;
     text_free(&applied->rules);
     if (!needed) /* forwarding is never on without the rules that restrict it */
         rc = set_forwarding(folder, interface, false, err);

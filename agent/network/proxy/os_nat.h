@@ -8,13 +8,14 @@
 /* Whether IPv4 forwarding is on for @interface, or for "all". */
 bool os_nat_forwards(const char *interface);
 
-/* Deletes the tracked UDP flows for which @is_stale is true. Errors: ERR_IO. */
+/* Deletes the tracked flows for which @is_stale is true. Errors: ERR_IO. */
 typedef bool os_nat_judge(const void *context, const struct proxy_udp_target *flow);
 int os_nat_delete_flows(os_nat_judge *is_stale, const void *context, struct err *err);
 
 /* Applies @udp unless it equals *applied, which starts as {0} and is updated. Switches forwarding
- * on for @interface while there are UDP ports, and notes that in @folder to switch it off later.
- * Runs nft, so it blocks. Errors: ERR_NOMEM, ERR_NOTFOUND, ERR_DENIED, ERR_IO, ERR_TIMEOUT. */
+ * on for @interface while there are UDP or published ports, and notes that in @folder to switch it
+ * off later. Runs nft, so it blocks. Errors: ERR_NOMEM, ERR_NOTFOUND, ERR_DENIED, ERR_IO,
+ * ERR_TIMEOUT. */
 int os_nat_apply(const char *folder, const char *interface, const struct proxy_udp *udp,
                  struct proxy_udp *applied, struct err *err);
 

@@ -10,6 +10,7 @@
 #include "agent/k3s/k3s.h"
 #include "agent/network/proxy/os_nat.h"
 #include "agent/network/proxy/plan/counts.h"
+#include "agent/network/proxy/plan/published.h"
 #include "agent/network/proxy/plan/rules.h"
 #include "agent/supervisor/instance/uv_instances.h"
 #include "agent/sys/os_clock.h"
@@ -90,8 +91,11 @@ static void on_stats(void *context, struct proxy_stats *stats)
 /* Reports a change of the reverse proxy's state, and any problem, to the node. */
 static void report_state(struct proxy *proxy, const struct err *err)
 {
-    struct node_event event = {.type = NODE_PROXY,
-                               .proxy = {.needed = proxy->serves, .open = err->code == ERR_NONE}};
+    struct node_event event = {
+        .type = NODE_PROXY,
+        .proxy = {.needed = proxy->serves,
+                  .open = err->code == ERR_NONE,
+                  .returns_answers = proxy->returns_answers && err->code == ERR_NONE}};
     const char *shut = err->code == ERR_INVALID ? "the reverse proxy was not updated: "
                        : err->code != ERR_NONE  ? "the reverse proxy is not running: "
                                                 : "";
@@ -99,7 +103,9 @@ static void report_state(struct proxy *proxy, const struct err *err)
 
     event.proxy.refused = proxy->last_report.open && err->code == ERR_INVALID;
     if (!proxy->reported || event.proxy.needed != proxy->last_report.needed ||
-        event.proxy.open != proxy->last_report.open || proxy->last_report.reloading)
+        event.proxy.open != proxy->last_report.open ||
+        event.proxy.returns_answers != proxy->last_report.returns_answers ||
+        proxy->last_report.reloading)
         queue_submit(proxy->queue, &event);
     proxy->reported = true;
     proxy->last_report = event.proxy;
@@ -127,6 +133,7 @@ static void on_done(void *context, const struct err *err)
     report_certificates(proxy);
     if (err->code != proxy->err.code || strcmp(err->text, proxy->err.text) != 0 ||
         !proxy->reported || proxy->last_report.needed != proxy->serves ||
+        proxy->last_report.returns_answers != proxy->returns_answers ||
         proxy->last_report.reloading)
         report_state(proxy, err);
     proxy->err = *err;
@@ -285,15 +292,22 @@ static void update_holds(struct proxy *proxy, const struct proxy_slots *before)
         uv_timer_start(&proxy->hold, on_timer, (uint64_t)mono_diff(until, now) + 1, 0);
 }
 
-static int make_udp(const struct proxy *proxy, struct proxy_plan plan, struct proxy_target *target)
+/* A container that Covey 0.7 has started would answer a client directly. */
+static int make_udp(struct proxy *proxy, struct proxy_plan plan, struct proxy_target *target)
 {
     struct container_network *containers =
         uv_instances_list_networks(*proxy->instances, &plan.container_count);
+    struct addr machines[PROXY_MACHINES_MAX];
     int rc = ERR_NOMEM;
 
     plan.containers = containers;
+    plan.machines = machines;
+    plan.machine_count = node_machines(proxy->self->node, machines, PROXY_MACHINES_MAX);
     if (containers != NULL)
         rc = proxy_udp_make(&plan, &proxy->slots, target->interface, proxy->router, &target->udp);
+    proxy->returns_answers = rc == ERR_NONE && target->udp.published_rule_count > 0;
+    for (size_t i = 0; i < plan.container_count; i++)
+        proxy->returns_answers &= !containers[i].is_shared;
     free(containers);
     return rc;
 }
@@ -327,19 +341,22 @@ static int make_target(struct proxy *proxy, const struct proxy_plan *plan,
 }
 
 /* Most cluster changes do not affect the target; the hash detects those that do. */
-static uint64_t hash_target(const struct proxy_target *target, const struct proxy_slots *slots)
+static uint64_t hash_target(const struct proxy *proxy, const struct proxy_target *target)
 {
     uint64_t hash = hash64_mix(target->config.structure, hash64_string(target->rules.data));
 
     hash = hash64_mix(hash, hash64_string(target->udp.rules.data));
-    return hash64_mix(hash, proxy_slots_hash(slots));
+    for (size_t i = 0; i < target->udp.target_count; i++)
+        hash = hash64_mix(hash, addr_ipv4_number(&target->udp.targets[i].to));
+    hash = hash64_mix(hash, 2U * proxy->returns_answers + proxy->router);
+    return hash64_mix(hash, proxy_slots_hash(&proxy->slots));
 }
 
 static void submit_target(struct proxy *proxy, const struct proxy_plan *plan)
 {
     struct proxy_target target = {0};
     int rc = make_target(proxy, plan, &target);
-    uint64_t hash = rc == ERR_NONE ? hash_target(&target, &proxy->slots) : proxy->target_hash;
+    uint64_t hash = rc == ERR_NONE ? hash_target(proxy, &target) : proxy->target_hash;
 
     if (hash != proxy->target_hash)
         rc = proxy_slots_copy(&proxy->slots, &target.slots);
@@ -348,7 +365,8 @@ static void submit_target(struct proxy *proxy, const struct proxy_plan *plan)
     } else if (hash != proxy->target_hash) {
         proxy->target_hash = hash;
         proxy->rule_count = proxy_rules_count(target.rules.data);
-        proxy->udp_rule_count = proxy_rules_count(target.udp.rules.data);
+        proxy->udp_rule_count = target.udp.rule_count;
+        proxy->published_rule_count = target.udp.published_rule_count;
         proxy->applying = true;
         report_reload(proxy, target.config.structure);
         uv_haproxy_set_target(proxy->haproxy, &target);
@@ -362,7 +380,8 @@ static bool lacks_rules(struct proxy *proxy)
 
     return netlink->socket != NULL &&
            (os_tables_lack_rules(netlink, PROXY_TABLE, proxy->rule_count) ||
-            os_tables_lack_rules(netlink, PROXY_UDP_TABLE, proxy->udp_rule_count));
+            os_tables_lack_rules(netlink, PROXY_UDP_TABLE, proxy->udp_rule_count) ||
+            os_tables_lack_rules(netlink, PROXY_PUBLISHED_TABLE, proxy->published_rule_count));
 }
 
 static void on_watch(uv_timer_t *timer);
@@ -380,7 +399,7 @@ static void on_kernel_changed(void *context)
 static void on_watch(uv_timer_t *timer)
 {
     struct proxy *proxy = timer->data;
-    bool udp = proxy->udp_rule_count > 0;
+    bool udp = proxy->udp_rule_count + proxy->published_rule_count > 0;
     bool again;
 
     if (proxy->self->stopping)

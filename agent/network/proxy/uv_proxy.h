@@ -25,16 +25,18 @@ struct proxy {
 
     struct uv_instances *const *instances;
 
-    struct uv_haproxy *haproxy; /* NULL until there is something to serve */
-    uv_timer_t timer;           /* coalesces changes that arrive together */
-    struct deferred planning;   /* follows the timer */
-    uv_timer_t watch;           /* checks that the nftables rules are still there */
-    struct uv_changes changes;  /* starts that check */
-    uv_timer_t hold;            /* ends the holding of requests */
-    bool open;                  /* the timers are initialized */
-    unsigned rule_count;        /* of PROXY_TABLE, in the last target */
-    unsigned udp_rule_count;    /* likewise of PROXY_UDP_TABLE */
-    bool router;                /* the node forwarded all IPv4 when that target was made */
+    struct uv_haproxy *haproxy;    /* NULL until there is something to serve */
+    uv_timer_t timer;              /* coalesces changes that arrive together */
+    struct deferred planning;      /* follows the timer */
+    uv_timer_t watch;              /* checks that the nftables rules are still there */
+    struct uv_changes changes;     /* starts that check */
+    uv_timer_t hold;               /* ends the holding of requests */
+    bool open;                     /* the timers are initialized */
+    unsigned rule_count;           /* of PROXY_TABLE, in the last target */
+    unsigned udp_rule_count;       /* likewise of PROXY_UDP_TABLE */
+    unsigned published_rule_count; /* and of PROXY_PUBLISHED_TABLE */
+    bool returns_answers;          /* with that target; see node_event_proxy */
+    bool router;                   /* the node forwarded all IPv4 when that target was made */
     struct locker locker;
     struct pace pace;         /* of the plans */
     uint64_t number;          /* node_proxy_number at the last proxy_sync */

@@ -24,9 +24,10 @@
     "      --data DIR [--mounts LINES] [--devices LINES] [--pushed DIR]\n"                         \
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
     "      [--root-mode read-only] [--drop-capabilities HEX] [--ulimits LIST]\n"                   \
-    "      [--resolver LINES] [--stop-signal image] -- COMMAND...\n"                               \
+    "      [--add-capabilities HEX] [--resolver LINES] [--name-servers pi]\n"                      \
+    "      [--write-resolver FILE | --share-resolver FILE] [--stop-signal image] -- COMMAND...\n"  \
     "  enter --pid PID -- COMMAND...\n"                                                            \
-    "  network FOLDER ADDRESS HOSTS LINKS server|guest LOCALHOST SYSCTLS [SERVERS]\n"              \
+    "  network FOLDER ADDRESS HOSTS LINKS ROLES LOCALHOST SYSCTLS GROUPS [SERVERS]\n"              \
     "                                   holds the network of a container for its shim\n"
 
 #define EXIT_USAGE 2
@@ -155,6 +156,8 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
 {
     const char *pid = find_option(arguments, "--pid");
     const char *dropped = find_option(arguments, "--drop-capabilities");
+    const char *added = find_option(arguments, "--add-capabilities");
+    const char *written = find_option(arguments, "--write-resolver");
     const struct container_order order = {
         .root = find_option(arguments, "--root"),
         .details = find_option(arguments, "--details"),
@@ -162,6 +165,9 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
         .hostname = find_option(arguments, "--hostname"),
         .hosts = find_option(arguments, "--hosts"),
         .resolver = find_option(arguments, "--resolver"),
+        .has_pi_name_servers = find_option(arguments, "--name-servers") != NULL,
+        .shared_resolver = written != NULL ? written : find_option(arguments, "--share-resolver"),
+        .writes_resolver = written != NULL,
         .data = find_option(arguments, "--data"),
         .mounts = find_option(arguments, "--mounts"),
         .devices = find_option(arguments, "--devices"),
@@ -174,6 +180,7 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
         .command = command,
         .has_read_only_root = find_option(arguments, "--root-mode") != NULL,
         .dropped_capabilities = dropped != NULL ? strtoull(dropped, NULL, 16) : 0,
+        .added_capabilities = added != NULL ? strtoull(added, NULL, 16) : 0,
         .ulimits = find_option(arguments, "--ulimits")};
     bool is_complete = order.root != NULL && order.details != NULL && order.volumes != NULL &&
                        order.hostname != NULL && order.hosts != NULL && order.data != NULL;
@@ -198,16 +205,40 @@ static uint32_t parse_address(const char *text)
     return inet_pton(AF_INET, text, &address) == 1 ? ntohl(address.s_addr) : 0;
 }
 
+static size_t parse_groups(const char *lines, uint32_t groups[BUNDLE_GROUPS_MAX])
+{
+    char line[sizeof "4294967295"];
+    size_t count = 0;
+
+    while (count < BUNDLE_GROUPS_MAX && text_next_line(&lines, line, sizeof line))
+        groups[count++] = (uint32_t)strtoul(line, NULL, 10);
+    return count;
+}
+
+static enum holder_entry parse_entry(const char *roles)
+{
+    if (strstr(roles, IMAGE_ROLE_RENEWS) != NULL)
+        return HOLDER_RENEWS;
+    return strstr(roles, IMAGE_ROLE_AWAITS) != NULL ? HOLDER_AWAITS : HOLDER_JOINS;
+}
+
 static int hold_network(char **arguments)
 {
+    const char *roles = arguments[4];
+    uint32_t groups[BUNDLE_GROUPS_MAX];
     const struct holder_order order = {
+        .entry = parse_entry(roles),
+        .is_confined = strstr(roles, IMAGE_ROLE_CONFINED) != NULL,
         .folder = arguments[0],
         .hosts = arguments[2],
-        .servers = arguments[7],
+        .servers = arguments[8],
         .namespace = {.address = parse_address(arguments[1]),
                       .links = arguments[3],
                       .sysctls = arguments[6],
-                      .replaces_links = strcmp(arguments[4], "server") == 0,
+                      .replaces_links = strstr(roles, IMAGE_ROLE_SERVER) != NULL,
+                      .is_managed = strstr(roles, IMAGE_ROLE_MANAGED) != NULL,
+                      .groups = groups,
+                      .group_count = parse_groups(arguments[7], groups),
                       .localhost_is = parse_address(arguments[5])}};
 
     return order.namespace.address != 0 ? os_holder_run(&order) : print_usage();
@@ -224,7 +255,7 @@ int main(int argc, char **argv)
         return ask_registry(argv[1], argv + 2);
     if (strcmp(argv[1], "build") == 0 && argc == 4)
         return build(argv[2], argv[3]);
-    if (strcmp(argv[1], "network") == 0 && (argc == 9 || argc == 10))
+    if (strcmp(argv[1], "network") == 0 && (argc == 10 || argc == 11))
         return hold_network(argv + 2);
     command = find_command(argv + 2);
     return command != NULL ? run_or_enter(argv[1], argv + 2, command) : print_usage();

@@ -18,7 +18,7 @@
 #define FIRST_REAL_TIME_SIGNAL 34
 #define LAST_SIGNAL 64
 
-/* Those of a Docker container, without the three that need the Pi's root. */
+/* Those of a Docker container without MKNOD and AUDIT_WRITE, and the two that need a grant. */
 static const struct {
     const char *name;
     unsigned number;
@@ -26,8 +26,11 @@ static const struct {
     {"CAP_CHOWN", 0},       {"CAP_DAC_OVERRIDE", 1}, {"CAP_FOWNER", 3},
     {"CAP_FSETID", 4},      {"CAP_KILL", 5},         {"CAP_SETGID", 6},
     {"CAP_SETUID", 7},      {"CAP_SETPCAP", 8},      {"CAP_NET_BIND_SERVICE", 10},
-    {"CAP_SYS_CHROOT", 18}, {"CAP_SETFCAP", 31},
+    {"CAP_SYS_CHROOT", 18}, {"CAP_SETFCAP", 31},     {"CAP_NET_ADMIN", 12},
+    {"CAP_NET_RAW", 13},
 };
+
+#define ONLY_IF_ADDED (UINT64_C(1) << 12 | UINT64_C(1) << 13)
 
 #define CAPABILITY_COUNT (sizeof capabilities / sizeof capabilities[0])
 
@@ -242,10 +245,11 @@ static json_t *make_environment(const struct bundle_order *order)
 
 static json_t *make_capabilities(const struct bundle_order *order)
 {
+    uint64_t lacking = order->dropped_capabilities | (ONLY_IF_ADDED & ~order->added_capabilities);
     json_t *names = json_array();
 
     for (size_t i = 0; i < CAPABILITY_COUNT; i++)
-        if ((order->dropped_capabilities >> capabilities[i].number & 1) == 0)
+        if ((lacking >> capabilities[i].number & 1) == 0)
             (void)json_array_append_new(names, json_string(capabilities[i].name));
     if (order->user->uid != 0)
         return json_pack("{s:o}", "bounding", names);
@@ -306,7 +310,8 @@ static void add_own_mounts(json_t *mounts, const char *lines)
         char options[sizeof "rbind,ro,noexec"];
 
         snprintf(source, sizeof source, BUNDLE_MOUNT, i);
-        snprintf(options, sizeof options, "rbind%s%s", mount.is_read_only ? ",ro" : "",
+        snprintf(options, sizeof options, "rbind%s%s",
+                 mount.is_read_only || mount.type == CONTAINER_MOUNT_HOST ? ",ro" : "",
                  forbids_programs ? ",noexec" : "");
         add_mount(mounts, mount.path, "bind", source, options);
     }
@@ -339,7 +344,8 @@ static json_t *make_mounts(const struct bundle_order *order)
     add_mount(mounts, "/dev/shm", "bind", "/dev/shm", "bind");
     add_mount(mounts, "/etc/hosts", "bind", BUNDLE_FOLDER "/hosts", of_names);
     add_mount(mounts, "/etc/hostname", "bind", BUNDLE_FOLDER "/hostname", of_names);
-    add_mount(mounts, "/etc/resolv.conf", "bind", BUNDLE_FOLDER "/resolv.conf", of_names);
+    add_mount(mounts, "/etc/resolv.conf", "bind",
+              order->resolver != NULL ? order->resolver : BUNDLE_RESOLVER, of_names);
     if (order->devices != NULL)
         add_devices(mounts, order->devices);
     if (order->mounts != NULL)

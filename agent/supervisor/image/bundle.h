@@ -9,8 +9,9 @@
 #include "agent/desired/image/restrictions.h"
 #include "proto/base/err.h"
 
-#define BUNDLE_FOLDER "/tmp/bundle"              /* in the private /tmp of agent-image */
-#define BUNDLE_MOUNT BUNDLE_FOLDER "/mount-%zu"  /* the source of each of its mounts */
+#define BUNDLE_FOLDER "/tmp/bundle"             /* in the private /tmp of agent-image */
+#define BUNDLE_MOUNT BUNDLE_FOLDER "/mount-%zu" /* the source of each of its mounts */
+#define BUNDLE_RESOLVER BUNDLE_FOLDER "/resolv.conf"
 #define BUNDLE_FILTER "run.oci.seccomp_bpf_data" /* the annotation that has it, in base64 */
 #define BUNDLE_GROUPS_MAX 64
 #define BUNDLE_HOME_MAX 256
@@ -43,7 +44,8 @@ struct bundle_order {
     const char *mounts;               /* for container_mount_next, or NULL */
     const char *devices;              /* lines for device_parse, or NULL */
     bool has_read_only_root;
-    uint64_t dropped_capabilities; /* bit n is number n */
+    uint64_t dropped_capabilities, added_capabilities; /* bit n is number n */
+    const char *resolver; /* the path of its resolv.conf; NULL: BUNDLE_RESOLVER */
     struct ulimit ulimits[ULIMITS_MAX];
     size_t ulimit_count;
 };

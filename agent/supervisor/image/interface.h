@@ -13,6 +13,13 @@
 #define IMAGE_MOUNTS_VARIABLE "COVEY_IMAGE_MOUNTS" /* likewise, for container_mount_next */
 #define IMAGE_CONFIG_DIR "/run/config"             /* where an image has its spec.files */
 
+/* The words in the argument ROLES of "network" (agent/network/container/os_holder.h). */
+#define IMAGE_ROLE_SERVER " server"
+#define IMAGE_ROLE_MANAGED " managed"
+#define IMAGE_ROLE_RENEWS " renews"
+#define IMAGE_ROLE_AWAITS " awaits"
+#define IMAGE_ROLE_CONFINED " confined"
+
 #define IMAGE_CONTEXT "context"           /* the sources, in the working directory of a build */
 #define IMAGE_BUILD_ACCOUNT "covey-build" /* in a build's /etc/passwd; its home is the cache */
 

@@ -147,18 +147,22 @@ static void add_open_files(struct bundle_order *wishes)
 }
 
 /* It has the Pi's search domains and options, unless the lines @own have others. */
-static void put_resolver(const char *own, struct text *lines)
+static void put_resolver(const struct container_order *order, struct text *lines)
 {
+    const char *own = order->resolver != NULL ? order->resolver : "";
     char whole[RESOLVER_MAX] = "", line[RESOLVER_MAX];
     bool has_domains = strstr(own, "search ") != NULL,
          has_options = strstr(own, "options ") != NULL;
+    bool has_servers = !order->has_pi_name_servers || strstr(own, "nameserver ") != NULL;
 
-    text_put(lines, "nameserver " CONTAINER_NAME_SERVER "\n%s", own);
+    text_put(lines, "%s%s",
+             order->has_pi_name_servers ? "" : "nameserver " CONTAINER_NAME_SERVER "\n", own);
     (void)os_file_read_into(AT_FDCWD, RESOLVER, 0, whole, sizeof whole);
     for (const char *rest = whole; text_next_line(&rest, line, sizeof line);) {
         bool is_domain = text_starts_with(line, "search") || text_starts_with(line, "domain");
 
-        if ((is_domain && !has_domains) || (text_starts_with(line, "options") && !has_options))
+        if ((is_domain && !has_domains) || (text_starts_with(line, "options") && !has_options) ||
+            (text_starts_with(line, "nameserver") && !has_servers))
             text_put(lines, "%s\n", line);
     }
 }
@@ -170,6 +174,24 @@ static int write_text(const char *path, struct text *text, struct err *err)
                  ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
                  : os_file_replace(AT_FDCWD, path, text->data, text->size, 0644, OS_VOLATILE, err);
 
+    text_free(text);
+    return rc;
+}
+
+/* As with Docker, the users of a VPN get the name server that it writes there. They have mounted
+ * the file, so it is changed in place. Frees @text. */
+static int write_shared_resolver(const struct container_order *order, struct text *text,
+                                 struct err *err)
+{
+    int fd =
+        open(order->shared_resolver,
+             O_WRONLY | O_CREAT | O_CLOEXEC | (order->writes_resolver ? O_TRUNC : O_EXCL), 0644);
+    bool is_done =
+        fd >= 0 ? !text->failed && os_write_all(fd, text->data, text->size) : errno == EEXIST;
+    int rc = is_done ? ERR_NONE : err_errno(err, ERR_IO, errno, "write its resolv.conf");
+
+    if (fd >= 0)
+        close(fd);
     text_free(text);
     return rc;
 }
@@ -188,8 +210,9 @@ static int write_names(const struct container_order *order, struct err *err)
     rc = write_text(BUNDLE_FOLDER "/hosts", &text, err);
     if (rc != ERR_NONE)
         return rc;
-    put_resolver(order->resolver != NULL ? order->resolver : "", &text);
-    return write_text(BUNDLE_FOLDER "/resolv.conf", &text, err);
+    put_resolver(order, &text);
+    return order->shared_resolver != NULL ? write_shared_resolver(order, &text, err)
+                                          : write_text(BUNDLE_RESOLVER, &text, err);
 }
 
 /* Sets *@encoded, which the caller frees. */
@@ -221,6 +244,8 @@ static int write_bundle(const struct container_order *order, const json_t *confi
     wishes.devices = order->devices;
     wishes.has_read_only_root = order->has_read_only_root;
     wishes.dropped_capabilities = order->dropped_capabilities;
+    wishes.added_capabilities = order->added_capabilities;
+    wishes.resolver = order->shared_resolver;
     if (rc == ERR_NONE)
         rc = read_ulimits(order->ulimits, &wishes, err);
     add_open_files(&wishes);

@@ -17,17 +17,21 @@ struct container_order { /* strings are borrowed */
     const char *details; /* the folder with the image's configuration */
     const char *volumes; /* one on each line */
     const char *hostname;
-    const char *hosts;           /* lines of its /etc/hosts */
-    const char *resolver;        /* lines of its resolv.conf that replace the Pi's; or NULL */
-    const char *data;            /* its data folder */
-    const char *mounts, *pushed; /* for os_mounts.h; each may be NULL */
-    const char *devices;         /* lines for device_parse, or NULL */
+    const char *hosts;    /* lines of its /etc/hosts */
+    const char *resolver; /* lines of its resolv.conf that replace the Pi's; or NULL */
+    const char
+        *shared_resolver; /* a file that the containers of its network have as that; or NULL */
+    bool writes_resolver; /* it fills that file even if it exists */
+    bool has_pi_name_servers;
+    const char *data;                        /* its data folder */
+    const char *mounts, *pushed;             /* for os_mounts.h; each may be NULL */
+    const char *devices;                     /* lines for device_parse, or NULL */
     const char *filter, *user, *cwd, *files; /* each may be NULL */
     bool has_image_stop_signal;              /* SIGTERM becomes the image's StopSignal */
     const char *const *command;
     bool has_read_only_root;
-    uint64_t dropped_capabilities; /* bit n is number n */
-    const char *ulimits;           /* for ulimit_parse, with commas between them; or NULL */
+    uint64_t dropped_capabilities, added_capabilities; /* bit n is number n */
+    const char *ulimits; /* for ulimit_parse, with commas between them; or NULL */
 };
 
 /* Returns when the image's first process has ended, and sets *@status as a shell would. Signals are

@@ -153,7 +153,8 @@ static int open_source(const struct preparation *p, const struct kind_mount *mou
     case CONTAINER_MOUNT_FILE:
         *source = open_file(p->order->files, mount->source);
         break;
-    case CONTAINER_MOUNT_FOLDER: /* the sandbox has it at the same path as the Pi */
+    case CONTAINER_MOUNT_FOLDER: /* the sandbox has these at the same path as the Pi */
+    case CONTAINER_MOUNT_HOST:
         *source = open_file("", mount->source);
         break;
     case CONTAINER_MOUNT_IMAGE:

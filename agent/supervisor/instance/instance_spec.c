@@ -546,6 +546,8 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
 void instance_spec_free(struct instance_spec *spec)
 {
     free(spec->tmp_paths);
+    text_free(&spec->image.role);
+    text_free(&spec->image.groups);
     text_free(&spec->image.volumes);
     text_free(&spec->image.hosts);
     text_free(&spec->image.links);

@@ -38,7 +38,8 @@ struct instance_image { /* the texts that the shim of an image borrows */
     char dropped[sizeof "ffffffffffffffff"], ulimits[ULIMITS_MAX * ULIMIT_TEXT_MAX];
     char networks[INSTANCE_PATH_MAX], note[CONTAINER_NOTE_MAX];
     char address[ADDR_TEXT], localhost[ADDR_TEXT];
-    struct text volumes, hosts, links, sysctls, servers, resolver, mounts, devices;
+    char added[sizeof "ffffffffffffffff"], resolver_file[INSTANCE_PATH_MAX], bus[INSTANCE_PATH_MAX];
+    struct text role, groups, volumes, hosts, links, sysctls, servers, resolver, mounts, devices;
 };
 
 struct instance_on_disk {

@@ -1,17 +1,22 @@
 #include "agent/supervisor/instance/os_image.h"
 
 #include <inttypes.h>
+#include <linux/capability.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/desired/hardware/storage.h"
+#include "agent/desired/image/grants.h"
 #include "agent/desired/image/network.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/network/container/os_range.h"
 #include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/shim/bus.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/os_file.h"
 
@@ -41,6 +46,15 @@ static void put_host_folder(const struct host_folder *folder, struct text *lines
     container_mount_format(&mount, lines);
 }
 
+static void put_granted_paths(const char *const *granted, struct text *lines)
+{
+    for (size_t i = 0; i < text_list_count(granted); i++)
+        if (grant_is_path(granted[i]))
+            container_mount_format(
+                &(struct kind_mount){CONTAINER_MOUNT_HOST, granted[i], .source = granted[i] + 1},
+                lines);
+}
+
 /* A container has one host folder for each mount of that type, in their order. */
 void os_image_list_mounts(const struct desired_workload *workload, struct text *lines)
 {
@@ -57,6 +71,8 @@ void os_image_list_mounts(const struct desired_workload *workload, struct text *
     }
     while (listed < storage.folder_count)
         put_host_folder(&storage.folders[listed++], lines);
+    if (workload->container == NULL)
+        put_granted_paths(workload->granted, lines);
 }
 
 static bool is_mounted_at(const struct desired_workload *workload, const char *path)
@@ -171,6 +187,32 @@ static void add_restrictions(const struct kind_container *container, struct inst
     add_option(&spec->shim, "--ulimits", image->ulimits[0] != '\0' ? image->ulimits : NULL);
 }
 
+static void add_capabilities(unsigned grants, struct instance_spec *spec)
+{
+    unsigned added = ((grants & GRANT_NET_ADMIN) != 0 ? 1U << CAP_NET_ADMIN : 0) |
+                     ((grants & GRANT_NET_RAW) != 0 ? 1U << CAP_NET_RAW : 0);
+
+    snprintf(spec->image.added, sizeof spec->image.added, "%x", added);
+    add_option(&spec->shim, "--add-capabilities", added != 0 ? spec->image.added : NULL);
+    spec->shim.manages_network = added != 0;
+}
+
+static const char *find_bus(struct instance_image *image)
+{
+    char line[CONTAINER_MOUNT_LINE_MAX];
+    const char *rest = image->mounts.size > 0 ? image->mounts.data : "";
+    struct kind_mount mount;
+
+    while (container_mount_next(&rest, line, &mount))
+        if (mount.type == CONTAINER_MOUNT_HOST &&
+            os_path_format(image->bus, NULL, "/%s%s", mount.source,
+                           text_ends_with(mount.source, BUS_SOCKET) ? "" : BUS_SOCKET) ==
+                ERR_NONE &&
+            access(image->bus, F_OK) == 0)
+            return image->bus;
+    return NULL;
+}
+
 static void set_runner(const struct instance_keeper *keeper, const struct effect_start *effect,
                        struct instance_spec *spec)
 {
@@ -194,6 +236,8 @@ static void set_runner(const struct instance_keeper *keeper, const struct effect
     add_option(shim, "--stop-signal", w->stop_signal == 0 ? "image" : NULL);
     if (w->spec->container != NULL)
         add_restrictions(w->spec->container, spec);
+    add_capabilities(w->grants, spec);
+    shim->bus = shim->sandbox.private_tmp ? find_bus(&spec->image) : NULL;
     shim->sandbox.seccomp = NULL; /* crun must mount, and loads the filter afterwards */
 }
 
@@ -229,6 +273,8 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
     if (rc == ERR_NONE)
         rc = list_volumes(owner, image, err);
     os_image_list_mounts(effect->workload, &image->mounts);
+    if ((effect->workload->grants & GRANT_TUN) != 0)
+        text_put(&image->devices, GRANT_TUN_DEVICE "\n");
     if (rc == ERR_NONE && (image->volumes.failed || image->mounts.failed || image->devices.failed))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
@@ -275,6 +321,9 @@ static void list_hosts(const struct desired_workload *w, uint32_t address, struc
 
         if (!container_reaches(w->container, member))
             continue;
+        if ((grants_parse(member->spec->grants) & GRANT_HOST_NETWORK) != 0)
+            own = (w->grants & GRANT_HOST_NETWORK) != 0 ? INADDR_LOOPBACK
+                                                        : container_find_gateway(address);
         text_put(hosts, "%s", container_format_address(own, ip));
         if (member->spec->hostname != NULL)
             text_put(hosts, " %s", member->spec->hostname);
@@ -350,6 +399,68 @@ static void list_settings(const struct kind_container *owner, struct instance_im
     put_list(&image->resolver, "options ", owner->resolver_options, " ");
 }
 
+static bool is_shared(const struct desired_container *owner)
+{
+    for (size_t i = 0; i < owner->group_count; i++)
+        if (&owner->group[i] != owner && container_find_network_owner(&owner->group[i]) == owner)
+            return true;
+    return false;
+}
+
+static void list_roles(const struct desired_workload *w, const struct image_network *network,
+                       struct instance_spec *spec)
+{
+    const struct desired_container *owner = network->owner;
+    unsigned of_owner = owner != NULL ? grants_parse(owner->spec->grants) : w->grants;
+    struct instance_image *image = &spec->image;
+
+    text_put(&image->role, "%s%s%s", network->is_server ? IMAGE_ROLE_SERVER : "",
+             grants_manage_network(w) ? IMAGE_ROLE_MANAGED : "",
+             grants_confine(w) ? IMAGE_ROLE_CONFINED : "");
+    if (network->is_server && (of_owner & GRANT_CAPABILITIES) != 0)
+        text_put(&image->role, owner == w->container ? IMAGE_ROLE_RENEWS : IMAGE_ROLE_AWAITS);
+    text_put(&image->groups, "%s", "");
+    for (size_t i = 0; spec->shim.manages_network && i < spec->shim.group_count; i++)
+        text_put(&image->groups, "%" PRIu32 "\n", spec->shim.groups[i]);
+}
+
+/* The data folder is the only place to which all its containers can write. */
+static int share_resolver(const struct desired_workload *w, const struct image_network *network,
+                          struct instance_spec *spec, struct err *err)
+{
+    bool writes = network->is_server && network->owner == w->container;
+
+    if (network->owner == NULL || !grants_manage_network(w) || !is_shared(network->owner))
+        return ERR_NONE;
+    add_option(&spec->shim, writes ? "--write-resolver" : "--share-resolver",
+               spec->image.resolver_file);
+    return os_path_format(spec->image.resolver_file, err, "%s/.resolv.conf.%s", spec->folder,
+                          network->owner->spec->name);
+}
+
+int os_image_add_host_network(const struct effect_start *effect, uint32_t range,
+                              struct instance_spec *spec, struct err *err)
+{
+    const struct desired_container *container = effect->workload->container;
+    struct instance_image *image = &spec->image;
+    struct shim_spec *shim = &spec->shim;
+
+    list_hosts(effect->workload,
+               container != NULL ? container_make_address(range, shim->uid, 1) : INADDR_LOOPBACK,
+               &image->hosts);
+    if (container != NULL) {
+        put_list(&image->resolver, "nameserver ", container->spec->name_servers, "\nnameserver ");
+        list_settings(container->spec, image);
+    }
+    if (image->hosts.failed || image->resolver.failed)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    add_option(shim, "--hosts", image->hosts.data);
+    add_option(shim, "--resolver", image->resolver.data);
+    add_option(shim, "--name-servers", "pi");
+    shim->runner[text_list_count(shim->runner)] = "--";
+    return ERR_NONE;
+}
+
 int os_image_add_network(const struct instance_keeper *keeper, const struct effect_start *effect,
                          const struct image_network *network, struct instance_spec *spec,
                          struct err *err)
@@ -363,9 +474,13 @@ int os_image_add_network(const struct instance_keeper *keeper, const struct effe
     list_hosts(effect->workload, network->address, &image->hosts);
     list_links(effect, &image->links);
     list_settings(owner, image);
+    list_roles(effect->workload, network, spec);
     if (image->hosts.failed || image->links.failed || image->sysctls.failed ||
-        image->servers.failed || image->resolver.failed)
+        image->servers.failed || image->resolver.failed || image->role.failed ||
+        image->groups.failed)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (share_resolver(effect->workload, network, spec, err) != ERR_NONE)
+        return err->code;
     add_option(shim, "--hosts", image->hosts.data);
     add_option(shim, "--resolver", image->resolver.data);
     shim->runner[text_list_count(shim->runner)] = "--";
@@ -376,9 +491,10 @@ int os_image_add_network(const struct instance_keeper *keeper, const struct effe
     *word++ = container_format_address(network->address, image->address);
     *word++ = image->hosts.data;
     *word++ = image->links.data;
-    *word++ = network->is_server ? "server" : "guest";
+    *word++ = image->role.data;
     *word++ = container_format_address(network->localhost_is, image->localhost);
     *word++ = image->sysctls.data;
+    *word++ = image->groups.data;
     /* The questions of an internal container must not leave through the Pi's name servers. */
     *word = owner->is_internal || image->servers.size > 0 ? image->servers.data : NULL;
     return os_range_make_folder(keeper->config.run_dir, image->networks, err);

@@ -17,10 +17,12 @@ struct image_network {
     bool is_server;        /* else it joins the network of another process, if that runs */
 };
 
-/* An image does not start without this second step. Errors: ERR_IO, ERR_LIMIT, ERR_NOMEM. */
+/* An image does not start without one of these two. Errors: ERR_IO, ERR_LIMIT, ERR_NOMEM. */
 int os_image_add_network(const struct instance_keeper *keeper, const struct effect_start *effect,
                          const struct image_network *network, struct instance_spec *spec,
                          struct err *err);
+int os_image_add_host_network(const struct effect_start *effect, uint32_t range,
+                              struct instance_spec *spec, struct err *err);
 
 /* Where the layers of @workload are in its data folder (agent/supervisor/overlay/rules.h). */
 const char *os_image_format_place(const struct desired_workload *workload,

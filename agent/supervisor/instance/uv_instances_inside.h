@@ -169,8 +169,9 @@ void uv_instances_failed(struct run *run, int errnum, const char *reason);
 int uv_instances_ports(struct run *run, const struct desired_workload *workload,
                        struct shim_spec *spec, struct err *err);
 /* Lets a pushed app bind a declared port although it was given another. Any other process
- * loses the redirects of an earlier one. */
-void uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload);
+ * loses the redirects of an earlier one. Errors, only for an image with grants: ERR_IO. */
+int uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload,
+                                struct err *err);
 /* Calls the .admit of the configuration. */
 int uv_instances_admit(const struct run *run, const struct desired *desired,
                        const struct desired_workload *workload, struct err *err);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/work/one_off.h"
+#include "agent/desired/image/grants.h"
 #include "agent/desired/image/network.h"
 #include "agent/network/container/os_range.h"
 #include "agent/supervisor/instance/os_image.h"
@@ -11,6 +12,7 @@
 #include "agent/sys/namespaces/id_block.h"
 
 #define NO_NETWORK "none" /* the note of a program of the Pi that runs beside an image */
+#define HOST_NETWORK "host"
 
 _Static_assert(VALUE_PORTS_MAX <= CONTAINER_FORWARDS_MAX, "each port is forwarded");
 _Static_assert(CONTAINER_NOTE_MAX <= SHIM_NETWORK_NOTE_MAX, "the shim keeps the whole note");
@@ -64,7 +66,8 @@ void instance_find_network(struct run *run, const struct shim_record *record)
     struct stat owner;
 
     if (record->network[0] != '\0')
-        run->is_image = container_read_note(record->network, &run->network);
+        run->is_image = container_read_note(record->network, &run->network) ||
+                        strcmp(record->network, HOST_NETWORK) == 0;
     else if (instance_find_owner(run->owner, run->name, &owner) && id_block_has(owner.st_uid))
         run->is_image = run->network.is_shared = true;
 }
@@ -188,6 +191,26 @@ static void restrict_network(const struct desired_container *owner,
             network->apart |= UINT32_C(1) << container_number(container_find_network_owner(other));
 }
 
+/* It needs the subnet of its app only for the names of the other containers. */
+static int share_host_network(const struct run *run, const struct effect_start *effect,
+                              struct instance_spec *spec, struct err *err)
+{
+    uint32_t range;
+    int rc = os_range_get(run->owner->config.run_dir, &range, err);
+
+    for (uint8_t i = 0; rc == ERR_NONE && i < run->known.port_count; i++) {
+        uint16_t wanted = effect->workload->ports[i].port;
+
+        if (wanted != 0 && wanted != run->known.ports[i].port)
+            rc = err_set(err, ERR_EXISTS,
+                         "another program of this Pi has its port %u. Stop that one, or give "
+                         "either another port",
+                         (unsigned)wanted);
+    }
+    spec->shim.network_note = HOST_NETWORK;
+    return rc == ERR_NONE ? os_image_add_host_network(effect, range, spec, err) : rc;
+}
+
 int uv_instances_connect_image(struct run *run, const struct effect_start *effect,
                                struct instance_spec *spec, struct err *err)
 {
@@ -197,10 +220,13 @@ int uv_instances_connect_image(struct run *run, const struct effect_start *effec
     spec->shim.network_note = NO_NETWORK;
     if (effect->is_beside_image)
         return ERR_NONE;
+    if ((effect->workload->grants & GRANT_HOST_NETWORK) != 0)
+        return share_host_network(run, effect, spec, err);
     rc = choose_address(run, effect, spec->shim.uid, &network, err);
     if (rc != ERR_NONE)
         return rc;
     run->network.address = network.address;
+    run->network.is_managed = grants_manage_network(effect->workload);
     if (effect->workload->container != NULL) {
         network.owner = container_find_network_owner(effect->workload->container);
         restrict_network(network.owner, &run->network);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/core/event.h"
+#include "agent/desired/image/grants.h"
 #include "agent/desired/results.h"
 #include "agent/supervisor/instance/uv_instances_inside.h"
 #include "agent/supervisor/process/os_port.h"
@@ -167,7 +168,7 @@ static int pick_ports(struct run *run, const struct desired_workload *workload,
 
 _Static_assert(VALUE_PORTS_MAX <= OS_PORT_REDIRECTS_MAX, "each port can be redirected");
 
-void uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload)
+static void redirect_ports(const struct run *run, const struct desired_workload *workload)
 {
     const struct uv_instances_config *config = &run->owner->config;
     /* Another manifest may rely on its port to keep a second process away from its files. */
@@ -191,6 +192,19 @@ void uv_instances_redirect_ports(const struct run *run, const struct desired_wor
                  (unsigned)redirects.items[0].declared, err.text);
         config->report_conflict(config->report_context, run->name, warning);
     }
+}
+
+int uv_instances_redirect_ports(const struct run *run, const struct desired_workload *workload,
+                                struct err *err)
+{
+    const struct os_port_redirects granted = {
+        .allows_low_ports = (workload->grants & GRANT_HOST_NETWORK) != 0,
+        .mark = grants_confine(workload) ? CONTAINER_CONFINED_MARK : 0};
+
+    if (!os_port_redirects_are_empty(&granted))
+        return os_cgroup_redirect_ports(run->owner->keeper.cgroup, run->name, &granted, err);
+    redirect_ports(run, workload);
+    return ERR_NONE;
 }
 
 int uv_instances_admit(const struct run *run, const struct desired *desired,

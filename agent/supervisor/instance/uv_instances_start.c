@@ -147,7 +147,7 @@ static int start_shim(struct run *run, const struct effect_start *effect, const 
     if (rc == ERR_NONE && effect->workload->image != NULL)
         rc = uv_instances_connect_image(run, effect, spec, err);
     if (rc == ERR_NONE)
-        uv_instances_redirect_ports(run, effect->workload);
+        rc = uv_instances_redirect_ports(run, effect->workload, err);
     if (rc == ERR_NONE)
         rc = uv_instances_admit(run, effect->desired, effect->workload, err);
     if (rc == ERR_NONE)

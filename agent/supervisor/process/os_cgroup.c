@@ -411,7 +411,7 @@ void os_cgroup_add_unified(const struct os_cgroup *c, const char *instance, stru
 int os_cgroup_redirect_ports(const struct os_cgroup *c, const char *instance,
                              const struct os_port_redirects *redirects, struct err *err)
 {
-    bool is_empty = redirects->count == 0;
+    bool is_empty = os_port_redirects_are_empty(redirects);
     char path[PATH_BYTES];
 
     if (c->folder[UNIFIED][0] == '\0')

@@ -4,6 +4,7 @@
 #ifndef COVEY_PROCESS_OS_PORT_REDIRECT_H
 #define COVEY_PROCESS_OS_PORT_REDIRECT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -18,7 +19,15 @@ struct os_port_redirect {
 struct os_port_redirects {
     struct os_port_redirect items[OS_PORT_REDIRECTS_MAX];
     size_t count;
+    /* Two grants of a container need the same kind of program. */
+    bool allows_low_ports; /* it may bind those below 1024, except that of ssh */
+    uint32_t mark;         /* of each socket that it makes; 0: none */
 };
+
+static inline bool os_port_redirects_are_empty(const struct os_port_redirects *redirects)
+{
+    return redirects->count == 0 && !redirects->allows_low_ports && redirects->mark == 0;
+}
 
 /* Replaces the redirects of the cgroup v2 at @group. Its processes may run meanwhile: each of their
  * calls meets the old redirects or the new ones. Errors, only if there are redirects: ERR_IO. */

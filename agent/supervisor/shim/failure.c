@@ -65,6 +65,8 @@ int failure_explain(const struct shim_spec *s, const char *command, const struct
                          "give %s file systems of its own (securityContext: "
                          "readOnlyRootFilesystem, privateTmp)",
                          s->instance);
+    case STAGE_BUS:
+        return err_errno(err, ERR_IO, f->errnum, "start the relay to %s", s->bus);
     case STAGE_USER:
         return err_errno(err, ERR_DENIED, f->errnum, "become user %" PRIu32 ", group %" PRIu32,
                          s->uid, s->gid);

@@ -9,6 +9,7 @@ enum stage {
     STAGE_CGROUP,
     STAGE_LIMITS,
     STAGE_MOUNT,
+    STAGE_BUS,
     STAGE_USER,
     STAGE_FILTER,
     STAGE_FOLDER,

@@ -3,11 +3,13 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <inttypes.h>
+#include <linux/nsfs.h>
 #include <linux/sched.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -15,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/supervisor/shim/bus.h"
 #include "agent/supervisor/shim/failure.h"
 #include "agent/supervisor/shim/processes.h"
 #include "agent/supervisor/shim/sandbox.h"
@@ -51,12 +54,23 @@ static bool is_in(const char *cgroup)
     return strlen(cgroup) >= len && strcmp(cgroup + strlen(cgroup) - len, text + 3) == 0;
 }
 
+static int open_user_namespace(const struct shim_spec *s)
+{
+    int network;
+
+    if (!s->manages_network)
+        return os_user_namespace_open(
+            (struct id_mapping){0, s->uid, s->gid, ID_BLOCK_SIZE, s->groups, s->group_count, NULL});
+    /* In the Pi's own network this yields the present namespace, which setns refuses. */
+    network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+    return network >= 0 ? ioctl(network, NS_GET_USERNS) : -1;
+}
+
 /* From here on it has all capabilities, but only for what belongs to its block. The groups of
  * its devices follow the block's own. */
 static int become_root_of_block(const struct shim_spec *s)
 {
-    int users = os_user_namespace_open(
-        (struct id_mapping){0, s->uid, s->gid, ID_BLOCK_SIZE, s->groups, s->group_count, NULL});
+    int users = open_user_namespace(s);
     gid_t groups[SHIM_GROUPS_MAX];
 
     if (users < 0 || setns(users, CLONE_NEWUSER) != 0)
@@ -198,6 +212,8 @@ static struct failure restrict_self(const struct shim_spec *s)
         return (struct failure){STAGE_FILTER, errno};
     if (sandbox_mount(&s->sandbox, s->switch_user) != 0)
         return (struct failure){STAGE_MOUNT, errno};
+    if (s->bus != NULL && bus_start_relay(s->bus) != 0)
+        return (struct failure){STAGE_BUS, errno};
     if (chdir(s->working_dir != NULL ? s->working_dir : "/") != 0)
         return (struct failure){STAGE_FOLDER, errno};
     if (early && sandbox_filter(&filter) != 0)

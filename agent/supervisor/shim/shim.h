@@ -52,7 +52,7 @@
 #define SHIM_FOLDERS_MAX 8           /* host folders */
 #define SHIM_ON_DISK_MAX 2           /* folders of its own that are on a disk */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
-#define SHIM_RUNNER_MAX 44           /* words before the command of an image */
+#define SHIM_RUNNER_MAX 52           /* words before the command of an image */
 #define SHIM_NETWORK_ARGS_MAX 16     /* words of the program that holds a network */
 #define SHIM_NETWORK_NOTE_MAX 160    /* bytes, terminating zero included */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
@@ -128,7 +128,8 @@ struct shim_spec {
     const char *cgroups[SHIM_CGROUPS_MAX + 1]; /* folders of cgroups for the workload */
     struct shim_sandbox sandbox;
     bool switch_user; /* to uid, gid and groups; needs root */
-    bool has_id_block; /* it is root in a user namespace of the id block that uid begins */
+    bool has_id_block;    /* it is root in a user namespace of the id block that uid begins */
+    bool manages_network; /* that user namespace is the one which owns its network */
     bool no_new_privileges;
     bool leaves; /* a process that has lost its parent is no longer the workload's, and lives on */
     bool is_attached; /* the workload has the shim's own standard streams, and writes no log */
@@ -150,7 +151,8 @@ struct shim_spec {
      * message has the network namespace for all processes, and further descriptors to keep open; or
      * else the reason for its failure. If it ends, the workload is killed. */
     const char *network[SHIM_NETWORK_ARGS_MAX + 1];
-    const char *network_note;                /* as @note */
+    const char *network_note; /* as @note */
+    const char *bus;          /* a socket of D-Bus that it gets a relay to, or NULL */
     const char *runner[SHIM_RUNNER_MAX + 1]; /* words that go before argv, and before each hook */
     const char *argv[SHIM_ARGS_MAX + 1]; /* argv[0] without '/' is searched in env's PATH */
     const char *env[SHIM_ENV_MAX + 1];   /* "NAME=value", the whole environment but SHIM_MARK */

@@ -56,6 +56,7 @@ static const struct shim_field fields[] = {
     {"gid", SHIM_U32, .offset = AT(gid)},
     {"group", SHIM_U32, .offset = AT(groups)},
     {"id_block", SHIM_BOOL, .offset = AT(has_id_block)},
+    {"manages_network", SHIM_BOOL, .offset = AT(manages_network)},
     {"no_new_privileges", SHIM_BOOL, .offset = AT(no_new_privileges)},
     {"leaves", SHIM_BOOL, .offset = AT(leaves)},
     {"attached", SHIM_BOOL, .offset = AT(is_attached)},
@@ -70,6 +71,7 @@ static const struct shim_field fields[] = {
     {"stop_timeout_ms", SHIM_I64, .offset = AT(stop_timeout_ms), .max = SHIM_TIMEOUT_MAX_MS},
     {"deadline_ms", SHIM_I64, .offset = AT(deadline_ms)},
     {"network", SHIM_STRINGS, .offset = AT(network), .max = SHIM_NETWORK_ARGS_MAX},
+    {"bus", SHIM_STRING, .offset = AT(bus)},
     {"network_note", SHIM_STRING, .offset = AT(network_note)},
     {"runner", SHIM_STRINGS, .offset = AT(runner), .max = SHIM_RUNNER_MAX},
     {"arg", SHIM_STRINGS, .offset = AT(argv), .max = SHIM_ARGS_MAX},
@@ -189,6 +191,8 @@ static size_t count_values(const struct shim_spec *s, const struct shim_field *f
         return s->sandbox.overlay.resets;
     case AT(has_id_block):
         return s->has_id_block;
+    case AT(manages_network):
+        return s->manages_network;
     case AT(leaves):
         return s->leaves;
     case AT(pre_start.timeout_ms):

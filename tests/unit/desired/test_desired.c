@@ -1,4 +1,5 @@
 /* What documents of the desired state mean once they are accepted. */
+#include "agent/desired/diff.h"
 #include "tests/unit/desired_fixture.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
 /* Route, K3s, SealedSecret; files, variables and spread of workloads; what depends on what. */
+#include "agent/desired/diff.h"
 #include "tests/unit/desired_fixture.h"
 
 #include <signal.h>

@@ -1,4 +1,5 @@
 /* Every allocation of the desired state and of the configuration fails once. */
+#include "agent/desired/diff.h"
 #include "tests/unit/desired_fixture.h"
 
 #include "agent/desired/config/config.h"

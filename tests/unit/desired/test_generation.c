@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/desired/diff.h"
 #include "agent/desired/parse/build.h"
 #include "tests/unit/desired_fixture.h"
 

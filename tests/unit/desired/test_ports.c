@@ -1,6 +1,7 @@
 /* Which backend serves a port of a virtual IP. */
 #include <stdio.h>
 
+#include "agent/desired/diff.h"
 #include "tests/unit/desired_fixture.h"
 
 #define SERVER(name, port)                                                                         \

@@ -157,7 +157,8 @@ static bool changes_recipe(const struct request *r)
     for (const struct assignment *a = r->assignments; a < r->assignments + r->count; a++) {
         bool adds_modules = sets_field(a, "packages") && !a->setting.is_for_image &&
                             strstr(a->yaml.data, RECIPE_PYTHON_PREFIX) != NULL;
-        bool changes_grant = (changes_field(a, "devices") || changes_field(a, "folders")) &&
+        bool changes_grant = (changes_field(a, "devices") || changes_field(a, "folders") ||
+                              changes_field(a, "grants")) &&
                              regenerate_is_compose(r->before, r->app);
 
         if (setting_is_for_recipe(&a->setting) || adds_modules || changes_grant)
@@ -523,7 +524,8 @@ const struct command settings_command = {
             "a line for bash. null removes a generated field, and unset brings it back.\n"
             "Packages are added to those that are set, and restart their workload.\n"
             "devices are those of the Pi that runs this command, and the app moves there.\n"
-            "disk moves its data to a USB disk, and folders gives it existing ones: help disk\n\n"
+            "disk moves its data to a USB disk, and folders gives it existing ones: help disk\n"
+            "grants gives an image NET_ADMIN, tun, hostNetwork or a socket of the Pi.\n\n"
             "Over ssh, quote a value with spaces twice: \"backup.schedule='0 3 * * *'\"\n",
     .examples = "  agentctl settings shop set resources.limits.memory=256Mi\n"
                 "  agentctl settings shop set readinessProbe.httpGet.path=/health\n"

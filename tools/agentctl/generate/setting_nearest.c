@@ -85,6 +85,7 @@ const char *setting_translate(const char *word)
         {{"device", "gpio", "serial", "usb", "camera"}, "devices"},
         {{"drive", "ssd", "hdd", "storage"}, "disk"},
         {{"folder", "bind", "share", "nas"}, "folders"},
+        {{"cap_add", "privileged", "hostNetwork", "network_mode"}, "grants"},
         {{"port"}, "ports"},
         {{"domain", "domains"}, "hosts"},
         {{"cron", "job", "schedule"}, "jobs.NAME.schedule"},

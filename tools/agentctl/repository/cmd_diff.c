@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "agent/desired/desired.h"
+#include "agent/desired/diff.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/lib/agentctl.h"

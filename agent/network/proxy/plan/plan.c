@@ -366,7 +366,8 @@ struct addr proxy_endpoint_of(const struct proxy_service *service, const struct 
 static void add_endpoint(struct proxy_service *service, const struct replica *replica)
 {
     struct proxy_endpoint endpoint = {.address = proxy_endpoint_of(service, replica),
-                                      .here = replica->here};
+                                      .here = replica->here,
+                                      .returns_answers = replica->returns_answers};
 
     if (endpoint.address.port == 0 || service->endpoint_count == PROXY_ENDPOINTS_MAX)
         return;

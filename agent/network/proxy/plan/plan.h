@@ -21,7 +21,8 @@
 struct proxy_endpoint {
     struct addr address;
     bool here;
-    const char *node; /* a pod's node; NULL for others, whose address identifies it */
+    bool returns_answers; /* see node_event_proxy */
+    const char *node;     /* a pod's node; NULL for others, whose address identifies it */
 };
 
 /* A HAProxy backend: the k3s API, or a port of a workload, an outside host or a k3s Service. */
@@ -83,6 +84,8 @@ struct proxy_plan {
     size_t unready_count;
     const struct container_network *containers; /* of this node */
     size_t container_count;
+    const struct addr *machines; /* the addresses of the members */
+    size_t machine_count;
     struct home home;
     struct tunnels tunnels; /* the plan owns these */
 };

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/network/proxy/plan/config.h"
+#include "agent/network/proxy/plan/published.h"
 
 #define TABLE "inet " PROXY_TABLE
 #define LEAVING "inet " PROXY_LEAVING_TABLE
@@ -186,6 +187,9 @@ void proxy_rules(const struct proxy_plan *plan, struct text *script)
              "add map " TABLE
              " ways { type ipv4_addr . inet_service : verdict; elements = { %s } }\n",
              map.data);
+    if (plan->has_images)
+        text_put(script,
+                 "add rule " TABLE " steer meta mark and " PROXY_DIRECT_MARK " != 0 accept\n");
     text_put(script, "add rule " TABLE " steer ip daddr . tcp dport vmap @ways\n");
     script->failed = script->failed || sets.failed || map.failed;
     text_free(&sets);

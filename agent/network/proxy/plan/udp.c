@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "agent/network/net/transit.h"
+#include "agent/network/proxy/plan/published.h"
 #include "agent/network/proxy/plan/rules.h"
+#include "proto/base/array.h"
 
 #define TABLE "inet " PROXY_UDP_TABLE
 #define SET_MARK "meta mark set meta mark or " PROXY_MARK
@@ -22,6 +24,7 @@ static const char chains[] =
     "add rule " TABLE " admit ip daddr . udp dport @ports " SET_MARK "\n"
     "add rule " TABLE " in " TO_SERVICE "\n"
     "add rule " TABLE " own " TO_SERVICE "\n"
+    "add rule " TABLE " out meta mark and " PROXY_DIRECT_MARK " != 0 accept\n"
     "add rule " TABLE " out meta mark and " PROXY_MARK " != 0 ct status dnat oifname != lo "
     "oifname != " CONTAINER_LINKS " "
     "masquerade\n";
@@ -76,6 +79,19 @@ static void put_service(const struct proxy_plan *plan, struct text *rules, size_
     }
 }
 
+void proxy_udp_add_target(struct proxy_udp *udp, struct proxy_udp_target target)
+{
+    struct proxy_udp_target *targets =
+        array_grow(udp->targets, udp->target_count, &udp->target_capacity, sizeof *targets);
+
+    if (targets == NULL) {
+        udp->rules.failed = true;
+        return;
+    }
+    udp->targets = targets;
+    targets[udp->target_count++] = target;
+}
+
 static void add_listener(const struct proxy_plan *plan, struct proxy_udp *udp,
                          const struct proxy_listener *listener, const struct proxy_row *row)
 {
@@ -86,11 +102,12 @@ static void add_listener(const struct proxy_plan *plan, struct proxy_udp *udp,
     for (unsigned i = 0; i < 2U * row->slots; i++) {
         const struct addr *to = proxy_row_slot(row, i);
         if (to->family != 0)
-            udp->targets[udp->target_count++] =
-                (struct proxy_udp_target){listener->at, find_target(plan, to, i < row->slots)};
+            proxy_udp_add_target(
+                udp, (struct proxy_udp_target){listener->at,
+                                               .to = find_target(plan, to, i < row->slots)});
     }
     if (udp->target_count == first) {
-        udp->targets[udp->target_count++].at = listener->at;
+        proxy_udp_add_target(udp, (struct proxy_udp_target){.at = listener->at});
         return;
     }
     addr_format_ip(&listener->at, ip);
@@ -100,21 +117,16 @@ static void add_listener(const struct proxy_plan *plan, struct proxy_udp *udp,
              ip, port, ip, port, listener->service);
 }
 
-int proxy_udp_make(const struct proxy_plan *plan, const struct proxy_slots *slots,
-                   const char *interface, bool router, struct proxy_udp *udp)
+static void put_table(const struct proxy_plan *plan, const struct proxy_slots *slots,
+                      const char *interface, bool router, struct proxy_udp *udp)
 {
-    size_t capacity = 0;
+    bool is_needed = false;
 
-    *udp = (struct proxy_udp){0};
     text_put(&udp->rules, "add table " TABLE "\ndelete table " TABLE "\n");
     for (size_t i = 0; i < plan->listener_count; i++)
-        if (slots->rows[plan->listeners[i].service].udp)
-            capacity += 2 * (size_t)slots->rows[plan->listeners[i].service].slots;
-    if (capacity == 0)
-        return udp->rules.failed ? ERR_NOMEM : ERR_NONE;
-    udp->targets = calloc(capacity, sizeof *udp->targets);
-    if (udp->targets == NULL)
-        return ERR_NOMEM;
+        is_needed |= slots->rows[plan->listeners[i].service].udp;
+    if (!is_needed)
+        return;
     text_put(&udp->rules, "%s", chains);
     if (!router)
         text_put(&udp->rules, no_routing, interface);
@@ -124,7 +136,21 @@ int proxy_udp_make(const struct proxy_plan *plan, const struct proxy_slots *slot
     for (size_t i = 0; i < plan->listener_count; i++)
         if (slots->rows[plan->listeners[i].service].udp)
             add_listener(plan, udp, &plan->listeners[i], &slots->rows[plan->listeners[i].service]);
-    return udp->rules.failed ? ERR_NOMEM : ERR_NONE;
+}
+
+int proxy_udp_make(const struct proxy_plan *plan, const struct proxy_slots *slots,
+                   const char *interface, bool router, struct proxy_udp *udp)
+{
+    *udp = (struct proxy_udp){0};
+    put_table(plan, slots, interface, router, udp);
+    if (udp->rules.failed)
+        return ERR_NOMEM;
+    udp->rule_count = proxy_rules_count(udp->rules.data);
+    proxy_published_add(plan, interface, udp);
+    if (udp->rules.failed)
+        return ERR_NOMEM;
+    udp->published_rule_count = proxy_rules_count(udp->rules.data) - udp->rule_count;
+    return ERR_NONE;
 }
 
 void proxy_udp_free(struct proxy_udp *udp)
@@ -134,19 +160,34 @@ void proxy_udp_free(struct proxy_udp *udp)
     *udp = (struct proxy_udp){0};
 }
 
+static bool is_for(const struct proxy_udp_target *target, const struct proxy_udp_target *flow)
+{
+    if (target->is_tcp != flow->is_tcp)
+        return false;
+    if (target->following == 0)
+        return addr_equal(&target->at, &flow->at);
+    return addr_ipv4_number(&target->at) == addr_ipv4_number(&flow->at) &&
+           flow->at.port > target->at.port && flow->at.port - target->at.port <= target->following;
+}
+
+/* A TCP connection is left alone until there is another place for its client. */
 bool proxy_udp_is_stale(const struct proxy_udp *before, const struct proxy_udp *now,
                         const struct proxy_udp_target *flow)
 {
     bool served = false;
 
     for (size_t i = 0; i < now->target_count; i++) {
-        if (!addr_equal(&now->targets[i].at, &flow->at))
+        struct addr to = now->targets[i].to;
+
+        if (!is_for(&now->targets[i], flow))
             continue;
-        if (addr_equal(&now->targets[i].to, &flow->to))
+        if (now->targets[i].following > 0)
+            to.port = flow->at.port;
+        if (addr_equal(&to, &flow->to))
             return false;
         served = true;
     }
-    for (size_t i = 0; i < before->target_count && !served; i++)
-        served = addr_equal(&before->targets[i].at, &flow->at);
+    for (size_t i = 0; i < before->target_count && !served && !flow->is_tcp; i++)
+        served = is_for(&before->targets[i], flow);
     return served;
 }

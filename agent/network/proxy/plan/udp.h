@@ -2,7 +2,8 @@
  *
  * The first datagram of a flow picks a replica, a local one if there is one. Connection tracking
  * sends the rest to the same replica, and gives its answers the virtual address as their source. A
- * remote replica sees this node as the client, so that its answers come back through here. */
+ * remote replica sees this node as the client, so that its answers come back through here.
+ * published.h does better for containers. */
 #ifndef COVEY_PROXY_PLAN_UDP_H
 #define COVEY_PROXY_PLAN_UDP_H
 
@@ -13,12 +14,17 @@
 struct proxy_udp_target {
     struct addr at; /* a port of a virtual address */
     struct addr to; /* an endpoint that its flows may use; family 0: it has none */
+    bool is_tcp;    /* only published.h has such */
+    uint16_t
+        following; /* not 0: it is for so many ports after @at instead, which keep their numbers */
 };
 
 struct proxy_udp {
-    struct text rules; /* a script that replaces the table, or removes it if there is no UDP port */
+    struct text
+        rules; /* a script that replaces the table and that of published.h, or removes them */
     struct proxy_udp_target *targets;
-    size_t target_count;
+    size_t target_count, target_capacity;
+    unsigned rule_count, published_rule_count; /* of the two tables */
 };
 
 /* @slots must have been made from @plan. Clients arrive on @interface, which has to forward
@@ -26,7 +32,9 @@ struct proxy_udp {
  * Errors: ERR_NOMEM. The caller frees *udp in either case. */
 int proxy_udp_make(const struct proxy_plan *plan, const struct proxy_slots *slots,
                    const char *interface, bool router, struct proxy_udp *udp);
-void proxy_udp_free(struct proxy_udp *udp); /* leaves {0} */
+void proxy_udp_add_target(struct proxy_udp *udp,
+                          struct proxy_udp_target target); /* or fails .rules */
+void proxy_udp_free(struct proxy_udp *udp);                /* leaves {0} */
 
 /* Whether a tracked @flow must be deleted now that @now replaces @before, because it would go on
  * reaching a removed replica, or no replica. */

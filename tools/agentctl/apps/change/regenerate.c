@@ -61,6 +61,7 @@ static uint64_t hash_inputs(const char *settings, const char *app)
         hash = tree_hash(tree_get(tree_get(own, "spec"), "env"));
         hash = hash64_mix(hash, tree_hash(settings_file_find_field(own, app, "devices")));
         hash = hash64_mix(hash, tree_hash(settings_file_find_field(own, app, "folders")));
+        hash = hash64_mix(hash, tree_hash(settings_file_find_field(own, app, "grants")));
         hash = hash64_mix(hash, tree_hash(tree_get(route, "auth")));
         hash = hash64_mix(hash, tree_hash(tree_get(route, "allow")));
         hash = hash64_mix(hash, tree_hash(tree_get(route, "exemptPorts")));

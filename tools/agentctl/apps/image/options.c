@@ -91,7 +91,7 @@ static int set_volumes(const struct context *context, const struct editor *edito
 static int parse_port(const char *option, const char *value, struct image_port *port,
                       struct err *err)
 {
-    if (image_port_parse(value, port))
+    if (image_port_parse_published(value, port))
         return ERR_NONE;
     return err_set(err, ERR_USAGE,
                    "%s does not understand \"%.40s\"; expected 53, 53/udp or 2222:22", option,
@@ -105,7 +105,7 @@ static bool is_named_by(const struct context *context, const char *option, const
     const char *value;
 
     for (size_t at = 0; (value = option_next(context, option, &at)) != NULL;)
-        if (image_port_parse(text, &port) && image_port_parse(value, &named) &&
+        if (image_port_parse_published(text, &port) && image_port_parse_published(value, &named) &&
             named.published == port.published && named.udp == port.udp)
             return true;
     return false;

@@ -114,12 +114,14 @@ static void read_cgroups(struct target *t)
 
     while (in != NULL && count < SHIM_CGROUPS_MAX && fgets(line, sizeof line, in) != NULL) {
         char *rest = line;
-        char *controllers;
+        const char *controllers;
         strsep(&rest, ":");
         controllers = strsep(&rest, ":");
         if (rest == NULL || strcmp(rest, "/\n") == 0)
             continue;
         rest[strcspn(rest, "\n")] = '\0';
+        if (controllers[0] == '\0' && access(GROUPS "/unified/cgroup.procs", F_OK) == 0)
+            controllers = "unified"; /* v2 beside v1; it confines a container behind a VPN */
         snprintf(t->text[count], GROUP_TEXT_MAX, "%s%s%s%s", GROUPS,
                  controllers[0] != '\0' ? "/" : "", controllers, rest);
         t->groups[count] = t->text[count];

@@ -103,6 +103,8 @@ static int enter_image(const char *home, char path[PATH_MAX], struct err *err)
                                 is_volume ? CONTAINER_VOLUMES : CONTAINER_PROJECT);
             if (rc == ERR_NONE)
                 rc = os_path_format(path, err, "%s%s", mount.source, inside);
+        } else if (mount.type == CONTAINER_MOUNT_HOST) {
+            rc = err_set(err, ERR_INVALID, "%s belongs to the Pi, and not to the app", mount.path);
         } else if (mount.type == CONTAINER_MOUNT_FOLDER) {
             rc = os_path_format(root, err, "/%s", mount.source);
             if (rc == ERR_NONE)

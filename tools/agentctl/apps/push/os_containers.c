@@ -90,13 +90,17 @@ static int describe(void *context, const struct image_name *name, const json_t *
     return pins_describe(&((struct lookup *)context)->pins, name, description, err);
 }
 
-static bool has_port(const struct desired_workload *w, struct image_port port)
+/* Whether @w has a number of @port, or with @wholly all of them. */
+static bool has_port(const struct desired_workload *w, struct image_port port, bool wholly)
 {
     for (size_t i = 0; i < w->port_count; i++) {
         uint16_t outside =
             w->listen == DESIRED_LISTEN_ALL ? w->ports[i].port : w->ports[i].published;
+        int last = outside + w->ports[i].following, wanted_last = port.published + port.following;
+        bool has_it = wholly ? outside <= port.published && wanted_last <= last
+                             : outside <= wanted_last && port.published <= last;
 
-        if (outside == port.published && w->ports[i].udp == port.udp)
+        if (has_it && w->ports[i].udp == port.udp)
             return true;
     }
     return false;
@@ -128,11 +132,12 @@ static const char *refuse_port(void *context, struct image_port port, bool was_o
     bool is_owners_push =
         getenv(LIMITED_KEY_VARIABLE) == NULL && is_push(push->import) && !push->import->is_stored;
 
-    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
-        if (has_port(&desired->workloads[i], port))
-            return strcmp(desired->workloads[i].app, push->import->name) == 0
-                       ? NULL
-                       : "another app has that number";
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++) {
+        bool is_own = strcmp(desired->workloads[i].app, push->import->name) == 0;
+
+        if (has_port(&desired->workloads[i], port, is_own))
+            return is_own ? NULL : "another app has that number";
+    }
     for (size_t i = 0; desired != NULL && i < desired->vip_count; i++)
         if (desired_vip_port(&desired->vips[i], port.published, port.udp) != NULL)
             return "a virtual IP has that number";
@@ -439,6 +444,7 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .source = push->platform->source,
         .devices = settings_file_find_field(push->settings, push->import->name, "devices"),
         .folders = settings_file_find_field(push->settings, push->import->name, "folders"),
+        .grants = settings_file_find_field(push->settings, push->import->name, "grants"),
         .previous = push->manifest,
         .listing = json_object(),
         .variables = list_variables(push->settings),

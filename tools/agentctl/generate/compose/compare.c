@@ -150,8 +150,9 @@ static bool publishes(const struct tree_document *manifest, const struct service
     struct image_port old;
 
     for (const struct tree_node *item = patch_first(list); item != NULL; item = item->next)
-        if (item->text != NULL && image_port_parse(item->text, &old) && old.udp == port.udp &&
-            old.number == port.number && old.published == port.published)
+        if (item->text != NULL && image_port_parse_published(item->text, &old) &&
+            old.following == port.following && old.udp == port.udp && old.number == port.number &&
+            old.published == port.published)
             return true;
     return false;
 }

@@ -23,15 +23,15 @@ enum compose_occasion {
 
 struct compose_input {
     const char *app;
-    const char *host;                          /* of a Pi, for suggested commands */
-    const struct tree_node *source;            /* that section of the app's settings, or NULL */
-    const struct tree_node *devices, *folders; /* those settings, or NULL */
-    const char *previous;                      /* the manifest that this one replaces, or NULL */
-    json_t *listing;     /* "MODE ID" for the path of each of the app's files */
-    json_t *variables;   /* of its config; a sealed one is a reference */
-    bool reads_env_file; /* a pushed .env has the variables that those lack */
-    bool is_worker;      /* its source opens no port, as far as the recipes can tell */
-    bool has_0_7;        /* as in struct recipe_platform */
+    const char *host;               /* of a Pi, for suggested commands */
+    const struct tree_node *source; /* that section of the app's settings, or NULL */
+    const struct tree_node *devices, *folders, *grants; /* those settings, or NULL */
+    const char *previous; /* the manifest that this one replaces, or NULL */
+    json_t *listing;      /* "MODE ID" for the path of each of the app's files */
+    json_t *variables;    /* of its config; a sealed one is a reference */
+    bool reads_env_file;  /* a pushed .env has the variables that those lack */
+    bool is_worker;       /* its source opens no port, as far as the recipes can tell */
+    bool has_0_7;         /* as in struct recipe_platform */
 
     enum compose_occasion occasion;
     const char *release; /* for a rollback, the manifest that these files had */

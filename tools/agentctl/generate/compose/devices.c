@@ -67,9 +67,8 @@ void devices_read(struct compose *c)
             continue;
         }
         grant = find_grant(c, &wanted);
-        if (grant == NULL && strcmp(wanted.path, COMPOSE_TUNNEL_DEVICE) == 0) {
-            compose_refuse(c, item, "it cannot make a tunnel: " COMPOSE_NO_PRIVILEGES);
-            skip_offer(c);
+        if (grant == NULL && strcmp(wanted.path, GRANT_TUN_DEVICE) == 0) {
+            grants_ask_tun(c, item);
             continue;
         }
         if (grant != NULL) {
@@ -81,7 +80,7 @@ void devices_read(struct compose *c)
             text = compose_format(c, "%s", wanted.path);
         compose_refuse(
             c, item, "the app has not been given the device %s. Set it, or remove this line", text);
-        skip_offer(c);
+        skip_offer(c, false);
         (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
     }
 }

@@ -24,6 +24,7 @@ void compose_begin(struct compose *c, const struct compose_input *input,
                           .passed_over = json_object(),
                           .lacking_devices = json_object(),
                           .lacking_folders = json_object(),
+                          .lacking_grants = json_object(),
                           .asked = json_object()};
 }
 
@@ -40,6 +41,7 @@ void compose_end(struct compose *c)
     json_decref(c->passed_over);
     json_decref(c->lacking_devices);
     json_decref(c->lacking_folders);
+    json_decref(c->lacking_grants);
     json_decref(c->asked);
     text_free(&c->allowance);
     text_free(&c->faults);

@@ -42,7 +42,7 @@ bool host_folders_grant(struct compose *c, const struct entry *entry, const char
     }
     if (is_of_kernel(source) || strpbrk(source, ":,") != NULL) {
         compose_refuse(c, entry, "a container cannot see %.80s of the Pi", source);
-        skip_offer(c);
+        skip_offer(c, false);
         return false;
     }
     compose_refuse(c, entry,

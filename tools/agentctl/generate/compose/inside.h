@@ -4,7 +4,7 @@
 #define COVEY_AGENTCTL_COMPOSE_INSIDE_H
 
 #include "agent/desired/desired.h"
-#include "agent/desired/image/container.h"
+#include "agent/desired/image/grants.h"
 #include "tools/agentctl/generate/compose/compose.h"
 #include "tools/agentctl/generate/compose/way.h"
 
@@ -15,7 +15,6 @@
 #define COMPOSE_FAULTS_MAX 20     /* that one push prints */
 #define COMPOSE_PORTS_MAX 64      /* that are read of one service */
 #define COMPOSE_NO_PRIVILEGES "a container has no privileges on the Pi"
-#define COMPOSE_TUNNEL_DEVICE "/dev/net/tun"
 
 /* A value of a Compose file, without aliases and with its variables filled in. */
 struct entry {
@@ -53,6 +52,7 @@ struct service {
     bool has_page;     /* a further Route leads to it */
     bool is_needed;    /* another service depends on it */
     bool runs_once;
+    unsigned grants; /* bits of enum grant: those that it asks for */
 };
 
 struct compose {
@@ -72,6 +72,7 @@ struct compose {
     json_t *passed_over;                  /* the set of keys that have no effect here */
     json_t *lacking_devices; /* the path of each entry that the setting "devices" lacks */
     json_t *lacking_folders; /* for each path that "folders" lacks, whether it is written to */
+    json_t *lacking_grants;  /* the set of entries that the setting "grants" lacks */
     json_t *asked;           /* the set of protections, each as "SERVICE NAME" */
     struct text allowance;   /* comments of the manifest, which allowance.c reads again */
     struct text faults;      /* lines */
@@ -197,13 +198,27 @@ bool protections_read_flag(struct compose *c, const struct entry *entry);
 
 /* ---- skip.c: services that are left out ---- */
 
-void skip_offer(struct compose *c); /* c->current needs what no container gets */
+/* c->current needs what it does not get. @can_be_granted: it would with the owner's word. */
+void skip_offer(struct compose *c, bool can_be_granted);
+bool skip_is_vpn(const struct entry *service);
+/* Whether @s is a VPN, or another service has its network. */
+bool skip_may_carry_traffic(const struct compose *c, const struct service *s);
 void skip_put_offer(struct compose *c, struct text *lines);
 void skip_check(struct compose *c);
 /* The service that runs under @name, or NULL. */
 const struct service *skip_find_running(const struct compose *c, const char *name);
 /* Whether c->current can have the network of the container @name. Otherwise @mode is refused. */
 bool skip_check_shared_network(struct compose *c, const struct entry *mode, const char *name);
+
+/* ---- grants.c ---- */
+
+void grants_read(struct compose *c);
+/* A service with NET_ADMIN in the network of @s, which may be @s itself; or NULL. */
+const struct service *grants_find_vpn(struct compose *c, const struct service *s);
+/* Each refuses @entry unless the owner has granted it. */
+void grants_ask_tun(struct compose *c, const struct entry *entry);
+bool grants_ask_path(struct compose *c, const struct entry *entry, const char *path);
+void grants_report(struct compose *c);
 
 /* ---- pages.c ---- */
 
@@ -240,11 +255,14 @@ const char *tmpfs_read_map(struct compose *c, const struct entry *map);
 void networks_read(struct compose *c);
 void resolver_read(struct compose *c); /* for networks.c: dns and its two companions */
 bool networks_has_none(const struct service *s);
+bool networks_has_host(const struct service *s);
 const struct service *networks_find_owner(const struct compose *c,
                                           const struct service *s); /* or NULL */
 void networks_read_dockerfile(struct compose *c, const char *path); /* for source.c */
 const char *networks_find_address(struct compose *c); /* for ports that name none; or "" */
 void sandbox_read(struct compose *c);                 /* before its mounts */
+/* In capitals and without CAP_, as Docker reads it. @text may be NULL. */
+const char *sandbox_name_capability(struct compose *c, const char *text);
 /* Gives the container's @field the @value, which it releases, unless that must wait. */
 void sandbox_restrict(struct compose *c, const struct entry *entry, const char *name,
                       const char *field, json_t *value);
@@ -261,6 +279,7 @@ json_t *source_begin_build(struct compose *c, const char *context, const char *d
 void source_read_image(struct compose *c); /* after the builds of all services */
 
 void publish_ports(struct compose *c); /* after its health check */
+void external_read(struct compose *c); /* after that */
 void order_read(struct compose *c);    /* sets .is_needed and .runs_once of the others */
 void order_write(struct compose *c);   /* after the workloads have their names */
 

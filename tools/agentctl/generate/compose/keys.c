@@ -10,9 +10,9 @@ static const char *const read_keys[] = {
     "cpu_quota", "cpus", "depends_on", "deploy", "devices", "dns", "dns_opt", "dns_search",
     "entrypoint", "env_file", "environment", "expose", "extends", "external_links", "extra_hosts",
     "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode", "networks",
-    "pids_limit", "ports", "profiles", "read_only", "restart", "scale", "secrets", "security_opt",
-    "stop_grace_period", "stop_signal", "sysctls", "tmpfs", "ulimits", "user", "volumes",
-    "volumes_from", "working_dir", NULL};
+    "pids_limit", "ports", "privileged", "profiles", "read_only", "restart", "scale", "secrets",
+    "security_opt", "stop_grace_period", "stop_signal", "sysctls", "tmpfs", "ulimits", "user",
+    "volumes", "volumes_from", "working_dir", NULL};
 
 /* These concern Docker itself, or give a container more, or tune what Covey decides. */
 static const char *const idle_keys[] = {
@@ -27,7 +27,6 @@ static const char *const idle_keys[] = {
 static const struct {
     const char *key, *why;
 } refused_keys[] = {
-    {"privileged", COMPOSE_NO_PRIVILEGES},
     {"device_cgroup_rules", "a container sees only the devices that it lists"},
     {"gpus", "a container sees only the devices that it lists"},
     {"pid", "a container sees only its own processes"},
@@ -130,7 +129,7 @@ void keys_check_service(struct compose *c)
             check_key(c, entry, entry->key, read_keys, idle_keys);
         } else if (!is_off(entry)) {
             compose_refuse(c, entry, "%s", why);
-            skip_offer(c);
+            skip_offer(c, false);
         }
     }
     check_shapes(c, service);
@@ -146,8 +145,6 @@ static void check_network(struct compose *c, const struct entry *network)
         compose_refuse(c, network,
                        "a container cannot have an address in the home network. Publish "
                        "its ports instead");
-    if (entry_get(network, "external") != NULL)
-        compose_pass_over(c, "networks.external (no other app is in that network)");
 }
 
 void keys_check_top(struct compose *c)

@@ -139,6 +139,19 @@ static void add_project_path(struct compose *c, const struct wish *wish, const c
     add_mount(c, wish, CONTAINER_MOUNT_PROJECT, path[0] != '\0' ? path : ".", revision);
 }
 
+/* Returns false if no grant can name @source, a path of the Pi without its first slash. */
+static bool add_granted_path(struct compose *c, const struct wish *wish, const char *source)
+{
+    const char *path = compose_format(
+        c, "/%s", source + (text_starts_with(source, "var/run/") ? strlen("var/") : 0));
+
+    if (!grant_is_path(path))
+        return false;
+    if (grants_ask_path(c, wish->entry, path))
+        add_mount(c, wish, CONTAINER_MOUNT_HOST, path + 1, 0);
+    return true;
+}
+
 static void add_host_path(struct compose *c, const struct wish *wish, const char *source)
 {
     static const char *const clocks[] = {"/etc/localtime", "/etc/timezone", NULL};
@@ -156,13 +169,18 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
         add_project_path(c, wish, in_home);
     } else if (text_list_has(clocks, source)) {
         compose_pass_over(c, "the Pi's time zone (set the variable TZ)");
+    } else if (text_equals(on_pi, "lib/modules") && grants_find_vpn(c, c->current) != NULL) {
+        compose_pass_over(c, "/lib/modules (the kernel loads them itself)");
+    } else if (strcmp(source, GRANT_TUN_DEVICE) == 0) {
+        grants_ask_tun(c, wish->entry);
     } else if (text_starts_with(source, "/dev/")) {
         compose_refuse(c, wish->entry, "list %.80s under devices, in place of volumes", source);
     } else if (text_ends_with(source, "docker.sock") || text_ends_with(source, "podman.sock")) {
         compose_refuse(c, wish->entry, "there is no Docker on the Pis, and so no %.60s", source);
-        skip_offer(c);
+        skip_offer(c, false);
     } else if (on_pi != NULL) {
-        if (host_folders_grant(c, wish->entry, compose_format(c, "/%s", on_pi), wish->is_read_only))
+        if (!add_granted_path(c, wish, on_pi) &&
+            host_folders_grant(c, wish->entry, compose_format(c, "/%s", on_pi), wish->is_read_only))
             add_mount(c, wish, CONTAINER_MOUNT_FOLDER, on_pi, 0);
     } else {
         compose_refuse(c, wish->entry,

@@ -30,6 +30,11 @@ bool networks_has_none(const struct service *s)
     return strcmp(read_raw_mode(s), "none") == 0;
 }
 
+bool networks_has_host(const struct service *s)
+{
+    return strcmp(read_raw_mode(s), "host") == 0;
+}
+
 const struct service *networks_find_owner(const struct compose *c, const struct service *s)
 {
     const char *colon = strchr(read_raw_mode(s), ':');
@@ -72,12 +77,9 @@ static bool read_mode(struct compose *c, const struct entry *mode)
 
     if (text == NULL || strcmp(text, "bridge") == 0 || strcmp(text, "default") == 0)
         return true;
-    if (strcmp(text, "host") == 0)
-        compose_refuse(c, mode,
-                       "a container cannot take over the Pi's network. If it needs no "
-                       "broadcasts, remove this line and list its ports. The whole home network "
-                       "then reaches those");
-    else if (strcmp(text, "none") == 0)
+    if (strcmp(text, "host") == 0) /* grants.c reads it */
+        return false;
+    if (strcmp(text, "none") == 0)
         remove_network(c, mode);
     else if (strchr(text, ':') != NULL)
         share_network(c, mode, strchr(text, ':') + 1);
@@ -146,7 +148,7 @@ static bool share_any(struct compose *c, const struct service *one, const struct
 
 static bool has_own_networks(const struct compose *c, const struct service *s)
 {
-    return !networks_has_none(s) && networks_find_owner(c, s) == NULL;
+    return !networks_has_none(s) && !networks_has_host(s) && networks_find_owner(c, s) == NULL;
 }
 
 /* A container that lists no network is in all, so one that reaches all others needs no list. */
@@ -192,7 +194,7 @@ static void read_sysctls(struct compose *c)
         const char *text =
             compose_format(c, "%s=%s", item->key, item->text != NULL ? item->text : "");
 
-        if (are_due && format_sysctl.check(text))
+        if (are_due && !networks_has_host(c->current) && format_sysctl.check(text))
             (void)json_array_append_new(
                 compose_array(compose_object(c->current->spec, "container"), "sysctls"),
                 json_string(text));

@@ -98,8 +98,8 @@ static void read_links(struct compose *c, const struct entry *links)
         other = find_in_file(c, compose_format(c, "%.*s", (int)length, text));
         if (other == NULL)
             compose_refuse(c, link,
-                           "the file has no service %.*s, and apps do not find each other by "
-                           "name. Remove this line, and give its address in a variable",
+                           "the file has no service %.*s. Remove this line, and put both into an "
+                           "external network, or give its address in a variable",
                            (int)length, text);
         else if (text[length] == ':')
             add_alias(c, link, compose_find_service(c, other->key), text + length + 1);

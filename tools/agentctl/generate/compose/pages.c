@@ -87,6 +87,8 @@ static bool is_exempt(const struct tree_node *route, struct image_port port)
 
 static enum image_port_protocol guess_protocol(const struct service *s, struct image_port port)
 {
+    if (port.following > 0 && !port.udp)
+        return IMAGE_PORT_UNKNOWN;
     return port.udp ? IMAGE_PORT_OTHER
                     : image_port_guess(port.number, ports_has_udp(s, port.number));
 }

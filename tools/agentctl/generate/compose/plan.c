@@ -163,6 +163,7 @@ static void read_services(struct compose *c)
     keys_check_top(c);
     for_each_service(c, keys_check_service);
     for_each_service(c, networks_read);
+    for_each_service(c, grants_read);
     for_each_service(c, sandbox_read);
     for_each_service(c, order_read);
     for_each_service(c, source_read_build);
@@ -178,11 +179,13 @@ static void read_services(struct compose *c)
     for_each_service(c, process_read_health);
     pages_find_password(c);
     for_each_service(c, publish_ports);
+    for_each_service(c, external_read);
     for_each_service(c, order_write);
     allowance_apply(c);
     tie_to_web(c);
     mention_own_database(c);
     compare_with_previous(c);
+    grants_report(c);
     devices_report(c);
     host_folders_report(c);
     environment_report(c);

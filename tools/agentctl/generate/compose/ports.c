@@ -33,21 +33,29 @@ static void add_ports(struct compose *c, const struct entry *item, const char *a
                       struct range inside, struct range outside, bool udp)
 {
     struct service *s = c->current;
+    unsigned long span = inside.last - inside.first;
+    bool keeps_numbers = inside.first == outside.first && inside.last == outside.last;
+    /* A short range is some single ports, any of which may be a page. */
+    bool is_whole = span >= DESIRED_PORTS_MAX && keeps_numbers && !c->input->has_0_7;
 
-    if (inside.last - inside.first >= DESIRED_PORTS_MAX) {
-        compose_note(c, item, "this range is not published, because a service has at most %d ports",
-                     DESIRED_PORTS_MAX);
+    if (span >= DESIRED_PORTS_MAX && !is_whole) {
+        compose_note(c, item, "this range is not published, because %s",
+                     keeps_numbers ? "a Pi has Covey 0.7"
+                                   : "a long one must have the same numbers outside");
         return;
     }
-    for (unsigned long i = 0; i <= inside.last - inside.first; i++) {
+    for (unsigned long i = 0; i <= (is_whole ? 0 : span); i++) {
         unsigned long published = outside.first + i <= outside.last ? outside.first + i : 0;
 
         if (s->port_count == COMPOSE_PORTS_MAX) {
             compose_refuse(c, item, "it lists more than %d ports", COMPOSE_PORTS_MAX);
             return;
         }
-        s->ports[s->port_count++] = (struct service_port){
-            {(uint16_t)(inside.first + i), udp, (uint16_t)published}, item, address};
+        s->ports[s->port_count++] =
+            (struct service_port){{(uint16_t)(inside.first + i), udp, (uint16_t)published,
+                                   (uint16_t)(is_whole ? span : 0)},
+                                  item,
+                                  address};
     }
 }
 
@@ -184,7 +192,7 @@ static void consider(struct candidate *best, struct service *s, struct image_por
     for (size_t i = 0; i < sizeof merits / sizeof merits[0]; i++)
         score = 2 * score + merits[i];
     score = score * IMAGE_RANK_LIMIT + rank;
-    if (rank > 0 && score > best->score)
+    if (rank > 0 && port.following == 0 && score > best->score)
         *best = (struct candidate){s, port.number, score};
 }
 

@@ -4,6 +4,11 @@
 #include "agent/desired/settings/patch.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
+static bool covers(struct image_port port, uint16_t number)
+{
+    return number >= port.published && number - port.published <= port.following;
+}
+
 static bool is_published(const struct compose *c, const struct service *own, struct image_port port)
 {
     for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
@@ -12,9 +17,10 @@ static bool is_published(const struct compose *c, const struct service *own, str
         for (size_t i = 0; i < json_array_size(list); i++) {
             struct image_port other;
 
-            if (image_port_parse(json_string_value(json_array_get(list, i)), &other) &&
+            if (image_port_parse_published(json_string_value(json_array_get(list, i)), &other) &&
                 other.udp == port.udp &&
-                (other.published == port.published || (s == own && other.number == port.number)))
+                (covers(other, port.published) || covers(port, other.published) ||
+                 (s == own && other.number == port.number)))
                 return true;
         }
     }
@@ -25,14 +31,16 @@ static bool is_published(const struct compose *c, const struct service *own, str
 static const char *find_objection(struct compose *c, const struct service *s,
                                   struct image_port port, bool needs_cover)
 {
-    bool is_for_web = port.published == DESIRED_HTTP_PORT || port.published == DESIRED_HTTPS_PORT ||
-                      port.published == DESIRED_NODE_PORT;
+    bool is_for_web = covers(port, DESIRED_HTTP_PORT) || covers(port, DESIRED_HTTPS_PORT) ||
+                      covers(port, DESIRED_NODE_PORT);
     bool was_opened = compare_was_opened(c, s, port);
     size_t count = json_array_size(json_object_get(s->spec, "ports")) +
                    json_array_size(json_object_get(s->spec, "publishedPorts"));
 
     if (is_for_web && !port.udp)
         return "Covey's own proxy has that number";
+    if (port.following > 0 && !port.udp && (needs_cover || covers(port, s->web_port)))
+        return "it would be a way to the app's pages that needs no password";
     if (is_published(c, s, port))
         return "that port or number is published already";
     if (count >= DESIRED_PORTS_MAX)
@@ -43,8 +51,18 @@ static const char *find_objection(struct compose *c, const struct service *s,
 
 static const char *format_port(struct compose *c, struct image_port port)
 {
+    if (port.following > 0)
+        return compose_format(c, "%u-%u%s", (unsigned)port.number,
+                              (unsigned)(port.number + port.following), port.udp ? "/udp" : "");
     return compose_format(c, "%u:%u%s", (unsigned)port.published, (unsigned)port.number,
                           port.udp ? "/udp" : "");
+}
+
+static const char *format_outside(struct compose *c, struct image_port port)
+{
+    return port.following > 0
+               ? format_port(c, port)
+               : compose_format(c, "%u%s", (unsigned)port.published, port.udp ? "/udp" : "");
 }
 
 /* Whether a port that is bound to one address stays published. Its clients would be cut off, so
@@ -133,8 +151,8 @@ void publish_ports(struct compose *c)
         if (!is_web_port && decide_port(c, at) &&
             json_array_append_new(compose_array(s->spec, "publishedPorts"),
                                   json_string(format_port(c, at->port))) == 0)
-            text_put(&opened, "%s%s.local:%u%s", opened.size > 0 ? ", " : "", c->input->app,
-                     (unsigned)at->port.published, at->port.udp ? "/udp" : "");
+            text_put(&opened, "%s%s.local:%s", opened.size > 0 ? ", " : "", c->input->app,
+                     format_outside(c, at->port));
     }
     if (opened.size > 0)
         compose_note(

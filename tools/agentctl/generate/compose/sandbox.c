@@ -27,8 +27,7 @@ void sandbox_restrict(struct compose *c, const struct entry *entry, const char *
 
 /* ---- capabilities ---- */
 
-/* In capitals and without CAP_, as Docker reads it. @text may be NULL. */
-static const char *name_capability(struct compose *c, const char *text)
+const char *sandbox_name_capability(struct compose *c, const char *text)
 {
     char name[CAPABILITY_TEXT_MAX] = "";
 
@@ -53,24 +52,26 @@ static unsigned read_added(struct compose *c, const struct entry *item)
 {
     /* Programs that ask for these usually run without them. */
     static const char *const optional[] = {"AUDIT_WRITE", "DAC_READ_SEARCH", "IPC_LOCK",
-                                           "MKNOD",       "NET_RAW",         "SYS_NICE",
+                                           "MKNOD",       "SYS_NICE",        "SYS_TIME",
                                            "SYS_PTRACE",  "SYS_RESOURCE",    NULL};
-    const char *name = name_capability(c, entry_clear_text(c, item));
+    const char *name = sandbox_name_capability(c, entry_clear_text(c, item));
 
-    if (name == NULL)
-        return 0;
-    if (text_list_has(optional, name)) {
+    if (name == NULL || strcmp(name, "NET_ADMIN") == 0 || strcmp(name, "NET_RAW") == 0)
+        return 0; /* grants.c reads those two */
+    /* The kernel loads the modules for a tunnel itself. */
+    if (text_list_has(optional, name) ||
+        (strcmp(name, "SYS_MODULE") == 0 && grants_find_vpn(c, c->current) != NULL)) {
         compose_note(c, item, "it runs without the capability %s", name);
     } else if (find_given(name) == 0) {
         compose_refuse(c, item, "it cannot have the capability %s: " COMPOSE_NO_PRIVILEGES, name);
-        skip_offer(c);
+        skip_offer(c, false);
     }
     return find_given(name);
 }
 
 static unsigned read_dropped(struct compose *c, const struct entry *item)
 {
-    const char *name = name_capability(c, protections_read_text(c, item));
+    const char *name = sandbox_name_capability(c, protections_read_text(c, item));
 
     if (name == NULL || strcmp(name, "ALL") == 0)
         return ~0U;

@@ -40,12 +40,12 @@ static bool mentions(const struct entry *parent, const char *const *words)
     return false;
 }
 
-static bool is_vpn(const struct entry *service)
+bool skip_is_vpn(const struct entry *service)
 {
     static const char *const names[] = {"gluetun",   "vpn",      "wireguard",  "tailscale",
                                         "wg-easy",   "nordlynx", "protonwire", "wireproxy",
                                         "tun2socks", "zerotier", "netbird",    NULL};
-    static const char *const devices[] = {COMPOSE_TUNNEL_DEVICE, NULL};
+    static const char *const devices[] = {GRANT_TUN_DEVICE, NULL};
 
     return is_called(service, names) || mentions(entry_get(service, "devices"), devices);
 }
@@ -117,7 +117,7 @@ static bool asks_for_login(const struct compose *c)
 /* What the app loses without @service, or NULL. */
 static const char *describe_loss(struct compose *c, const struct entry *service)
 {
-    if (is_vpn(service))
+    if (skip_is_vpn(service))
         return "traffic that went through its VPN " BY_HOME_ADDRESS;
     if (is_filter(service))
         return "the requests that it blocks reach the app";
@@ -133,21 +133,26 @@ static const char *describe_loss(struct compose *c, const struct entry *service)
                           c->input->host, c->input->app);
 }
 
+bool skip_may_carry_traffic(const struct compose *c, const struct service *s)
+{
+    return skip_is_vpn(s->entry) || find_network_user(c, s->entry) != NULL;
+}
+
 /* ---- the offer ---- */
 
 /* What the app builds is hardly something that it can do without. */
-void skip_offer(struct compose *c)
+void skip_offer(struct compose *c, bool can_be_granted)
 {
     const struct entry *service = c->current->entry;
-    bool is_essential = entry_get(service, "build") != NULL || is_vpn(service) ||
-                        find_network_user(c, service) != NULL;
+    bool is_essential =
+        entry_get(service, "build") != NULL || skip_may_carry_traffic(c, c->current);
 
-    if (is_vpn(service))
+    if (!can_be_granted && skip_is_vpn(service))
         compose_refuse(c, service,
                        "this VPN cannot run here. Without it, traffic that is to go through "
                        "it " BY_HOME_ADDRESS
                        ", unprotected. Run it and its users on another machine");
-    else if (manages_network(service))
+    else if (!can_be_granted && manages_network(service))
         compose_refuse(c, service,
                        "a VPN or a firewall in it cannot work here. If it has one, its "
                        "traffic " BY_HOME_ADDRESS ", unprotected");
@@ -181,12 +186,12 @@ static void check_skipped(struct compose *c, const struct entry *service)
     const struct service *user = find_network_user(c, service);
     const char *loss = describe_loss(c, service);
     bool is_protection =
-        is_vpn(service) || is_filter(service) || manages_network(service) || asks_for_login(c);
+        skip_is_vpn(service) || is_filter(service) || manages_network(service) || asks_for_login(c);
     bool is_by_earlier_advice = c->input->occasion == COMPOSE_COMMAND &&
                                 c->input->previous != NULL && c->input->previous[0] != '\0' &&
                                 !allowance_is_recorded(c->input->previous);
 
-    if (is_vpn(service) && is_by_earlier_advice)
+    if (skip_is_vpn(service) && is_by_earlier_advice)
         compose_note_opening(c, service,
                              "source.skip leaves out this VPN, so traffic leaves by "
                              "the home's address");
@@ -227,19 +232,19 @@ const struct service *skip_find_running(const struct compose *c, const char *nam
 bool skip_check_shared_network(struct compose *c, const struct entry *mode, const char *name)
 {
     const struct service *running = skip_find_running(c, name);
-    const struct entry *other = list_services(c);
 
-    while (other != NULL && !is_named(other, name))
-        other = other->next;
-    if (other != NULL && (is_vpn(other) || manages_network(other)))
+    if (running != NULL && skip_is_vpn(running->entry) && grants_find_vpn(c, running) == NULL)
         compose_refuse(c, mode,
-                       "Covey cannot send its traffic through %.60s. Without that VPN, all of "
-                       "it " BY_HOME_ADDRESS ", unprotected. Run this service on another machine",
+                       "%.60s can make no tunnel without \"cap_add: [NET_ADMIN]\", so this "
+                       "service's traffic " BY_HOME_ADDRESS ", unprotected. Add that line there",
                        name);
     else if (running == NULL)
         compose_refuse(c, mode,
                        "no service %.60s runs in this app. If that is a VPN or a filter, this "
                        "service's traffic " BY_HOME_ADDRESS " without it, unprotected",
+                       name);
+    else if (networks_has_host(running))
+        compose_refuse(c, mode, "%.60s has the Pi's network. Write network_mode: host here too",
                        name);
     else if (networks_find_owner(c, running) != NULL)
         compose_refuse(c, mode, "%.60s has no network of its own. Name the service that has it",
