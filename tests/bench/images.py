@@ -60,7 +60,7 @@ def time_until(condition: Callable[[], bool], action: Callable[[], object]) -> f
     began = time.monotonic()
     action()
     while not condition():
-        assert time.monotonic() - began < 30 * PATIENCE, "there is no answer"
+        assert time.monotonic() - began < 30 * PATIENCE, f"{condition.__name__} stays false"
         time.sleep(POLL_S)
     return time.monotonic() - began
 

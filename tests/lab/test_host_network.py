@@ -44,7 +44,8 @@ zeroconf.ServiceBrowser(mdns, "_lamp._tcp.local.", [on_change])
 for port in 8123, 631:
     threading.Thread(target=http.server.HTTPServer(("", port), Page).serve_forever).start()
 mdns.register_service(zeroconf.ServiceInfo("_hub._tcp.local.", "hub._hub._tcp.local.", 631,
-                                           parsed_addresses=[own]), allow_name_change=True)
+                                           parsed_addresses=[own], server="hub.local."),
+                      allow_name_change=True)
 threading.Event().wait()
 """
 # A device that announces itself, and answers a broadcast.

@@ -96,7 +96,7 @@ int workload_read_grants(struct build *build, struct workload_item *item)
         return 0;
     w->granted = find_granted(build, w);
     w->grants = grants_parse(w->container != NULL ? w->container->spec->grants : w->granted);
-    if (w->container != NULL && check_container(build, w) != 0)
+    if (w->spec->container != NULL && check_container(build, w) != 0)
         return ERR_INVALID;
     objection = find_objection(w);
     if (objection != NULL)

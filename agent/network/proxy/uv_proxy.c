@@ -306,8 +306,8 @@ static int make_udp(struct proxy *proxy, struct proxy_plan plan, struct proxy_ta
     if (containers != NULL)
         rc = proxy_udp_make(&plan, &proxy->slots, target->interface, proxy->router, &target->udp);
     proxy->returns_answers = rc == ERR_NONE && target->udp.published_rule_count > 0;
-    for (size_t i = 0; i < plan.container_count; i++)
-        proxy->returns_answers &= !containers[i].is_shared;
+    for (size_t i = 0; proxy->returns_answers && i < plan.container_count; i++)
+        proxy->returns_answers = !containers[i].is_shared;
     free(containers);
     return rc;
 }

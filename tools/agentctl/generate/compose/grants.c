@@ -208,10 +208,9 @@ void grants_report(struct compose *c)
             text_put(&list, "%s,", item->text);
     json_object_foreach(c->lacking_grants, name, unused) text_put(&list, "%s,", name);
     if (!list.failed)
-        compose_refuse(
-            c, NULL, "to grant those, the cluster's owner runs: %s",
-            compose_suggest(c,
-                            compose_format(c, "\"grants=%.*s\"", (int)list.size - 1, list.data)));
+        compose_refuse(c, NULL, "to grant those, the cluster's owner runs: %s",
+                       compose_suggest(
+                           c, compose_format(c, "\"grants=%.*s\"", (int)list.size - 1, list.data)));
     json_object_foreach(c->lacking_grants, name, unused)
         compose_refuse(c, NULL, "  %s %s", name, describe_exposure(name));
     c->lacks_memory |= list.failed;
