@@ -44,7 +44,9 @@ spec:
           server { listen ${port:http}; root ${self:configDir}; location /fixed { return 200 1; } }
         }
 """
-ONLY_CGROUP_2 = 'umount -R /sys/fs/cgroup && mount -t cgroup2 none /sys/fs/cgroup && exec "$@"'
+# podman's crun refuses a machine with both versions of cgroups, and its networks are mounts.
+PODMAN_MOUNTS = ("umount -R /sys/fs/cgroup && mount -t cgroup2 none /sys/fs/cgroup && "
+                 "mount -t tmpfs none /run/netns && echo && exec cat")
 NETAVARK = "/usr/lib/podman/netavark"
 BRIDGED = {  # what podman asks of it for a service of a Compose file
     "container_id": "bench", "container_name": "web",
@@ -89,11 +91,9 @@ class Bench(ImageTest):
         return self.answers("pi2", (flock.ADDRESS["client"], PUBLISHED))
 
     def podman(self, *words: object) -> str:
-        """In the client's network. Its crun refuses a machine with both versions of cgroups."""
         store = self.flock.folder / "podman"
-        return flock.run("nsenter", f"--net=/run/netns/{self.flock.prefix}-client", "unshare", "-m",
-                         "sh", "-c", ONLY_CGROUP_2, "sh", "podman",
-                         "--root", store / "root", "--runroot", store / "run", "--tmpdir",
+        return flock.run("nsenter", f"--target={self.podman_host.pid}", "--net", "--mount",
+                         "podman", "--root", store / "root", "--runroot", store / "run", "--tmpdir",
                          store / "tmp", "--cgroup-manager=cgroupfs", "--events-backend=none",
                          "--network-config-dir", store / "networks",
                          *words).stdout.strip()
@@ -233,6 +233,10 @@ class Bench(ImageTest):
                    max(outages), "s", goal=1, samples=outages)
 
     def measure(self, report: Report) -> None:
+        self.podman_host = self.enterClassContext(subprocess.Popen(
+            ["nsenter", f"--net=/run/netns/{self.flock.prefix}-client", "unshare", "--mount", "sh",
+             "-c", PODMAN_MOUNTS], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        self.podman_host.stdout.readline()
         quiet = images.Layer().file("/etc/nginx/nginx.conf", QUIET_CONFIG)
         self.name = self.registry.push("nginx:1", images.nginx().changed(quiet))
         self.image("add", "web", self.name, "--node", "pi1", "--publish", f"{PUBLISHED}:80")
