@@ -105,7 +105,7 @@ class Bench(ImageTest):
                     self.name.removeprefix("http://"), *command)
 
     def measure_start(self, report: Report) -> None:
-        """Covey's start is a commit, and its answer comes after a probe, through the proxy."""
+        """Covey's start is a commit, and its answer comes after a probe."""
         whole, ours, theirs = [], [], []
         for _ in range(3 * self.rounds):
             self.shell("stop", "web")
