@@ -12,7 +12,7 @@ import debian_images
 import promises
 from auditor import Auditor
 from checks import PATIENCE_S, Checks
-from flock import NoAnswer
+from flock import NoAnswer, run
 from house import House, Pi, require
 from image_lab import Registry
 from kept_apps import KeptApp, Sizes, make_apps
@@ -234,6 +234,9 @@ class DataCampaign:
                 f"no former folder was reported that has the notes {self.left_behind}")
         self.keeps_all()
         self.auditor.check()
+        # A card is a file, which would keep the blocks of each removed copy.
+        for pi in self.house.pis:
+            run("fstrim", pi.state, check=False)
 
     def play(self, story: Callable[["DataCampaign", Pi], None], random: Random) -> None:
         self.random, self.losses = random, []
