@@ -86,11 +86,28 @@ static void describe_settling(struct status_pair *out)
     problem_write(&out->details, out->text, sizeof out->text);
 }
 
+/* Whether a workload other than the pair @name has its folder on @node. */
+static bool has_other_data(const struct data *data, const struct peer *node, const char *name)
+{
+    for (size_t i = 0; i < data->claims.count; i++) {
+        const struct data_claim *claim = &data->claims.items[i];
+        uint32_t replica;
+        const struct desired_workload *w = data_workload(data, claim->instance, &replica);
+        bool is_wanted = w != NULL && replica < w->replicas && data_binds(data, claim, w);
+
+        if (is_wanted && strcmp(w->name, name) != 0 && node_id_equal(claim->node, node->id))
+            return true;
+    }
+    return false;
+}
+
 static void describe_waiting(const struct data *data, const struct side *own,
                              const struct peer *other, bool is_cut_off, struct status_pair *out)
 {
     const char *name = own->peer->head.name;
     bool is_off = other != NULL && !flock_present(other);
+    bool do_others_wait = replaced_stops_other(data, out->name) ||
+                          (is_off && has_other_data(data, other, out->name));
     struct problem *problem = &out->details;
 
     if (is_off && is_cut_off) {
@@ -110,7 +127,7 @@ static void describe_waiting(const struct data *data, const struct side *own,
                   other->head.name);
     advice_set(&problem->next, "%s: {}", is_off ? "Only if it is off for good, run" : "Run");
     /* The list has the folders that were set aside, which may be newer than any backup. */
-    if (own->value.filled && replaced_stops_other(data, out->name))
+    if (own->value.filled && do_others_wait)
         advice_add_command(&problem->next, REPLACED_COMMAND);
     else if (own->value.filled)
         advice_add_command(&problem->next, "agentctl restore %s --accept-loss", out->name);

@@ -217,6 +217,11 @@ static void store_mark(struct work *work, const struct pair_copy *copy)
     effect->mark = copy->machine.next;
     effect->set_aside = copy->machine.setting_aside;
     effect->is_test = !copy->is_written;
+    if (effect->set_aside && data_folder_of(work->data, copy->instance).has_files)
+        outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance,
+                         "%s: the former folder on this Pi is set aside, and may have writes that "
+                         "the primary lacks. See: agentctl data list %s",
+                         copy->workload, copy->workload);
 }
 
 static void run_output(struct work *work, const struct pair_copy *copy, const struct pair_out *out)

@@ -306,6 +306,49 @@ static int ask_for_moment(const struct plan *plan, struct err *err)
                    format_command(plan, NULL, common, whole), mixed);
 }
 
+/* A log archive is the past of one folder. If its server had another one at that time or later, as
+ * before --accept-loss, the archive may lack what the database had then. */
+static const struct listing_entry *find_other_past(const struct plan *plan, size_t index)
+{
+    const struct restore_choice *choice = &plan->chosen.choices[index];
+    const struct listing_entry *other = plan->from->timeline.parts[index].item.others;
+
+    if (plan->targets[index] == NULL || choice->source.kind != RESTORE_FROM_ARCHIVE)
+        return NULL;
+    for (; other != NULL; other = other->next) {
+        bool was_in_use = other->kind == LISTING_FOLDER ||
+                          (other->kind == LISTING_ASIDE && other->time_us / 1000 >= choice->moment_ms);
+
+        if (was_in_use && !other->empty)
+            return other;
+    }
+    return NULL;
+}
+
+static int check_other_pasts(const struct plan *plan, bool must_ask, struct err *err)
+{
+    char command[SOURCE_COMMAND_TEXT];
+    bool has_doubt = false;
+
+    for (size_t i = 0; i < plan->request.part_count; i++) {
+        const struct listing_entry *other = find_other_past(plan, i);
+        const char *server = plan->from->timeline.parts[i].item.workload;
+
+        if (other == NULL)
+            continue;
+        has_doubt = true;
+        job_say("%s has also run on the folder %s of %s. What was written only there is not in the "
+                "log archive. To see that folder: agentctl data list %s",
+                server, other->id, other->node, server);
+    }
+    if (!has_doubt || !must_ask)
+        return ERR_NONE;
+    return err_set(err, ERR_CONFLICT,
+                   "the log archive may lack what the database had at that time. To take it all the "
+                   "same: %s --yes",
+                   format_command(plan, NULL, plan->point.time, command));
+}
+
 /* ---- fetching ---- */
 
 static int fetch_dump(struct plan *plan, size_t index, struct err *err)
@@ -451,6 +494,8 @@ static int make_plan(struct plan *plan, struct err *err)
     rc = plan_choose_code(plan, err);
     if (rc == ERR_NONE)
         note_moments(plan);
+    if (rc == ERR_NONE)
+        rc = check_other_pasts(plan, must_ask, err);
     if (rc == ERR_NONE && !plan->chosen.is_one_moment && must_ask)
         rc = ask_for_moment(plan, err);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++)
