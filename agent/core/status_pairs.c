@@ -106,8 +106,8 @@ static void describe_waiting(const struct data *data, const struct side *own,
 {
     const char *name = own->peer->head.name;
     bool is_off = other != NULL && !flock_present(other);
-    bool do_others_wait = replaced_stops_other(data, out->name) ||
-                          (is_off && has_other_data(data, other, out->name));
+    bool do_others_wait =
+        replaced_stops_other(data, out->name) || (is_off && has_other_data(data, other, out->name));
     struct problem *problem = &out->details;
 
     if (is_off && is_cut_off) {

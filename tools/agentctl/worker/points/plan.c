@@ -316,8 +316,9 @@ static const struct listing_entry *find_other_past(const struct plan *plan, size
     if (plan->targets[index] == NULL || choice->source.kind != RESTORE_FROM_ARCHIVE)
         return NULL;
     for (; other != NULL; other = other->next) {
-        bool was_in_use = other->kind == LISTING_FOLDER ||
-                          (other->kind == LISTING_ASIDE && other->time_us / 1000 >= choice->moment_ms);
+        bool was_in_use =
+            other->kind == LISTING_FOLDER ||
+            (other->kind == LISTING_ASIDE && other->time_us / 1000 >= choice->moment_ms);
 
         if (was_in_use && !other->empty)
             return other;
@@ -343,10 +344,11 @@ static int check_other_pasts(const struct plan *plan, bool must_ask, struct err 
     }
     if (!has_doubt || !must_ask)
         return ERR_NONE;
-    return err_set(err, ERR_CONFLICT,
-                   "the log archive may lack what the database had at that time. To take it all the "
-                   "same: %s --yes",
-                   format_command(plan, NULL, plan->point.time, command));
+    return err_set(
+        err, ERR_CONFLICT,
+        "the log archive may lack what the database had at that time. To take it all the "
+        "same: %s --yes",
+        format_command(plan, NULL, plan->point.time, command));
 }
 
 /* ---- fetching ---- */
