@@ -161,6 +161,7 @@ static void test_a_rename_passes_over_no_second_folder(void **state)
     assert_int_equal(item_check_sole_folder(*state, &fresh, take(*state, NULL, "old", &err), &err),
                      ERR_CONFLICT);
     assert_contains(err.text, "old.0/folder-on-pi1");
+    assert_contains(err.text, "old.0/folder-on-pi2");
     assert_contains(err.text, "data remove old.0 folder-on-pi1 --yes");
 }
 

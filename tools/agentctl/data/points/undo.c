@@ -83,9 +83,10 @@ static int refuse(const struct undo *undo)
 
     if (undo->choice.kind == UNDO_NOTHING && later == NULL)
         return fail_with(ERR_NOTFOUND,
-                         "no restore or import of %s is known. For its restore points, see: "
-                         "agentctl restore %s --list",
-                         app, app);
+                         "no restore or import of %s is known that has an undo. For its restore "
+                         "points, see: agentctl restore %s --list. For the folders that a restore "
+                         "of a whole server has set aside: agentctl data list %s",
+                         app, app, app);
     if (id[0] == '\0')
         return fail_with(ERR_NOTFOUND,
                          "no %srestore or import of %s is known. To get the last folder back that "

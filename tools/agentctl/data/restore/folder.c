@@ -166,6 +166,8 @@ void folder_add_to_dry_run(const struct restore_call *call, const struct folder_
     if (plan->kind == RESTORE_FROM_CURRENT)
         printf(", which is %s", listing_describe_current(&item->current, behind));
     puts(".");
+    if (item->state == LISTING_IN_USE && !item->empty)
+        puts("Its present folder would be set aside, with all that only it has.");
 }
 
 void folder_end_dry_run(const struct restore_call *call, json_t *folders)
@@ -206,6 +208,14 @@ int folder_report_loss(const struct restore_call *call, const struct folder_plan
     return rc;
 }
 
+static void say_what_copy_lacks(const struct listing_item *item)
+{
+    if (item->state == LISTING_IN_USE && !item->empty)
+        puts("What it wrote after that copy was made is only in that previous folder.");
+    else if (item->state == LISTING_WAITING && !item->claim.renamed)
+        printf("What it wrote on %s after that copy was made may be missing.\n", item->node);
+}
+
 int folder_report(const struct restore_call *call, const struct folder_plan *plan,
                   json_t *operation, struct err *err)
 {
@@ -229,9 +239,8 @@ int folder_report(const struct restore_call *call, const struct folder_plan *pla
                   "For the copy before this one: agentctl restore %s %s", item->name, plan->before);
     if (rc != ERR_NONE)
         return rc;
-    if (is_copy && item->state == LISTING_IN_USE && !item->empty && !context->json &&
-        !context->quiet)
-        printf("What it wrote after that copy was made is only in that previous folder.\n");
+    if (is_copy && !context->json && !context->quiet)
+        say_what_copy_lacks(item);
     return is_copy && plan->source.kind == LISTING_DUMP
                ? data_check_restored(context, item->name, err)
                : ERR_NONE;

@@ -75,8 +75,8 @@ static int check_first_time(const struct renaming *renaming, struct err *err)
 
     if (rc == ERR_NONE && text_equals(survey.timeline.former, renaming->former))
         rc = err_set(err, ERR_CONFLICT,
-                     "%s has got the data of %s before, so nothing has changed. To replace what it "
-                     "has written since, add --yes",
+                     "%s has got the data of %s before, so nothing has changed. If you have undone "
+                     "that, or to replace what it has written since, add --yes",
                      call->order->name, renaming->former);
     survey_free(&survey);
     return rc;

@@ -247,7 +247,8 @@ void keep_say_how_to_undo(const struct job *job, const struct point_label *label
                  "The restore of %s to %s is done. To undo it: ssh covey@%s.local restore %s %s",
                  job->app, label->of, job->node, job->app, label->id);
     if (strcmp(first, label->id) != 0)
-        job_say("It was taken back to that time before. What that replaced is the point %s.",
+        job_say("It %s before. What that replaced is the point %s.",
+                label->former[0] != '\0' ? "has got that data" : "was taken back to that time",
                 first);
 }
 
