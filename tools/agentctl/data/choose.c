@@ -47,11 +47,9 @@ int item_check_sole_folder(const struct listing *list, const struct listing_item
             strcmp(other->node, source->node) != 0)
             return err_set(
                 err, ERR_CONFLICT,
-                "%s has a second folder on %s, which may have other writes. The status reports "
-                "neither after the rename. To take that one: agentctl restore %s %s/%s. For the "
-                "one "
-                "that was in use: agentctl restore %s %s/%s. Or first delete the second: agentctl "
-                "data remove %s %s --yes",
+                "%s has a second folder on %s, which may have other writes. To take that one: "
+                "agentctl restore %s %s/%s. For the one that was in use: agentctl restore %s "
+                "%s/%s. Or first run: agentctl data remove %s %s --yes",
                 former.name, other->node, item->workload, former.name, other->id, item->workload,
                 former.name, source->id, former.name, other->id);
     return ERR_NONE;
