@@ -79,6 +79,18 @@ Every node exports these at `http://NODE:8800/metrics`. A metric is absent while
 value for it. `covey_door_*` describes the reverse proxy. [Monitoring](../guides/monitoring.md)
 shows how to collect the metrics."""
 
+COMPOSE_KEYS = """\
+Each key of the Compose specification has one of three verdicts, which also holds for the keys
+below it that have no row. `*` is any name. Keys that begin with `x-` are passed over, and any
+other key is refused. [Compose files](compose.md) has the rules.
+
+| Verdict | The push |
+|---|---|
+| honoured | gives the service what the key says, or refuses a value with its line |
+| passed over | lists the key, which cannot change what the app does |
+| refused | fails with the line, unless that is empty. If the row says "Without `NAME`", \
+[`source.without=NAME`](compose.md#running-without-a-line) leaves the key out |"""
+
 
 def run(program: Path, *arguments: str) -> str:
     return subprocess.run([program, *arguments], check=True, stdout=subprocess.PIPE,
@@ -247,6 +259,32 @@ def metrics() -> list[str]:
     return [METRICS, table(("Metric", "Type", "Description"), sorted(rows))]
 
 
+def compose_rows(source: str, name: str) -> Iterator[list[str]]:
+    """The rows of one table of specification.c. Their texts are Markdown."""
+    words = {"HONOURED": "honoured", "PASSED_OVER": "passed over", "REFUSED": "refused"}
+    body = source.partition(f"{name}[] = {{")[2].partition("{.path = NULL}")[0]
+    row = rf'\{{"(\S+)",\s*KEY_(\w+),((?:{LITERAL}|[^"}}])*)'
+    for path, verdict, rest, _ in re.findall(row, body):
+        members = {member: "".join(re.findall(LITERAL, texts)).replace('\\"', "`")
+                   for member, texts, _ in re.findall(rf"\.(\w+) =\s*((?:{LITERAL}\s*)+)", rest)}
+        said, text = words[verdict], members["text"]
+        if "except" in members:
+            said += ", except " + ", ".join(f"`{value}`" for value in members["except"].split(","))
+        if "cost" in members:
+            text += f". Without `{path.replace('.*', '')}`, {members['cost']}"
+        if text not in ("", "only as below"):
+            yield [f"`{path}`", said, text]
+
+
+def compose_keys() -> list[str]:
+    source = (ROOT / "tools/agentctl/generate/compose/specification.c").read_text("utf-8")
+    parts = [COMPOSE_KEYS]
+    for heading, name in ("The top level", "top"), ("A service", "service"):
+        rows = (f"| {' | '.join(row)} |" for row in compose_rows(source, f"specification_{name}"))
+        parts += [f"## {heading}", "\n".join([table(("Key", "Verdict", "In Covey"), []), *rows])]
+    return parts
+
+
 def pages(programs: Path) -> dict[Path, str]:
     tables = json.loads(run(programs / "covey-schema", "tables"))
     contents = {
@@ -254,6 +292,7 @@ def pages(programs: Path) -> dict[Path, str]:
         "agent-yaml.md": ("agent.yaml reference", agent_yaml(tables["config"])),
         "commands.md": ("agentctl command reference", commands(programs / "agentctl")),
         "http-api.md": ("HTTP API reference", http_api()),
+        "compose-keys.md": ("Keys of a Compose file", compose_keys()),
         "metrics.md": ("Metrics reference", metrics()),
     }
     schemas = {SCHEMAS / f"{kind['name'].lower()}.json":

@@ -218,8 +218,8 @@ services:
                       self.refuse("services: {a: {image: x, privileged: true}, b: {image: x}}"))
 
     def test_what_has_no_effect_is_named(self):
-        self.plan_one("labels: [a=b]\n    init: true\n    privileged: false\n    x-own: 1")
-        self.assertIn("these have no effect here: labels, init\n", self.answer["notes"])
+        self.plan_one("labels: [a=b]\n    cpu_shares: 2\n    privileged: false\n    x-own: 1")
+        self.assertIn("these have no effect here: labels, cpu_shares\n", self.answer["notes"])
 
 
 class Services(Case):

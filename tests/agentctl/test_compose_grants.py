@@ -14,8 +14,8 @@ def one(keys, rest=""):
     return f"services:\n  a:\n    image: x\n    {keys}\n{rest}"
 
 
-def grants(words):
-    return {"source": f"grants: [{words}]",
+def grants(words, without="null"):
+    return {"source": f"{{grants: [{words}], without: {without}}}",
             "settings": "{apiVersion: covey.dev/v1, kind: Settings, spec: {workloads: "
                         f"{{app: {{grants: [{words}]}}}}}}}}"}
 
@@ -43,7 +43,7 @@ class Grants(Case):
   d: {image: x, cap_add: [NET_ADMIN], cap_drop: [NET_RAW]}
   e: {image: x, network_mode: host, cap_add: [NET_ADMIN, NET_RAW], privileged: true}
   f: {image: x, network_mode: 'service:a', cap_add: [NET_RAW]}"""),
-                          **grants(f"{VPN}, hostNetwork, unprivileged"))
+                          **grants(f"{VPN}, hostNetwork, unprivileged", "'NET_ADMIN,NET_RAW'"))
         self.assertEqual({name: spec["container"].get("grants") for name, spec in specs.items()}, {
             "a": ["NET_ADMIN", "tun", "NET_RAW"], "b": None, "c": ["NET_RAW"],
             "d": ["NET_ADMIN", "tun"], "e": ["hostNetwork"], "f": None})

@@ -26,7 +26,7 @@ class Protections(Case):
 
     def plan_as_0_7(self):
         """The manifest of a service that runs without any protection."""
-        self.plan_one("init: true")
+        self.plan_one("attach: true")
         return "".join(line for line in self.answer["manifest"].splitlines(True)
                        if "owner's limits" not in line)
 
@@ -95,17 +95,19 @@ class Protections(Case):
     def test_name_servers_and_sysctls(self):
         container = self.plan_one(
             "dns: ['2001:db8::1', 127.0.0.1, 9.9.9.9]\n    dns_search: lan\n"
-            "    sysctls: [net.core.somaxconn=99, kernel.shmmax=1, net.core.rmem_max=9]"
+            "    sysctls: [net.core.somaxconn=99, kernel.shmmax=1, net.core.rmem_max=9]",
+            source="without: 'kernel.shmmax,net.core.rmem_max'"
         )["container"]
         self.assertEqual([container[field] for field in ("dns", "dnsSearch", "sysctls")],
                          [["127.0.0.1", "9.9.9.9"], ["lan"], ["net.core.somaxconn=99"]])
-        self.assertIn("sysctls.kernel.shmmax, sysctls.net.core.rmem_max", self.answer["notes"])
+        self.assertIn("leaves out kernel.shmmax", self.answer["notes"])
 
-    def test_what_holds_or_loosens_is_accepted(self):
+    def test_what_holds_anyway_is_accepted(self):
         self.plan_one("security_opt: [no-new-privileges, 'no-new-privileges:true',\n"
-                      "      {no-new-privileges: true}, 'seccomp:unconfined', label=disable]\n"
+                      "      {no-new-privileges: true}, 'apparmor:unconfined', label=disable]\n"
                       "    dns: []", rest="networks: {unused: {internal: true}}", source="{}")
         self.assertNotIn("warning", self.answer["notes"])
+        self.assertIn("cannot loosen", self.refuse(one("security_opt: ['seccomp:unconfined']")))
 
     def test_a_deployed_service_gets_a_protection_only_by_a_push(self):
         old = self.plan_as_0_7()
@@ -122,13 +124,13 @@ class Protections(Case):
                 self.assertEqual(self.plan_one(keys, previous=old, release=new), pushed)
 
     def test_what_covey_cannot_give_is_refused_unless_it_is_deployed(self):
-        old, plain = self.plan_as_0_7(), {"files": {"compose.yaml": one("init: true")}}
+        old, plain = self.plan_as_0_7(), {"files": {"compose.yaml": one("attach: true")}}
         for keys, rest, line in self.REFUSED:
             with self.subTest(keys):
                 compose = one(keys, rest)
                 for request in {}, {"previous": old, "before": plain}:
                     self.assertRegex(self.refuse(compose, **request),
-                                     rf"^compose.yaml:{line}: a: .*Without that, \w+")
+                                     rf"(?m)^compose.yaml:{line}: a: .*Without that, \w+")
                 for request in ({"before": {"files": {"compose.yaml": compose}}}, {"command": True},
                                 {"before": plain, "release": old}):
                     self.plan(compose, previous=old, source="{}", **request)
@@ -174,7 +176,7 @@ class Protections(Case):
         self.assertEqual(self.answer["notes"].count("warning: source.skip leaves out"), 2)
 
     def test_a_vpn_that_was_left_out_on_earlier_advice_is_an_opening_until_a_push(self):
-        compose, old = one("init: true", "  gluetun: {image: x}"), self.plan_as_0_7()
+        compose, old = one("attach: true", "  gluetun: {image: x}"), self.plan_as_0_7()
         self.plan(compose, source="skip: gluetun", previous=old, command=True)
         self.assertRegex(self.answer["openings"], "^compose.yaml:5: gluetun: .* this VPN")
         self.plan(compose, source="skip: gluetun", previous=old)
@@ -307,7 +309,7 @@ class LimitedKey(Case):
 
     def test_no_spelling_of_unlimited_lifts_a_limit(self):
         last = self.push(one("mem_limit: 64m\n    pids_limit: 50\n    cpus: 0.5"))
-        for keys in ("init: true", "mem_limit: 0\n    pids_limit: -1\n    cpus: 0",
+        for keys in ("attach: true", "mem_limit: 0\n    pids_limit: -1\n    cpus: 0",
                      "pids_limit: 99999999999\n    cpus: 0.0001\n    mem_limit: 9000t",
                      "deploy: {resources: {limits: {memory: 9g, pids: 9999, cpus: '9'}}}",
                      "cpu_quota: -1\n    shm_size: 9g\n    memswap_limit: -1"):
@@ -316,7 +318,7 @@ class LimitedKey(Case):
 
     def test_the_times_of_an_image_are_bound_too(self):
         check = {"Test": ["CMD", "ok"], "Interval": 3600 * 10**9, "Retries": 99}
-        probe = self.plan_one("init: true", limited=True, images={
+        probe = self.plan_one("attach: true", limited=True, images={
             "docker.io/library/x:latest": {"Healthcheck": check}})["readinessProbe"]
         self.assertEqual((probe["periodSeconds"], probe["failureThreshold"]), (120, 10))
 

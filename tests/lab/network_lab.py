@@ -152,9 +152,11 @@ class NetworkTest(ImageTest):
                          4 * flock.WAIT_S)
 
     def grant(self, app: str, files: dict[str, str]) -> str:
-        """Pushes, runs the command in the refusal, and pushes again. Returns the refusal."""
+        """Pushes, runs the commands in the refusal, and pushes again. Returns the refusal."""
         said = self.push(app, files, succeeds=False)
         self.shell("settings", app, "set", re.search(r'set "(grants=\S+)"', said)[1])
+        for setting in re.findall(r'set "(source.without=\S+)"', said):
+            self.shell("settings", app, "set", setting)
         self.push(app, None)
         return said
 

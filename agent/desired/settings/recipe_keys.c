@@ -13,9 +13,9 @@
 
 const char *const recipe_sections[] = {"processes", "source", NULL};
 
-static const char *const source_keys[] = {"folder",     "frontEnd",     "version",
-                                          "install",    "build",        "proxy",
-                                          "submodules", CONTAINER_KEYS, NULL};
+static const char *const source_keys[] = {"folder",  "frontEnd", "version",    "install",
+                                          "build",   "proxy",    "submodules", CONTAINER_KEYS,
+                                          "without", NULL};
 const char *const recipe_container_keys[] = {CONTAINER_KEYS, NULL};
 
 int recipe_keys_check_name(const char *section, const char *name, struct err *err)

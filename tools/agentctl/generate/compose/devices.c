@@ -34,13 +34,11 @@ static void check_permissions(struct compose *c, const struct entry *item, const
 /* "PATH[:INSIDE[:PERMISSIONS]]" or a map, in the form of spec.devices. NULL: that is not known. */
 static const char *read_device(struct compose *c, const struct entry *item)
 {
-    static const char *const keys[] = {"source", "target", "permissions", NULL};
     const char *text, *last;
 
     if (item->kind == TREE_MAP) {
         const char *target = entry_clear_text(c, entry_get(item, "target"));
 
-        keys_check_map(c, item, keys, NULL);
         check_permissions(c, item, protections_read_text(c, entry_get(item, "permissions")));
         text = entry_clear_text(c, entry_get(item, "source"));
         return text != NULL && target != NULL ? compose_format(c, "%s:%s", text, target) : text;
@@ -53,36 +51,55 @@ static const char *read_device(struct compose *c, const struct entry *item)
     return compose_format(c, "%.*s", (int)(last - text), text);
 }
 
+static void add_device(struct compose *c, const struct entry *item, const char *text)
+{
+    struct device wanted;
+    const char *grant;
+
+    if (!device_parse(text, &wanted)) {
+        const char *path = compose_format(c, "%.*s", (int)strcspn(text, ":"), text);
+
+        (void)without_ask(c, item, path, "expected a device such as /dev/ttyUSB0:/dev/ttyACM0",
+                          without_describe_path("/dev"));
+        return;
+    }
+    grant = find_grant(c, &wanted);
+    if (grant != NULL) {
+        (void)json_array_append_new(compose_array(c->current->spec, "devices"), json_string(grant));
+        return;
+    }
+    if (strcmp(wanted.path, GRANT_TUN_DEVICE) == 0) {
+        grants_ask_tun(c, item);
+        return;
+    }
+    if (without_takes(c, item, wanted.path, without_describe_path(wanted.path)))
+        return;
+    if (strcmp(wanted.path, wanted.inside) == 0)
+        text = compose_format(c, "%s", wanted.path);
+    compose_refuse(c, item, "the app has not been given the device %s", text);
+    without_offer(c, wanted.path, without_describe_path(wanted.path));
+    skip_offer(c, true);
+    (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
+}
+
 void devices_read(struct compose *c)
 {
     for (const struct entry *item = entry_first(entry_get(c->current->entry, "devices"));
          item != NULL; item = item->next) {
-        const char *text = read_device(c, item), *grant;
-        struct device wanted;
+        const char *text = read_device(c, item);
 
-        if (text == NULL)
-            continue;
-        if (!device_parse(text, &wanted)) {
-            compose_refuse(c, item, "expected a device such as /dev/ttyUSB0:/dev/ttyACM0");
-            continue;
-        }
-        grant = find_grant(c, &wanted);
-        if (grant == NULL && strcmp(wanted.path, GRANT_TUN_DEVICE) == 0) {
-            grants_ask_tun(c, item);
-            continue;
-        }
-        if (grant != NULL) {
-            (void)json_array_append_new(compose_array(c->current->spec, "devices"),
-                                        json_string(grant));
-            continue;
-        }
-        if (strcmp(wanted.path, wanted.inside) == 0)
-            text = compose_format(c, "%s", wanted.path);
-        compose_refuse(
-            c, item, "the app has not been given the device %s. Set it, or remove this line", text);
-        skip_offer(c, false);
-        (void)json_object_set_new(c->lacking_devices, text, json_string(wanted.path));
+        if (text != NULL)
+            add_device(c, item, text);
     }
+}
+
+void devices_read_mount(struct compose *c, const struct entry *entry, const char *source,
+                        const char *path)
+{
+    if (strcmp(source, "/dev/shm") == 0)
+        host_folders_refuse(c, entry, source, "a container shares no memory with the Pi");
+    else
+        add_device(c, entry, compose_format(c, "%s:%s", source, path));
 }
 
 /* Whether the setting has that device, but without the name that a service wants for it. */

@@ -25,6 +25,7 @@ void compose_begin(struct compose *c, const struct compose_input *input,
                           .lacking_devices = json_object(),
                           .lacking_folders = json_object(),
                           .lacking_grants = json_object(),
+                          .to_leave_out = json_object(),
                           .asked = json_object()};
 }
 
@@ -42,6 +43,7 @@ void compose_end(struct compose *c)
     json_decref(c->lacking_devices);
     json_decref(c->lacking_folders);
     json_decref(c->lacking_grants);
+    json_decref(c->to_leave_out);
     json_decref(c->asked);
     text_free(&c->allowance);
     text_free(&c->faults);

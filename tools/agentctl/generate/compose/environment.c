@@ -64,15 +64,12 @@ static void take_file(struct compose *c, const struct entry *item, const char *p
 
 static void read_env_file(struct compose *c, const struct entry *item, json_t *values)
 {
-    static const char *const keys[] = {"path", "required", NULL};
     bool is_long = item->kind == TREE_MAP;
     const struct entry *required = entry_get(item, "required");
     const char *written = entry_clear_text(c, is_long ? entry_get(item, "path") : item);
     const char *path = written != NULL ? path_resolve(c, item->folder, written) : NULL;
     bool is_own = path != NULL && text_equals(path_below(path, c->folder), ".env");
 
-    if (is_long)
-        keys_check_map(c, item, keys, NULL);
     if (written == NULL)
         return;
     if (path != NULL && !is_own && path_is_file(c->input, path)) {

@@ -75,11 +75,20 @@ static const struct entry *find_privileged(struct compose *c, const struct servi
     return protections_read_flag(c, entry) ? entry : NULL;
 }
 
+/* A grant wins over source.without, and a VPN never runs without its tunnel. */
+static bool is_net_admin_left_out(struct compose *c, const struct service *s)
+{
+    return !is_granted(c, grant_name(GRANT_NET_ADMIN)) && !skip_may_carry_traffic(c, s) &&
+           without_has(c, grant_name(GRANT_NET_ADMIN));
+}
+
 /* Without NET_ADMIN, the users of a privileged VPN would send past it. */
 static const struct entry *find_net_admin(struct compose *c, const struct service *s)
 {
     const struct entry *entry = find_capability(c, s, "cap_add", "NET_ADMIN");
 
+    if (is_net_admin_left_out(c, s))
+        return NULL;
     return entry == NULL && skip_may_carry_traffic(c, s) ? find_privileged(c, s) : entry;
 }
 
@@ -105,6 +114,8 @@ static void read_net_admin(struct compose *c, const struct entry *entry)
     if (!require(c, entry, grant_name(GRANT_NET_ADMIN))) {
         note_lack(c, grant_name(GRANT_NET_RAW));
         note_lack(c, grant_name(GRANT_TUN));
+        if (!skip_may_carry_traffic(c, c->current))
+            without_offer(c, "NET_ADMIN", without_describe_capability("NET_ADMIN"));
     }
     give(c, GRANT_NET_ADMIN);
     give(c, GRANT_TUN);
@@ -126,6 +137,26 @@ static bool read_vpn(struct compose *c, const struct service *vpn)
     return true;
 }
 
+/* Returns whether the owner has agreed. */
+static bool lack_capability(struct compose *c, const struct entry *entry, const char *name,
+                            const char *why)
+{
+    return without_ask(c, entry, name, why, without_describe_capability(name));
+}
+
+/* @is_possible: its network lets it have that capability. */
+static void read_net_raw(struct compose *c, const struct entry *entry, bool is_possible)
+{
+    const char *name = grant_name(GRANT_NET_RAW);
+
+    if (!is_possible)
+        (void)lack_capability(c, entry, name, "in this network, it cannot have NET_RAW");
+    else if (is_granted(c, name))
+        give(c, GRANT_NET_RAW);
+    else if (!lack_capability(c, entry, name, "the app has not been granted NET_RAW"))
+        note_lack(c, name);
+}
+
 static void read_host_network(struct compose *c, const struct entry *net_admin)
 {
     const struct entry *mode = entry_get(c->current->entry, "network_mode");
@@ -137,7 +168,8 @@ static void read_host_network(struct compose *c, const struct entry *net_admin)
         return;
     }
     if (net_admin != NULL)
-        compose_note(c, net_admin, "in the Pi's network, it runs without the capability NET_ADMIN");
+        (void)lack_capability(c, net_admin, "NET_ADMIN",
+                              "in the Pi's network, it cannot have NET_ADMIN");
     if (require(c, mode, grant_name(GRANT_HOST_NETWORK)))
         give(c, GRANT_HOST_NETWORK);
     if (c->service_count > 1)
@@ -149,8 +181,11 @@ void grants_read(struct compose *c)
     const struct service *s = c->current, *vpn = grants_find_vpn(c, s);
     const struct entry *privileged = find_privileged(c, s), *net_admin = find_net_admin(c, s);
     const struct entry *net_raw = find_capability(c, s, "cap_add", "NET_RAW");
-    bool can_have_raw = is_granted(c, grant_name(GRANT_NET_RAW));
+    const struct entry *listed = find_capability(c, s, "cap_add", "NET_ADMIN");
+    bool can_have_raw = true;
 
+    if (listed != NULL && net_admin == NULL)
+        (void)without_takes(c, listed, "NET_ADMIN", without_describe_capability("NET_ADMIN"));
     if (privileged != NULL && is_granted(c, grant_name(GRANT_UNPRIVILEGED))) {
         compose_note(c, privileged, "it runs without these privileges");
     } else if (privileged != NULL) {
@@ -167,10 +202,8 @@ void grants_read(struct compose *c)
     } else if (vpn != NULL && read_vpn(c, vpn)) {
         can_have_raw = false;
     }
-    if (net_raw != NULL && can_have_raw)
-        give(c, GRANT_NET_RAW);
-    else if (net_raw != NULL) /* programs that ask for it usually run without it */
-        compose_note(c, net_raw, "it runs without the capability NET_RAW");
+    if (net_raw != NULL)
+        read_net_raw(c, net_raw, can_have_raw);
 }
 
 void grants_ask_tun(struct compose *c, const struct entry *entry)
@@ -181,7 +214,13 @@ void grants_ask_tun(struct compose *c, const struct entry *entry)
 
 bool grants_ask_path(struct compose *c, const struct entry *entry, const char *path)
 {
-    return require(c, entry, path);
+    const char *cost = without_describe_path(path);
+
+    if (is_granted(c, path))
+        return true;
+    if (!without_takes(c, entry, path, cost) && !require(c, entry, path))
+        without_offer(c, path, cost);
+    return false;
 }
 
 /* ---- the setting that the push names ---- */

@@ -29,6 +29,13 @@ static bool is_of_kernel(const char *source)
     return strcmp(source, "/") == 0;
 }
 
+void host_folders_refuse(struct compose *c, const struct entry *entry, const char *source,
+                         const char *why)
+{
+    if (!without_ask(c, entry, source, why, without_describe_path(source)))
+        skip_offer(c, true);
+}
+
 bool host_folders_grant(struct compose *c, const struct entry *entry, const char *source,
                         bool is_read_only)
 {
@@ -41,10 +48,12 @@ bool host_folders_grant(struct compose *c, const struct entry *entry, const char
         return true;
     }
     if (is_of_kernel(source) || strpbrk(source, ":,") != NULL) {
-        compose_refuse(c, entry, "a container cannot see %.80s of the Pi", source);
-        skip_offer(c, false);
+        host_folders_refuse(c, entry, source,
+                            compose_format(c, "a container cannot see %.80s of the Pi", source));
         return false;
     }
+    if (without_takes(c, entry, source, without_describe_path(source)))
+        return false;
     compose_refuse(c, entry,
                    "the app has not been given the folder %.80s. Set it, or for data of its own, "
                    "write a volume's name or ./FOLDER",

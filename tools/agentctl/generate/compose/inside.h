@@ -73,6 +73,7 @@ struct compose {
     json_t *lacking_devices; /* the path of each entry that the setting "devices" lacks */
     json_t *lacking_folders; /* for each path that "folders" lacks, whether it is written to */
     json_t *lacking_grants;  /* the set of entries that the setting "grants" lacks */
+    json_t *to_leave_out;    /* the cost of each entry that would help in source.without */
     json_t *asked;           /* the set of protections, each as "SERVICE NAME" */
     struct text allowance;   /* comments of the manifest, which allowance.c reads again */
     struct text faults;      /* lines */
@@ -192,6 +193,12 @@ bool protections_take(struct compose *c, const struct entry *entry, const char *
  * happens without it. */
 void protections_refuse(struct compose *c, const struct entry *entry, const char *name,
                         const char *loss);
+/* Whether the deployed file has had the line @name too, so that it must not be refused now. Without
+ * c->current, that is a line outside the services. */
+bool protections_were_asked(struct compose *c, const char *name);
+/* Whether @entry, which Covey 0.7 has passed over, is to take effect. That restarts a deployed
+ * service, and so waits for a push. @is_deployed: it has taken effect already. */
+bool protections_may_add(struct compose *c, const struct entry *entry, bool is_deployed);
 /* As entry_clear_text, but a command does not fail for a variable that no push has needed. */
 const char *protections_read_text(struct compose *c, const struct entry *entry);
 bool protections_read_flag(struct compose *c, const struct entry *entry);
@@ -215,10 +222,25 @@ bool skip_check_shared_network(struct compose *c, const struct entry *mode, cons
 void grants_read(struct compose *c);
 /* A service with NET_ADMIN in the network of @s, which may be @s itself; or NULL. */
 const struct service *grants_find_vpn(struct compose *c, const struct service *s);
-/* Each refuses @entry unless the owner has granted it. */
+/* Each refuses @entry unless the owner has granted it. The second returns whether that is so. */
 void grants_ask_tun(struct compose *c, const struct entry *entry);
 bool grants_ask_path(struct compose *c, const struct entry *entry, const char *path);
 void grants_report(struct compose *c);
+
+/* ---- without.c: @name is as in source.without, and @cost says what the app then lacks ---- */
+
+bool without_has(struct compose *c, const char *name);
+/* The same, and if so, the push repeats the cost. */
+bool without_takes(struct compose *c, const struct entry *entry, const char *name,
+                   const char *cost);
+void without_offer(struct compose *c, const char *name, const char *cost); /* beside a refusal */
+/* Refuses @entry for the reason @why, and returns false; unless the setting has @name, or the
+ * service is deployed with that line. */
+bool without_ask(struct compose *c, const struct entry *entry, const char *name, const char *why,
+                 const char *cost);
+const char *without_describe_capability(const char *name);
+const char *without_describe_path(const char *path);
+void without_put_offer(struct compose *c, struct text *lines);
 
 /* ---- pages.c ---- */
 
@@ -238,13 +260,17 @@ bool allowance_is_recorded(const char *manifest); /* it is by Covey 0.8 or later
 
 void keys_check_top(struct compose *c);
 void keys_check_service(struct compose *c);
-/* Refuses the keys of @map that are in neither list, and passes over those of the second. */
-void keys_check_map(struct compose *c, const struct entry *map, const char *const *read,
-                    const char *const *passed_over);
+void keys_check_extends(struct compose *c, const struct entry *extends); /* for load.c */
 void devices_read(struct compose *c);
+/* For mounts.c: a volume that is the device @source counts as an entry of "devices". */
+void devices_read_mount(struct compose *c, const struct entry *entry, const char *source,
+                        const char *path);
 /* For mounts.c. False: the app may not mount the Pi's folder @source, and that has been said. */
 bool host_folders_grant(struct compose *c, const struct entry *entry, const char *source,
                         bool is_read_only);
+/* For mounts.c: nothing gives it the Pi's path @source, so only source.without helps. */
+void host_folders_refuse(struct compose *c, const struct entry *entry, const char *source,
+                         const char *why);
 void environment_read(struct compose *c);
 /* @word, or if it has a reference, a word that stands for a new variable with that value. */
 json_t *environment_make_word(struct compose *c, const char *word);

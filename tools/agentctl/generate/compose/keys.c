@@ -1,160 +1,191 @@
-/* What becomes of each key of the Compose specification: it is read, passed over, or refused. */
+/* Enforces the verdicts of specification.c at every depth of a Compose file. */
 #include <string.h>
 
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/generate/compose/inside.h"
+#include "tools/agentctl/generate/compose/specification.h"
 
-/* clang-format off */
-static const char *const read_keys[] = {
-    "build", "cap_add", "cap_drop", "command", "configs", "container_name", "cpu_period",
-    "cpu_quota", "cpus", "depends_on", "deploy", "devices", "dns", "dns_opt", "dns_search",
-    "entrypoint", "env_file", "environment", "expose", "extends", "external_links", "extra_hosts",
-    "healthcheck", "hostname", "image", "links", "mem_limit", "network_mode", "networks",
-    "pids_limit", "ports", "privileged", "profiles", "read_only", "restart", "scale", "secrets",
-    "security_opt", "stop_grace_period", "stop_signal", "sysctls", "tmpfs", "ulimits", "user",
-    "volumes", "volumes_from", "working_dir", NULL};
+#define SIBLINGS_MAX 127 /* more than any map of the specification has */
 
-/* These concern Docker itself, or give a container more, or tune what Covey decides. */
-static const char *const idle_keys[] = {
-    "annotations", "attach", "blkio_config", "cgroup_parent", "cpu_count", "cpu_percent",
-    "cpu_rt_period", "cpu_rt_runtime", "cpu_shares", "cpuset", "develop", "domainname",
-    "group_add", "init", "isolation", "label_file", "labels", "logging", "mac_address",
-    "mem_reservation", "mem_swappiness", "memswap_limit", "oom_kill_disable", "oom_score_adj",
-    "platform", "pull_policy", "pull_refresh_after", "shm_size", "stdin_open", "storage_opt",
-    "tty", NULL};
-/* clang-format on */
+/* ---- the table ---- */
 
-static const struct {
-    const char *key, *why;
-} refused_keys[] = {
-    {"device_cgroup_rules", "a container sees only the devices that it lists"},
-    {"gpus", "a container sees only the devices that it lists"},
-    {"pid", "a container sees only its own processes"},
-    {"ipc", "a container shares no memory with others"},
-    {"uts", "a container has its own host name"},
-    {"cgroup", "a container sees only its own control group"},
-    {"userns_mode", "a container has its own users"},
-    {"runtime", "Covey runs only Linux programs, with crun"},
-    {"use_api_socket", "there is no Docker on the Pis"},
-    {"post_start", "Covey runs no such hook. Put the command into the entrypoint"},
-    {"pre_stop", "Covey runs no such hook. Let the program handle its stop_signal"},
-    {"credential_spec", "this is for Windows"},
-    {"provider", "there is no Docker on the Pis"},
-    {"models", "there is no Docker on the Pis"},
-};
-
-static bool is_extension(const char *key)
+/* What follows @parent in the path of @row, or NULL. The top's path is "". */
+static const char *find_rest(const struct specification_key *row, const char *parent)
 {
-    return text_starts_with(key, "x-");
+    size_t length = strlen(parent);
+
+    if (length == 0)
+        return row->path;
+    return strncmp(row->path, parent, length) == 0 && row->path[length] == '.'
+               ? row->path + length + 1
+               : NULL;
 }
 
-static void check_key(struct compose *c, const struct entry *entry, const char *name,
-                      const char *const *read, const char *const *passed_over)
+static const struct specification_key *find_row(const struct specification_key *table,
+                                                const char *parent, const char *key)
 {
-    const char *close;
+    const struct specification_key *any = NULL;
+    /* Only a driver's options have dots. Any other such key must not pass for a nested one. */
+    bool may_match = strchr(key, '.') == NULL || text_ends_with(parent, "driver_opts");
 
-    if (text_list_has(read, entry->key) || is_extension(entry->key))
-        return;
-    if (text_list_has(passed_over, entry->key)) {
-        compose_pass_over(c, name);
+    for (const struct specification_key *row = table; row->path != NULL; row++) {
+        const char *rest = find_rest(row, parent);
+
+        if (text_equals(rest, "*"))
+            any = row;
+        else if (may_match && text_equals(rest, key))
+            return row;
+    }
+    return any;
+}
+
+/* The rows below a key follow its own. */
+static bool has_rows_below(const struct specification_key *row)
+{
+    return row[1].path != NULL && find_rest(&row[1], row->path) != NULL;
+}
+
+/* Its name in messages and in source.without: the path without the names of the file. */
+static const char *name_row(struct compose *c, const struct specification_key *row)
+{
+    const char *name = row->path, *star;
+
+    while ((star = strstr(name, ".*")) != NULL)
+        name = compose_format(c, "%.*s%s", (int)(star - name), name, star + strlen(".*"));
+    return name;
+}
+
+/* ---- one key ---- */
+
+static void refuse_unknown(struct compose *c, const struct specification_key *table,
+                           const char *parent, const struct entry *entry)
+{
+    const char *siblings[SIBLINGS_MAX + 1] = {NULL}, *close;
+    size_t count = 0;
+
+    for (const struct specification_key *row = table; row->path != NULL; row++) {
+        const char *rest = find_rest(row, parent);
+
+        if (rest != NULL && strchr(rest, '.') == NULL && count < SIBLINGS_MAX)
+            siblings[count++] = rest;
+    }
+    if (protections_were_asked(c, compose_format(c, "%s.%s", parent, entry->key))) {
+        compose_warn(c, "%s:%d: Compose has no key %.60s here, so it has no effect", entry->file,
+                     entry->line, entry->key);
         return;
     }
-    close = report_suggest(entry->key, read);
+    close = report_suggest(entry->key, siblings);
     if (close != NULL)
         compose_refuse(c, entry, "there is no such key; did you mean %s?", close);
     else
-        compose_refuse(c, entry, "Covey does not support this key");
+        compose_refuse(c, entry,
+                       "Compose has no such key here. Check the line's indentation, or remove it");
 }
 
-void keys_check_map(struct compose *c, const struct entry *map, const char *const *read,
-                    const char *const *passed_over)
+static bool is_empty(const struct entry *entry)
 {
-    if (map == NULL)
+    if (entry->kind != TREE_SCALAR)
+        return entry->first == NULL;
+    return entry->fault == NULL && (entry->text == NULL || entry->text[0] == '\0');
+}
+
+static bool is_excepted(struct compose *c, const struct specification_key *row,
+                        const struct entry *entry)
+{
+    const char *text;
+
+    if (row->except == NULL || entry->kind != TREE_SCALAR)
+        return false;
+    if (strcmp(row->except, "false") == 0 || strcmp(row->except, "true") == 0)
+        return protections_read_flag(c, entry) == (strcmp(row->except, "true") == 0);
+    text = protections_read_text(c, entry);
+    return text != NULL && compose_list_has(row->except, text);
+}
+
+/* Docker mounts a secret or a config that is a file as it is, whatever its owner is to be. */
+static bool is_of_mounted_file(const struct compose *c, const struct specification_key *table,
+                               const char *parent, const struct entry *map)
+{
+    const struct entry *source = entry_get(map, "source");
+
+    if (table != specification_service || source == NULL || source->text == NULL)
+        return false;
+    return entry_get(entry_get(entry_get(c->top, parent), source->text), "file") != NULL;
+}
+
+static void refuse_key(struct compose *c, const struct specification_key *row,
+                       const struct entry *entry)
+{
+    if (is_empty(entry) || is_excepted(c, row, entry))
         return;
-    if (map->kind != TREE_MAP) {
-        compose_refuse(c, map, "expected indented lines of the form \"name: value\"");
-        return;
-    }
-    for (const struct entry *entry = entry_first(map); entry != NULL; entry = entry->next)
-        check_key(c, entry,
-                  map->key != NULL ? compose_format(c, "%s.%s", map->key, entry->key) : entry->key,
-                  read, passed_over);
+    if (row->cost != NULL)
+        (void)without_ask(c, entry, name_row(c, row), row->text, row->cost);
+    else if (protections_were_asked(c, row->path))
+        compose_warn(c, "%s:%d: %s has no effect: %s", entry->file, entry->line, entry->key,
+                     row->text);
+    else
+        compose_refuse(c, entry, "%s", row->text);
 }
 
-/* ---- a service ---- */
-
-/* Such a line asks for nothing. */
-static bool is_off(const struct entry *entry)
+/* A scalar in the place of a list or a map would have no entries, and so no effect. */
+static bool check_shape(struct compose *c, const struct specification_key *row,
+                        const struct entry *entry)
 {
-    static const char *const defaults[] = {"false", "private", "shareable", "runc",
-                                           "crun",  "",        NULL};
+    bool is_wrong = (row->shape == SHAPE_LIST && entry->kind != TREE_LIST) ||
+                    (row->shape == SHAPE_MAP && entry->kind != TREE_MAP);
 
-    return entry->kind == TREE_SCALAR ? entry->text == NULL || text_list_has(defaults, entry->text)
-                                      : entry->first == NULL;
+    if (!is_wrong || is_empty(entry))
+        return true;
+    if (protections_were_asked(c, compose_format(c, "the shape of %s", row->path)))
+        compose_warn(c, "%s:%d: %s has no effect in this form", entry->file, entry->line,
+                     entry->key);
+    else if (row->shape == SHAPE_LIST)
+        compose_refuse(c, entry, "expected a list, with a dash before each entry");
+    else
+        compose_refuse(c, entry, "expected indented lines of the form \"name: value\"");
+    return false;
 }
 
-static const char *find_refusal(const char *key)
+/* ---- all keys ---- */
+
+/* NOLINTNEXTLINE(misc-no-recursion): TREE_DEPTH_MAX bounds it */
+static void check_children(struct compose *c, const struct specification_key *table,
+                           const char *path, const struct entry *parent)
 {
-    for (size_t i = 0; i < sizeof refused_keys / sizeof refused_keys[0]; i++)
-        if (strcmp(key, refused_keys[i].key) == 0)
-            return refused_keys[i].why;
-    return NULL;
-}
+    for (const struct entry *entry = entry_first(parent); entry != NULL; entry = entry->next) {
+        const struct specification_key *row;
 
-/* A scalar in their place would have no entries, and so no effect. */
-static void check_shapes(struct compose *c, const struct entry *service)
-{
-    static const char *const lists[] = {
-        "cap_add",  "configs", "env_file", "expose",  "external_links", "links",   "ports",
-        "profiles", "secrets", "tmpfs",    "volumes", "volumes_from",   "devices", NULL};
-    static const char *const maps[] = {"depends_on", "environment", "networks", "ulimits", NULL};
-
-    for (const struct entry *entry = service->first; entry != NULL; entry = entry->next) {
-        bool is_wrong = (text_list_has(lists, entry->key) && entry->kind != TREE_LIST) ||
-                        (text_list_has(maps, entry->key) && entry->kind != TREE_MAP);
-
-        if (is_wrong && !is_off(entry))
-            compose_refuse(c, entry, "expected a list, with a dash before each entry");
-    }
-}
-
-void keys_check_service(struct compose *c)
-{
-    const struct entry *service = c->current->entry;
-
-    for (const struct entry *entry = service->first; entry != NULL; entry = entry->next) {
-        const char *why = find_refusal(entry->key);
-
-        if (why == NULL) {
-            check_key(c, entry, entry->key, read_keys, idle_keys);
-        } else if (!is_off(entry)) {
-            compose_refuse(c, entry, "%s", why);
-            skip_offer(c, false);
+        if (entry->key == NULL) {
+            check_children(c, table, path, entry);
+            continue;
+        }
+        row = find_row(table, path, entry->key);
+        if (row == NULL) {
+            if (!text_starts_with(entry->key, "x-"))
+                refuse_unknown(c, table, path, entry);
+        } else if (row->verdict == KEY_REFUSED) {
+            if (!is_of_mounted_file(c, table, path, parent))
+                refuse_key(c, row, entry);
+        } else if (row->verdict == KEY_PASSED_OVER) {
+            if (strcmp(row->path, "version") != 0) /* nearly each older file has it */
+                compose_pass_over(c, name_row(c, row));
+        } else if (check_shape(c, row, entry) && has_rows_below(row)) {
+            check_children(c, table, row->path, entry);
         }
     }
-    check_shapes(c, service);
-}
-
-/* ---- the top ---- */
-
-static void check_network(struct compose *c, const struct entry *network)
-{
-    const char *driver = entry_clear_text(c, entry_get(network, "driver"));
-
-    if (text_equals(driver, "macvlan") || text_equals(driver, "ipvlan"))
-        compose_refuse(c, network,
-                       "a container cannot have an address in the home network. Publish "
-                       "its ports instead");
 }
 
 void keys_check_top(struct compose *c)
 {
-    static const char *const read[] = {"services", "volumes", "networks", "secrets", "configs",
-                                       "include",  "name",    "version",  NULL};
-    const struct entry *networks = entry_get(c->top, "networks");
+    check_children(c, specification_top, "", c->top);
+}
 
-    keys_check_map(c, c->top, read, NULL);
-    for (const struct entry *network = entry_first(networks); network != NULL;
-         network = network->next)
-        check_network(c, network);
+void keys_check_service(struct compose *c)
+{
+    check_children(c, specification_service, "", c->current->entry);
+}
+
+void keys_check_extends(struct compose *c, const struct entry *extends)
+{
+    check_children(c, specification_service, "extends", extends);
 }

@@ -192,6 +192,7 @@ static void extend(struct compose *c, const struct entry *top, struct entry *ser
 
     if (extends == NULL || (file != NULL && (top = read_named(c, file)) == NULL))
         return;
+    keys_check_extends(c, extends);
     base = entry_get(entry_get(top, "services"), name != NULL ? name : "");
     *extends = (struct entry){TREE_SCALAR, extends->key, .file = extends->file,
                               .line = extends->line, .next = extends->next};
@@ -229,13 +230,10 @@ static struct entry *complete_file(struct compose *c, struct entry *top)
 /* NOLINTNEXTLINE(misc-no-recursion): COMPOSE_FILES_MAX bounds it */
 static struct entry *read_included(struct compose *c, const struct entry *item)
 {
-    static const char *const keys[] = {"path", NULL};
     const struct entry *paths = item->kind == TREE_MAP ? entry_get(item, "path") : item;
     bool is_list = paths != NULL && paths->kind == TREE_LIST;
     struct entry *all = NULL;
 
-    if (item->kind == TREE_MAP)
-        keys_check_map(c, item, keys, NULL);
     for (const struct entry *path = is_list ? paths->first : paths; path != NULL;
          path = is_list ? path->next : NULL) {
         struct entry *next = complete_file(c, read_named(c, path));

@@ -174,10 +174,11 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
     } else if (strcmp(source, GRANT_TUN_DEVICE) == 0) {
         grants_ask_tun(c, wish->entry);
     } else if (text_starts_with(source, "/dev/")) {
-        compose_refuse(c, wish->entry, "list %.80s under devices, in place of volumes", source);
+        devices_read_mount(c, wish->entry, source, wish->path);
     } else if (text_ends_with(source, "docker.sock") || text_ends_with(source, "podman.sock")) {
-        compose_refuse(c, wish->entry, "there is no Docker on the Pis, and so no %.60s", source);
-        skip_offer(c, false);
+        host_folders_refuse(
+            c, wish->entry, source,
+            compose_format(c, "there is no Docker on the Pis, and so no %.60s", source));
     } else if (on_pi != NULL) {
         if (!add_granted_path(c, wish, on_pi) &&
             host_folders_grant(c, wish->entry, compose_format(c, "/%s", on_pi), wish->is_read_only))
@@ -202,8 +203,6 @@ static void add_tmpfs(struct compose *c, const struct wish *given, const char *l
 
 static void add_named_volume(struct compose *c, const struct wish *wish, const char *name)
 {
-    static const char *const keys[] = {"name", "driver", "driver_opts", "external", NULL};
-    static const char *const idle[] = {"labels", NULL};
     const struct entry *declared = entry_first(entry_get(c->top, "volumes")), *options;
     const char *driver;
 
@@ -216,8 +215,6 @@ static void add_named_volume(struct compose *c, const struct wish *wish, const c
                        name, name);
         return;
     }
-    if (declared->kind == TREE_MAP)
-        keys_check_map(c, declared, keys, idle);
     driver = entry_clear_text(c, entry_get(declared, "driver"));
     options = entry_get(declared, "driver_opts");
     if (text_equals(entry_clear_text(c, entry_get(options, "type")), "tmpfs")) {
@@ -276,18 +273,12 @@ static void read_short_volume(struct compose *c, const struct entry *item, bool 
 
 static void read_long_volume(struct compose *c, const struct entry *item, bool is_lent_read_only)
 {
-    static const char *const keys[] = {"type",   "source", "target", "read_only",
-                                       "volume", "tmpfs",  NULL};
-    static const char *const idle[] = {"bind", "consistency", NULL};
-    static const char *const none[] = {NULL}, *const idle_of_volume[] = {"nocopy", "labels", NULL};
     const char *type = entry_clear_text(c, entry_get(item, "type"));
     const char *source = entry_clear_text(c, entry_get(item, "source"));
     const char *target = entry_clear_text(c, entry_get(item, "target"));
     struct wish wish = {item,
                         .is_read_only = protections_read_flag(c, entry_get(item, "read_only"))};
 
-    keys_check_map(c, item, keys, idle);
-    keys_check_map(c, entry_get(item, "volume"), none, idle_of_volume);
     if (!read_target(c, &wish, target != NULL ? target : "") ||
         (source == NULL && entry_get(item, "source") != NULL))
         return;
@@ -348,15 +339,12 @@ static const char *name_variable(struct compose *c, const char *secret)
 /* A secret that Git does not have comes from the app's config. */
 static void add_declared(struct compose *c, const struct wish *wish, const struct entry *declared)
 {
-    static const char *const keys[] = {"file", "environment", "content", "external", "name", NULL};
-    static const char *const idle[] = {"labels", NULL};
     const struct entry *file = entry_get(declared, "file");
     const char *written = entry_clear_text(c, file);
     const char *path = written != NULL ? path_resolve(c, file->folder, written) : NULL;
     const char *variable = entry_clear_text(c, entry_get(declared, "environment"));
     const char *content = entry_text(c, entry_get(declared, "content"));
 
-    keys_check_map(c, declared, keys, idle);
     if (path != NULL && path_hash(c, path) != 0) {
         add_project_path(c, wish, path);
         return;
@@ -381,9 +369,6 @@ static void add_declared(struct compose *c, const struct wish *wish, const struc
 /* @key is "secrets" or "configs". A target that is only a name is in @folder. */
 static void read_files(struct compose *c, const char *key, const char *folder)
 {
-    static const char *const keys[] = {"source", "target", NULL};
-    static const char *const idle[] = {"uid", "gid", "mode", NULL};
-
     for (const struct entry *item = entry_first(entry_get(c->current->entry, key)); item != NULL;
          item = item->next) {
         const char *name =
@@ -393,8 +378,6 @@ static void read_files(struct compose *c, const char *key, const char *folder)
             name != NULL ? entry_get(entry_get(c->top, key), name) : NULL;
         struct wish wish = {item, .is_read_only = true};
 
-        if (item->kind == TREE_MAP)
-            keys_check_map(c, item, keys, idle);
         if (target == NULL)
             target = name;
         if (declared == NULL)

@@ -194,7 +194,10 @@ static void read_sysctls(struct compose *c)
         const char *text =
             compose_format(c, "%s=%s", item->key, item->text != NULL ? item->text : "");
 
-        if (are_due && !networks_has_host(c->current) && format_sysctl.check(text))
+        if (networks_has_host(c->current) || !format_sysctl.check(text))
+            (void)without_ask(c, item, item->key, "a container cannot have this setting",
+                              "the kernel's usual value holds");
+        else if (are_due)
             (void)json_array_append_new(
                 compose_array(compose_object(c->current->spec, "container"), "sysctls"),
                 json_string(text));

@@ -16,20 +16,12 @@ static const char *read_condition(struct compose *c, const struct entry *depende
 
 static void read_dependency(struct compose *c, const struct entry *dependency)
 {
-    static const char *const keys[] = {"condition", "required", NULL};
-    static const char *const idle[] = {"restart", NULL};
     static const char *const conditions[] = {STARTED, HEALTHY, COMPLETED, NULL};
     struct service *other = compose_find_service(c, dependency->key);
     const struct entry *required = entry_get(dependency, "required");
     bool is_optional = required != NULL && !entry_is_true(required);
     const char *condition = read_condition(c, dependency);
 
-    if (dependency->kind == TREE_MAP) {
-        struct entry named = *dependency;
-
-        named.key = "depends_on";
-        keys_check_map(c, &named, keys, idle);
-    }
     if (!text_list_has(conditions, condition))
         compose_refuse(c, dependency,
                        "expected the condition " STARTED ", " HEALTHY " or " COMPLETED);
@@ -116,9 +108,6 @@ static void read_aliases(struct compose *c, struct service *s)
         for (const struct entry *alias = entry_first(entry_get(network, "aliases")); alias != NULL;
              alias = alias->next)
             add_alias(c, alias, s, entry_clear_text(c, alias));
-        if (entry_get(network, "ipv4_address") != NULL)
-            compose_note(c, entry_get(network, "ipv4_address"),
-                         "warning: it gets another address, so the others must use its name");
     }
     read_links(c, entry_get(s->entry, "links"));
     read_links(c, entry_get(s->entry, "external_links"));
@@ -139,8 +128,9 @@ static void read_extra_host(struct compose *c, const struct entry *item, json_t 
     address += strspn(address, "[");
     line = compose_format(c, "%.*s %.*s", (int)strcspn(address, "]"), address, (int)length, text);
     if (strcmp(address, "host-gateway") == 0)
-        compose_note(c, item, "%.*s has no address, because the app may run on any Pi", (int)length,
-                     text);
+        (void)without_ask(c, item, "host-gateway",
+                          "host-gateway has no address, because the app may run on any Pi",
+                          "that name leads nowhere, so it must name a Pi or an app");
     else if (format_hosts_entry.check(line))
         (void)json_array_append_new(compose_array(container, "hosts"), json_string(line));
     else

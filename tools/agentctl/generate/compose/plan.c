@@ -229,12 +229,19 @@ json_t *compose_list_protections(const struct compose_input *input)
 
     if (c == NULL)
         return NULL;
+    keys_check_top(c);
+    for_each_service(c, keys_check_service);
     for_each_service(c, networks_read);
+    for_each_service(c, grants_read);
+    for_each_service(c, order_read);
     for_each_service(c, sandbox_read);
     for_each_service(c, source_read_build);
     for_each_service(c, process_read);
     for_each_service(c, mounts_read);
     for_each_service(c, devices_read);
+    if (c->service_count > 0)
+        name_workloads(c);
+    for_each_service(c, order_write);
     asked = c->lacks_memory ? NULL : json_incref(c->asked);
     compose_end(c);
     free(c);

@@ -99,14 +99,11 @@ static const char *read_part(struct compose *c, const struct entry *item, const 
 
 static void read_long_port(struct compose *c, const struct entry *item)
 {
-    static const char *const keys[] = {"target", "published", "host_ip", "protocol", NULL};
-    static const char *const idle[] = {"mode", "name", "app_protocol", NULL};
     const char *address = read_part(c, item, "host_ip", ""),
                *outer = read_part(c, item, "published", "");
     const char *inner = read_part(c, item, "target", ""),
                *protocol = read_part(c, item, "protocol", "tcp");
 
-    keys_check_map(c, item, keys, idle);
     if (address != NULL && outer != NULL && inner != NULL && protocol != NULL)
         read_short_port(c, item, compose_format(c, "%s:%s:%s/%s", address, outer, inner, protocol));
 }

@@ -186,42 +186,18 @@ static void read_limits(struct compose *c, const struct entry *service, const st
         set_limit(c, "openFiles", json_integer((json_int_t)open_files));
 }
 
-static void read_deploy(struct compose *c, const struct entry *service)
-{
-    static const char *const keys[] = {"resources", "replicas", NULL};
-    static const char *const idle[] = {
-        "mode",           "labels",        "placement",       "endpoint_mode",
-        "restart_policy", "update_config", "rollback_config", NULL};
-    static const char *const resource_keys[] = {"limits", NULL};
-    static const char *const reserved[] = {"reservations", NULL};
-    static const char *const limit_keys[] = {"memory", "cpus", "pids", NULL};
-    const struct entry *deploy = entry_get(service, "deploy");
-    const struct entry *resources = entry_get(deploy, "resources");
-    const struct entry *replicas =
-        either(entry_get(deploy, "replicas"), entry_get(service, "scale"));
-    const struct entry *devices = entry_get(entry_get(resources, "reservations"), "devices");
-
-    keys_check_map(c, deploy, keys, idle);
-    keys_check_map(c, resources, resource_keys, reserved);
-    keys_check_map(c, entry_get(resources, "limits"), limit_keys, NULL);
-    if (devices != NULL)
-        compose_refuse(c, devices, "a container sees no graphics card");
-    if (read_number(c, replicas, DESIRED_REPLICAS_MAX) > 1)
-        compose_note(c, replicas, "each service runs once, on the Pi that has the app's data");
-    read_limits(c, service, entry_get(resources, "limits"));
-}
-
 void process_read(struct compose *c)
 {
     const struct entry *service = c->current->entry;
     const struct entry *user = entry_get(service, "user"),
                        *folder = entry_get(service, "working_dir");
+    const struct entry *resources = entry_get(entry_get(service, "deploy"), "resources");
 
     read_command(c, service);
     take_text(c, user, entry_clear_text(c, user), "imageUser", &format_image_user);
     take_text(c, folder, entry_clear_text(c, folder), "workingDir", &format_absolute_path);
     read_stop(c, service);
-    read_deploy(c, service);
+    read_limits(c, service, entry_get(resources, "limits"));
 }
 
 /* ---- health ---- */
@@ -238,14 +214,11 @@ static json_t *read_test(struct compose *c, const struct entry *test)
 /* The image's check, with what the file says instead. */
 static json_t *read_check(struct compose *c, const struct entry *entry)
 {
-    static const char *const keys[] = {"test", "interval", "timeout", "retries", "disable", NULL};
-    static const char *const idle[] = {"start_period", "start_interval", NULL};
     json_t *own = json_object_get(c->current->config, "Healthcheck");
     json_t *check = json_is_object(own) ? json_copy(own) : json_object();
     double retries = read_number(c, entry_get(entry, "retries"), INT32_MAX);
     int64_t nanoseconds;
 
-    keys_check_map(c, entry, keys, idle);
     if (entry_get(entry, "test") != NULL)
         (void)json_object_set_new(check, "Test", read_test(c, entry_get(entry, "test")));
     if (read_duration(c, entry_get(entry, "interval"), &nanoseconds))

@@ -6,15 +6,16 @@
 #include "agent/desired/reference.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
-/* Returns whether the deployed service has asked for it too. */
-static bool record(struct compose *c, const char *name)
+bool protections_were_asked(struct compose *c, const char *name)
 {
-    const char *key = compose_format(c, "%s %s", c->current->name, name);
+    const char *key = compose_format(c, "%s %s", c->current != NULL ? c->current->name : "", name);
     const json_t *before = c->input->asked_before;
+    const char *previous = c->input->previous != NULL ? c->input->previous : "";
+    bool is_deployed = c->current != NULL ? compare_find_deployed(c, c->current) != NULL
+                                          : way_of_manifest(previous) == WAY_BY_COMPOSE;
 
     c->lacks_memory |= json_object_set_new_nocheck(c->asked, key, json_true()) != 0;
-    return compare_find_deployed(c, c->current) != NULL &&
-           (before == NULL || json_object_get(before, key) != NULL);
+    return is_deployed && (before == NULL || json_object_get(before, key) != NULL);
 }
 
 static void warn(struct compose *c, const struct entry *entry, const char *sentence)
@@ -31,7 +32,7 @@ bool protections_take(struct compose *c, const struct entry *entry, const char *
                       bool is_deployed)
 {
     const char *sentence = compose_format(c, "it runs without %s until the app's next push", name);
-    bool is_open = record(c, name) && !is_deployed;
+    bool is_open = protections_were_asked(c, name) && !is_deployed;
     bool waits = c->input->occasion == COMPOSE_ROLLBACK
                      ? !allowance_is_recorded(c->input->release)
                      : c->input->occasion == COMPOSE_COMMAND && is_open;
@@ -46,7 +47,7 @@ bool protections_take(struct compose *c, const struct entry *entry, const char *
 void protections_refuse(struct compose *c, const struct entry *entry, const char *name,
                         const char *loss)
 {
-    bool was_accepted = record(c, name) || c->input->occasion == COMPOSE_ROLLBACK;
+    bool was_accepted = protections_were_asked(c, name) || c->input->occasion == COMPOSE_ROLLBACK;
     const char *sentence = compose_format(
         c, "Covey cannot give it %s, so %s. If you accept this, remove it from the file", name,
         loss);
@@ -60,6 +61,17 @@ void protections_refuse(struct compose *c, const struct entry *entry, const char
     }
     compose_note_opening(c, entry, "%s", sentence);
     warn(c, entry, sentence);
+}
+
+bool protections_may_add(struct compose *c, const struct entry *entry, bool is_deployed)
+{
+    if (c->input->has_0_7) {
+        compose_note(c, entry, "warning: this has no effect until a push to Pis with Covey 0.8");
+        return false;
+    }
+    if (c->input->occasion == COMPOSE_ROLLBACK)
+        return allowance_is_recorded(c->input->release);
+    return protections_are_due(c) || is_deployed || compare_find_deployed(c, c->current) == NULL;
 }
 
 const char *protections_read_text(struct compose *c, const struct entry *entry)

@@ -50,23 +50,23 @@ static unsigned find_given(const char *name)
 
 static unsigned read_added(struct compose *c, const struct entry *item)
 {
-    /* Programs that ask for these usually run without them. */
-    static const char *const optional[] = {"AUDIT_WRITE", "DAC_READ_SEARCH", "IPC_LOCK",
-                                           "MKNOD",       "SYS_NICE",        "SYS_TIME",
-                                           "SYS_PTRACE",  "SYS_RESOURCE",    NULL};
     const char *name = sandbox_name_capability(c, entry_clear_text(c, item));
+    bool is_all = text_equals(name, "ALL");
 
     if (name == NULL || strcmp(name, "NET_ADMIN") == 0 || strcmp(name, "NET_RAW") == 0)
         return 0; /* grants.c reads those two */
-    /* The kernel loads the modules for a tunnel itself. */
-    if (text_list_has(optional, name) ||
-        (strcmp(name, "SYS_MODULE") == 0 && grants_find_vpn(c, c->current) != NULL)) {
-        compose_note(c, item, "it runs without the capability %s", name);
-    } else if (find_given(name) == 0) {
-        compose_refuse(c, item, "it cannot have the capability %s: " COMPOSE_NO_PRIVILEGES, name);
-        skip_offer(c, false);
-    }
-    return find_given(name);
+    if (find_given(name) != 0)
+        return find_given(name);
+    if (strcmp(name, "SYS_MODULE") == 0 && grants_find_vpn(c, c->current) != NULL)
+        compose_pass_over(c, "SYS_MODULE (the kernel loads a tunnel's modules itself)");
+    else if (!is_all && !schema_accepts(&format_capability, name))
+        compose_refuse(c, item, "there is no capability %s", name);
+    else if (!without_ask(c, item, name,
+                          compose_format(
+                              c, "it cannot have the capability %s: " COMPOSE_NO_PRIVILEGES, name),
+                          without_describe_capability(name)))
+        skip_offer(c, true);
+    return is_all ? ~0U : 0;
 }
 
 static unsigned read_dropped(struct compose *c, const struct entry *item)
@@ -160,23 +160,22 @@ static const char *read_option(struct compose *c, const struct entry *item)
 
 static void check_security_option(struct compose *c, const struct entry *item)
 {
-    /* These ask for Docker's default, or for less. */
-    static const char *const idle[] = {"seccomp=unconfined",
-                                       "seccomp=builtin",
-                                       "apparmor=unconfined",
-                                       "apparmor=docker-default",
-                                       "label=disable",
-                                       "label=type:spc_t",
-                                       "label=type:container_runtime_t",
-                                       "systempaths=unconfined",
-                                       "writable-cgroups=true",
-                                       "writable-cgroups=false",
-                                       NULL};
+    /* These ask for Docker's default, or switch off what no container has here. */
+    static const char *const idle[] = {
+        "seccomp=builtin",        "apparmor=unconfined",    "apparmor=docker-default",
+        "label=disable",          "label=type:spc_t",       "label=type:container_runtime_t",
+        "systempaths=unconfined", "writable-cgroups=false", NULL};
+    static const char *const looser[] = {"seccomp=unconfined", "writable-cgroups=true",
+                                         "no-new-privileges=false", NULL};
     const char *option = read_option(c, item);
 
-    if (text_starts_with(option, "no-new-privileges=")) /* no container gains any */
+    if (text_list_has(looser, option))
+        (void)without_ask(c, item, "security_opt",
+                          "a file cannot loosen the sandbox of a container",
+                          "the sandbox of every container holds, and what that forbids fails");
+    else if (text_starts_with(option, "no-new-privileges=")) /* no container gains any */
         return;
-    if (text_list_has(idle, option))
+    else if (text_list_has(idle, option))
         compose_pass_over(c, compose_format(c, "security_opt %s", option));
     else
         protections_refuse(c, item,

@@ -86,10 +86,6 @@ static const char *find_dockerfile(struct compose *c, const struct entry *entry,
 
 void source_read_build(struct compose *c)
 {
-    static const char *const keys[] = {"context", "dockerfile", "target", "args", NULL};
-    static const char *const idle[] = {
-        "cache_from", "cache_to", "labels",  "tags",       "platforms", "pull",      "no_cache",
-        "network",    "shm_size", "ulimits", "provenance", "sbom",      "isolation", NULL};
     const struct entry *entry = entry_get(c->current->entry, "build");
     const struct entry *image = entry_get(c->current->entry, "image");
     const struct entry *named = entry_get(entry, "context");
@@ -97,7 +93,6 @@ void source_read_build(struct compose *c)
 
     if (entry == NULL || written == NULL)
         return;
-    keys_check_map(c, entry, keys, idle);
     context = path_resolve(c, (named != NULL ? named : entry)->folder, written);
     dockerfile = context != NULL ? find_dockerfile(c, entry, context) : NULL;
     if (dockerfile != NULL && path_below(dockerfile, context) != NULL) {
@@ -109,7 +104,7 @@ void source_read_build(struct compose *c)
         compose_refuse(c, entry, "%.100s must be inside the build's context", dockerfile);
     } else if (image != NULL) {
         compose_note(c, entry, "the push has no such Dockerfile, so its image is pulled");
-    } else if (entry_get(entry, "dockerfile_inline") == NULL) {
+    } else if (entry_get(entry, "dockerfile_inline") == NULL) { /* keys.c refuses that */
         compose_refuse(c, entry, "the push has no Dockerfile in %.100s", written);
     }
 }
@@ -129,10 +124,19 @@ static bool describe(struct compose *c, const struct entry *entry, const char *i
     return false;
 }
 
+static bool has_tag(const struct service *s, const char *image)
+{
+    const struct entry *tag = entry_first(entry_get(entry_get(s->entry, "build"), "tags"));
+
+    while (tag != NULL && !text_equals(tag->text, image))
+        tag = tag->next;
+    return text_equals(s->tag, image) || (tag != NULL && s->context != NULL);
+}
+
 static const struct service *find_builder(const struct compose *c, const char *image)
 {
     for (const struct service *s = c->services; s < c->services + c->service_count; s++)
-        if (text_equals(s->tag, image))
+        if (has_tag(s, image))
             return s;
     return NULL;
 }

@@ -117,6 +117,7 @@ static int refuse(struct compose *c, struct err *err)
     text_put(notes, "%s", c->faults.size > 0 ? c->faults.data : "");
     if (c->fault_count > COMPOSE_FAULTS_MAX)
         text_put(notes, "and %zu more\n", c->fault_count - COMPOSE_FAULTS_MAX);
+    without_put_offer(c, notes);
     skip_put_offer(c, notes);
     return err_set(err, ERR_INVALID, "%.200s cannot run as it is: see the lines above",
                    c->file[0] != '\0' ? c->file : "the app");
