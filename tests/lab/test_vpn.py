@@ -82,7 +82,8 @@ OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200 &&
 def wireguard() -> Image:
     layer = Layer().file("/init", INIT).file("/usr/bin/resolvconf", RESOLVCONF)
     layer.link("/bin/bash", "/usr/bin/bash")
-    for name in "wg", "wg-quick", "wireguard-go", "bash", "ip", "nft", "dnsmasq", "curl", "dig":
+    for name in ("wg", "wg-quick", "wireguard-go", "bash", "ip", "nft", "iptables-nft", "dnsmasq",
+                 "curl", "dig"):
         layer.program(name)
     return Image([images.base(), layer], {"Entrypoint": ["/init"]})
 
@@ -235,6 +236,16 @@ class Vpn(NetworkTest):
         self.assertEqual(self.count_leaks(), before)
         if not self.name_server.startswith("127."):  # the VPN itself must find its server
             self.assertEqual(self.sh("media", "dig +short far.example"), INTERNET)
+
+        self.sh("media", "iptables-nft -F && iptables-nft -t nat -F && nft flush ruleset")
+        self.assertIn("table ip covey_tunnel", self.sh("media", "nft list ruleset"))
+        self.assertEqual(self.download(), [])
+        self.assertEqual(self.count_leaks(), before)
+        self.assertEqual(self.get("media"), "1")
+        self.shell("restart", "media-downloader")  # it joins the flushed network
+        self.assertEqual(self.download(), [])
+        self.assertEqual(self.count_leaks(), before)
+        self.assertRegex(self.sh("media-downloader", "dig +short @127.0.0.11 index"), r"^172\.")
 
         self.shell("restart", "media")
         self.await_tunnel()

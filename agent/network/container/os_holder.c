@@ -34,6 +34,8 @@ struct holder {
     char peers[ADDR_TEXT + sizeof CONTAINER_PEER_NAMES];
 };
 
+_Static_assert(NAMESPACE_PARTS + 1 <= SHIM_LISTEN_MAX, "one message has them and the listener");
+
 static size_t count_parts(const struct holder_order *order)
 {
     return order->namespace.is_managed ? NAMESPACE_PARTS : NAMESPACE_CONFINED_DNS_UDP;
@@ -103,7 +105,7 @@ static int join_or_create(const struct holder_order *order, struct holder *holde
     int rc = join(holder, err);
 
     if (rc == ERR_NONE && order->entry != HOLDER_RENEWS && holder->part_count == count_parts(order))
-        return os_namespace_update(&order->namespace, holder->parts[NAMESPACE_ITSELF], err);
+        return os_namespace_update(&order->namespace, holder->parts, err);
     if (rc != ERR_NONE && rc != ERR_NOTFOUND)
         return rc;
     if (rc == ERR_NONE) {
@@ -171,6 +173,16 @@ static void share(const struct holder *holder)
     close(other);
 }
 
+/* The shim keeps the guards too, so that they outlast the container's processes. */
+static bool answer_shim(const struct holder *holder)
+{
+    const int fds[] = {holder->parts[NAMESPACE_ITSELF], holder->parts[NAMESPACE_GUARD],
+                       holder->parts[NAMESPACE_TUNNEL_GUARD]};
+
+    return shim_message_send(STDIN_FILENO, "", 1, fds,
+                             holder->part_count > NAMESPACE_TUNNEL_GUARD ? 3 : 2);
+}
+
 static void serve(const struct holder_order *order, const struct holder *holder)
 {
     enum { SHIM, HOLDERS, DATAGRAMS, CONNECTIONS, SOURCES };
@@ -220,7 +232,7 @@ int os_holder_run(const struct holder_order *order)
         (void)shim_message_send(STDIN_FILENO, err.text, strlen(err.text), NULL, 0);
         return rc;
     }
-    if (!shim_message_send(STDIN_FILENO, "", 1, holder.parts, NAMESPACE_GUARD + 1))
+    if (!answer_shim(&holder))
         return ERR_IO;
     serve(order, &holder);
     return ERR_NONE;

@@ -28,6 +28,9 @@
 #define INSIDE CONTAINER_INTERFACE
 #define GATEWAY_MAC "02:63:6f:76:65:79"
 #define TABLE "ip covey"
+#define DNS_PORT 53
+#define STABLE_ADDRESS_FIRST UINT32_C(0x7f800000) /* STABLE_ADDRESS_NETWORK, as numbers */
+#define STABLE_ADDRESS_MASK UINT32_C(0xff800000)
 
 struct building {
     const struct namespace_order *order;
@@ -85,6 +88,26 @@ static void remove_old_pair(const struct building *b)
         (void)child_call(argv, "", PROGRAM_MS, &ignored);
 }
 
+static int find_interface(const char *name, uint32_t *index, struct err *err)
+{
+    *index = if_nametoindex(name);
+    return *index != 0 ? ERR_NONE : err_errno(err, ERR_NOTFOUND, errno, "find %s", name);
+}
+
+/* Without the policy's rules, no packet has its mark. */
+static int guard_pair(const struct building *b, uint32_t link, struct err *err)
+{
+    const struct os_guard_match unjudged = {OS_GUARD_MARK, 0, .mask = CONTAINER_JUDGED_MARK};
+    const struct os_guard_rule rules[] = {
+        {NF_INET_PRE_ROUTING, NF_DROP, {{OS_GUARD_INPUT, .value = link}, unjudged}},
+        {NF_INET_POST_ROUTING, NF_DROP, {{OS_GUARD_OUTPUT, .value = link}, unjudged}}};
+    char name[sizeof "covey_guard_4294967295"];
+
+    snprintf(name, sizeof name, "covey_guard_%" PRIu32, link);
+    return os_guard_open(name, NFPROTO_INET, rules, sizeof rules / sizeof rules[0],
+                         &b->parts[NAMESPACE_GUARD], err);
+}
+
 /* Nothing passes while the other end is down. Avahi ignores an interface without multicast, and
  * udev would replace a random MAC address, perhaps after the container has learnt it.
  *
@@ -95,6 +118,7 @@ static int make_pair(const struct building *b, struct err *err)
 {
     bool is_managed = b->order->is_managed;
     struct text script = {0};
+    uint32_t link = 0;
     int rc;
 
     remove_old_pair(b);
@@ -111,8 +135,9 @@ static int make_pair(const struct building *b, struct err *err)
     rc = run_ip(&script, err);
     switch_ipv6_off(b->link);
     if (rc == ERR_NONE)
-        rc = os_guard_open(if_nametoindex(b->link), CONTAINER_JUDGED_MARK,
-                           &b->parts[NAMESPACE_GUARD], err);
+        rc = find_interface(b->link, &link, err);
+    if (rc == ERR_NONE)
+        rc = guard_pair(b, link, err);
     if (rc == ERR_NONE)
         rc = os_sysctl_set(b->link, "forwarding", 1, err);
     if (rc == ERR_NONE) /* as in os_transit_open */
@@ -176,51 +201,75 @@ static int add_routes(const struct building *b, struct err *err)
     return run_ip(&script, err);
 }
 
-/* The container may want port 53 for itself. So the socket gets any port, and a rule in @chain
- * leads there. */
-static int open_dns_socket(int type, const char *chain, int *fd, struct text *rules,
-                           struct err *err)
+/* A confined container may use eth0 only for answers, its app's containers and its links. What a
+ * tunnel has wrapped lacks the mark. Its questions go to a name server that is confined too. */
+static int guard_tunnel(const struct building *b, uint32_t inside, struct err *err)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {inet_addr(CONTAINER_NAME_SERVER)}};
-    socklen_t size = sizeof at;
+    const uint32_t address = b->order->address;
+    const struct os_guard_rule rules[] = {
+        {NF_INET_POST_ROUTING, NF_ACCEPT, {{OS_GUARD_OUTPUT, inside, .differs = true}}},
+        {NF_INET_POST_ROUTING, NF_ACCEPT, {{OS_GUARD_IS_REPLY, .value = true}}},
+        {NF_INET_POST_ROUTING,
+         NF_ACCEPT,
+         {{OS_GUARD_DESTINATION, address & CONTAINER_SUBNET_MASK, .mask = CONTAINER_SUBNET_MASK},
+          {OS_GUARD_DESTINATION, container_find_gateway(address), .differs = true}}},
+        {NF_INET_POST_ROUTING,
+         NF_ACCEPT,
+         {{OS_GUARD_DESTINATION, STABLE_ADDRESS_FIRST, .mask = STABLE_ADDRESS_MASK}}},
+        {NF_INET_POST_ROUTING, NF_DROP, {{OS_GUARD_MARK, .value = CONTAINER_CONFINED_MARK}}},
+        {NF_INET_POST_ROUTING,
+         NF_DROP,
+         {{OS_GUARD_MARK, .value = 0},
+          {OS_GUARD_GROUP, .value = NAMESPACE_CONFINED_GROUP},
+          {OS_GUARD_PORT, .value = DNS_PORT}}}};
 
-    *fd = socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (*fd < 0 || bind(*fd, (struct sockaddr *)&at, size) != 0 ||
-        (type == SOCK_STREAM && listen(*fd, SOMAXCONN) != 0) ||
-        getsockname(*fd, (struct sockaddr *)&at, &size) != 0)
-        return err_errno(err, ERR_IO, errno, "open a socket for the name server");
-    text_put(rules,
-             "add rule " TABLE " %s ip daddr " CONTAINER_NAME_SERVER
-             " %s dport 53 dnat to " CONTAINER_NAME_SERVER ":%u\n",
-             chain, type == SOCK_STREAM ? "tcp" : "udp", (unsigned)ntohs(at.sin_port));
+    return os_guard_open("covey_tunnel", NFPROTO_IPV4, rules, sizeof rules / sizeof rules[0],
+                         &b->parts[NAMESPACE_TUNNEL_GUARD], err);
+}
+
+/* The container may want port 53 for itself. So each socket gets any port, and a rule leads there.
+ */
+static int open_dns_sockets(int fds[2], struct err *err)
+{
+    const struct sockaddr_in at = {.sin_family = AF_INET,
+                                   .sin_addr = {inet_addr(CONTAINER_NAME_SERVER)}};
+
+    for (int is_tcp = 0; is_tcp <= 1; is_tcp++) {
+        int type = is_tcp ? SOCK_STREAM : SOCK_DGRAM;
+        int fd = fds[is_tcp] = socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+        if (fd < 0 || bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 ||
+            (is_tcp && listen(fd, SOMAXCONN) != 0))
+            return err_errno(err, ERR_IO, errno, "open a socket for the name server");
+    }
     return ERR_NONE;
 }
 
-static int open_dns_sockets(const char *chain, int fds[2], struct text *rules, struct err *err)
+static int confine(const struct building *b, struct err *err)
 {
-    int rc = open_dns_socket(SOCK_DGRAM, chain, &fds[0], rules, err);
+    uint32_t inside;
+    int rc = find_interface(INSIDE, &inside, err);
 
-    return rc == ERR_NONE ? open_dns_socket(SOCK_STREAM, chain, &fds[1], rules, err) : rc;
+    if (rc == ERR_NONE)
+        rc = guard_tunnel(b, inside, err);
+    return rc == ERR_NONE ? open_dns_sockets(&b->parts[NAMESPACE_CONFINED_DNS_UDP], err) : rc;
 }
 
-/* A confined container may use eth0 only for answers, its app's containers and its links. What a
- * tunnel has wrapped lacks the mark. Its questions go to a name server that is confined too. */
-static int confine(const struct building *b, struct text *rules, struct err *err)
+static int put_dns_rules(const int fds[2], bool is_confined, struct text *rules, struct err *err)
 {
-    text_put(rules,
-             "add chain " TABLE " confined_names\n"
-             "add chain " TABLE " confined\n"
-             "add chain " TABLE " tunnel { type filter hook postrouting priority 0; }\n"
-             "add rule " TABLE " out meta mark %#" PRIx32 " jump confined_names\n"
-             "add rule " TABLE " tunnel oifname != " INSIDE " accept\n"
-             "add rule " TABLE " tunnel meta mark %#" PRIx32 " goto confined\n"
-             "add rule " TABLE " tunnel meta mark 0 meta skgid %d th dport 53 goto confined\n"
-             "add rule " TABLE " confined ct direction reply accept\n"
-             "add rule " TABLE " confined ip daddr %s drop\n"
-             "add rule " TABLE " confined ip daddr != { %s/24, " STABLE_ADDRESS_NETWORK " } drop\n",
-             CONTAINER_CONFINED_MARK, CONTAINER_CONFINED_MARK, NAMESPACE_CONFINED_GROUP, b->gateway,
-             b->address);
-    return open_dns_sockets("confined_names", &b->parts[NAMESPACE_CONFINED_DNS_UDP], rules, err);
+    for (int is_tcp = 0; is_tcp <= 1; is_tcp++) {
+        struct sockaddr_in at = {0};
+        socklen_t size = sizeof at;
+
+        if (getsockname(fds[is_tcp], (struct sockaddr *)&at, &size) != 0)
+            return err_errno(err, ERR_IO, errno, "find the port of the name server");
+        text_put(rules, "add rule " TABLE " out ip daddr " CONTAINER_NAME_SERVER);
+        if (is_confined)
+            text_put(rules, " meta mark %#" PRIx32, CONTAINER_CONFINED_MARK);
+        text_put(rules, " %s dport %d dnat to " CONTAINER_NAME_SERVER ":%u\n",
+                 is_tcp ? "tcp" : "udp", DNS_PORT, (unsigned)ntohs(at.sin_port));
+    }
+    return ERR_NONE;
 }
 
 static void put_links(const struct namespace_order *order, struct text *rules)
@@ -238,10 +287,12 @@ static void put_links(const struct namespace_order *order, struct text *rules)
                  line + strcspn(line, " "));
 }
 
-static int add_rules(const struct building *b, struct err *err)
+/* The table may exist, or a container with NET_ADMIN may have removed it. */
+static int write_rules(const struct namespace_order *order, const int *parts, struct err *err)
 {
+    char gateway[ADDR_TEXT];
     struct text rules = {0};
-    int rc;
+    int rc = ERR_NONE;
 
     text_put(&rules,
              "add table " TABLE "\n"
@@ -249,14 +300,17 @@ static int add_rules(const struct building *b, struct err *err)
              "add chain " TABLE " out { type nat hook output priority -110; }\n"
              "add chain " TABLE " leave { type nat hook postrouting priority 90; }\n"
              "add chain " TABLE " localhost\n"
+             "flush chain " TABLE " out\n"
+             "flush chain " TABLE " leave\n"
              "add rule " TABLE " leave ct status dnat oifname " INSIDE " masquerade\n"
              "add rule " TABLE " out ip daddr 127.0.0.1 meta l4proto . th dport @links dnat to %s\n"
              "add rule " TABLE " out ip daddr 127.0.0.1 goto localhost\n",
-             b->gateway);
-    put_links(b->order, &rules);
-    rc = b->order->is_managed ? confine(b, &rules, err) : ERR_NONE;
+             container_format_address(container_find_gateway(order->address), gateway));
+    put_links(order, &rules);
+    if (order->is_managed)
+        rc = put_dns_rules(&parts[NAMESPACE_CONFINED_DNS_UDP], true, &rules, err);
     if (rc == ERR_NONE)
-        rc = open_dns_sockets("out", &b->parts[NAMESPACE_DNS_UDP], &rules, err);
+        rc = put_dns_rules(&parts[NAMESPACE_DNS_UDP], false, &rules, err);
     if (rc == ERR_NONE)
         rc = run_nft(&rules, err);
     text_free(&rules);
@@ -317,7 +371,11 @@ static int build(const struct building *b, struct err *err)
     if (rc == ERR_NONE)
         rc = add_routes(b, err);
     if (rc == ERR_NONE)
-        rc = add_rules(b, err);
+        rc = open_dns_sockets(&b->parts[NAMESPACE_DNS_UDP], err);
+    if (rc == ERR_NONE && b->order->is_managed)
+        rc = confine(b, err);
+    if (rc == ERR_NONE)
+        rc = write_rules(b->order, b->parts, err);
     if (rc == ERR_NONE)
         rc = set_sysctls(b->order->sysctls, err);
     return rc == ERR_NONE ? enter(b->outside, err) : rc;
@@ -344,22 +402,20 @@ int os_namespace_create(const struct namespace_order *order, int parts[NAMESPACE
     return rc;
 }
 
-int os_namespace_update(const struct namespace_order *order, int namespace, struct err *err)
+int os_namespace_update(const struct namespace_order *order, const int parts[NAMESPACE_PARTS],
+                        struct err *err)
 {
     int outside = open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC), rc;
-    struct text rules = {0};
 
     if (outside < 0)
         return err_errno(err, ERR_IO, errno, "open " OWN_NAMESPACE);
-    rc = enter(namespace, err);
-    put_links(order, &rules);
-    if (rc == ERR_NONE && (rules.size > 0 || rules.failed))
-        rc = run_nft(&rules, err);
+    rc = enter(parts[NAMESPACE_ITSELF], err);
+    if (rc == ERR_NONE)
+        rc = write_rules(order, parts, err);
     if (rc == ERR_NONE)
         rc = set_sysctls(order->sysctls, err);
     if (rc == ERR_NONE)
         rc = enter(outside, err);
-    text_free(&rules);
     close(outside);
     return rc;
 }

@@ -15,8 +15,9 @@ enum namespace_part {
     NAMESPACE_GUARD, /* agent/network/net/os_guard.h */
     NAMESPACE_DNS_UDP,
     NAMESPACE_DNS_TCP,
-    NAMESPACE_CONFINED_DNS_UDP, /* only a managed network has these two */
+    NAMESPACE_CONFINED_DNS_UDP, /* only a managed network has these three */
     NAMESPACE_CONFINED_DNS_TCP,
+    NAMESPACE_TUNNEL_GUARD,
     NAMESPACE_PARTS
 };
 
@@ -44,7 +45,8 @@ struct namespace_order {
 int os_namespace_create(const struct namespace_order *order, int parts[NAMESPACE_PARTS],
                         struct err *err);
 
-/* Applies the links and sysctls of a further process to the existing @namespace. */
-int os_namespace_update(const struct namespace_order *order, int namespace, struct err *err);
+/* Applies the links and sysctls of a further process to the network that has @parts. */
+int os_namespace_update(const struct namespace_order *order, const int parts[NAMESPACE_PARTS],
+                        struct err *err);
 
 #endif
