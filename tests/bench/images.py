@@ -216,6 +216,7 @@ class Bench(ImageTest):
         return False
 
     def measure_power_cut(self, report: Report) -> None:
+        """On a fresh cluster, because a load that saturates the Pis makes their leases longer."""
         self.image("add", "dns", self.registry.push("dnsmasq:1", images.dnsmasq()), "--replicas",
                    "2",
                    "--publish", "53/udp")
@@ -231,8 +232,11 @@ class Bench(ImageTest):
             self.flock.power_on(holder)
         report.add("after a power cut, a DNS server with two replicas answers again, longest",
                    max(outages), "s", goal=1, samples=outages)
+        self.flock.settle()
+        self.shell("stop", "dns")
 
     def measure(self, report: Report) -> None:
+        self.measure_power_cut(report)
         self.podman_host = self.enterClassContext(subprocess.Popen(
             ["nsenter", f"--net=/run/netns/{self.flock.prefix}-client", "unshare", "--mount", "sh",
              "-c", PODMAN_MOUNTS], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
@@ -248,7 +252,6 @@ class Bench(ImageTest):
             self.measure_memory(report)
         finally:
             self.podman("rm", "--force", "--time=0", "--all")
-        self.measure_power_cut(report)
 
 
 def main() -> int:
