@@ -63,6 +63,8 @@ covey_machine_test(package.cards_from_source tests/systemd/cards-from-source)
 covey_machine_test(package.first_boot tests/systemd/first-boot)
 covey_machine_test(package.compile ${SYSTEM_PYTHON} -B tests/systemd/test_install.py --compile 13)
 covey_machine_test(package.isolation tests/systemd/isolation ${CMAKE_BINARY_DIR})
+covey_machine_test(package.networks tests/systemd/isolation ${CMAKE_BINARY_DIR}
+                   container_network favourites vpn host_network home_assistant)
 
 add_test(NAME lab.download
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/provisioning/test_download.py ${CMAKE_BINARY_DIR})
