@@ -252,6 +252,11 @@ check_failures() {
             "the verdict on a whole commit is only published: read the revisions of the apps"
 }
 
+check_decoding() {
+    sources | { grep -E '^(agent|tools)/' || true; } |
+        refuse 'utf16_|UTF16_' "text is decoded in one place: call unicode_decode or unicode_make_plain"
+}
+
 check_decisions() {
     sources | { grep -E "^($DECIDERS)\.c$" || true; } |
         refuse '(^|[^A-Za-z0-9_.>])(f?printf|f?puts|fail|fail_with|usage|confirm|(print|client|os)_[a-z_]+|option_(given|value))\(' \
@@ -284,7 +289,7 @@ check_tree() {
     local breaches
     cd "$1"
     breaches=$(check_sources && check_time_t && check_sleeps && check_failures && check_decisions &&
-        check_lengths)
+        check_decoding && check_lengths)
     if [[ -n $breaches ]]; then
         echo "$breaches"
         return 1
@@ -366,6 +371,7 @@ self_test() {
     breaks tools/agentctl/x.c '    sleep(1);'
     breaks agent/daemon/web/page_x.c '    put(node->commit.bad);'
     breaks agent/core/health/x.c '    return node->commit.health != 0;'
+    breaks agent/desired/x.c '    if (utf16_has_bom(bytes, size))'
     mapfile -t long < <(seq $((LINES_MAX + 1)))
     breaks agent/sys/os_x.c "${long[@]}"
     holds agent/core/x.c '/* time(NULL) is not called, nor' ' * rand() */' 'x = "open(";' 'node->write(1);' \

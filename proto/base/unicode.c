@@ -1,9 +1,13 @@
 #include "proto/base/unicode.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/err.h"
 #include "proto/base/text.h"
+
+#define UNMARKED_SAMPLE 8 /* bytes; one in 2^31 random files begins like UTF-16 */
 
 size_t utf8_bom_length(const char *bytes, size_t len)
 {
@@ -101,6 +105,49 @@ bool utf16_decode(const char *bytes, size_t len, bool big_endian, char *text, si
     return at == len;
 }
 
+/* Covey's files begin with Latin characters, of which UTF-16 makes every other byte a zero. */
+static bool begins_like_utf16(const char *bytes, size_t size, bool big_endian)
+{
+    for (size_t at = 0; at + 1 < size && at < UNMARKED_SAMPLE; at += 2) {
+        uint32_t unit = read_unit(bytes + at, big_endian);
+
+        if (unit == 0 || unit > UINT8_MAX)
+            return false;
+    }
+    return size > 0 && size % 2 == 0;
+}
+
+int unicode_decode(const char *bytes, size_t size, struct unicode_text *text)
+{
+    size_t mark = utf8_bom_length(bytes, size);
+    bool has_wide_mark = utf16_has_bom(bytes, size), is_valid;
+    bool big_endian = has_wide_mark ? bytes[0] == '\xfe' : begins_like_utf16(bytes, size, true);
+
+    *text = (struct unicode_text){.data = size > 0 ? bytes + mark : "",
+                                  .encoding = "UTF-8",
+                                  .has_mark = has_wide_mark || mark > 0};
+    text->is_converted = has_wide_mark || big_endian || begins_like_utf16(bytes, size, false);
+    if (!text->is_converted) {
+        text->size = size - mark;
+        return ERR_NONE;
+    }
+    text->encoding = big_endian ? "UTF-16BE" : "UTF-16LE";
+    text->memory = malloc(UTF16_DECODED(size));
+    if (text->memory == NULL)
+        return ERR_NOMEM;
+    text->data = text->memory;
+    is_valid = utf16_decode(bytes, size, big_endian, text->memory, &text->size);
+    return is_valid ? ERR_NONE : ERR_INVALID;
+}
+
+void unicode_text_free(struct unicode_text *text)
+{
+    if (text->memory != NULL)
+        explicit_bzero(text->memory, text->size);
+    free(text->memory);
+    *text = (struct unicode_text){0};
+}
+
 /* A file that was converted to CRLF twice has two CRs before each LF. */
 static bool precedes_lf(const char *text, size_t size, size_t cr)
 {
@@ -134,20 +181,13 @@ size_t newline_convert(char *text, size_t size, enum newline_lone_cr lone_cr)
 
 bool unicode_make_plain(const char *bytes, size_t size, struct text *plain)
 {
-    size_t bom = utf8_bom_length(bytes, size);
+    struct unicode_text text;
+    int rc = unicode_decode(bytes, size, &text);
+    bool is_text = rc == ERR_NONE && memchr(text.data, '\0', text.size) == NULL;
 
-    if (!text_reserve(plain, size + UTF16_DECODED(size) + 1))
-        return false;
-    plain->size = size - bom;
-    if (utf16_has_bom(bytes, size)) {
-        if (!utf16_decode(bytes, size, false, plain->data, &plain->size))
-            return false;
-    } else if (size > 0) {
-        memcpy(plain->data, bytes + bom, plain->size);
-    }
-    if (memchr(plain->data, '\0', plain->size) != NULL)
-        return false;
-    plain->size = newline_convert(plain->data, plain->size, NEWLINE_AS_FIRST);
-    plain->data[plain->size] = '\0';
-    return true;
+    plain->failed |= rc == ERR_NOMEM;
+    if (is_text && text_append(plain, text.data, text.size))
+        plain->size = newline_convert(plain->data, plain->size, NEWLINE_AS_FIRST);
+    unicode_text_free(&text);
+    return is_text && !plain->failed;
 }

@@ -28,6 +28,26 @@ char *utf8_repair(char *text);
  * direction of the text after them (U+202A to U+202E, U+2066 to U+2069); else 0. */
 uint32_t utf8_direction_control(const char *bytes, size_t len);
 
+/* The text of a file in UTF-8, without a byte order mark, and how the file was saved. */
+struct unicode_text {
+    const char *data; /* the file's own bytes if they are UTF-8, so it need not end with a zero */
+    size_t size;
+    const char *encoding; /* iconv's name for the file's */
+    bool is_converted;    /* that is not UTF-8 */
+    bool has_mark;        /* the file begins with a byte order mark */
+    char *memory;
+};
+
+/* The one way from a file's bytes to text. It reads UTF-8 and UTF-16, with or without a byte order
+ * mark, and keeps the line ends. Call unicode_text_free, after an error too. Errors: ERR_NOMEM, and
+ * ERR_INVALID for broken UTF-16; @text then has what precedes the fault. */
+int unicode_decode(const char *bytes, size_t size, struct unicode_text *text);
+
+/* Wipes the converted text, which may be a secret. */
+void unicode_text_free(struct unicode_text *text);
+
+/* The next three are for the shop's import of spreadsheets, which has further encodings. */
+
 /* Whether the @len bytes begin with a byte order mark of UTF-16. */
 bool utf16_has_bom(const char *bytes, size_t len);
 
@@ -52,8 +72,8 @@ size_t newline_convert(char *text, size_t size, enum newline_lone_cr lone_cr);
 
 struct text;
 
-/* Sets the empty @plain to the @size bytes in UTF-8, with LF and without a byte order mark. False:
- * they have a zero or are invalid UTF-16, or plain->failed is set. */
+/* Sets the empty @plain to what unicode_decode makes of the @size bytes, with LF. False: they are
+ * not text, or plain->failed is set. */
 bool unicode_make_plain(const char *bytes, size_t size, struct text *plain);
 
 #endif

@@ -286,7 +286,7 @@ class Compose(ImageTest):
         (own / "Dockerfile").write_bytes((DOCKERFILE + many_steps).encode("utf-16"))
         self.push("solo", {})
         self.assertEqual(self.get("solo"), "three")
-        (own / ".dockerignore").write_bytes("*.log\n".encode("utf-16-le"))
+        (own / ".dockerignore").write_bytes("*.log\n".encode("utf-32"))
         self.assertIn(".dockerignore cannot be read", self.push("solo", {}, succeeds=False))
         (own / ".dockerignore").write_bytes(b"*.log\n" * (1 << 18))
         self.assertIn("it is to ignore", self.push("solo", {}, succeeds=False))

@@ -15,34 +15,22 @@
 
 /* ---- the files of a commit, for agentctl diff ---- */
 
-/* agentctl edits a manifest by its lines, which must be in UTF-8 and end in LF or CRLF. */
-static bool needs_conversion(const struct desired_file *file)
-{
-    return utf16_has_bom(file->data, file->size) || newline_is_cr(file->data, file->size);
-}
-
-/* NULL: the file is not text in UTF-8 or UTF-16. */
-static json_t *file_json(const struct desired_file *file)
+/* agentctl edits a manifest by its lines, which must be in UTF-8 and end in LF or CRLF. Returns
+ * NULL if the file is not text. */
+static json_t *file_json(const struct desired_file *file, bool *is_converted)
 {
     json_t *string = NULL;
-    size_t size = file->size;
-    bool is_valid = true;
-    char *text;
+    struct text plain = {0};
+    struct unicode_text text;
 
-    if (!needs_conversion(file))
-        return memchr(file->data, '\0', size) == NULL ? json_stringn(file->data, size) : NULL;
-    text = malloc(UTF16_DECODED(size) + 1);
-    if (text == NULL)
-        return NULL;
-    if (utf16_has_bom(file->data, size))
-        is_valid = utf16_decode(file->data, file->size, false, text, &size);
-    else
-        memcpy(text, file->data, size);
-    if (newline_is_cr(text, size))
-        size = newline_convert(text, size, NEWLINE_ANY_CR);
-    if (is_valid && memchr(text, '\0', size) == NULL)
-        string = json_stringn(text, size);
-    free(text);
+    (void)unicode_decode(file->data, file->size, &text);
+    *is_converted = text.is_converted || newline_is_cr(text.data, text.size);
+    unicode_text_free(&text);
+    if (!*is_converted && memchr(file->data, '\0', file->size) == NULL)
+        string = json_stringn(file->data, file->size);
+    else if (unicode_make_plain(file->data, file->size, &plain))
+        string = json_stringn(plain.data, plain.size);
+    text_free(&plain);
     return string;
 }
 
@@ -64,11 +52,15 @@ static json_t *files_json(const char *commit, const struct desired_file *files, 
 {
     json_t *texts = json_object(), *binaries = json_object();
 
-    for (const struct desired_file *file = files; file < files + count; file++)
-        if (desired_wants(file->path) &&
-            (json_object_set_new(texts, file->path, file_json(file)) != 0 ||
-             needs_conversion(file)))
+    for (const struct desired_file *file = files; file < files + count; file++) {
+        bool is_converted;
+
+        if (!desired_wants(file->path))
+            continue;
+        if (json_object_set_new(texts, file->path, file_json(file, &is_converted)) != 0 ||
+            is_converted)
             json_object_set_new(binaries, file->path, encode_base64(file));
+    }
     return json_pack("{s:s, s:s, s:s, s:o, s:o}", "apiVersion", API_VERSION, "kind", "Files",
                      "commit", commit, "files", texts, "binaryFiles", binaries);
 }

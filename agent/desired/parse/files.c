@@ -115,13 +115,26 @@ bool files_has_line(const char *text, size_t size, const char *begin)
     return false;
 }
 
-bool files_mentions_covey(const struct desired_file *file)
+bool files_mentions(const struct desired_file *file, const char *word)
 {
-    static const char utf16[] = "c\0o\0v\0e\0y"; /* in either byte order */
+    struct unicode_text text;
+    /* The parser reports a file that cannot be decoded. */
+    bool has_word = unicode_decode(file->data, file->size, &text) != ERR_NONE ||
+                    memmem(text.data, text.size, word, strlen(word)) != NULL;
 
-    if (utf16_has_bom(file->data, file->size))
-        return memmem(file->data, file->size, utf16, sizeof utf16 - 1) != NULL;
-    return memmem(file->data, file->size, "covey", strlen("covey")) != NULL;
+    unicode_text_free(&text);
+    return has_word;
+}
+
+static bool has_manifest(const struct desired_file *file)
+{
+    struct unicode_text text;
+    bool has_it;
+
+    (void)unicode_decode(file->data, file->size, &text);
+    has_it = files_has_line(text.data, text.size, "apiVersion: " KIND_API_GROUP);
+    unicode_text_free(&text);
+    return has_it;
 }
 
 int files_note_astray(struct build *build, const struct desired_file *file)
@@ -129,11 +142,9 @@ int files_note_astray(struct build *build, const struct desired_file *file)
     static const char *const meant[] = {".yaml", ".yml", ".txt"};
     const char *name = files_base_name(file->path);
     size_t len = strlen(name);
-    size_t bom = utf8_bom_length(file->data, file->size);
     bool fault = false;
 
-    if (!files_has_line(file->data + bom, file->size - bom, "apiVersion: " KIND_API_GROUP) &&
-        !(utf16_has_bom(file->data, file->size) && files_mentions_covey(file)))
+    if (!has_manifest(file))
         return 0;
     if (desired_beside(file->path))
         return note_add(build, true, file->path, NULL, "",

@@ -31,7 +31,7 @@ const struct desired_file *files_find(const struct build *build, const char *pat
 bool files_document(const struct desired_file *file);
 /* One of its lines begins with @begin. */
 bool files_has_line(const char *text, size_t size, const char *begin);
-bool files_mentions_covey(const struct desired_file *file);
+bool files_mentions(const struct desired_file *file, const char *word);
 bool files_astray(const char *path);
 int files_note_astray(struct build *build, const struct desired_file *file);
 bool files_kustomization(const char *path);

@@ -380,6 +380,19 @@ static int check_size(struct build *build, const char *file, const struct tree_d
     return 0;
 }
 
+static int add_encoding_use(struct build *build, const struct desired_file *file, const char *path)
+{
+    struct object object = {.build = build, .file = path};
+    struct unicode_text text;
+    int rc = ERR_NONE;
+
+    (void)unicode_decode(file->data, file->size, &text);
+    if (text.is_converted)
+        rc = add_use(&object, 1, text.encoding, text.has_mark ? SCHEMA_0_2 : SCHEMA_0_8);
+    unicode_text_free(&text);
+    return rc;
+}
+
 static int read_documents(struct build *build, const struct desired_file *file, bool native_only)
 {
     struct arena trees = {0};
@@ -391,8 +404,8 @@ static int read_documents(struct build *build, const struct desired_file *file, 
 
     if (rc != 0)
         report_err(&build->report, &err);
-    else if (utf16_has_bom(file->data, file->size))
-        rc = add_use(&(struct object){.build = build, .file = path}, 1, "UTF-16", SCHEMA_0_2);
+    else
+        rc = add_encoding_use(build, file, path);
     for (; rc == 0 && document != NULL; document = document->next) {
         read_with_settings(build, path, document, &settings, native_only);
         rc = check_size(build, path, document);
@@ -468,7 +481,7 @@ static void read_file(struct build *build, const struct files *files,
             add_folder(build, files, file->path);
         return;
     }
-    if (foreign && !files_mentions_covey(file))
+    if (foreign && !files_mentions(file, "covey"))
         return;
     read_documents(build, file, foreign);
 }

@@ -7,7 +7,6 @@
 #include "agent/desired/parse/files.h"
 #include "agent/desired/roots.h"
 #include "proto/base/array.h"
-#include "proto/base/unicode.h"
 
 static bool is_within(const char *path, const char *folder)
 {
@@ -202,9 +201,7 @@ static int scan_document(struct sources *sources, const char *file, const struct
 /* Spares most manifests a second parse. */
 static bool mentions_build(const struct desired_file *file)
 {
-    return utf16_has_bom(file->data, file->size) ||
-           memmem(file->data, file->size, "build", strlen("build")) != NULL ||
-           memmem(file->data, file->size, "container", strlen("container")) != NULL;
+    return files_mentions(file, "build") || files_mentions(file, "container");
 }
 
 int sources_scan(struct sources *sources, const struct desired_file *file, struct err *err)
@@ -215,7 +212,7 @@ int sources_scan(struct sources *sources, const struct desired_file *file, struc
     int rc;
 
     if (!sources_may_name(sources, file->path) || file->size > DESIRED_FILE_MAX ||
-        !files_mentions_covey(file) || !mentions_build(file) || !files_document(file))
+        !files_mentions(file, "covey") || !mentions_build(file) || !files_document(file))
         return ERR_NONE;
     rc = tree_parse(&trees, file->path, file->data, file->size, &document, &why);
     if (rc == ERR_NOMEM) {

@@ -92,13 +92,17 @@ static int check_source(const struct entry *entry, const struct desired_file *fi
     const struct object *object = entry->object;
     const char *source = file->path + strlen("apps//files/") + strlen(object->app);
     bool is_named = strcmp(source, entry->written->source) == 0; /* and not just in a folder */
+    struct unicode_text text;
+    int rc = 0;
 
     if (content->bytes == NULL)
         return line_ends_check(object, entry->path, source, content);
-    if (!utf16_has_bom(file->data, file->size))
-        return 0;
-    return note_add(object->build, is_named, object->file, object->root, entry->path,
-                    "%s: %s is UTF-16: save it as UTF-8", entry->path, file->path);
+    (void)unicode_decode(file->data, file->size, &text);
+    if (text.is_converted && text.has_mark) /* without one, it may be a table of numbers */
+        rc = note_add(object->build, is_named, object->file, object->root, entry->path,
+                      "%s: %s is %s: save it as UTF-8", entry->path, file->path, text.encoding);
+    unicode_text_free(&text);
+    return rc;
 }
 
 /* Fills @content from @file, or from the entry's own text if that is NULL. */

@@ -355,32 +355,36 @@ static int read_events(struct builder *b, const struct tree_document **first)
     return 0;
 }
 
+static int parse_text(struct builder *b, const struct tree_document **documents)
+{
+    int rc;
+
+    if (!yaml_parser_initialize(&b->parser))
+        return no_memory(b);
+    yaml_parser_set_encoding(&b->parser, YAML_UTF8_ENCODING);
+    yaml_parser_set_input_string(&b->parser, (const unsigned char *)b->data, b->size);
+    rc = read_events(b, documents);
+    yaml_parser_delete(&b->parser);
+    return rc;
+}
+
 int tree_parse(struct arena *arena, const char *file, const char *data, size_t size,
                const struct tree_document **documents, struct err *err)
 {
-    struct builder b = {.arena = arena, .file = file, .data = data, .size = size, .err = err};
-    int rc;
+    struct unicode_text text;
+    int rc = unicode_decode(data, size, &text);
+    struct builder b = {
+        .arena = arena, .file = file, .data = text.data, .size = text.size, .err = err};
 
     *documents = NULL;
-    if (utf16_has_bom(data, size)) {
-        char *text = arena_alloc(arena, UTF16_DECODED(size));
-
-        if (text == NULL)
-            return no_memory(&b);
-        b.data = text;
-        if (!utf16_decode(data, size, false, text, &b.size))
-            return err_set(err, ERR_INVALID, "%s:%d: invalid UTF-16: save the file as UTF-8", file,
-                           line_of_offset(&b, b.size));
-    } else if (utf8_bom_length(data, size) > 0) {
-        b.data += 3;
-        b.size -= 3;
-    }
-    if (!yaml_parser_initialize(&b.parser))
-        return no_memory(&b);
-    yaml_parser_set_encoding(&b.parser, YAML_UTF8_ENCODING);
-    yaml_parser_set_input_string(&b.parser, (const unsigned char *)b.data, b.size);
-    rc = read_events(&b, documents);
-    yaml_parser_delete(&b.parser);
+    if (rc == ERR_NONE)
+        rc = parse_text(&b, documents);
+    else if (rc == ERR_NOMEM)
+        rc = no_memory(&b);
+    else
+        err_set(err, rc, "%s:%d: invalid %s: save the file as UTF-8", file,
+                line_of_offset(&b, b.size), text.encoding);
+    unicode_text_free(&text);
     return rc;
 }
 

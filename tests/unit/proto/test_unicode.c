@@ -6,7 +6,9 @@
 #include <cmocka.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/err.h"
 #include "proto/base/shorten.h"
+#include "proto/base/text.h"
 #include "proto/base/unicode.h"
 
 #define DECODE(bytes, big_endian) decode(bytes, sizeof(bytes) - 1, big_endian)
@@ -33,6 +35,49 @@ static void utf16_in_both_byte_orders(void **state)
     assert_string_equal(DECODE("x\0y", false), "x!");
     assert_string_equal(DECODE("x\0\x3c\xd8", false), "x!");
     assert_string_equal(DECODE("x\0\x70\xdf\x70\xdf", false), "x!");
+}
+
+static void a_file_gives_the_same_text_in_each_encoding(void **state)
+{
+    static const struct {
+        const char *bytes;
+        size_t size;
+        const char *encoding;
+        bool has_mark;
+    } files[] = {{"aä\r\n", 5, "UTF-8", false},
+                 {UTF8_BOM "aä\r\n", 8, "UTF-8", true},
+                 {"\xff\xfe\x61\0\xe4\0\r\0\n\0", 10, "UTF-16LE", true},
+                 {"\xfe\xff\0a\0\xe4\0\r\0\n", 10, "UTF-16BE", true},
+                 {"a\0\xe4\0\r\0\n\0", 8, "UTF-16LE", false},
+                 {"\0a\0\xe4\0\r\0\n", 8, "UTF-16BE", false}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        struct unicode_text text;
+        struct text plain = {0};
+
+        assert_int_equal(unicode_decode(files[i].bytes, files[i].size, &text), ERR_NONE);
+        assert_string_equal(text.encoding, files[i].encoding);
+        assert_int_equal(text.has_mark, files[i].has_mark);
+        assert_int_equal(text.size, 5);
+        assert_true(unicode_make_plain(files[i].bytes, files[i].size, &plain));
+        assert_string_equal(plain.data, "aä\n");
+        unicode_text_free(&text);
+        text_free(&plain);
+    }
+}
+
+static void other_bytes_with_a_zero_are_no_text(void **state)
+{
+    struct text plain = {0};
+
+    (void)state;
+    assert_false(unicode_make_plain("a\0bcdefg", 8, &plain));
+    assert_false(unicode_make_plain("\xff\xfe\0\0a\0\0\0", 8, &plain)); /* UTF-32 */
+    assert_false(unicode_make_plain("\xff\xfe\x61\0\x3c\xd8", 6, &plain));
+    assert_true(unicode_make_plain(NULL, 0, &plain));
+    assert_string_equal(plain.data, "");
+    text_free(&plain);
 }
 
 static void every_code_point_is_valid_utf8(void **state)
@@ -73,6 +118,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(utf16_in_both_byte_orders),
+        cmocka_unit_test(a_file_gives_the_same_text_in_each_encoding),
+        cmocka_unit_test(other_bytes_with_a_zero_are_no_text),
         cmocka_unit_test(every_code_point_is_valid_utf8),
         cmocka_unit_test(a_prefix_ends_between_characters),
         cmocka_unit_test(a_long_message_loses_whole_characters_in_its_middle)};

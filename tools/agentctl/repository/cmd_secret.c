@@ -162,7 +162,7 @@ static int read_file(struct sealing *s, const char *argument, struct err *err)
     if (rc == ERR_NONE)
         oddity = secret_text_oddity(text, len);
     if (oddity != NULL && strlen(text) < len)
-        rc = err_set(err, ERR_INVALID, "%s has %s: save it as UTF-8", path, oddity);
+        rc = err_set(err, ERR_INVALID, "%s is %s: save it as UTF-8", path, oddity);
     if (rc == ERR_NONE)
         rc = add_value(s, part, text, len, err);
     if (rc == ERR_NONE && oddity != NULL)

@@ -87,9 +87,13 @@ static void note_broken_link(struct job *job, const struct tree_entry *entry)
 
 static bool has_shebang(const char *start, size_t size)
 {
-    if (utf16_has_bom(start, size))
-        return memmem(start, size, "#\0!", 3) != NULL; /* in either byte order */
-    return text_starts_with(start + utf8_bom_length(start, size), "#!");
+    struct unicode_text text;
+    bool has_it;
+
+    (void)unicode_decode(start, size, &text);
+    has_it = text.size >= strlen("#!") && memcmp(text.data, "#!", strlen("#!")) == 0;
+    unicode_text_free(&text);
+    return has_it;
 }
 
 static int visit_program(void *context, const struct tree_entry *entry, struct err *err)

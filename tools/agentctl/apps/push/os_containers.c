@@ -16,7 +16,6 @@
 #include "tools/agentctl/generate/secret_value.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/repository/files/secret_text.h"
 #include "tools/agentctl/repository/progress/verdict.h"
 
 #define RECOMMENDED_MEMORY (UINT64_C(1) << 30)
@@ -49,15 +48,13 @@ static enum compose_occasion find_occasion(const struct import *import)
 static json_t *decode(const json_t *bytes)
 {
     size_t size = json_string_length(bytes);
-    char *text = json_is_string(bytes) && size <= COMPOSE_FILE_MAX ? malloc(size + 1) : NULL;
+    struct text plain = {0};
     json_t *decoded = NULL;
 
-    if (text == NULL)
-        return NULL;
-    memcpy(text, json_string_value(bytes), size + 1);
-    if (secret_text_clean(&text, &size) == ERR_NONE)
-        decoded = json_string_nocheck(text);
-    free(text);
+    if (json_is_string(bytes) && size <= COMPOSE_FILE_MAX &&
+        unicode_make_plain(json_string_value(bytes), size, &plain))
+        decoded = json_string_nocheck(plain.data);
+    text_free(&plain);
     return decoded;
 }
 

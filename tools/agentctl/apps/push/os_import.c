@@ -50,9 +50,9 @@ int import_list_submodules(const struct git_repo *repo, const char *tree,
 
 static json_t *copy_with_lf(char *text, size_t size, bool keeps_cr)
 {
-    bool is_wide = utf16_has_bom(text, size) || memchr(text, '\0', size) != NULL;
+    bool needs_decoding = memchr(text, '\0', size) != NULL;
 
-    if (is_wide || (keeps_cr && newline_is_cr(text, size)))
+    if (needs_decoding || (keeps_cr && newline_is_cr(text, size)))
         return json_stringn_nocheck(text, size);
     return json_stringn_nocheck(text, newline_convert(text, size, NEWLINE_ANY_CR));
 }

@@ -98,7 +98,7 @@ int secret_file_read_text(const char *path, size_t max, char **text, size_t *len
     secret_free(*text, *len);
     *text = NULL;
     return err_set(err, rc, "read %s: %s", strcmp(path, "-") == 0 ? "standard input" : path,
-                   rc == ERR_INVALID ? "invalid UTF-16: save it as UTF-8" : err_text(rc));
+                   rc == ERR_INVALID ? "it is not valid text: save it as UTF-8" : err_text(rc));
 }
 
 int secret_prompt(const char *name, char **text, size_t *len, struct err *err)

@@ -4,14 +4,9 @@
 #include <string.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/text.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/repository/files/secret_file.h"
-
-/* Random bytes can begin like UTF-16, but those with a zero byte cannot be sealed anyway. */
-static bool is_utf16(const char *text, size_t len)
-{
-    return utf16_has_bom(text, len) && memchr(text, '\0', len) != NULL;
-}
 
 static bool is_text(const char *text, size_t len)
 {
@@ -25,51 +20,36 @@ static bool is_text(const char *text, size_t len)
     return true;
 }
 
-const char *secret_text_oddity(const char *text, size_t len)
+const char *secret_text_oddity(const char *bytes, size_t len)
 {
-    bool crlf = memmem(text, len, "\r\n", 2) != NULL;
+    bool crlf = memmem(bytes, len, "\r\n", 2) != NULL;
+    const char *oddity = crlf ? "CRLF line ends" : NULL;
+    struct unicode_text text;
 
-    if (is_utf16(text, len))
-        return "UTF-16 encoding";
-    if (!is_text(text, len))
-        return NULL;
-    if (utf8_bom_length(text, len) > 0)
-        return crlf ? "a byte order mark (BOM) and CRLF line ends" : "a byte order mark (BOM)";
-    if (newline_is_cr(text, len))
-        return "lines that end in CR alone";
-    return crlf ? "CRLF line ends" : NULL;
-}
-
-static int decode_utf16(char **text, size_t *len)
-{
-    char *decoded = malloc(UTF16_DECODED(*len) + 1);
-    size_t size;
-
-    if (decoded == NULL)
-        return ERR_NOMEM;
-    if (!utf16_decode(*text, *len, false, decoded, &size)) {
-        secret_free(decoded, size);
-        return ERR_INVALID;
-    }
-    decoded[size] = '\0';
-    secret_free(*text, *len);
-    *text = decoded;
-    *len = size;
-    return ERR_NONE;
+    (void)unicode_decode(bytes, len, &text);
+    /* Random bytes can begin like a mark, but those with a zero byte cannot be sealed anyway. */
+    if (text.is_converted && memchr(bytes, '\0', len) != NULL)
+        oddity = text.encoding;
+    else if (!is_text(bytes, len))
+        oddity = NULL;
+    else if (text.has_mark)
+        oddity = crlf ? "a byte order mark (BOM) and CRLF line ends" : "a byte order mark (BOM)";
+    else if (newline_is_cr(bytes, len))
+        oddity = "lines that end in CR alone";
+    unicode_text_free(&text);
+    return oddity;
 }
 
 int secret_text_clean(char **text, size_t *len)
 {
-    size_t bom;
-    int rc;
+    struct text plain = {0};
 
     if (secret_text_oddity(*text, *len) == NULL)
         return ERR_NONE;
-    if (is_utf16(*text, *len) && (rc = decode_utf16(text, len)) != ERR_NONE)
-        return rc;
-    bom = utf8_bom_length(*text, *len);
-    memmove(*text, *text + bom, *len - bom);
-    explicit_bzero(*text + *len - bom, bom);
-    *len = newline_convert(*text, *len - bom, NEWLINE_AS_FIRST);
+    if (!unicode_make_plain(*text, *len, &plain))
+        return plain.failed ? ERR_NOMEM : ERR_INVALID;
+    secret_free(*text, *len);
+    *len = plain.size;
+    *text = text_take(&plain);
     return ERR_NONE;
 }
