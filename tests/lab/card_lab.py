@@ -152,6 +152,15 @@ def stalled(pi: flock.Pi) -> contextlib.AbstractContextManager[None]:
                 f"{lift}; {format_limits(pi, SPEED)}")
 
 
+def stop_with_descendants(pid: int) -> None:
+    """A container is in a network of its own, so only its ancestors show to which Pi it belongs."""
+    with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+        os.kill(pid, signal.SIGSTOP)
+        for path in Path(f"/proc/{pid}/task").glob("*/children"):
+            for child in path.read_text().split():
+                stop_with_descendants(int(child))
+
+
 class Flock(flock.Flock):
     run_in_memory = True
     card_size = SIZE
@@ -165,8 +174,7 @@ class Flock(flock.Flock):
         """The end of a process may sync the card, as when its overlay is unmounted."""
         for pi in pis:
             for pid in run("ip", "netns", "pids", f"{self.prefix}-{pi.name}").stdout.split():
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(int(pid), signal.SIGSTOP)
+                stop_with_descendants(int(pid))
 
     def power_off(self, *pis: flock.Pi) -> None:
         self.freeze(pis)
