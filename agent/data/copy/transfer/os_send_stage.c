@@ -93,7 +93,7 @@ int sender_find_instant(struct sender *s, struct look *look, struct err *err)
 
 void sender_end_stage(struct sender *s)
 {
-    /* The apps need the room more than the next round does-> */
+    /* The apps need the room more than the next round does. */
     if (s->stage.bases != NULL && measure_stage(s, s->bases) == 0)
         (void)os_folder_remove(s->bases, NULL);
     close_stage(s);
