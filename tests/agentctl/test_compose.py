@@ -336,8 +336,7 @@ services:
         text = ("services: {db: {image: 'postgres:16', environment: [POSTGRES_PASSWORD=one],"
                 " volumes: ['data:/data', './files:/files']}}\nvolumes: {data: , new: }")
         first = ask({"compose.yaml": text}, images=POSTGRES)["manifest"]
-        for old, new, warning in (("", "", None), ("'data:", "'new:", "~/volumes/data"),
-                                  ("./files", "./other", "~/project/files"),
+        for old, new, warning in (("", "", None),
                                   ("=one", "=two", "keeps the password of its first start"),
                                   ("{db:", "{sql:", "~/containers/db")):
             notes = ask({"compose.yaml": text.replace(old, new)}, images=POSTGRES,

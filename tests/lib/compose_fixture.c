@@ -131,6 +131,7 @@ json_t *compose_fixture_plan(const json_t *request)
         .release = json_string_value(json_object_get(request, "release")),
         .is_limited = json_is_true(json_object_get(request, "limited")),
         .has_limited_key = json_is_true(json_object_get(request, "hasKey")),
+        .is_stopped = json_is_true(json_object_get(request, "stopped")),
         .default_memory = UINT64_C(1) << 30,
         .context = &fixture,
         .read = read_file,

@@ -56,8 +56,7 @@ static bool is_proxied(const struct work *work, const struct process *process)
     return false;
 }
 
-/* Whether each further write of @process would go to the wrong place, or nowhere. */
-static bool writes_astray(const struct work *work, const struct process *process)
+bool draining_writes_astray(const struct work *work, const struct process *process)
 {
     char folder[INSTANCE_MAX];
     const struct data_claim *claim;
@@ -78,7 +77,7 @@ static bool writes_astray(const struct work *work, const struct process *process
 bool draining_is_needed(const struct work *work, const struct process *process)
 {
     return process->judge != NULL && process->judge->pair == NULL &&
-           !writes_astray(work, process) && is_proxied(work, process);
+           !draining_writes_astray(work, process) && is_proxied(work, process);
 }
 
 /* Each proxy drops a removed workload when its node applies that commit. Until then it has nothing
@@ -141,7 +140,8 @@ void draining_check(struct work *work, struct process *process)
     int64_t phase_ms = mono_diff(now, mono_max(process->linger_since, process->machine.since));
     int64_t left_ms = process->judge != NULL ? mono_diff(find_end(work, process), now) : 0;
     bool may_linger = left_ms > DRAINING_HOLD_MS && blocks_requests(work, process) &&
-                      work->shutdown.phase == SHUTDOWN_NONE && !writes_astray(work, process);
+                      work->shutdown.phase == SHUTDOWN_NONE &&
+                      !draining_writes_astray(work, process);
     /* Even if this agent was late, the proxies get their time after it has last served. */
     bool is_over = left_ms <= 0 && mono_diff(now, process->linger_since) >= DRAINING_HOLD_MS;
 

@@ -6,6 +6,7 @@
 
 #include "agent/core/flock/obstacles.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/stop_order.h"
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/trial/writes.h"
@@ -472,6 +473,8 @@ void process_tick(struct work *work, struct process *process)
         process_step(work, process, &(struct supervise_event){.type = SUPERVISE_PERMIT});
     if (supervise_notice_ends(&process->machine, work->core->now))
         draining_check(work, process);
+    if (supervise_notice_ends(&process->machine, work->core->now))
+        stop_order_check(work, process);
     if (mono_reached(work->core->now, supervise_deadline(&process->machine)))
         process_step(work, process, &tick);
     if (mono_reached(work->core->now, health_deadline(&process->health))) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/stop_order.h"
 #include "proto/base/array.h"
 #include "proto/member/member.h"
 
@@ -173,9 +174,11 @@ int64_t replica_notice(const struct work *work, const struct process *process)
 {
     int64_t fixed_ms = choose_fixed_notice(work, process);
 
-    return fixed_ms == 0 && process_counts(process) && draining_is_needed(work, process)
-               ? DRAINING_CHECK_MS
-               : fixed_ms;
+    if (fixed_ms > 0)
+        return fixed_ms;
+    if (process_counts(process) && draining_is_needed(work, process))
+        return DRAINING_CHECK_MS;
+    return stop_order_applies(work, process) ? STOP_ORDER_CHECK_MS : 0;
 }
 
 struct locked {

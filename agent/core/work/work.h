@@ -560,6 +560,10 @@ void draining_publish(struct work *work, const struct proxied *proxied); /* NODE
 /* Whether this node's reverse proxy leads from the address @stable to a replica. */
 bool draining_proxy_serves(const struct work *work, const struct addr *stable);
 
+/* Whether each further write of @process, which has started, would go to the wrong place, or
+ * nowhere. Nothing may then delay its stop. */
+bool draining_writes_astray(const struct work *work, const struct process *process);
+
 /* Whether @process, if it is to stop now, must first wait for the proxies. */
 bool draining_is_needed(const struct work *work, const struct process *process);
 

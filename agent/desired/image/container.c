@@ -14,8 +14,8 @@
 #define ADDRESS_MAX 45
 #define CAPABILITIES_MAX 41
 
-const char *const container_mount_types[] = {"volume", "project", "file", "tmpfs",
-                                             "image",  "folder",  "host", NULL};
+const char *const container_mount_types[] = {"volume", "project", "file",  "tmpfs", "image",
+                                             "folder", "host",    "layer", NULL};
 
 static bool is_name(const char *text)
 {
@@ -71,14 +71,29 @@ const struct schema_format format_hosts_entry = {
     .check = is_hosts_entry,
 };
 
+const char *container_mount_folder(uint32_t type)
+{
+    if (type == CONTAINER_MOUNT_VOLUME)
+        return CONTAINER_VOLUMES;
+    if (type == CONTAINER_MOUNT_PROJECT)
+        return CONTAINER_PROJECT;
+    return type == CONTAINER_MOUNT_LAYER ? CONTAINER_LAYERS : NULL;
+}
+
 /* A tmpfs has its options in the place of a source. */
 void container_mount_format(const struct kind_mount *mount, struct text *lines)
 {
     const char *source = mount->type == CONTAINER_MOUNT_TMPFS ? mount->options : mount->source;
 
-    text_put(lines, "%s\t%s%s\t%s\t%s\n", container_mount_types[mount->type],
+    text_put(lines, "%s\t%s%s%s\t%s", container_mount_types[mount->type],
              mount->is_read_only ? "r" : "w", mount->revision != NULL ? "p" : "",
-             source != NULL ? source : "", mount->path);
+             mount->has_no_copy ? "n" : "", source != NULL ? source : "");
+    if (mount->subpath != NULL)
+        text_put(lines, "/%s", mount->subpath);
+    text_put(lines, "\t%s", mount->path);
+    if (mount->origin != NULL)
+        text_put(lines, "\t%s", mount->origin);
+    text_put(lines, "\n");
 }
 
 bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX],
@@ -91,13 +106,15 @@ bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX]
     type = strsep(&line, "\t");
     flags = strsep(&line, "\t");
     *mount = (struct kind_mount){.source = strsep(&line, "\t")};
-    mount->path = line;
-    if (line == NULL || !text_list_has(container_mount_types, type))
+    mount->path = strsep(&line, "\t");
+    mount->origin = line;
+    if (mount->path == NULL || !text_list_has(container_mount_types, type))
         return false;
     while (strcmp(container_mount_types[mount->type], type) != 0)
         mount->type++;
     mount->is_read_only = strchr(flags, 'r') != NULL;
     mount->revision = strchr(flags, 'p');
+    mount->has_no_copy = strchr(flags, 'n') != NULL;
     if (mount->type == CONTAINER_MOUNT_TMPFS && mount->source[0] != '\0')
         mount->options = mount->source;
     return true;
@@ -105,7 +122,7 @@ bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX]
 
 static unsigned mount_type_since(const char *type)
 {
-    return strcmp(type, container_mount_types[CONTAINER_MOUNT_HOST]) == 0 ? SCHEMA_0_8 : 0;
+    return text_list_has(container_mount_types + CONTAINER_MOUNT_HOST, type) ? SCHEMA_0_8 : 0;
 }
 
 static const struct schema_field mount_fields[] = {
@@ -117,7 +134,8 @@ static const struct schema_field mount_fields[] = {
      .help = "volume: a folder that is filled from the image while it is empty; project: a file or "
              "folder that pushes can fill; file: one of spec.files; tmpfs: a folder in memory; "
              "image: the image's own folder, inside another mount; folder: one of spec.folders, "
-             "or a part of it; host: a path of spec.grants, which is always read-only"},
+             "or a part of it; host: a path of spec.grants, which is always read-only; layer: a "
+             "folder below containers/ of the data folder, such as db/app/data"},
     {.name = "path",
      .type = SCHEMA_TEXT,
      .required = true,
@@ -146,6 +164,24 @@ static const struct schema_field mount_fields[] = {
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_mount, options),
      .help = "of a tmpfs, such as noexec,size=1048576; it is never larger than the memory limit"},
+    {.name = "subpath",
+     .type = SCHEMA_TEXT,
+     .format = &format_mount_source,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_mount, subpath),
+     .help = "the container sees only this folder of the volume"},
+    {.name = "noCopy",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_mount, has_no_copy),
+     .help = "the image does not fill the volume"},
+    {.name = "origin",
+     .type = SCHEMA_TEXT,
+     .format = &format_mount_source,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_mount, origin),
+     .help = "with a revision: the folder of container.source whose files are brought to the "
+             "source; default: the source's own path"},
     {.name = NULL},
 };
 
@@ -200,6 +236,16 @@ static const struct schema_field container_fields[] = {
      .offset = offsetof(struct kind_container, runs_once),
      .help = "the containers that depend on it wait until it has exited with 0; use it with "
              "restartPolicy: OnFailure"},
+    {.name = "stopsBefore",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINERS_MAX,
+     .format = &format_container_name,
+     .unordered = true,
+     .no_restart = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, stops_before),
+     .help = "workloads of its data folder that get their signal only after it has ended, if they "
+             "stop at the same time; those of dependsOn do anyway"},
     {.name = "readOnlyRoot",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_8,

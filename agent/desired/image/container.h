@@ -11,9 +11,10 @@
 #define CONTAINER_MOUNTS_MAX 32  /* of one container */
 #define CONTAINER_PATH_MAX 200   /* bytes of either path of a mount */
 
-/* Folders of the data folder, with the sources of those two types of mounts. */
+/* Folders of the data folder, with the sources of three types of mounts. */
 #define CONTAINER_VOLUMES "volumes"
 #define CONTAINER_PROJECT "project"
+#define CONTAINER_LAYERS "containers"
 
 enum container_mount_type {
     CONTAINER_MOUNT_VOLUME,
@@ -23,6 +24,7 @@ enum container_mount_type {
     CONTAINER_MOUNT_IMAGE,
     CONTAINER_MOUNT_FOLDER, /* its source lacks the first slash; hardware/storage.h has the rest */
     CONTAINER_MOUNT_HOST,   /* likewise; it is one of spec.grants */
+    CONTAINER_MOUNT_LAYER,  /* a folder that a container has written outside its mounts */
 };
 
 extern const char *const container_mount_types[]; /* their names; the list ends with NULL */
@@ -33,13 +35,20 @@ struct kind_mount {
     const char *revision; /* not NULL: the source has pushed files */
     bool is_read_only;
     const char *options; /* of a tmpfs, for tmpfs_options_parse; or NULL */
+    const char *subpath; /* the folder of its volume that it shows; NULL: all of it */
+    bool has_no_copy;    /* the image does not fill its volume */
+    const char *origin;  /* the pushed folder that fills its source; NULL: that of the same path */
 };
+
+/* The folder of the data folder that has the sources of @type, or NULL if they are elsewhere. */
+const char *container_mount_folder(uint32_t type);
 
 struct kind_container {
     const char *name, *hostname, *source, *revision;
     const char *const *aliases, *const *hosts;
     struct schema_list mounts; /* struct kind_mount */
     bool runs_once;
+    const char *const *stops_before;
     bool has_read_only_root;
     const char *const *dropped_capabilities, *const *ulimits;
     const char *network_of;
@@ -53,11 +62,12 @@ extern const struct schema_format format_container_name, format_mount_path, form
     format_hosts_entry;
 
 /* A mount as a line of text, in which agentd passes it to other programs. */
-#define CONTAINER_MOUNT_LINE_MAX (2 * CONTAINER_PATH_MAX + 32)
+#define CONTAINER_MOUNT_LINE_MAX (3 * CONTAINER_PATH_MAX + 32)
 void container_mount_format(const struct kind_mount *mount, struct text *lines);
 
 /* Reads the line at *@rest into @mount, which borrows from @line, and moves on. False: there is
- * none. Of a revision, it keeps only whether there is one. */
+ * none. Of a revision, it keeps only whether there is one. A subpath becomes a part of the source.
+ */
 bool container_mount_next(const char **rest, char line[CONTAINER_MOUNT_LINE_MAX],
                           struct kind_mount *mount);
 

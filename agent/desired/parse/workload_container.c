@@ -24,6 +24,10 @@ static const char *find_objection(const struct object *object, const struct kind
         return "spec.files has no such file";
     if (mount->options != NULL && mount->type != CONTAINER_MOUNT_TMPFS)
         return "only the type tmpfs has options";
+    if ((mount->subpath != NULL || mount->has_no_copy) && mount->type != CONTAINER_MOUNT_VOLUME)
+        return "only the type volume has subpath and noCopy";
+    if (mount->origin != NULL && mount->revision == NULL)
+        return "an origin needs a revision";
     if (mount->revision != NULL && mount->type != CONTAINER_MOUNT_PROJECT)
         return "only the type project has a revision";
     if (mount->revision != NULL && spec->container->source == NULL)

@@ -10,13 +10,15 @@
 #define FOLDER_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
 #define CONTAINER_KEYS "way", "composeFile", "dockerfile", "profiles", "skip", "web"
+#define KEYS_OF_0_8 "without", "data", "leaveData"
 
 const char *const recipe_sections[] = {"processes", "source", NULL};
 
-static const char *const source_keys[] = {"folder",  "frontEnd", "version",    "install",
-                                          "build",   "proxy",    "submodules", CONTAINER_KEYS,
-                                          "without", NULL};
+static const char *const source_keys[] = {"folder",    "frontEnd", "version",    "install",
+                                          "build",     "proxy",    "submodules", CONTAINER_KEYS,
+                                          KEYS_OF_0_8, NULL};
 const char *const recipe_container_keys[] = {CONTAINER_KEYS, NULL};
+const char *const recipe_keys_of_0_8[] = {KEYS_OF_0_8, NULL};
 
 int recipe_keys_check_name(const char *section, const char *name, struct err *err)
 {

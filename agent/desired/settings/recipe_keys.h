@@ -10,6 +10,7 @@
 
 extern const char *const recipe_sections[];       /* ends with NULL */
 extern const char *const recipe_container_keys[]; /* likewise: those of source that came with 0.7 */
+extern const char *const recipe_keys_of_0_8[];
 
 /* Both take one of those sections. Errors: ERR_USAGE, with what was expected. */
 int recipe_keys_check_name(const char *section, const char *name, struct err *err);

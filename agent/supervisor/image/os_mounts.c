@@ -55,22 +55,49 @@ static int copy_folder(int from, int to, struct err *err)
     return rc;
 }
 
+/* Whether a program, such as a first service that runs chown, has decided who may use @volume. */
+static bool has_chosen_owner(int volume, struct stat *info)
+{
+    if (os_fstat(volume, info) != 0)
+        return false;
+    return info->st_uid != 0 || info->st_gid != 0 || (info->st_mode & ALLPERMS) != 0755;
+}
+
+/* Docker fills all volumes before any service runs. So a later start must not undo what a service
+ * has done to an empty volume. */
+static int fill_keeping_owner(int from, int volume, bool is_new, struct err *err)
+{
+    struct stat chosen;
+    bool keeps_owner = !is_new && has_chosen_owner(volume, &chosen);
+    int rc = keeps_owner && is_empty(from) ? ERR_NONE : copy_folder(from, volume, err);
+
+    if (rc == ERR_NONE && keeps_owner &&
+        (fchown(volume, chosen.st_uid, chosen.st_gid) != 0 ||
+         fchmod(volume, chosen.st_mode & ALLPERMS) != 0))
+        rc = err_errno(err, ERR_IO, errno, "give it back to its owner");
+    return rc;
+}
+
 /* As with Docker, whichever container has files there fills a volume that is still empty. The mark
  * lets the next start complete what a power cut has interrupted. */
 static int fill_volume(const struct preparation *p, const struct kind_mount *mount, int all,
-                       int volume, struct err *err)
+                       int volume, bool is_new, struct err *err)
 {
     int from = os_root_open(p->root, mount->path, O_RDONLY | O_DIRECTORY), rc = ERR_NONE;
-    char mark[sizeof FILLING + CONTAINER_PATH_MAX];
+    char mark[NAME_MAX + 1];
+    bool is_interrupted;
 
     if (from < 0)
         return ERR_NONE;
     snprintf(mark, sizeof mark, FILLING, mount->source);
-    if (faccessat(all, mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || is_empty(volume)) {
+    for (char *slash = mark; (slash = strchr(slash, '/')) != NULL;) /* of a subpath */
+        *slash = ':';
+    is_interrupted = faccessat(all, mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    if (is_interrupted || is_empty(volume)) {
         if (!is_empty(from))
             rc = os_file_replace(all, mark, "", 0, 0644, OS_DURABLE, err);
         if (rc == ERR_NONE)
-            rc = copy_folder(from, volume, err);
+            rc = fill_keeping_owner(from, volume, is_new || is_interrupted, err);
         if (rc == ERR_NONE && !is_empty(from) &&
             (syncfs(volume) != 0 || unlinkat(all, mark, 0) != 0 || fsync(all) != 0))
             rc = err_errno(err, ERR_IO, errno, "store it");
@@ -91,16 +118,27 @@ static int lock_part(const struct preparation *p, const char *name, uid_t uid, g
     return part;
 }
 
+/* A service can replace the folder of a subpath by a symbolic link, which must not lead into
+ * another volume. */
 static int open_volume(const struct preparation *p, const struct kind_mount *mount, int *source,
                        struct err *err)
 {
-    int all = lock_part(p, CONTAINER_VOLUMES, 0, 0), rc;
+    int all = lock_part(p, CONTAINER_VOLUMES, 0, 0), rc = ERR_NONE;
+    bool is_new;
 
-    *source = all >= 0 ? os_root_make_folder(all, mount->source, p->user->uid, p->user->gid) : -1;
-    rc = *source >= 0 ? fill_volume(p, mount, all, *source, err)
-                      : err_errno(err, ERR_IO, errno, "create it");
-    if (all >= 0)
-        close(all);
+    if (all < 0)
+        return err_errno(err, ERR_IO, errno, "create it");
+    *source = os_root_open_without_links(all, mount->source, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    is_new = *source < 0 && errno == ENOENT;
+    if (is_new)
+        *source = os_root_make_folder(all, mount->source, p->user->uid, p->user->gid);
+    else if (*source < 0 && errno == ENOTDIR) /* a subpath may be a file */
+        *source = os_root_open_without_links(all, mount->source, O_PATH | O_CLOEXEC);
+    if (*source < 0)
+        rc = err_errno(err, ERR_IO, errno, "open the volume %s", mount->source);
+    else if (!mount->has_no_copy)
+        rc = fill_volume(p, mount, all, *source, is_new, err);
+    close(all);
     return rc;
 }
 
@@ -119,7 +157,7 @@ static int open_in_project(const struct preparation *p, const struct kind_mount 
     if (project.folder < 0)
         return err_errno(err, ERR_IO, errno, "create the project's folder");
     if (mount->revision != NULL && project.pushed != NULL)
-        rc = project_update(&project, mount->source, err);
+        rc = project_update(&project, mount->source, mount->origin, err);
     *source = os_root_open(project.folder, mount->source, O_PATH);
     if (rc == ERR_NONE && *source < 0 && errno == ENOENT)
         *source = os_root_make_folder(project.folder, mount->source, p->user->uid, p->user->gid);
@@ -127,6 +165,17 @@ static int open_in_project(const struct preparation *p, const struct kind_mount 
         rc = err_errno(err, ERR_IO, errno, "open it");
     close(project.folder);
     return rc;
+}
+
+static int open_in_layer(const struct preparation *p, const struct kind_mount *mount)
+{
+    int all = os_root_open(p->data, CONTAINER_LAYERS, O_RDONLY | O_DIRECTORY), source;
+
+    if (all < 0)
+        return -1;
+    source = os_root_make_folder(all, mount->source, p->user->uid, p->user->gid);
+    close(all);
+    return source;
 }
 
 static int open_file(const char *files, const char *name)
@@ -156,6 +205,9 @@ static int open_source(const struct preparation *p, const struct kind_mount *mou
     case CONTAINER_MOUNT_FOLDER: /* the sandbox has these at the same path as the Pi */
     case CONTAINER_MOUNT_HOST:
         *source = open_file("", mount->source);
+        break;
+    case CONTAINER_MOUNT_LAYER:
+        *source = open_in_layer(p, mount);
         break;
     case CONTAINER_MOUNT_IMAGE:
         *source = os_root_make_folder(p->root, mount->path, p->user->uid, p->user->gid);

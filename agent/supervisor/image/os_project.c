@@ -24,14 +24,25 @@
 struct update {
     const struct project *project;
     const char *source;
-    int pushed;   /* that folder */
-    json_t *list; /* PROJECT_LIST */
-    json_t *seen; /* the paths of the push */
+    const char *origin; /* what the pushed files call the source */
+    int pushed;         /* that folder */
+    json_t *list;       /* PROJECT_LIST */
+    json_t *seen;       /* the paths of the push */
     int64_t began_s;
     bool has_changed;
 };
 
 /* ---- one file ---- */
+
+/* Sets @pushed to what the pushed files call the project's @path. */
+static int translate_path(const struct update *u, const char *path, char pushed[PATH_MAX],
+                          struct err *err)
+{
+    bool is_top = strcmp(u->source, ".") == 0;
+
+    return os_path_format(pushed, err, "%s%s%s", u->origin, is_top ? "/" : "",
+                          is_top ? path : path + strlen(u->source));
+}
 
 /* Opens the directory that holds @path below @top, and sets *@name to the rest. */
 static int open_parent(int top, const char *path, const char **name)
@@ -139,10 +150,11 @@ static int copy_entry(int from, int to, const char *name, struct err *err)
     return rc;
 }
 
-static int replace_file(const struct update *u, const char *path, bool is_pushed, struct err *err)
+static int replace_file(const struct update *u, const char *path, const char *pushed,
+                        bool is_pushed, struct err *err)
 {
     const char *name;
-    int from = open_parent(u->pushed, path, &name), rc = ERR_NONE;
+    int from = open_parent(u->pushed, pushed, &name), rc = ERR_NONE;
     int to = is_pushed ? make_parent(u->project, u->project->folder, path)
                        : open_parent(u->project->folder, path, &name);
 
@@ -183,11 +195,14 @@ static int set_aside(const struct update *u, const char *path, struct err *err)
 
 static int update_file(struct update *u, const char *path, struct err *err)
 {
-    struct project_file file = {.before = strtoull(distribution_text(u->list, path), NULL, 16),
-                                .pushed = hash_path(u->pushed, path, &(bool){false})};
+    struct project_file file = {.before = strtoull(distribution_text(u->list, path), NULL, 16)};
     enum project_action action;
-    int rc = ERR_NONE;
+    char pushed[PATH_MAX];
+    int rc = translate_path(u, path, pushed, err);
 
+    if (rc != ERR_NONE)
+        return rc;
+    file.pushed = hash_path(u->pushed, pushed, &(bool){false});
     if (file.pushed == UNREADABLE) /* it has become a folder */
         file.pushed = PROJECT_ABSENT;
     if (file.pushed == file.before)
@@ -197,7 +212,7 @@ static int update_file(struct update *u, const char *path, struct err *err)
     if (action == PROJECT_SET_ASIDE)
         rc = set_aside(u, path, err);
     if (rc == ERR_NONE && action != PROJECT_KEEP)
-        rc = replace_file(u, path, file.pushed != PROJECT_ABSENT, err);
+        rc = replace_file(u, path, pushed, file.pushed != PROJECT_ABSENT, err);
     if (rc == ERR_NONE && file.is_database && file.pushed != PROJECT_ABSENT &&
         file.pushed != file.present)
         printf("covey: %s is a database of the app, and so the pushed one is not used\n", path);
@@ -237,10 +252,10 @@ static int note_pushed(void *context, const struct tree_entry *entry, struct err
 
 static int list_pushed(struct update *u, struct err *err)
 {
-    int top = os_root_open(u->pushed, u->source, O_RDONLY | O_DIRECTORY | O_NOFOLLOW), rc;
+    int top = os_root_open(u->pushed, u->origin, O_RDONLY | O_DIRECTORY | O_NOFOLLOW), rc;
 
     if (top < 0 && errno == ENOENT)
-        return err_set(err, ERR_NOTFOUND, "the pushed files lack %s", u->source);
+        return err_set(err, ERR_NOTFOUND, "the pushed files lack %s", u->origin);
     if (top < 0)
         return json_object_set_new(u->seen, u->source, json_true()) == 0
                    ? ERR_NONE
@@ -308,9 +323,10 @@ static int write_list(const struct update *u, struct err *err)
     return rc;
 }
 
-int project_update(const struct project *project, const char *source, struct err *err)
+int project_update(const struct project *project, const char *source, const char *origin,
+                   struct err *err)
 {
-    struct update u = {project, source,
+    struct update u = {project, source, origin != NULL ? origin : source,
                        .pushed = open(project->pushed, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     int rc;
 

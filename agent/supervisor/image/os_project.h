@@ -20,8 +20,10 @@ struct project {
 };
 
 /* Brings the pushed file or folder @source to the project, and prints a line for each file of the
- * programs that it sets aside. The next call completes an interrupted one. The caller has locked
- * the project. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT, ERR_NOMEM. */
-int project_update(const struct project *project, const char *source, struct err *err);
+ * programs that it sets aside. With @origin, the files of that pushed folder go to @source. The
+ * next call completes an interrupted one. The caller has locked the project. Errors: ERR_IO,
+ * ERR_NOSPACE, ERR_LIMIT, ERR_NOMEM. */
+int project_update(const struct project *project, const char *source, const char *origin,
+                   struct err *err);
 
 #endif

@@ -131,7 +131,10 @@ static void test_no_push_loses_what_an_app_has_written(void **state)
 
 static void test_a_mount_survives_its_line(void **state)
 {
-    const struct kind_mount sent = {CONTAINER_MOUNT_PROJECT, "/a b", "c:d", "1", true, NULL};
+    const struct kind_mount sent = {
+        CONTAINER_MOUNT_PROJECT, "/a b", "c:d", "1", true, .origin = "e"};
+    const struct kind_mount part = {CONTAINER_MOUNT_VOLUME, "/v", "v", .subpath = "s/t",
+                                    .has_no_copy = true};
     char line[CONTAINER_MOUNT_LINE_MAX];
     struct text lines = {0};
     struct kind_mount got;
@@ -140,14 +143,20 @@ static void test_a_mount_survives_its_line(void **state)
     (void)state;
     container_mount_format(&sent, &lines);
     container_mount_format(&(struct kind_mount){CONTAINER_MOUNT_TMPFS, .path = "/t"}, &lines);
+    container_mount_format(&part, &lines);
     rest = lines.data;
     assert_true(container_mount_next(&rest, line, &got));
+    assert_string_equal(got.origin, sent.origin);
     assert_string_equal(got.path, sent.path);
     assert_string_equal(got.source, sent.source);
     assert_true(got.type == sent.type && got.is_read_only && got.revision != NULL);
     assert_true(container_mount_next(&rest, line, &got));
     assert_true(got.type == CONTAINER_MOUNT_TMPFS && !got.is_read_only && got.revision == NULL);
+    assert_true(container_mount_next(&rest, line, &got));
+    assert_string_equal(got.source, "v/s/t");
+    assert_true(got.has_no_copy && got.origin == NULL);
     assert_false(container_mount_next(&rest, line, &got));
+    assert_string_equal(container_mount_folder(CONTAINER_MOUNT_LAYER), OVERLAY_CONTAINERS);
     text_free(&lines);
 }
 

@@ -22,13 +22,14 @@ static int locate_in_container(const struct kind_container *container, const cha
         const char *inside = mount->path + 1;
         size_t length = strlen(inside);
         bool has_path = text_starts_with(path, inside) && strcspn(path + length, "/") == 0;
-        bool is_whole_project = text_equals(mount->source, ".");
+        const char *folder = container_mount_folder(mount->type);
+        bool is_whole_folder = text_equals(mount->source, ".");
 
-        if (has_path && mount->type == CONTAINER_MOUNT_VOLUME)
-            rc = os_path_format(full, err, CONTAINER_VOLUMES "/%s%s", mount->source, path + length);
-        else if (has_path && mount->type == CONTAINER_MOUNT_PROJECT)
-            rc = os_path_format(full, err, CONTAINER_PROJECT "%s%s%s", is_whole_project ? "" : "/",
-                                is_whole_project ? "" : mount->source, path + length);
+        if (has_path && folder != NULL)
+            rc = os_path_format(full, err, "%s%s%s%s%s%s", folder, is_whole_folder ? "" : "/",
+                                is_whole_folder ? "" : mount->source,
+                                mount->subpath != NULL ? "/" : "",
+                                mount->subpath != NULL ? mount->subpath : "", path + length);
     }
     return rc;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/work/release/release.h"
+#include "agent/core/work/stop_order.h"
 #include "agent/core/work/update/update_copy.h"
 #include "agent/desired/results.h"
 
@@ -75,15 +76,27 @@ static bool must_end(const struct work *work, const struct instance *owner,
     return owner->step.version != 0 || is_outdated(work, user);
 }
 
-const struct instance *recreate_find_old(const struct work *work, const struct instance *owner)
+/* With @only_earlier, a container that stops after the owner does not count. */
+static const struct instance *find_old_user(const struct work *work, const struct instance *owner,
+                                            bool only_earlier)
 {
     uint64_t folder = hash64_string(owner->name);
 
-    for (size_t i = 0; i < work->instance_count; i++)
-        if (work->instances[i]->process->shared_folder == folder &&
-            must_end(work, owner, work->instances[i]))
-            return work->instances[i];
-    return must_end(work, owner, owner) ? owner : NULL;
+    for (size_t i = 0; i < work->instance_count; i++) {
+        const struct instance *user = work->instances[i];
+
+        if (user->process->shared_folder == folder && must_end(work, owner, user) &&
+            !(only_earlier && stop_order_awaits(work, user->process, owner->process)))
+            return user;
+    }
+    return NULL;
+}
+
+const struct instance *recreate_find_old(const struct work *work, const struct instance *owner)
+{
+    const struct instance *user = find_old_user(work, owner, false);
+
+    return user == NULL && must_end(work, owner, owner) ? owner : user;
 }
 
 /* The health timeout of @instance does not run during a wait that has a limit of its own. @old is
@@ -122,9 +135,9 @@ bool recreate_blocks_start(struct work *work, struct instance *instance, char *r
 
 bool recreate_delays_stop(struct work *work, struct instance *instance)
 {
-    const struct instance *old = has_order(instance) ? recreate_find_old(work, instance) : NULL;
+    const struct instance *old = has_order(instance) ? find_old_user(work, instance, true) : NULL;
 
-    if (old == NULL || old == instance || !process_counts(instance->process))
+    if (old == NULL || !process_counts(instance->process))
         return false;
     keep_waiting(work, instance, old);
     return true;
@@ -140,7 +153,7 @@ bool recreate_needs_stop(struct work *work, struct instance *instance)
     if (!must_end(work, owner, instance))
         return false;
     if (owner->step.version != 0)
-        return instance != owner || recreate_find_old(work, owner) == owner;
+        return instance != owner || find_old_user(work, owner, true) == NULL;
     /* The next version of a worker may need the address of the owner, which waits for it. */
     return has_order(owner) && !instance_is_alive(owner) && !owner->unprovided;
 }

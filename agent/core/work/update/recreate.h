@@ -2,7 +2,8 @@
  * owner has the order, and it also covers the Workloads that share the folder by dataFrom.
  *
  * 1. Those that share the folder stop first, so the owner serves on while a slow worker ends.
- * 2. The owner stops. The reverse proxies keep its clients waiting.
+ * 2. The owner stops. The reverse proxies keep its clients waiting. Containers on which the owner
+ *    depends stop only now (stop_order.h).
  * 3. With backup.beforeUpdate the closed folder is copied, with all that was saved at the exit.
  * 4. The release step runs, and then the new processes start.
  *

@@ -30,7 +30,7 @@ static int ask_registry(const struct pins *pins, const struct image_name *name, 
 {
     char advice[2 * NODE_NAME_MAX + 128];
     const struct image_query query = {name, .node = pins->node, .to_choose_node = advice};
-    json_t *description = NULL, *config;
+    json_t *description = NULL, *config, *volumes;
     int rc;
 
     if (pins->import->context == NULL || pins->import->asks_no_registry)
@@ -41,11 +41,14 @@ static int ask_registry(const struct pins *pins, const struct image_name *name, 
              pins->import->name);
     rc = image_describe(pins->import->context, &query, &description, err);
     config = json_object_get(description, "config");
+    volumes = json_object_get(config, "Volumes");
+    /* A pin without the key for volumes is by Covey 0.7, and says nothing about them. */
     if (rc == ERR_NONE)
         *pin = json_pack(
-            "{s:O, s:{s:O*, s:O*, s:O*}}", "image", json_object_get(description, "image"), "config",
-            "ExposedPorts", json_object_get(config, "ExposedPorts"), "Healthcheck",
-            json_object_get(config, "Healthcheck"), "Cmd", json_object_get(config, "Cmd"));
+            "{s:O, s:{s:O*, s:O*, s:O*, s:o}}", "image", json_object_get(description, "image"),
+            "config", "ExposedPorts", json_object_get(config, "ExposedPorts"), "Healthcheck",
+            json_object_get(config, "Healthcheck"), "Cmd", json_object_get(config, "Cmd"),
+            "Volumes", json_is_object(volumes) ? json_incref(volumes) : json_object());
     json_decref(description);
     return rc;
 }

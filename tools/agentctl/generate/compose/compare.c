@@ -1,52 +1,12 @@
-/* Reads the manifest that is deployed, and warns of changes that pass every health check, and yet
- * cut an app off from its data. */
+/* Reads the manifest that is deployed, and warns of changes that pass every health check. */
 #include <string.h>
 
 #include "agent/desired/settings/patch.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
-static const json_t *list_mounts(const struct service *s)
-{
-    return json_object_get(json_object_get(s->spec, "container"), "mounts");
-}
-
 static const char *read_member(const json_t *object, const char *key)
 {
     return json_string_value(json_object_get(object, key));
-}
-
-static bool is_mounted(const struct compose *c, const char *type, const char *source)
-{
-    for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
-        for (size_t i = 0; i < json_array_size(list_mounts(s)); i++) {
-            const json_t *mount = json_array_get(list_mounts(s), i);
-            const char *own = read_member(mount, "source");
-
-            if (text_equals(read_member(mount, "type"), type) && own != NULL &&
-                (strcmp(own, ".") == 0 || strcmp(own, source) == 0 ||
-                 path_below(source, own) != NULL))
-                return true;
-        }
-    }
-    return false;
-}
-
-/* What has a revision has come with a push. */
-static void compare_mounts(struct compose *c, const struct tree_node *container)
-{
-    for (const struct tree_node *mount = patch_first(tree_get(container, "mounts")); mount != NULL;
-         mount = mount->next) {
-        const char *type = tree_text(mount, "type"), *source = tree_text(mount, "source");
-        bool is_volume = strcmp(type, container_mount_types[CONTAINER_MOUNT_VOLUME]) == 0;
-        bool is_own_folder = strcmp(type, container_mount_types[CONTAINER_MOUNT_PROJECT]) == 0 &&
-                             tree_get(mount, "revision") == NULL;
-
-        if ((is_volume || is_own_folder) && !is_mounted(c, type, source))
-            compose_warn(c,
-                         "no service uses %s any more, and a new name begins empty. Its data "
-                         "stays in the app's folder, as ~/%s/%s",
-                         source, is_volume ? CONTAINER_VOLUMES : CONTAINER_PROJECT, source);
-    }
 }
 
 static const char *find_value(const struct service *s, const char *name)
@@ -84,7 +44,7 @@ static void compare_passwords(struct compose *c, const struct service *s,
     }
 }
 
-static const struct tree_document *read_previous(struct compose *c)
+const struct tree_document *compare_read_previous(struct compose *c)
 {
     const char *previous = c->input->previous;
 
@@ -111,7 +71,7 @@ static const struct tree_node *find_workload(const struct tree_document *manifes
 
 const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s)
 {
-    return tree_get(find_workload(read_previous(c), s), "spec");
+    return tree_get(find_workload(compare_read_previous(c), s), "spec");
 }
 
 static const char *find_port_name(const struct tree_node *spec, uint16_t number)
@@ -159,12 +119,12 @@ static bool publishes(const struct tree_document *manifest, const struct service
 
 const char *compare_find_page(struct compose *c, const struct service *s, uint16_t number)
 {
-    return find_page(read_previous(c), s, number);
+    return find_page(compare_read_previous(c), s, number);
 }
 
 bool compare_publishes(struct compose *c, const struct service *s, struct image_port port)
 {
-    return publishes(read_previous(c), s, port);
+    return publishes(compare_read_previous(c), s, port);
 }
 
 /* The port that APP.local leads to does not count, because it was never published. */
@@ -183,18 +143,17 @@ bool compare_was_opened(struct compose *c, const struct service *s, struct image
 
     if (text != NULL && tree_parse(&c->arena, "", text, strlen(text), &release, NULL) != ERR_NONE)
         release = NULL;
-    return has_opened(c, read_previous(c), s, port) || has_opened(c, release, s, port);
+    return has_opened(c, compare_read_previous(c), s, port) || has_opened(c, release, s, port);
 }
 
 void compare_with_previous(struct compose *c)
 {
-    for (const struct tree_document *document = read_previous(c); document != NULL;
+    for (const struct tree_document *document = compare_read_previous(c); document != NULL;
          document = document->next) {
         const struct tree_node *spec = tree_get(document->root, "spec");
         const struct tree_node *container = tree_get(spec, "container");
         const struct service *s = compose_find_service(c, tree_text(container, "name"));
 
-        compare_mounts(c, container);
         if (s != NULL && process_find_database_port(s) != 0)
             compare_passwords(c, s, spec);
         if (s == NULL && container != NULL)

@@ -31,6 +31,7 @@ struct compose_input {
     json_t *variables;    /* of its config; a sealed one is a reference */
     bool reads_env_file;  /* a pushed .env has the variables that those lack */
     bool is_worker;       /* its source opens no port, as far as the recipes can tell */
+    bool is_stopped;      /* by its settings, so this change starts nothing */
     bool has_0_7;         /* as in struct recipe_platform */
 
     enum compose_occasion occasion;
@@ -85,8 +86,8 @@ int compose_plan_dockerfile(const struct compose_input *input, struct compose_ou
 /* Whether the Compose file builds nothing and serves no pages. It asks no registry. */
 bool compose_has_only_servers(const struct compose_input *input);
 
-/* A new set with the protections that each service of the Compose file asks for, or NULL if there
- * is no memory. It asks no registry. */
+/* A new set with the protections that each service of the Compose file asks for, and the names of
+ * its volumes; or NULL if there is no memory. It asks no registry. */
 json_t *compose_list_protections(const struct compose_input *input);
 
 void compose_output_free(struct compose_output *output);

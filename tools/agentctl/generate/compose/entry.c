@@ -26,7 +26,9 @@ void compose_begin(struct compose *c, const struct compose_input *input,
                           .lacking_folders = json_object(),
                           .lacking_grants = json_object(),
                           .to_leave_out = json_object(),
-                          .asked = json_object()};
+                          .asked = json_object(),
+                          .places = json_object(),
+                          .left_places = json_object()};
 }
 
 void compose_end(struct compose *c)
@@ -45,6 +47,8 @@ void compose_end(struct compose *c)
     json_decref(c->lacking_grants);
     json_decref(c->to_leave_out);
     json_decref(c->asked);
+    json_decref(c->places);
+    json_decref(c->left_places);
     text_free(&c->allowance);
     text_free(&c->faults);
     text_free(&c->routes);

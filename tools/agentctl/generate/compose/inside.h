@@ -38,6 +38,30 @@ struct service_port {
     const char *address; /* the only one on which Docker would publish it; NULL: on all */
 };
 
+struct volume { /* as the file declares it */
+    const char *name, *place;
+    const char *former_name; /* in the deployed file, if that is another one; or NULL */
+    bool is_external;
+    bool is_tmpfs;              /* with .options, instead of a name and a place */
+    const struct entry *device; /* likewise, the folder that it binds; or NULL */
+    const char *options;
+};
+
+struct data_mount { /* a mount, as far as it decides which data its service sees */
+    const char *path;
+    const char *place; /* as in places.c; or the path of a folder of the Pi; or "" */
+    const char *name;  /* under which the setting source.data knows its source; or NULL */
+    const struct entry *entry;
+    struct volume volume;
+    bool is_read_only;
+    bool has_data;         /* a program may keep there what Git lacks */
+    bool has_pushed_files; /* other than those that only make Git keep an empty folder */
+    bool is_part;          /* of what has that name */
+    bool is_filled;        /* from the service's own files, while it is empty */
+    bool must_exist;       /* Docker would not create it */
+    struct data_mount *next;
+};
+
 struct service {
     const char *name;
     const char *workload;
@@ -48,6 +72,7 @@ struct service {
     const char *tag;     /* under which other services can name what it builds; or NULL */
     struct service_port ports[COMPOSE_PORTS_MAX];
     size_t port_count;
+    struct data_mount *mounts;
     uint16_t web_port; /* 0: it is not behind the app's Route */
     bool has_page;     /* a further Route leads to it */
     bool is_needed;    /* another service depends on it */
@@ -74,9 +99,11 @@ struct compose {
     json_t *lacking_folders; /* for each path that "folders" lacks, whether it is written to */
     json_t *lacking_grants;  /* the set of entries that the setting "grants" lacks */
     json_t *to_leave_out;    /* the cost of each entry that would help in source.without */
-    json_t *asked;           /* the set of protections, each as "SERVICE NAME" */
-    struct text allowance;   /* comments of the manifest, which allowance.c reads again */
-    struct text faults;      /* lines */
+    json_t *asked;         /* the set of protections, each as "SERVICE NAME"; the volumes' names */
+    json_t *places;        /* the setting source.data: the place of each name */
+    json_t *left_places;   /* the setting source.leaveData: "" for each place */
+    struct text allowance; /* comments of the manifest, which allowance.c reads again */
+    struct text faults;    /* lines */
     size_t fault_count;
     struct text to_skip;     /* the services that cannot run here, with commas between them */
     const char *missing_env; /* a required env_file that is not in the push, or NULL */
@@ -242,6 +269,35 @@ const char *without_describe_capability(const char *name);
 const char *without_describe_path(const char *path);
 void without_put_offer(struct compose *c, struct text *lines);
 
+/* ---- places.c: paths in the data folder ---- */
+
+/* The mount that has a path, and the place of that path. */
+struct location {
+    const char *place;
+    const struct data_mount *mount; /* NULL: the path is in the service's layer */
+    bool is_top;                    /* the mount is at that very path */
+};
+
+struct view { /* what one version of a service sees */
+    const char *service;
+    struct data_mount *mounts;
+};
+
+void places_read_settings(struct compose *c); /* sets .places and .left_places */
+bool places_is_left(const struct compose *c, const char *place);
+/* The place that the owner has given to a volume, ./FOLDER or SERVICE:/PATH; or NULL. */
+const char *places_find(const struct compose *c, const char *name);
+/* Sets the type, the source and the subpath of a mount of @place. False: there is no such mount. */
+bool places_split(struct compose *c, const char *place, struct kind_mount *mount);
+const char *places_join(struct compose *c, const char *place, const char *below); /* may be NULL */
+/* Where @service writes to its absolute @path, if that is in no mount. */
+const char *places_of_layer(struct compose *c, const char *service, const char *path);
+const char *places_of_deployed(struct compose *c, const struct tree_node *mount); /* or NULL */
+bool places_contains(const char *outer, const char *place); /* also for absolute paths */
+struct location places_locate(struct compose *c, const struct view *view, const char *path);
+/* Whether a deployed service mounts @place, a part of it, or a folder that has it. */
+bool places_is_deployed(struct compose *c, const char *place);
+
 /* ---- pages.c ---- */
 
 void pages_find_password(struct compose *c);      /* sets .has_password, once .main is known */
@@ -275,6 +331,10 @@ void environment_read(struct compose *c);
 /* @word, or if it has a reference, a word that stands for a new variable with that value. */
 json_t *environment_make_word(struct compose *c, const char *word);
 void mounts_read(struct compose *c);
+bool mounts_looks_like_file(const char *path);
+/* For mounts.c: the volume @key, which @mount names. False: it has been refused. */
+bool volumes_read(struct compose *c, const struct entry *mount, const char *key,
+                  struct volume *volume);
 /* For mounts.c: the options of a tmpfs for its manifest, or NULL. @list may be NULL. */
 const char *tmpfs_read_list(struct compose *c, const struct entry *entry, const char *list);
 const char *tmpfs_read_map(struct compose *c, const struct entry *map);
@@ -311,6 +371,7 @@ void order_write(struct compose *c);   /* after the workloads have their names *
 
 /* ---- across the services ---- */
 
+const struct tree_document *compare_read_previous(struct compose *c); /* or NULL */
 /* The spec of the Workload that runs @s now, or NULL. */
 const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s);
 
@@ -326,6 +387,7 @@ bool ports_has_udp(const struct service *s, uint16_t number);
 void ports_choose_web(struct compose *c);
 bool ports_serve_pages(struct compose *c); /* a service other than a developer's tool does */
 void compare_with_previous(struct compose *c);
+void cut_off_check(struct compose *c); /* after the mounts and the images */
 void devices_report(struct compose *c);
 void host_folders_report(struct compose *c);
 void environment_report(struct compose *c);

@@ -1,86 +1,12 @@
 /* volumes, tmpfs, secrets and configs: all that a service sees in place of its image's files. */
 #include <ctype.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/settings/patch.h"
-#include "tools/agentctl/generate/compose/inside.h"
+#include "tools/agentctl/generate/compose/mount_list.h"
 
 #define SECRETS_FOLDER "/run/secrets/"
 #define HOME_FOLDER ".home" /* in the project, for paths that begin with ~/ */
-
-struct wish { /* one mount, as the file asks for it */
-    const struct entry *entry;
-    const char *path;
-    bool is_read_only;
-    const char *options; /* of a tmpfs, or NULL */
-};
-
-/* ---- the list ---- */
-
-/* Whether the mount is to have its @field, which @name describes. */
-static bool takes_restriction(struct compose *c, const struct wish *wish, const char *field,
-                              const char *name)
-{
-    const struct tree_node *container = tree_get(compare_find_deployed(c, c->current), "container");
-    const struct tree_node *deployed = patch_first(tree_get(container, "mounts"));
-
-    while (deployed != NULL && strcmp(tree_text(deployed, "path"), wish->path) != 0)
-        deployed = deployed->next;
-    return protections_take(c, wish->entry, compose_format(c, "%s at %s", name, wish->path),
-                            tree_get(deployed, field) != NULL);
-}
-
-/* For the forms that Covey 0.7 has mounted writable. */
-static bool takes_read_only(struct compose *c, const struct wish *wish)
-{
-    return takes_restriction(c, wish, "readOnly", "a read-only mount");
-}
-
-/* The last mount at a path counts, and an outer path comes before an inner one. */
-static void add_mount(struct compose *c, const struct wish *wish, enum container_mount_type type,
-                      const char *source, uint64_t revision)
-{
-    json_t *mounts = compose_array(compose_object(c->current->spec, "container"), "mounts");
-    json_t *mount = json_pack("{s:s, s:s*, s:s}", "type", container_mount_types[type], "source",
-                              source, "path", wish->path);
-    size_t at = 0;
-
-    if (source != NULL && !format_mount_source.check(source))
-        compose_refuse(c, wish->entry, "expected %s", format_mount_source.expected);
-    if (revision != 0)
-        (void)json_object_set_new(mount, "revision", json_sprintf("%016" PRIx64, revision));
-    if (wish->is_read_only)
-        (void)json_object_set_new(mount, "readOnly", json_true());
-    if (wish->options != NULL && takes_restriction(c, wish, "options", "the options of its tmpfs"))
-        (void)json_object_set_new(mount, "options", json_string(wish->options));
-    for (; at < json_array_size(mounts); at++) {
-        int order = strcmp(json_string_value(json_object_get(json_array_get(mounts, at), "path")),
-                           wish->path);
-
-        if (order == 0)
-            (void)json_array_remove(mounts, at);
-        if (order >= 0)
-            break;
-    }
-    (void)json_array_insert_new(mounts, at, mount);
-    if (json_array_size(mounts) == CONTAINER_MOUNTS_MAX + 1)
-        compose_refuse(c, wish->entry, "a service has at most %d mounts", CONTAINER_MOUNTS_MAX);
-}
-
-/* Sets wish->path from @target. */
-static bool read_target(struct compose *c, struct wish *wish, const char *target)
-{
-    const char *inside =
-        target[0] == '/' ? path_resolve(c, "", target + strspn(target, "/")) : NULL;
-
-    wish->path = compose_format(c, "/%s", inside != NULL ? inside : "");
-    if (format_mount_path.check(wish->path))
-        return true;
-    compose_refuse(c, wish->entry, "\"%.80s\" is not %s", target, format_mount_path.expected);
-    return false;
-}
 
 /* A file that agentd writes from the manifest, with the secrets that @content names. Images read
  * such files after they have given up root. */
@@ -91,7 +17,7 @@ static void add_written_file(struct compose *c, const struct wish *wish, const c
 
     (void)json_array_append_new(
         files, json_pack("{s:s, s:s, s:s}", "path", name, "content", content, "mode", "0444"));
-    add_mount(c, wish, CONTAINER_MOUNT_FILE, name, 0);
+    mount_list_add(c, wish, CONTAINER_MOUNT_FILE, name, 0);
 }
 
 /* ---- sources ---- */
@@ -113,7 +39,7 @@ static void add_env_file(struct compose *c, const struct wish *wish, const char 
     json_decref(all);
 }
 
-static bool looks_like_file(const char *path)
+bool mounts_looks_like_file(const char *path)
 {
     const char *name = strrchr(path, '/') != NULL ? strrchr(path, '/') + 1 : path;
     const char *dot = strrchr(name, '.');
@@ -121,9 +47,27 @@ static bool looks_like_file(const char *path)
     return text_ends_with(name, "file") || (dot != NULL && dot != name && strcmp(dot, ".d") != 0);
 }
 
-static void add_project_path(struct compose *c, const struct wish *wish, const char *path)
+/* Git keeps a folder only for its files, so people commit one of these. */
+static bool has_pushed_files(const struct compose *c, const char *path)
+{
+    static const char *const keepers[] = {".gitkeep", ".keep", ".gitignore", NULL};
+    const json_t *unused;
+    const char *file;
+
+    json_object_foreach(c->input->listing, file, unused)
+    {
+        const char *inside = path_below(file, path);
+
+        if (strcmp(file, path) == 0 || (inside != NULL && !text_list_has(keepers, inside)))
+            return true;
+    }
+    return false;
+}
+
+static void add_project_path(struct compose *c, const struct wish *given, const char *path)
 {
     uint64_t revision = path_hash(c, path);
+    struct wish mount = *given, *wish = &mount;
 
     if (text_equals(path_below(path, c->folder), ".env")) {
         add_env_file(c, wish, path);
@@ -131,12 +75,18 @@ static void add_project_path(struct compose *c, const struct wish *wish, const c
     }
     if (path_is_link(c->input, path))
         compose_refuse(c, wish->entry, "%.100s is a symbolic link: name what it leads to", path);
-    if (revision == 0 && looks_like_file(path) && looks_like_file(wish->path))
+    if (revision == 0 && mounts_looks_like_file(path) && mounts_looks_like_file(wish->path))
         compose_note(c, wish->entry,
                      "warning: the push has no %.100s, so that becomes an empty "
                      "folder. If it is to be a file, commit it",
                      path);
-    add_mount(c, wish, CONTAINER_MOUNT_PROJECT, path[0] != '\0' ? path : ".", revision);
+    wish->data.name = places_join(c, ".", path);
+    wish->data.has_pushed_files = has_pushed_files(c, path);
+    wish->data.has_data =
+        !path_is_file(c->input, path) && !(wish->data.has_pushed_files && wish->is_read_only);
+    wish->data.must_exist &= revision == 0;
+    mount_list_add_place(c, wish, places_join(c, CONTAINER_PROJECT, path),
+                         revision != 0 ? path : NULL);
 }
 
 /* Returns false if no grant can name @source, a path of the Pi without its first slash. */
@@ -148,8 +98,18 @@ static bool add_granted_path(struct compose *c, const struct wish *wish, const c
     if (!grant_is_path(path))
         return false;
     if (grants_ask_path(c, wish->entry, path))
-        add_mount(c, wish, CONTAINER_MOUNT_HOST, path + 1, 0);
+        mount_list_add(c, wish, CONTAINER_MOUNT_HOST, path + 1, 0);
     return true;
+}
+
+static void add_folder(struct compose *c, const struct wish *given, const char *source)
+{
+    const char *path = compose_format(c, "/%s", source);
+    struct wish wish = *given;
+
+    wish.data = (struct data_mount){.place = path, .has_data = true};
+    if (host_folders_grant(c, wish.entry, path, wish.is_read_only))
+        mount_list_add(c, &wish, CONTAINER_MOUNT_FOLDER, source, 0);
 }
 
 static void add_host_path(struct compose *c, const struct wish *wish, const char *source)
@@ -180,9 +140,8 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
             c, wish->entry, source,
             compose_format(c, "there is no Docker on the Pis, and so no %.60s", source));
     } else if (on_pi != NULL) {
-        if (!add_granted_path(c, wish, on_pi) &&
-            host_folders_grant(c, wish->entry, compose_format(c, "/%s", on_pi), wish->is_read_only))
-            add_mount(c, wish, CONTAINER_MOUNT_FOLDER, on_pi, 0);
+        if (!add_granted_path(c, wish, on_pi))
+            add_folder(c, wish, on_pi);
     } else {
         compose_refuse(c, wish->entry,
                        "%.80s is outside the app. For its data, write a volume's name or ./FOLDER, "
@@ -197,37 +156,36 @@ static void add_tmpfs(struct compose *c, const struct wish *given, const char *l
     struct wish wish = *given;
 
     wish.options = tmpfs_read_list(c, wish.entry, list);
-    wish.is_read_only |= compose_list_has(list, "ro") && takes_read_only(c, &wish);
-    add_mount(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
+    wish.is_read_only |= compose_list_has(list, "ro") && mount_list_takes_read_only(c, &wish);
+    mount_list_add(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
 }
 
-static void add_named_volume(struct compose *c, const struct wish *wish, const char *name)
+static void add_named_volume(struct compose *c, struct wish *wish, const char *key)
 {
-    const struct entry *declared = entry_first(entry_get(c->top, "volumes")), *options;
-    const char *driver;
+    struct volume volume;
+    const char *device;
 
-    while (declared != NULL && !text_equals(declared->key, name))
-        declared = declared->next;
-    if (declared == NULL || !format_container_name.check(name)) {
-        compose_refuse(c, wish->entry,
-                       "the file's own volumes have no %.60s. Add it there, or write "
-                       "./%.60s for a folder",
-                       name, name);
+    if (!volumes_read(c, wish->entry, key, &volume))
         return;
+    if (volume.is_tmpfs) {
+        add_tmpfs(c, wish, volume.options);
+    } else if (volume.device != NULL) {
+        device = entry_clear_text(c, volume.device);
+        wish->is_read_only |= compose_list_has(volume.options, "ro");
+        if (device != NULL)
+            add_host_path(c,
+                          &(struct wish){wish->entry, wish->path, wish->is_read_only, .data = {0}},
+                          places_join(c, device, wish->subpath));
+    } else {
+        if (strcmp(volume.name, key) != 0 || volume.is_external)
+            compose_note(c, wish->entry, "the volume %s is this app's own: no other app shares it",
+                         volume.name);
+        wish->data = (struct data_mount){.name = volume.name,
+                                         .volume = volume,
+                                         .has_data = true,
+                                         .must_exist = volume.is_external};
+        mount_list_add_place(c, wish, volume.place, NULL);
     }
-    driver = entry_clear_text(c, entry_get(declared, "driver"));
-    options = entry_get(declared, "driver_opts");
-    if (text_equals(entry_clear_text(c, entry_get(options, "type")), "tmpfs")) {
-        const struct entry *list = entry_get(options, "o");
-
-        add_tmpfs(c, wish, protections_read_text(c, list));
-        return;
-    }
-    if (entry_first(options) != NULL || (driver != NULL && strcmp(driver, "local") != 0))
-        compose_refuse(c, declared, "a volume is a folder in the app's data, and has no driver");
-    if (entry_is_true(entry_get(declared, "external")))
-        compose_note(c, declared, "this volume is the app's own here, and begins empty");
-    add_mount(c, wish, CONTAINER_MOUNT_VOLUME, name, 0);
 }
 
 /* ---- the keys ---- */
@@ -239,7 +197,7 @@ static void settle_read_only(struct compose *c, struct wish *wish, const char *s
     bool is_unnamed_read_only = source == NULL && wish->is_read_only;
 
     if (is_unnamed_read_only || (is_lent_read_only && !wish->is_read_only))
-        wish->is_read_only = takes_read_only(c, wish);
+        wish->is_read_only = mount_list_takes_read_only(c, wish);
 }
 
 /* "[SOURCE:]TARGET[:OPTIONS]" */
@@ -260,15 +218,32 @@ static void read_short_volume(struct compose *c, const struct entry *item, bool 
     }
     options = strchr(target, ':');
     wish.is_read_only = options != NULL && compose_list_has(options + 1, "ro");
-    if (!read_target(c, &wish, compose_format(c, "%.*s", (int)strcspn(target, ":"), target)))
+    if (!mount_list_read_target(c, &wish,
+                                compose_format(c, "%.*s", (int)strcspn(target, ":"), target)))
         return;
     settle_read_only(c, &wish, source, is_lent_read_only);
+    wish.has_no_copy = options != NULL && compose_list_has(options + 1, "nocopy");
     if (source == NULL)
-        add_mount(c, &wish, CONTAINER_MOUNT_IMAGE, NULL, 0);
+        mount_list_add_unnamed(c, &wish);
     else if (source[0] == '.' || strpbrk(source, "/\\~") != NULL)
         add_host_path(c, &wish, source);
     else
         add_named_volume(c, &wish, source);
+}
+
+static void read_options(struct compose *c, const struct entry *item, struct wish *wish)
+{
+    const struct entry *subpath = entry_get(entry_get(item, "volume"), "subpath");
+    const struct entry *creates = entry_get(entry_get(item, "bind"), "create_host_path");
+    const char *written = entry_clear_text(c, subpath);
+
+    wish->has_no_copy = protections_read_flag(c, entry_get(entry_get(item, "volume"), "nocopy"));
+    wish->data.must_exist = creates != NULL && !protections_read_flag(c, creates);
+    if (written == NULL)
+        return;
+    wish->subpath = path_resolve(c, "", written);
+    if (wish->subpath == NULL || entry_get(item, "source") == NULL)
+        compose_refuse(c, subpath, "expected a relative path inside a named volume");
 }
 
 static void read_long_volume(struct compose *c, const struct entry *item, bool is_lent_read_only)
@@ -279,20 +254,21 @@ static void read_long_volume(struct compose *c, const struct entry *item, bool i
     struct wish wish = {item,
                         .is_read_only = protections_read_flag(c, entry_get(item, "read_only"))};
 
-    if (!read_target(c, &wish, target != NULL ? target : "") ||
+    if (!mount_list_read_target(c, &wish, target != NULL ? target : "") ||
         (source == NULL && entry_get(item, "source") != NULL))
         return;
     settle_read_only(c, &wish, source, is_lent_read_only);
+    read_options(c, item, &wish);
     if (text_equals(type, "tmpfs"))
         wish.options = tmpfs_read_map(c, entry_get(item, "tmpfs"));
     if (text_equals(type, "tmpfs"))
-        add_mount(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
+        mount_list_add(c, &wish, CONTAINER_MOUNT_TMPFS, NULL, 0);
     else if (text_equals(type, "bind") && source != NULL)
         add_host_path(c, &wish, source);
     else if (text_equals(type, "volume") && source != NULL)
         add_named_volume(c, &wish, source);
     else if (text_equals(type, "volume"))
-        add_mount(c, &wish, CONTAINER_MOUNT_IMAGE, NULL, 0);
+        mount_list_add_unnamed(c, &wish);
     else
         compose_refuse(c, item, "expected the type volume or tmpfs, or bind with a source");
 }
@@ -382,8 +358,8 @@ static void read_files(struct compose *c, const char *key, const char *folder)
             target = name;
         if (declared == NULL)
             compose_refuse(c, item, "the file's own %s have no such entry", key);
-        else if (read_target(c, &wish,
-                             compose_format(c, "%s%s", target[0] == '/' ? "" : folder, target)))
+        else if (mount_list_read_target(
+                     c, &wish, compose_format(c, "%s%s", target[0] == '/' ? "" : folder, target)))
             add_declared(c, &wish, declared);
     }
 }
@@ -460,12 +436,13 @@ void mounts_read(struct compose *c)
         const char *text = entry_clear_text(c, item);
         struct wish wish = {.entry = item};
 
-        if (text != NULL &&
-            read_target(c, &wish, compose_format(c, "%.*s", (int)strcspn(text, ":"), text)))
+        if (text != NULL && mount_list_read_target(
+                                c, &wish, compose_format(c, "%.*s", (int)strcspn(text, ":"), text)))
             add_tmpfs(c, &wish, strchr(text, ':') != NULL ? strchr(text, ':') + 1 : NULL);
     }
     read_files(c, "secrets", SECRETS_FOLDER);
     read_files(c, "configs", "/");
+    mount_list_add_chosen(c);
     settle_unnamed(c->current->spec);
     note_hidden_build(c);
 }

@@ -165,9 +165,15 @@ static void write_dependencies(struct compose *c, struct service *s)
         bool may_need_it =
             other != NULL && (other->web_port != 0 || networks_find_owner(c, s) == other);
 
-        if (other != NULL && (!may_need_it || strcmp(read_condition(c, dependency), STARTED) != 0))
+        if (other == NULL)
+            continue;
+        if (!may_need_it || strcmp(read_condition(c, dependency), STARTED) != 0)
             (void)json_array_append_new(compose_array(s->spec, "dependsOn"),
                                         json_string(other->workload));
+        else if (!c->input->has_0_7)
+            (void)json_array_append_new(
+                compose_array(compose_object(s->spec, "container"), "stopsBefore"),
+                json_string(other->workload));
     }
 }
 

@@ -169,6 +169,7 @@ static void read_services(struct compose *c)
     for_each_service(c, source_read_build);
     for_each_service(c, environment_read);
     for_each_service(c, process_read);
+    places_read_settings(c);
     for_each_service(c, mounts_read);
     for_each_service(c, devices_read);
     for_each_service(c, ports_read);
@@ -185,6 +186,8 @@ static void read_services(struct compose *c)
     tie_to_web(c);
     mention_own_database(c);
     compare_with_previous(c);
+    if (c->asks_registries) /* else the images and some mounts are unknown */
+        cut_off_check(c);
     grants_report(c);
     devices_report(c);
     host_folders_report(c);
