@@ -20,7 +20,7 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS agentctl/*.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 covey_layer(agentctl SOURCES ${sources} ${embedded}
   LINKS covey_commit covey_listing covey_restore covey_offsite covey_mdns covey_git covey_process covey_net covey_join covey_keys
-        covey_persist covey_copy covey_k3s_install covey_logs PkgConfig::JANSSON PkgConfig::YAML PkgConfig::SQLITE3)
+        covey_persist covey_copy covey_dockerfile covey_k3s_install covey_logs PkgConfig::JANSSON PkgConfig::YAML PkgConfig::SQLITE3)
 add_executable(agentctl agentctl/main.c)
 target_link_libraries(agentctl PRIVATE covey_agentctl)
 # Beside it, as the package has them beside agentd.

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "agent/desired/image/container.h"
-#include "agent/desired/image/dockerfile.h"
-#include "agent/desired/image/dockerignore.h"
 #include "agent/desired/image/restrictions.h"
+#include "agent/supervisor/image/dockerfile/patterns.h"
+#include "agent/supervisor/image/dockerfile/translation.h"
 #include "proto/base/unicode.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/compose_fixture.h"
@@ -22,19 +22,58 @@ static void plan(json_t *request)
     json_decref(answer);
 }
 
-/* buildah refuses a whole file in which a pattern ends with a backslash. */
 static void read_ignore_file(const char *bytes, size_t size)
 {
-    struct text plain = {0}, simple = {0};
+    struct text plain = {0}, patterns = {0};
 
-    (void)dockerignore_is_plain(bytes, size);
-    if (unicode_make_plain(bytes, size, &plain))
-        (void)dockerignore_simplify(plain.data, &simple);
-    if (simple.size > 0 &&
-        (strchr(simple.data, '\r') != NULL || strstr(simple.data, "\\\n") != NULL))
-        abort();
+    (void)patterns_are_plain(bytes, size);
+    if (unicode_make_plain(bytes, size, &plain)) {
+        (void)patterns_read_ignore_file(plain.data, &patterns);
+        (void)patterns_match(&patterns, "a/b.c/ä");
+        (void)patterns_may_match_inside(&patterns, "a");
+    }
     text_free(&plain);
-    text_free(&simple);
+    text_free(&patterns);
+}
+
+static int find_image(void *context, const char *name, const char *platform, json_t **image,
+                      struct err *err)
+{
+    (void)context, (void)platform, (void)err;
+    *image = json_pack("{s:s, s:{s:[s]}}", "id", name, "config", "Env", "A=1\n2");
+    return ERR_NONE;
+}
+
+static size_t count_ends(const struct text *text)
+{
+    size_t count = 0;
+
+    for (size_t i = 1; i < text->size; i++)
+        count += text->data[i] == '\n' && text->data[i - 1] != '\\';
+    return count;
+}
+
+/* No text of a RUN may become an instruction of its own. It brings up to four others. */
+static void translate_dockerfile(const char *text)
+{
+    const struct dockerfile_input input = {text, .find_image = find_image};
+    struct dockerfile_plan plan;
+    int rc = dockerfile_plan(&input, &plan, NULL);
+
+    for (const struct dockerfile_step *step = rc == ERR_NONE && plan.result ? plan.result->steps
+                                                                            : NULL;
+         step != NULL; step = step->next) {
+        struct translation t = {.user = "", .folder = "/"};
+
+        for (const struct dockerfile_mount *m = step->run.mounts; m != NULL; m = m->next)
+            translation_add_mount(&t, m, "image");
+        if (step->kind == DOCKERFILE_RUN)
+            translation_put_run(&t, step);
+        if (count_ends(&t.instructions) > 5)
+            abort();
+        translation_clear(&t);
+    }
+    dockerfile_plan_free(&plan);
 }
 
 static void read_restrictions(const char *text)
@@ -55,7 +94,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     json_t *request =
         json_pack("{s:{s:s, s:s, s:s}, s:{s:s, s:s}}", "files", "compose.yaml", text, "Dockerfile",
                   text, "app.env", text, "variables", "A", "1", "E", "");
-    struct text simple = {0};
     struct kind_mount mount;
 
     if (request != NULL) { /* it is UTF-8 */
@@ -67,11 +105,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     read_ignore_file(size > 0 ? (const char *)data : "", size);
     read_restrictions(text != NULL ? text : "");
-    dockerfile_simplify(text != NULL ? text : "", &simple);
+    translate_dockerfile(text != NULL ? text : "");
     for (const char *rest = text; rest != NULL && container_mount_next(&rest, line, &mount);)
         if (mount.source == NULL || mount.path == NULL)
             abort();
-    text_free(&simple);
     json_decref(request);
     free(text);
     return 0;

@@ -46,7 +46,8 @@ class Case(unittest.TestCase):
             if isinstance(content, Path):
                 (source / name).symlink_to(content)
             else:
-                (source / name).write_bytes(content.encode())
+                data = content.encode() if isinstance(content, str) else content
+                (source / name).write_bytes(data)
         git = functools.partial(run, "git", "--git-dir", self.repository, "--work-tree", source,
                                 env={**os.environ, "GIT_INDEX_FILE": f"{source}.index"})
         git("add", "-A")

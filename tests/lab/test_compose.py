@@ -82,7 +82,7 @@ CMD ["httpd", "-f", "-p", "80", "-h", "/www"]
 LIMITS = """grep 'CapBnd\\|NoNewPrivs' /proc/self/status; ulimit -Hc; ulimit -Hn
 touch /x 2>/dev/null || echo read-only"""
 LOCKED = ["CapBnd:", f"{1 << 5:016x}", "NoNewPrivs:", "1", "0", "777", "read-only"]  # 5: CAP_KILL
-UNUSED_STEPS_MAX = 16  # of os_dockerfile.c
+UNUSED_STEPS_MAX = 16  # of os_buildah.c
 ASK = """#!/bin/sh
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
 printf 'get token\\r\\nquit\\r\\n' | nc db 6379 | tr -d '\\r' | sed -n 2p
@@ -270,7 +270,7 @@ class Compose(ImageTest):
     def test_9_a_dockerfile_alone_and_the_rule_for_the_way(self) -> None:
         self.add_base("solo", ".")
         self.config("solo", "set", "MAKER=bea")
-        many_steps = "STOPSIGNAL SIGKILL\n" * (UNUSED_STEPS_MAX + 1)
+        many_steps = "STOPSIGNAL SIGKILL\n" + "WORKDIR /www\n" * (UNUSED_STEPS_MAX + 1)
         said = self.push("solo", {**SOURCE, "Dockerfile": DOCKERFILE + many_steps})
         self.assertIn("solo runs by Dockerfile", said)
         self.assertEqual(self.get("solo", "/assets/logo"), "by bea\n")

@@ -118,12 +118,12 @@ static int ask_registry(const char *verb, char **arguments)
 static int build(const char *dockerfile, const char *target)
 {
     struct err err;
-    int status = EXIT_FAILURE;
+    int status;
 
     if (dockerfile_build(dockerfile, target, &status, &err) == ERR_NONE)
-        return status;
-    printf(IMAGE_ERROR_PREFIX "%s\n", err.text);
-    return EXIT_FAILURE;
+        return EXIT_SUCCESS;
+    printf(IMAGE_ERROR_PREFIX "%s\n", utf8_repair(err.text));
+    return status != 0 ? status : EXIT_FAILURE;
 }
 
 /* ---- containers ---- */

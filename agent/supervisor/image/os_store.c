@@ -130,7 +130,7 @@ static int merge_layers(const char *store, const char *top_layer, struct merge *
 }
 
 /* An image's id is the digest of its configuration, and that file is named after the digest. */
-static json_t *load_config(const char *store, const char *id)
+json_t *store_load_config(const char *store, const char *id)
 {
     char digest[sizeof "sha256:" + STORE_ID_TEXT], encoded[BASE64_TEXT(sizeof digest)];
     char name[PATH_MAX];
@@ -149,7 +149,7 @@ int store_export(const char *store, const char *id, const char *folder, json_t *
     struct merge merge = {folder, .top = -1};
     int rc = os_folder_make(folder, 0755, 0755, err);
 
-    *config = image != NULL ? load_config(store, id) : NULL;
+    *config = image != NULL ? store_load_config(store, id) : NULL;
     if (rc == ERR_NONE && *config == NULL)
         rc = err_set(err, ERR_IO, "buildah's store lacks the image %.12s", id);
     if (rc == ERR_NONE && (merge.top = os_layer_open(AT_FDCWD, folder)) < 0)

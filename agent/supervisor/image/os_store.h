@@ -10,6 +10,9 @@
 
 #define STORE_ID_TEXT 65 /* bytes of the id of an image or a layer, terminating zero included */
 
+/* The configuration of the image @id, which the caller releases. NULL: the store lacks it. */
+json_t *store_load_config(const char *store, const char *id);
+
 /* Fills the new @folder with hard links to the files of the image @id, and sets *@config to its
  * configuration, which the caller releases. Errors: ERR_IO, ERR_LIMIT, ERR_NOSPACE. */
 int store_export(const char *store, const char *id, const char *folder, json_t **config,

@@ -1,4 +1,4 @@
-/* Dockerfiles for an older buildah, the files of a project, and the mounts of a container. */
+/* The files of a project, and the mounts of a container. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -8,75 +8,9 @@
 #include <sys/resource.h>
 
 #include "agent/desired/image/container.h"
-#include "agent/desired/image/dockerfile.h"
-#include "agent/desired/image/dockerignore.h"
 #include "agent/supervisor/image/bundle.h"
 #include "agent/supervisor/image/project.h"
 #include "agent/supervisor/overlay/os_layer.h"
-#include "proto/base/unicode.h"
-
-#define SH "[\"/bin/sh\", \"-c\", "
-
-static void test_a_dockerfile_loses_only_what_buildah_lacks(void **state)
-{
-    static const char *const cases[][2] = {
-        {"\xef\xbb\xbf# x\r\nfrom --platform=$BUILDPLATFORM a\r\nRUN b \\\r\n# c\r\n\r\n  d\r\n",
-         "FROM a\nRUN b   d\n"},
-        {"FROM --platform=linux/arm64 a\nCOPY --link --from=b c d",
-         "FROM --platform=linux/arm64 a\nCOPY --from=b c d\n"},
-        {"# escape=`\nRUN a\\ `\n b", "# escape=`\nRUN a\\  b\n"},
-        {"RUN --mount=type=cache,target=/c <<-EOF\n\techo \"$a\"\n\t# b\n\tEOF\nUSER c",
-         "RUN --mount=type=cache,target=/c " SH "\"echo \\\"$a\\\"\\n# b\\n\"]\nUSER c\n"},
-        {"SHELL [\"bash\", \"-c\"]\nRUN a <<'X' >b\nc\nX\nFROM d\nRUN <<X\ne\nX",
-         "SHELL [\"bash\", \"-c\"]\nRUN [\"bash\", \"-c\", \"a <<'X' >b\\nc\\nX\\n\"]\nFROM d\n"
-         "RUN " SH "\"e\\n\"]\n"},
-        {"RUN --mount=type=bind,source=a,target=b --mount=type=cache,target=/c \\\n"
-         " --mount=from=d,dst=/e,ro f --mount=target=g",
-         "COPY a b\nCOPY --from=d . /e\nRUN --mount=type=cache,target=/c f --mount=target=g\n"},
-        {"RUN --mount=target=. --mount=type=bind,src=a --mount=type=binder,target=b <<X\nc\nX",
-         "COPY . .\nRUN --mount=type=bind,src=a --mount=type=binder,target=b " SH "\"c\\n\"]\n"},
-        {"RUN echo 'a <<X' $((1<<2))\nUSER b", "RUN echo 'a <<X' $((1<<2))\nUSER b\n"},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct text simple = {0};
-
-        dockerfile_simplify(cases[i][0], &simple);
-        assert_string_equal(simple.data, cases[i][1]);
-        text_free(&simple);
-    }
-}
-
-static void test_a_dockerignore_from_windows_is_read_or_refused(void **state)
-{
-    static const char wide[] = "\xff\xfe"
-                               "a\0\r\0\n\0b\0";
-    struct text plain = {0}, simple = {0};
-
-    (void)state;
-    assert_true(unicode_make_plain(wide, sizeof wide - 1, &plain));
-    assert_string_equal(plain.data, "a\nb");
-    text_free(&plain);
-    assert_int_equal(
-        dockerignore_simplify("# \xe4\n a b \t\r" UTF8_BOM "c\\p\n!e\\*\ng\\\n", &simple), 0);
-    assert_string_equal(simple.data, "a b\ncp\nc/p\n!e\\*\ng/\n");
-    assert_int_equal(dockerignore_simplify("a\n\xe4\n", &simple), 2);
-    text_free(&simple);
-}
-
-static void test_a_dockerignore_is_plain_if_buildah_reads_it_as_meant(void **state)
-{
-    static const char *const plain[] = {"", "a\r\nb\r", "# \xc3\xa4 \\\n*.log"};
-    static const char *const others[] = {(UTF8_BOM "# a"), "a\\b", "# a\rb", ("a" NO_BREAK_SPACE)};
-
-    (void)state;
-    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
-        assert_true(dockerignore_is_plain(plain[i], strlen(plain[i])));
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        assert_false(dockerignore_is_plain(others[i], strlen(others[i])));
-    assert_false(dockerignore_is_plain("#\0", 2));
-}
 
 static void test_a_ulimit_has_a_known_name_and_two_ordered_numbers(void **state)
 {
@@ -187,9 +121,6 @@ static void test_only_a_container_s_layer_has_its_caches(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_dockerfile_loses_only_what_buildah_lacks),
-        cmocka_unit_test(test_a_dockerignore_from_windows_is_read_or_refused),
-        cmocka_unit_test(test_a_dockerignore_is_plain_if_buildah_reads_it_as_meant),
         cmocka_unit_test(test_a_ulimit_has_a_known_name_and_two_ordered_numbers),
         cmocka_unit_test(test_a_tmpfs_takes_only_its_known_options),
         cmocka_unit_test(test_no_push_loses_what_an_app_has_written),

@@ -19,10 +19,19 @@ int job_copy_sources(struct job *job, const char *folder, struct err *err)
 {
     const struct job_order *order = job->order;
     char archive[PATH_MAX];
-    /* With --worktree-attributes, the export-ignore of a .gitattributes leaves out no file. */
-    const char *const git[] = {
-        "git",          "--git-dir",        order->repository, "archive", "--worktree-attributes",
-        "--format=tar", "--end-of-options", order->tree,       NULL};
+    /* With --worktree-attributes, the export-ignore of a .gitattributes leaves out no file. Without
+     * the umask, a Dockerfile would copy files that their group can write to. */
+    const char *const git[] = {"git",
+                               "-c",
+                               "tar.umask=022",
+                               "--git-dir",
+                               order->repository,
+                               "archive",
+                               "--worktree-attributes",
+                               "--format=tar",
+                               "--end-of-options",
+                               order->tree,
+                               NULL};
     const char *const tar[] = {"tar", "--extract", "--file", archive, NULL};
     const struct job_command unpack = {.argv = tar, .folder = folder};
     int rc = os_path_format(archive, err, "%s/sources.tar", job->work);

@@ -52,6 +52,7 @@ struct programs {
     struct job *job;
     bool are_sources;
     bool has_compiled; /* a compiled file was found among the sources */
+    bool has_made_executable;
 };
 
 /* Git stores no times. A committed program or object would look as new as its sources, so make
@@ -96,6 +97,19 @@ static bool has_shebang(const char *start, size_t size)
     return has_it;
 }
 
+/* Git on Windows stores no such right, and Docker there gives it to all files. */
+static void note_right_to_run(struct programs *programs, const struct tree_entry *entry)
+{
+    if (programs->job->order->dockerfile == NULL || (entry->stat.st_mode & S_IXUSR) != 0)
+        return;
+    if (!programs->has_made_executable)
+        build_log_note(
+            &programs->job->log,
+            "scripts and programs such as %s are not executable in Git; their copies are",
+            entry->path);
+    programs->has_made_executable = true;
+}
+
 static int visit_program(void *context, const struct tree_entry *entry, struct err *err)
 {
     struct programs *programs = context;
@@ -112,6 +126,7 @@ static int visit_program(void *context, const struct tree_entry *entry, struct e
     is_script = has_shebang(start, sizeof start) || text_ends_with(entry->name, ".sh");
     if (!is_script && strncmp(start, ELF_MAGIC, strlen(ELF_MAGIC)) != 0)
         return ERR_NONE;
+    note_right_to_run(programs, entry);
     if (fchmodat(entry->dir, entry->name, 0755, 0) != 0)
         return err_errno(err, ERR_IO, errno, "make %.200s executable", entry->path);
     if (is_script && programs->are_sources && entry->stat.st_size <= SCRIPT_BYTES_MAX)

@@ -23,8 +23,9 @@
 struct lookup { /* what compose_input's functions use */
     const struct container_push *push;
     const char *tree;
-    json_t *texts, *bytes;   /* the files that were read */
-    json_t *release, *asked; /* for read_history */
+    json_t *texts, *bytes;             /* the files that were read */
+    json_t *release, *asked;           /* for read_history */
+    char unreadable[DESIRED_PATH_MAX]; /* one of them that is not text, or "" */
     struct pins pins;
     struct desired *desired; /* of the head; it is loaded when it is needed */
 };
@@ -74,10 +75,12 @@ static const json_t *read_bytes(void *context, const char *path)
 
 static const char *read_text(void *context, const char *path)
 {
-    const struct lookup *lookup = context;
+    struct lookup *lookup = context;
+    const json_t *bytes = read_bytes(context, path);
 
-    if (json_object_get(lookup->texts, path) == NULL)
-        (void)json_object_set_new(lookup->texts, path, decode(read_bytes(context, path)));
+    if (bytes != NULL && json_object_get(lookup->texts, path) == NULL &&
+        json_object_set_new(lookup->texts, path, decode(bytes)) != 0)
+        snprintf(lookup->unreadable, sizeof lookup->unreadable, "%s", path);
     return json_string_value(json_object_get(lookup->texts, path));
 }
 
@@ -411,6 +414,9 @@ static int plan_container(struct container_push *push, struct compose_input *inp
                  ? plan_compose(push, input, &output, env_file, changes, err)
                  : compose_plan_dockerfile(input, &output, err);
     print_notes(import, &output, rc);
+    if (lookup->unreadable[0] != '\0' && (is_push(import) || rc != ERR_NONE))
+        rc = err_set(err, ERR_INVALID, "%.200s is not text, or is above 1 MiB. Save it as UTF-8",
+                     lookup->unreadable);
     if (rc == ERR_NONE && output.password_reason.size > 0)
         rc = page_login_add(push, input->host, output.password_reason.data, changes, err);
     text_append(&changes->openings, output.openings.data, output.openings.size);

@@ -2,7 +2,7 @@
  * .dockerignore from Windows excludes, and keeps them until it is built again. */
 #include <string.h>
 
-#include "agent/desired/image/dockerignore.h"
+#include "agent/supervisor/image/dockerfile/patterns.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
 #define REVISION "ignore-file"
@@ -30,7 +30,7 @@ static bool is_plain(const struct compose *c, const char *path)
     const json_t *bytes = c->input->read_bytes(c->input->context, path);
 
     return bytes != NULL && !path_is_link(c->input, path) &&
-           dockerignore_is_plain(json_string_value(bytes), json_string_length(bytes));
+           patterns_are_plain(json_string_value(bytes), json_string_length(bytes));
 }
 
 void ignore_file_read(struct compose *c, const char *context, const char *dockerfile, json_t *build)

@@ -198,8 +198,6 @@ void merge_entries(struct compose *c, struct entry *base, const struct entry *ch
 const char *interpolate_find(const struct compose *c, const char *name); /* NULL: it is not set */
 json_t *interpolate_list_all(const struct compose *c);                   /* a new object */
 void interpolate_entry(struct compose *c, struct entry *scalar);
-/* Appends @text with @variables filled in, as in a Dockerfile. */
-void interpolate_text(const json_t *variables, const char *text, struct text *out);
 
 /* ---- values.c ---- */
 
@@ -344,7 +342,6 @@ bool networks_has_none(const struct service *s);
 bool networks_has_host(const struct service *s);
 const struct service *networks_find_owner(const struct compose *c,
                                           const struct service *s); /* or NULL */
-void networks_read_dockerfile(struct compose *c, const char *path); /* for source.c */
 const char *networks_find_address(struct compose *c); /* for ports that name none; or "" */
 void sandbox_read(struct compose *c);                 /* before its mounts */
 /* In capitals and without CAP_, as Docker reads it. @text may be NULL. */
@@ -396,10 +393,11 @@ const char *environment_find_example(struct compose *c, const char *folder);
 
 /* ---- dockerfile_config.c ---- */
 
-/* What the stage @target of the Dockerfile @text, or for NULL its last one, says about its image:
- * ExposedPorts, Healthcheck and Env as an object, and besides those the "Base" image, its
- * "Arguments", and the lines "CMD" and "ENTRYPOINT". NULL: it has no such stage. */
-json_t *dockerfile_read_config(const char *text, const char *target, const json_t *arguments);
+/* Judges the Dockerfile @path, and returns what its stage @target, or for NULL its last one, says
+ * about its image: ExposedPorts, Healthcheck and Env as an object, and besides those the "Base"
+ * image, its "Arguments", and its "Command" as one line. NULL: it has been refused. */
+json_t *dockerfile_read_config(struct compose *c, const char *path, const char *target,
+                               const json_t *arguments);
 
 /* ---- write.c ---- */
 

@@ -156,13 +156,3 @@ void interpolate_entry(struct compose *c, struct entry *scalar)
     scalar->fault = keep(c, &f.fault);
     scalar->lacks_required = f.lacks_required;
 }
-
-void interpolate_text(const json_t *variables, const char *text, struct text *out)
-{
-    struct filling f = {variables, .out = out};
-
-    fill(&f, text, text + strlen(text), 0);
-    text_free(&f.named);
-    text_free(&f.unset);
-    text_free(&f.fault);
-}

@@ -1,7 +1,6 @@
 /* Whom a service reaches: network_mode, networks and sysctls. */
 #include <string.h>
 
-#include "agent/desired/image/dockerfile.h"
 #include "agent/desired/image/network.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
@@ -222,34 +221,6 @@ void networks_read(struct compose *c)
 }
 
 /* ---- builds and ports ---- */
-
-/* The number of the line of @text that ends before @rest. */
-static int find_line(const char *text, const char *rest)
-{
-    int line = 1;
-
-    for (; text + 1 < rest; text++)
-        line += *text == '\n';
-    return line;
-}
-
-void networks_read_dockerfile(struct compose *c, const char *path)
-{
-    const char *text = c->input->read(c->input->context, path);
-    struct dockerfile file = dockerfile_open(text != NULL ? text : "");
-
-    while (text != NULL && dockerfile_next(&file)) {
-        const char *option = strstr(file.arguments.data, "--network=none");
-
-        if (option != NULL && option < dockerfile_skip_options(file.arguments.data)) {
-            const struct entry place = {.file = path, .line = find_line(text, file.rest)};
-
-            protections_refuse(c, &place, "a RUN with --network=none",
-                               "that step reaches the internet and the home network");
-        }
-    }
-    c->lacks_memory |= !dockerfile_close(&file);
-}
 
 static const char *find_binding(struct compose *c, const char *name)
 {

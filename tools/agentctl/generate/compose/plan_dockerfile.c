@@ -19,7 +19,7 @@ static const char *read_member(const json_t *object, const char *key)
 /* A number after "--port" or a host, as in "gunicorn -b 0.0.0.0:5000". 0: there is none. */
 static uint16_t find_in_command(const char *command)
 {
-    static const char *const marks[] = {"--port", "0.0.0.0:", "[::]:", "\"-p\"", " -p "};
+    static const char *const marks[] = {"--port", "0.0.0.0:", "[::]:", " -p "};
 
     for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
         const char *at = strstr(command, marks[i]);
@@ -57,8 +57,7 @@ static uint16_t guess_port(struct compose *c, const json_t *config)
 
     if (json_object_size(json_object_get(config, "ExposedPorts")) > 0)
         return port;
-    port = find_in_command(
-        compose_format(c, "%s %s", read_member(config, "ENTRYPOINT"), read_member(config, "CMD")));
+    port = find_in_command(read_member(config, "Command"));
     if (port == 0 && image_port_parse(read_member(json_object_get(config, "Env"), "PORT"), &named))
         port = named.number;
     if (port == 0)
@@ -87,15 +86,16 @@ static void read_dockerfile(struct compose *c, struct service *s, const char *pa
 {
     const char *folder = compose_read_setting(c->input, "folder"), *name;
     const char *context = path_resolve(c, "", folder != NULL ? folder : ".");
-    const char *text = c->input->read(c->input->context, path);
     const json_t *unused;
     json_t *build;
 
-    s->config = text != NULL ? dockerfile_read_config(text, NULL, NULL) : NULL;
-    if (s->config == NULL || context == NULL || path_below(path, context) == NULL) {
+    if (!path_is_file(c->input, path) || context == NULL || path_below(path, context) == NULL) {
         compose_refuse(c, NULL, "the push has no %.200s with a FROM, in the app's folder", path);
         return;
     }
+    s->config = dockerfile_read_config(c, path, NULL, NULL);
+    if (s->config == NULL)
+        return;
     build = source_begin_build(c, context, path);
     json_object_foreach(json_object_get(s->config, "Arguments"), name, unused)
     {

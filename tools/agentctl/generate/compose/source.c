@@ -35,7 +35,6 @@ json_t *source_begin_build(struct compose *c, const char *context, const char *d
     (void)json_object_set_new(build, "source",
                               json_sprintf(SOURCES "%s%s", context[0] != '\0' ? "/" : "", context));
     (void)json_object_set_new(build, "dockerfile", json_string(path_below(dockerfile, context)));
-    networks_read_dockerfile(c, dockerfile);
     ignore_file_read(c, context, dockerfile, build);
     return build;
 }
@@ -43,7 +42,6 @@ json_t *source_begin_build(struct compose *c, const char *context, const char *d
 static void take_build(struct compose *c, const struct entry *entry, const char *context,
                        const char *dockerfile)
 {
-    const char *text = c->input->read(c->input->context, dockerfile);
     const char *target = entry_clear_text(c, entry_get(entry, "target"));
     json_t *build = source_begin_build(c, context, dockerfile);
     json_t *arguments = read_arguments(c, entry_get(entry, "args"), build);
@@ -52,10 +50,7 @@ static void take_build(struct compose *c, const struct entry *entry, const char 
         target = NULL;
     if (target != NULL)
         (void)json_object_set_new(build, "target", json_string(target));
-    c->current->config = dockerfile_read_config(text != NULL ? text : "", target, arguments);
-    if (c->current->config == NULL)
-        compose_refuse(c, entry, "%.100s has no %s%.60s", dockerfile,
-                       target != NULL ? "stage " : "FROM", target != NULL ? target : "");
+    c->current->config = dockerfile_read_config(c, dockerfile, target, arguments);
     json_decref(arguments);
 }
 
