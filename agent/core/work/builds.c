@@ -33,6 +33,24 @@ bool builds_concern(const struct work *work, const struct group *group,
     return group_has(work->commits, group, w->app) || commits_find_group(work->commits, w) == group;
 }
 
+/* The image of a stopped workload holds up only the commit that brings it. So an app can be stopped
+ * although a node lacks its image. */
+static bool is_awaited(const struct work *work, const struct desired_workload *w,
+                       const struct desired_result *result)
+{
+    const struct desired_workload *applied;
+
+    if (!prerequisites_has_result(work, result))
+        return false;
+    if (w->cron || w->replicas > 0)
+        return true;
+    applied = desired_workload(work->core->desired, w->name);
+    for (size_t i = 0; applied != NULL && i < applied->result_count; i++)
+        if (applied->results[i].key == result->key)
+            return false;
+    return true;
+}
+
 /* Reports the worst state; of equals the first, which is the one that is being made. Without a
  * @group, all workloads count. */
 static struct unbuilt_progress find_progress(const struct work *work, const struct desired *desired,
@@ -54,7 +72,7 @@ static struct unbuilt_progress find_progress(const struct work *work, const stru
             struct unbuilt_progress one = {.item = {.workload = w, .stage = VALUE_CULPRIT_BUILD},
                                            .key = w->results[k].key};
 
-            if (!prerequisites_has_result(work, &w->results[k]))
+            if (!is_awaited(work, w, &w->results[k]))
                 continue;
             one.state = prerequisites_check_result(work, &w->results[k], one.item.text,
                                                    sizeof one.item.text);

@@ -83,13 +83,21 @@ static void add_packages(struct effect_prerequisite *list, size_t *count,
                    (struct effect_prerequisite){packages_key(packages), .packages = packages});
 }
 
+/* The commands files and run need an image even if it does not run, as before its first start. */
+static bool needs_results_here(const struct work *work, const struct desired_workload *w)
+{
+    if (w->image != NULL && !w->cron && w->replicas == 0)
+        return work_may_run(work, w, work->core->config.self);
+    return w->result_count > 0 && may_run_here(work, w);
+}
+
 static void add_results(const struct work *work, const struct desired *desired,
                         struct effect_prerequisite *list, size_t *count)
 {
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
-        if (w->result_count == 0 || !may_run_here(work, w))
+        if (!needs_results_here(work, w))
             continue;
         for (size_t k = 0; k < w->result_count; k++) {
             add_packages(list, count, w->results[k].runtime_packages);

@@ -396,8 +396,10 @@ static int change_settings(const struct context *context, const char *app, bool 
     struct text subject = {0};
     struct request r;
     struct err err;
-    int status, rc = open_request(context, app, sets && title == NULL, &r, &err);
+    int status, rc = open_request(context, app, sets, &r, &err);
 
+    if (rc == ERR_NONE && text_equals(title, "stop"))
+        rc = first_push_check_stop(r.before, r.desired, app, &err);
     r.assignments = calloc(count + 1, sizeof *r.assignments);
     r.count = r.assignments != NULL ? count : 0;
     text_put(&subject, "Configure %s: %s", app, title != NULL ? title : sets ? "set" : "unset");
@@ -544,7 +546,8 @@ const struct command stop_command = {
     .arguments = "APP",
     .summary = "stop all processes and jobs of an app, and keep its data",
     .help = "This commits the setting stopped=true, which lasts through pushes and reboots.\n"
-            "One-off commands still work.\n",
+            "One-off commands and files still work. Stop an app before its first push to\n"
+            "bring its data in before it starts.\n",
     .examples = "  agentctl stop shop\n",
     .options = options,
     .run = cmd_stop,

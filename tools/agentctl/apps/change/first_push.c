@@ -47,6 +47,19 @@ int first_push_check_app(const json_t *before, const struct desired *desired, co
     return err_set(err, ERR_NOTFOUND, "there is no app %s. See agentctl apps", app);
 }
 
+int first_push_check_stop(const json_t *before, const struct desired *desired, const char *app,
+                          struct err *err)
+{
+    const char *similar = find_similar(desired, app);
+
+    if (similar == NULL || first_push_check_app(before, desired, app, false, NULL) == ERR_NONE)
+        return ERR_NONE;
+    return err_set(err, ERR_NOTFOUND,
+                   "there is no app %s; did you mean %s? To stop a new app before its first push: "
+                   "settings %s set stopped=true",
+                   app, similar, app);
+}
+
 void first_push_print_note(const struct desired *desired, const char *app)
 {
     if (apps_has_workloads(desired, app))

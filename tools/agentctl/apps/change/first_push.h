@@ -10,6 +10,11 @@
 int first_push_check_app(const json_t *before, const struct desired *desired, const char *app,
                          bool may_begin, struct err *err);
 
+/* An app can be stopped before its first push, but a misspelled name must not seem to stop another.
+ * Errors: ERR_NOTFOUND. */
+int first_push_check_stop(const json_t *before, const struct desired *desired, const char *app,
+                          struct err *err);
+
 /* After a change: says so if @app has no workloads, because its name may be a typing error. */
 void first_push_print_note(const struct desired *desired, const char *app);
 
