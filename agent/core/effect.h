@@ -154,9 +154,11 @@ struct effect_start {
         bool clean;
         struct addr primary;
     } pair;
-    const char *home;     /* HOME, if it is not the data folder itself; else NULL */
-    bool quotes_error;    /* NODE_EXITED is to quote the error from its output */
-    bool is_beside_image; /* it is a program of the Pi, which works on the files of the image */
+    const char *home;       /* HOME, if it is not the data folder itself; else NULL */
+    bool quotes_error;      /* NODE_EXITED is to quote the error from its output */
+    bool is_beside_image;   /* it is a program of the Pi, which works on the files of the image */
+    const char *terminal;   /* the type of a one-off command's terminal; NULL: it has none */
+    const char *image_user; /* replaces the workload's for a one-off command; or NULL */
 };
 
 struct effect_files { /* of a process that runs */

@@ -22,11 +22,17 @@
  * An operation is a command that needs its client only for its input. Sequence 0 then has
  * operation, its name for the events. Once its input is closed, neither silence nor stop ends it,
  * but only stop with cancel. The answer to sequence 0 has hasOperations, which Covey 0.7
- * requires. */
+ * requires.
+ *
+ * Sequence 0 may also have: enters (the command runs inside the workload's container, if that
+ * runs), user (of an image), and terminal (its type; all three streams are then one terminal, whose
+ * rows and columns are in each request). A node that knows these answers it with hasTerminals. If a
+ * command that enters has got a new container instead, the answer at its start has isNew. */
 #ifndef COVEY_WIRE_ONE_OFF_H
 #define COVEY_WIRE_ONE_OFF_H
 
 #define ONE_OFF_CHUNK 32768      /* bytes of one stream in one exchange, and of the command */
+#define ONE_OFF_TERMINAL_MAX 64  /* bytes of a terminal's type */
 #define ONE_OFF_SILENCE_MS 30000 /* without an exchange; then the command is stopped */
 
 /* A database server's script runs as: /bin/sh -c ONE_OFF_SCRIPT NAME VERB APP ARGUMENT... */

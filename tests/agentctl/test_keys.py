@@ -53,7 +53,7 @@ class Keys(unittest.TestCase):
         for key in (self.key, self.make_key("ecdsa"), self.make_key("rsa")):
             for data in saved_forms(key):
                 self.assertEqual(self.ctl("ssh-key", "add", "-", data=data), "1 added\n", data)
-                self.assertEqual(self.stored.read_bytes(), f"restrict {key}\n".encode())
+                self.assertEqual(self.stored.read_bytes(), f"restrict,pty {key}\n".encode())
                 self.stored.unlink()
                 self.assertEqual(self.for_card(data), key)
 
@@ -110,6 +110,18 @@ class Keys(unittest.TestCase):
         for name in ("bob@pc", self.key[58:70]):
             self.assertEqual(self.ctl("ssh-key", "remove", name), "1 removed\n")
         self.assertEqual(self.stored.read_text(), "")
+
+    def test_a_key_that_may_use_run_gets_a_terminal(self):
+        self.stored.parent.mkdir()
+        for options, words, terminal in (
+                ("restrict", [], ",pty"),
+                ('restrict,command="push-only shop"', ["--app", "shop"], ""),
+                ('restrict,command="allow run push-only shop"', ["--app", "shop"], ",pty"),
+                ('from="192.0.2.1",restrict', [], "")):
+            self.stored.write_text(f"{options} {self.key}\n")
+            for _ in range(2):
+                self.ctl("ssh-key", "add", *words, "-", data=self.key.encode())
+                self.assertEqual(self.stored.read_text(), f"{options}{terminal} {self.key}\n")
 
     def test_signers_are_checked_before_they_are_sent(self):
         for text, cause in {"": "has no key", self.key: "no name",

@@ -156,7 +156,7 @@ class Readme(unittest.TestCase):
                   .replace("pi@pi1.local", "pi1"), agent=True)
         keys = "ssh {} cat /var/lib/covey/.ssh/authorized_keys"
         for name in ADDRESS:
-            self.assertIn(f"\nrestrict {BOB} bob\n", self.type(keys.format(name)))
+            self.assertIn(f"\nrestrict,pty {BOB} bob\n", self.type(keys.format(name)))
         self.type("ssh pi2 agentctl ssh-key remove bob")
         remove = "ssh-add; ssh -A pi1 agentctl ssh-key remove --all bob"
         self.type(remove, agent=True)

@@ -15,6 +15,8 @@
 #define CONTAINER_VOLUMES "volumes"
 #define CONTAINER_PROJECT "project"
 #define CONTAINER_LAYERS "containers"
+/* On a host with Docker, a clone usually belongs to this user, and many images expect that. */
+#define CONTAINER_FIRST_USER 1000
 
 enum container_mount_type {
     CONTAINER_MOUNT_VOLUME,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/network/container/os_holder.h"
 #include "agent/supervisor/image/interface.h"
@@ -26,7 +27,7 @@
     "      [--root-mode read-only] [--drop-capabilities HEX] [--ulimits LIST]\n"                   \
     "      [--add-capabilities HEX] [--resolver LINES] [--name-servers pi]\n"                      \
     "      [--write-resolver FILE | --share-resolver FILE] [--stop-signal image] -- COMMAND...\n"  \
-    "  enter --pid PID -- COMMAND...\n"                                                            \
+    "  enter --pid PID [--user USER] [--kind one-off] -- COMMAND...\n"                             \
     "  network FOLDER ADDRESS HOSTS LINKS ROLES LOCALHOST SYSCTLS GROUPS [SERVERS]\n"              \
     "                                   holds the network of a container for its shim\n"
 
@@ -178,10 +179,15 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
         .files = find_option(arguments, "--files"),
         .has_image_stop_signal = find_option(arguments, "--stop-signal") != NULL,
         .command = command,
+        .has_terminal = isatty(STDIN_FILENO),
         .has_read_only_root = find_option(arguments, "--root-mode") != NULL,
         .dropped_capabilities = dropped != NULL ? strtoull(dropped, NULL, 16) : 0,
         .added_capabilities = added != NULL ? strtoull(added, NULL, 16) : 0,
         .ulimits = find_option(arguments, "--ulimits")};
+    const struct container_visit visit = {.runner = pid != NULL ? (pid_t)strtol(pid, NULL, 10) : 0,
+                                          .command = command,
+                                          .user = order.user,
+                                          .is_one_off = find_option(arguments, "--kind") != NULL};
     bool is_complete = order.root != NULL && order.details != NULL && order.volumes != NULL &&
                        order.hostname != NULL && order.hosts != NULL && order.data != NULL;
     struct err err;
@@ -190,7 +196,7 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
     if (strcmp(verb, "run") == 0 && is_complete)
         rc = container_run(&order, &status, &err);
     else if (strcmp(verb, "enter") == 0 && pid != NULL)
-        rc = container_enter((pid_t)strtol(pid, NULL, 10), command, &status, &err);
+        rc = container_enter(&visit, &status, &err);
     else
         return print_usage();
     if (rc != ERR_NONE)

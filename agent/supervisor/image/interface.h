@@ -8,10 +8,12 @@
  * affects a program outside the image. */
 #define IMAGE_VARIABLE_PREFIX "IMAGE_ENV_"
 
-#define IMAGE_LOGIN_VARIABLE "COVEY_IMAGE_LOGIN"   /* USER:PASSWORD for the registry */
-#define IMAGE_ROOT_VARIABLE "COVEY_IMAGE_ROOT"     /* for a command that runs beside the image */
-#define IMAGE_MOUNTS_VARIABLE "COVEY_IMAGE_MOUNTS" /* likewise, for container_mount_next */
-#define IMAGE_CONFIG_DIR "/run/config"             /* where an image has its spec.files */
+#define IMAGE_LOGIN_VARIABLE "COVEY_IMAGE_LOGIN"     /* USER:PASSWORD for the registry */
+#define IMAGE_ROOT_VARIABLE "COVEY_IMAGE_ROOT"       /* for a command that runs beside the image */
+#define IMAGE_MOUNTS_VARIABLE "COVEY_IMAGE_MOUNTS"   /* likewise, for container_mount_next */
+#define IMAGE_FILES_VARIABLE "COVEY_IMAGE_FILES"     /* likewise, the folder with its spec.files */
+#define IMAGE_VOLUMES_VARIABLE "COVEY_IMAGE_VOLUMES" /* likewise, its app's, one on each line */
+#define IMAGE_CONFIG_DIR "/run/config"               /* where an image has its spec.files */
 
 /* The words in the argument ROLES of "network" (agent/network/container/os_holder.h). */
 #define IMAGE_ROLE_SERVER " server"

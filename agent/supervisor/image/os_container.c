@@ -20,6 +20,7 @@
 #include "agent/supervisor/image/distribution.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_accounts.h"
+#include "agent/supervisor/image/os_console.h"
 #include "agent/supervisor/image/os_mounts.h"
 #include "agent/supervisor/overlay/os_layer.h"
 #include "agent/sys/namespaces/os_root.h"
@@ -251,6 +252,8 @@ static int write_bundle(const struct container_order *order, const json_t *confi
     add_open_files(&wishes);
     if (rc == ERR_NONE)
         rc = bundle_make(&wishes, &bundle, err);
+    if (rc == ERR_NONE && order->has_terminal)
+        console_add(json_object_get(bundle, "process"));
     if (rc == ERR_NONE)
         rc = write_names(order, err);
     if (rc == ERR_NONE && json_dump_file(bundle, CONTAINER_CONFIG, JSON_COMPACT) != 0)
@@ -313,9 +316,7 @@ static int prepare(const struct container_order *order, int *stop_signal, struct
 
 /* ---- the processes ---- */
 
-/* Programs open /dev/stdout after they have changed their user. No other app can see these pipes.
- */
-static void open_streams_to_all(void)
+void container_open_streams_to_all(void)
 {
     struct stat info;
 
@@ -331,13 +332,14 @@ __attribute__((noreturn)) static void exit_with_error(const char *what)
 }
 
 /* crun leaves when the image has started, because it would cost more memory than all else here.
- * Returns the image's first process. */
-static pid_t start_image(void)
+ * Returns the image's first process. With a terminal, crun stays to serve that, and is returned. */
+static pid_t start_image(bool has_terminal)
 {
     /* clang-format off */
-    static const char *const argv[] = {
-        "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run", "--detach",
-        "--no-new-keyring", "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE, "image", NULL};
+    const char *const argv[] = {
+        "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run", "--no-new-keyring",
+        "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE,
+        has_terminal ? "image" : "--detach", has_terminal ? NULL : "image", NULL};
     /* clang-format on */
     pid_t crun = fork();
     char first[32];
@@ -349,6 +351,8 @@ static pid_t start_image(void)
         if (sigprocmask(SIG_SETMASK, &none, NULL) == 0 && setenv("PATH", CHILD_PATH, 1) == 0)
             execvp(argv[0], (char *const *)argv);
     }
+    if (crun > 0 && has_terminal)
+        return crun;
     if (crun <= 0 || waitpid(crun, &status, 0) != crun)
         exit_with_error("start crun");
     if (status != 0) /* it has said why */
@@ -375,6 +379,8 @@ static int await_end(pid_t child, const sigset_t *signals, int stop_signal)
         if (ended > 0)
             continue;
         number = sigwaitinfo(signals, NULL);
+        if (number == SIGWINCH && getpid() == 1) /* only the guard sees the image's process */
+            console_resize(CONTAINER_PID_FILE);
         if (number > 0 && number != SIGCHLD && number != SIGCONT)
             (void)kill(child, number == SIGTERM ? stop_signal : number);
     }
@@ -383,7 +389,8 @@ static int await_end(pid_t child, const sigset_t *signals, int stop_signal)
 
 /* This is the first process of a PID namespace around the image's. The kernel kills it with its
  * parent, and all the others with it, whichever user they have become. */
-__attribute__((noreturn)) static void guard_image(int parent, const sigset_t *signals)
+__attribute__((noreturn)) static void guard_image(int parent, const sigset_t *signals,
+                                                  bool has_terminal)
 {
     struct pollfd has_parent_ended = {.fd = parent, .events = POLLIN};
 
@@ -391,7 +398,7 @@ __attribute__((noreturn)) static void guard_image(int parent, const sigset_t *si
         _exit(CONTAINER_NOT_STARTED);
     if (mount("proc", "/proc", "proc", INERT, NULL) != 0)
         exit_with_error("mount /proc");
-    _exit(await_end(start_image(), signals, SIGTERM));
+    _exit(await_end(start_image(has_terminal), signals, SIGTERM));
 }
 
 /* crun refuses a machine with both versions of cgroups, and programs look here for their limits. */
@@ -421,7 +428,7 @@ int container_run(const struct container_order *order, int *status, struct err *
         return rc;
     if (stop_signal == 0 || !order->has_image_stop_signal)
         stop_signal = SIGTERM;
-    open_streams_to_all();
+    container_open_streams_to_all();
     (void)malloc_trim(0); /* this process lasts as long as the image runs */
     sigfillset(&all);
     if (sigprocmask(SIG_SETMASK, &all, NULL) != 0 || pipe2(alive, O_CLOEXEC) != 0 ||
@@ -429,7 +436,7 @@ int container_run(const struct container_order *order, int *status, struct err *
         return err_errno(err, ERR_IO, errno, "start the image");
     if (guard == 0) {
         close(alive[1]);
-        guard_image(alive[0], &all);
+        guard_image(alive[0], &all, order->has_terminal);
     }
     close(alive[0]);
     *status = await_end(guard, &all, stop_signal);

@@ -30,6 +30,7 @@ struct container_order { /* strings are borrowed */
     bool has_image_stop_signal;              /* SIGTERM becomes the image's StopSignal */
     const char *const *command;
     bool has_read_only_root;
+    bool has_terminal;                                 /* its standard streams are one */
     uint64_t dropped_capabilities, added_capabilities; /* bit n is number n */
     const char *ulimits; /* for ulimit_parse, with commas between them; or NULL */
 };
@@ -39,9 +40,20 @@ struct container_order { /* strings are borrowed */
  * Errors, before the start: ERR_INVALID, ERR_IO, ERR_NOMEM. */
 int container_run(const struct container_order *order, int *status, struct err *err);
 
-/* Runs @command inside the image whose container_run is the process @pid, with the user, variables
- * and limits of its first process. It needs root. Errors: ERR_NOTFOUND, ERR_IO. */
-int container_enter(pid_t pid, const char **command, int *status, struct err *err);
+struct container_visit {
+    pid_t runner; /* the process of container_run */
+    const char **command;
+    const char *user; /* "USER[:GROUP]" in place of the first process's; or NULL */
+    bool is_one_off;  /* it waits for a container that is starting, and has an os_session.h */
+};
+
+/* Runs a command inside a container, with the user, variables and limits of its first process. It
+ * needs root. Errors: ERR_NOTFOUND, ERR_INVALID (there is no such user), ERR_IO. */
+int container_enter(const struct container_visit *visit, int *status, struct err *err);
+
+/* Programs open /dev/stdout after they have changed their user. No other app can see these pipes.
+ */
+void container_open_streams_to_all(void);
 
 /* The exit status of a process as a shell has it, from that of waitpid. */
 int container_exit_status(int wait_status);

@@ -2,6 +2,7 @@
  * could not be killed. */
 #include <errno.h>
 #include <grp.h>
+#include <inttypes.h>
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -18,13 +19,28 @@
 
 #include "agent/supervisor/image/distribution.h"
 #include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/os_accounts.h"
 #include "agent/supervisor/image/os_container.h"
+#include "agent/supervisor/image/os_session.h"
+#include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/encoding.h"
 
 #define CAPABILITIES 64 /* more than there are */
 #define NAMESPACES_MAX 5
 #define NOT_FOUND 127 /* as in a shell */
+#define START_POLL_MS 20
+
+/* A start can take minutes, if it fills a volume. */
+static void await_start(pid_t runner)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "/proc/%d/root%s", (int)runner, CONTAINER_PID_FILE);
+    while (access(path, F_OK) != 0 && kill(runner, 0) == 0)
+        os_clock_sleep(START_POLL_MS);
+}
 
 /* All are opened first, because /proc changes with the mount namespace. @names ends with NULL. */
 static bool join_namespaces(long pid, const char *const *names)
@@ -69,6 +85,62 @@ static int join_container(pid_t runner, json_t **bundle, struct err *err)
 static uint32_t read_id(const json_t *number)
 {
     return (uint32_t)json_integer_value(number);
+}
+
+/* As with Docker, HOME follows the user unless the image or the service has chosen one. */
+static void move_home(json_t *process, int root, const char *home)
+{
+    json_t *variables = json_object_get(process, "env"), *variable;
+    char id[sizeof "4294967295"], usual[sizeof "HOME=" + BUNDLE_HOME_MAX];
+    struct bundle_user first;
+    size_t i;
+
+    snprintf(id, sizeof id, "%" PRIu32,
+             read_id(json_object_get(json_object_get(process, "user"), "uid")));
+    if (accounts_find_user(root, id, &first, NULL) != ERR_NONE)
+        return;
+    snprintf(usual, sizeof usual, "HOME=%s", first.home);
+    json_array_foreach(variables, i, variable)
+    {
+        if (text_equals(json_string_value(variable), usual))
+            (void)json_array_set_new(variables, i, json_sprintf("HOME=%s", home));
+    }
+}
+
+/* The groups of the container's devices, which follow its id block, stay. */
+static json_t *describe_user(const struct bundle_user *user, const json_t *process)
+{
+    const json_t *listed = json_object_get(json_object_get(process, "user"), "additionalGids");
+    json_t *groups = json_pack("[I]", (json_int_t)user->gid), *group;
+    size_t i;
+
+    for (i = 0; i < user->group_count; i++)
+        (void)json_array_append_new(groups, json_integer(user->groups[i]));
+    if (access(IMAGE_CONFIG_DIR, F_OK) == 0) /* its files belong to root and its group */
+        (void)json_array_append_new(groups, json_integer(0));
+    json_array_foreach(listed, i, group)
+    {
+        if (read_id(group) >= ID_BLOCK_SIZE)
+            (void)json_array_append(groups, group);
+    }
+    return json_pack("{s:I, s:I, s:o}", "uid", (json_int_t)user->uid, "gid", (json_int_t)user->gid,
+                     "additionalGids", groups);
+}
+
+static int replace_user(json_t *process, const char *wanted, struct err *err)
+{
+    int rc, root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct bundle_user user;
+
+    if (root < 0)
+        return err_errno(err, ERR_IO, errno, "open the container's files");
+    rc = accounts_find_user(root, wanted, &user, err);
+    if (rc == ERR_NONE)
+        move_home(process, root, user.home);
+    close(root);
+    if (rc == ERR_NONE && json_object_set_new(process, "user", describe_user(&user, process)) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return rc;
 }
 
 static bool become_user(const json_t *process)
@@ -154,42 +226,65 @@ static bool take_limits(const json_t *process)
     return is_taken;
 }
 
-/* Only a child gets into the PID namespace. */
-static int run_child(const json_t *process, const char **command, int *status, struct err *err)
+__attribute__((noreturn)) static void become_command(const json_t *process, const char **command,
+                                                     const struct session *session)
 {
-    pid_t child = fork();
-    int ended = 0;
+    size_t count = text_list_count(command);
+    int error;
 
-    if (child == 0) {
-        size_t count = text_list_count(command);
-
-        for (size_t i = 0; i < count; i++)
-            command[i] = bundle_fill_word(json_object_get(process, "env"), command[i]);
-        if (take_limits(process))
-            execvp(command[0], (char *const *)command);
-        fprintf(stderr, "%s cannot run in the image: %s\n", command[0], strerror(errno));
-        _exit(NOT_FOUND);
-    }
-    (void)signal(SIGINT, SIG_IGN); /* a terminal sends it to the child too */
-    if (child < 0 || waitpid(child, &ended, 0) != child)
-        return err_errno(err, ERR_IO, errno, "run %s", command[0]);
-    *status = container_exit_status(ended);
-    return ERR_NONE;
+    for (size_t i = 0; i < count; i++)
+        command[i] = bundle_fill_word(json_object_get(process, "env"), command[i]);
+    if ((session == NULL || session_join(session)) && take_limits(process))
+        execvp(command[0], (char *const *)command);
+    error = errno;
+    fprintf(stderr, "%s cannot run in the image: %s\n", command[0], strerror(error));
+    _exit(error == ENOENT ? NOT_FOUND : CONTAINER_NOT_STARTED);
 }
 
-int container_enter(pid_t pid, const char **command, int *status, struct err *err)
+/* Only a child gets into the PID namespace. */
+static int run_child(const json_t *process, const struct container_visit *visit, int *status,
+                     struct err *err)
 {
-    json_t *bundle = NULL;
-    int rc = join_container(pid, &bundle, err);
-    const json_t *process = json_object_get(bundle, "process");
-    const char *filter = distribution_text(json_object_get(bundle, "annotations"), BUNDLE_FILTER);
+    struct session session;
+    int ended = 0, rc = visit->is_one_off ? session_open(&session, err) : ERR_NONE;
+    pid_t child;
 
+    if (rc != ERR_NONE)
+        return rc;
+    child = fork();
+    if (child == 0)
+        become_command(process, visit->command, visit->is_one_off ? &session : NULL);
+    (void)signal(SIGINT, SIG_IGN); /* a terminal sends it to the child too */
+    if (child > 0 && visit->is_one_off)
+        rc = session_serve(&session, child, &ended, err);
+    else if (child < 0 || waitpid(child, &ended, 0) != child)
+        rc = err_errno(err, ERR_IO, errno, "run %s", visit->command[0]);
+    if (rc == ERR_NONE)
+        *status = container_exit_status(ended);
+    return rc;
+}
+
+int container_enter(const struct container_visit *visit, int *status, struct err *err)
+{
+    json_t *bundle = NULL, *process;
+    const char *filter;
+    int rc;
+
+    if (visit->is_one_off) {
+        container_open_streams_to_all();
+        await_start(visit->runner);
+    }
+    rc = join_container(visit->runner, &bundle, err);
+    process = json_object_get(bundle, "process");
+    filter = distribution_text(json_object_get(bundle, "annotations"), BUNDLE_FILTER);
+    if (rc == ERR_NONE && visit->user != NULL)
+        rc = replace_user(process, visit->user, err);
     if (rc == ERR_NONE && (chdir(distribution_text(process, "cwd")) != 0 || !become_user(process) ||
                            !load_filter(filter)))
         rc = err_errno(err, ERR_IO, errno, "become a process of the image");
     if (rc == ERR_NONE) {
         take_environment(process);
-        rc = run_child(process, command, status, err);
+        rc = run_child(process, visit, status, err);
         (void)clearenv();
     }
     json_decref(bundle);

@@ -18,8 +18,6 @@
 
 #define FILLING ".%s.filling" /* beside a volume: its files are not complete */
 #define COPY_MS (3600 * 1000)
-/* On a host with Docker, a clone usually belongs to this user, and many images expect that. */
-#define FIRST_USER 1000
 #define FD_PATH_MAX 64
 
 struct preparation {
@@ -149,8 +147,8 @@ static int open_in_project(const struct preparation *p, const struct kind_mount 
 {
     bool is_root = p->user->uid == 0;
     struct project project = {p->data, .pushed = p->order->pushed,
-                              .owner = is_root ? FIRST_USER : p->user->uid,
-                              .group = is_root ? FIRST_USER : p->user->gid};
+                              .owner = is_root ? CONTAINER_FIRST_USER : p->user->uid,
+                              .group = is_root ? CONTAINER_FIRST_USER : p->user->gid};
     int rc = ERR_NONE;
 
     project.folder = lock_part(p, CONTAINER_PROJECT, project.owner, project.group);

@@ -13,7 +13,7 @@
 #include "agent/supervisor/instance/os_image.h"
 #include "agent/supervisor/instance/placeholders.h"
 
-#define FIXED_MAX (15 + 2 * VALUE_PORTS_MAX) /* variables of the agent's own */
+#define FIXED_MAX (18 + 2 * VALUE_PORTS_MAX) /* variables of the agent's own */
 #define NOTE_PROBE "@probe"                  /* no name of a port */
 #define NOTE_ENDPOINTS "@to"
 #define NOTE_HOSTS "@at=x" /* not a number, so that earlier releases do not take it for a port */
@@ -116,22 +116,58 @@ static void set_pair(struct instance_env *env, const struct effect_start *effect
     set(env, "PAIR_CLEAN", "%s", effect->pair.clean ? "yes" : "no");
 }
 
+static bool has_line(const struct text *lines, const char *name, size_t length)
+{
+    for (const char *line = lines->data; *line != '\0'; line += strcspn(line, "\n") + 1)
+        if (strncmp(line, name, length) == 0 && line[length] == '\n')
+            return true;
+    return false;
+}
+
+static void list_volumes(const struct desired_container *own, struct text *lines)
+{
+    text_put(lines, "%s", "");
+    for (size_t i = 0; own != NULL && i < own->group_count; i++) {
+        const struct schema_list mounts = own->group[i].spec->mounts;
+        const struct kind_mount *mount = mounts.items;
+
+        for (size_t k = 0; k < mounts.count && !lines->failed; k++) {
+            size_t length =
+                mount[k].type == CONTAINER_MOUNT_VOLUME ? strcspn(mount[k].source, "/") : 0;
+
+            if (length > 0 && !has_line(lines, mount[k].source, length))
+                text_put(lines, "%.*s\n", (int)length, mount[k].source);
+        }
+    }
+}
+
+/* A command beside an image lacks its mounts, and learns here where their sources are. */
+static void describe_mounts(struct instance_env *env, const struct effect_start *effect,
+                            const char *run_dir)
+{
+    struct text mounts = {0}, volumes = {0};
+
+    os_image_list_mounts(effect->workload, &mounts);
+    list_volumes(effect->workload->container, &volumes);
+    if (mounts.size > 0)
+        set(env, IMAGE_MOUNTS_VARIABLE, "%s", mounts.data);
+    if (volumes.data != NULL)
+        set(env, IMAGE_VOLUMES_VARIABLE, "%s", volumes.data);
+    set(env, IMAGE_FILES_VARIABLE, "%s/files/%s", run_dir, effect->instance);
+    env->failed |= mounts.failed || volumes.failed;
+    text_free(&mounts);
+    text_free(&volumes);
+}
+
 /* An image has its own PATH and HOME, and its own uses for HOST and PORT. It learns only of a port
  * for which its manifest has no number. */
 static void begin_image(struct instance_env *env, const struct effect_start *effect,
                         const struct value_port *ports, uint8_t count, const char *folder)
 {
     char place[INSTANCE_PLACE_MAX];
-    struct text mounts = {0};
 
     set(env, IMAGE_ROOT_VARIABLE, "%s/%s" OVERLAY_MAIN, folder,
         os_image_format_place(effect->workload, place));
-    if (effect->is_beside_image)
-        os_image_list_mounts(effect->workload, &mounts);
-    if (mounts.size > 0)
-        set(env, IMAGE_MOUNTS_VARIABLE, "%s", mounts.data);
-    env->failed |= mounts.failed;
-    text_free(&mounts);
     env->prefix = IMAGE_VARIABLE_PREFIX;
     if (count > 0 && effect->workload->ports[0].inside == 0)
         set(env, "PORT", "%u", (unsigned)ports[0].port);
@@ -159,8 +195,12 @@ int instance_env_build(const struct uv_instances_config *config, const struct ef
     set(env, "PATH", "%s" INSTANCE_PATH_END, config->path);
     set(env, "HOME", "%s", folder);
     set(env, "LANG", "C.UTF-8");
+    if (is_image && effect->is_beside_image)
+        describe_mounts(env, effect, config->run_dir);
     if (is_image)
         begin_image(env, effect, ports, port_count, folder);
+    if (effect->terminal != NULL)
+        set(env, "TERM", "%s", effect->terminal);
     set(env, "NODE_NAME", "%s", config->node_name);
     effect_base(effect->instance, base);
     set(env, "INSTANCE", "%s", base);

@@ -230,7 +230,8 @@ static void set_runner(const struct instance_keeper *keeper, const struct effect
     add_option(shim, "--devices", image->devices.data);
     add_option(shim, "--pushed", result_find_pushed(w) != NULL ? image->pushed : NULL);
     add_option(shim, "--filter", shim->sandbox.seccomp);
-    add_option(shim, "--user", w->spec->image_user);
+    add_option(shim, "--user",
+               effect->image_user != NULL ? effect->image_user : w->spec->image_user);
     add_option(shim, "--cwd", w->working_dir);
     add_option(shim, "--files", effect->file_count > 0 ? spec->files : NULL);
     add_option(shim, "--stop-signal", w->stop_signal == 0 ? "image" : NULL);

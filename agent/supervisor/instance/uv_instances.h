@@ -68,6 +68,12 @@ void uv_instances_start(struct uv_instances *instances, const struct effect_star
  * streams. Its arguments are passed as they are. */
 void uv_instances_start_attached(struct uv_instances *instances, const struct effect_start *effect,
                                  const int *streams);
+/* Whether the instance @name is a container that runs, and has not been told to stop. */
+bool uv_instances_can_enter(struct uv_instances *instances, const char *name);
+/* Starts a one-off command inside that @container. Of @effect, only the process's name, generation,
+ * arguments, terminal and user count. */
+void uv_instances_enter(struct uv_instances *instances, const char *container,
+                        const struct effect_start *effect, const int *streams);
 /* EFFECT_FILES: writes those that differ, and sends the document's signal if one of them wants it.
  */
 void uv_instances_files(struct uv_instances *instances, const struct effect_files *effect);

@@ -14,6 +14,8 @@
 #include "agent/supervisor/process/os_shim.h"
 
 #define PATH_SIZE 4096
+/* The note of a process that runs beside an image, or in the container of another process. */
+#define INSTANCE_NO_NETWORK "none"
 
 struct memory_kills { /* of an instance that has lived on */
     uint64_t count;   /* since its start, as of the last look */

@@ -11,7 +11,6 @@
 #include "agent/supervisor/instance/uv_instances_inside.h"
 #include "agent/sys/namespaces/id_block.h"
 
-#define NO_NETWORK "none" /* the note of a program of the Pi that runs beside an image */
 #define HOST_NETWORK "host"
 
 _Static_assert(VALUE_PORTS_MAX <= CONTAINER_FORWARDS_MAX, "each port is forwarded");
@@ -217,7 +216,7 @@ int uv_instances_connect_image(struct run *run, const struct effect_start *effec
     struct image_network network = {.is_server = is_server(effect->workload, run->name)};
     int rc;
 
-    spec->shim.network_note = NO_NETWORK;
+    spec->shim.network_note = INSTANCE_NO_NETWORK;
     if (effect->is_beside_image)
         return ERR_NONE;
     if ((effect->workload->grants & GRANT_HOST_NETWORK) != 0)

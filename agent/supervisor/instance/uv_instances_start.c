@@ -1,5 +1,7 @@
 /* The start of an instance, and its files. */
+#include <assert.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +12,9 @@
 #include "agent/supervisor/instance/instance_secret.h"
 #include "agent/supervisor/instance/uv_instances_inside.h"
 #include "agent/supervisor/instance/uv_instances_quote.h"
+#include "agent/supervisor/process/os_enter.h"
 #include "agent/supervisor/process/os_files.h"
+#include "proto/wire/one_off.h"
 
 /* An image has its own files, and sees its ports under their own numbers. */
 static void set_image_placeholders(const struct run *run, const struct desired_workload *workload,
@@ -123,6 +127,15 @@ static void note_limits(struct run *run, const struct effect_start *effect)
     run->open_files = effect->workload->open_files_limit;
 }
 
+static int watch_new_shim(struct run *run, struct err *err)
+{
+    int rc = uv_instances_watch(run, err);
+
+    if (rc != ERR_NONE) /* nobody would hear how it ends */
+        (void)os_shim_stop(run->shim, 0, 0, NULL);
+    return rc;
+}
+
 static int start_shim(struct run *run, const struct effect_start *effect, const int *streams,
                       struct err *err)
 {
@@ -166,11 +179,8 @@ static int start_shim(struct run *run, const struct effect_start *effect, const 
     }
     if (spec->shim.listen > 0) /* the one that it alone listens on; the others are kept */
         close(spec->shim.sockets[spec->shim.listen - 1]);
-    if (rc == ERR_NONE) {
-        rc = uv_instances_watch(run, err);
-        if (rc != ERR_NONE) /* nobody would hear how it ends */
-            (void)os_shim_stop(run->shim, 0, 0, NULL);
-    }
+    if (rc == ERR_NONE)
+        rc = watch_new_shim(run, err);
     instance_env_free(env);
     placeholders_free(&placeholders);
     instance_spec_free(spec);
@@ -178,7 +188,79 @@ static int start_shim(struct run *run, const struct effect_start *effect, const 
     return rc;
 }
 
+/* The shim has no sandbox and no control group of its own: agent-image takes the container's. */
+static int start_visitor(struct run *run, const struct run *container,
+                         const struct effect_start *effect, const int *streams, struct err *err)
+{
+    struct uv_instances *instances = run->owner;
+    struct shim_spec spec = {.instance = run->name,
+                             .generation = effect->generation,
+                             .network_note = INSTANCE_NO_NETWORK,
+                             .is_attached = true,
+                             .streams = {streams[0], streams[1], streams[2]},
+                             .stop_signal = SIGTERM};
+    char terminal[sizeof "TERM=" + ONE_OFF_TERMINAL_MAX];
+    struct os_cgroup_place place;
+    struct os_enter enter;
+    size_t count;
+    int rc;
+
+    os_cgroup_places(instances->keeper.cgroup, container->name, &place);
+    count = os_enter_begin_image(container->pid, instances->config.image_program, place.cgroups,
+                                 &enter);
+    memcpy((void *)spec.runner, (const void *)enter.argv, count * sizeof enter.argv[0]);
+    spec.runner[count++] = "--kind";
+    spec.runner[count++] = "one-off";
+    if (effect->image_user != NULL) {
+        spec.runner[count++] = "--user";
+        spec.runner[count++] = effect->image_user;
+    }
+    spec.runner[count] = "--";
+    for (size_t i = 0; i < SHIM_ARGS_MAX && effect->args[i] != NULL; i++)
+        spec.argv[i] = effect->args[i];
+    if (effect->terminal != NULL) {
+        snprintf(terminal, sizeof terminal, "TERM=%s", effect->terminal);
+        spec.env[0] = terminal;
+    }
+    rc = os_shim_start(&instances->where, &spec, &run->shim, err);
+    return rc == ERR_NONE ? watch_new_shim(run, err) : rc;
+}
+
 /* ---- effects ---- */
+
+/* NULL: memory has run out, and the node knows that. */
+static struct run *add_run(struct uv_instances *instances, const char *name)
+{
+    struct run *run = uv_instances_add(instances, name);
+    struct node_event event = {.type = NODE_EXITED};
+
+    if (run != NULL)
+        return run;
+    event.instance.instance = name;
+    event.instance.exit = (struct supervise_exit){SUPERVISE_EXIT_FAILED, ENOMEM};
+    event.instance.reason = err_text(ERR_NOMEM);
+    instances->post.event(instances->post.context, &event);
+    return NULL;
+}
+
+bool uv_instances_can_enter(struct uv_instances *instances, const char *name)
+{
+    const struct run *run = uv_instances_run(instances, name);
+
+    return run != NULL && run->is_image && run->pid > 0 && mono_is_zero(run->stopped_at);
+}
+
+void uv_instances_enter(struct uv_instances *instances, const char *container,
+                        const struct effect_start *effect, const int *streams)
+{
+    const struct run *entered = uv_instances_run(instances, container);
+    struct run *run = add_run(instances, effect->instance);
+    struct err err = {0};
+
+    assert(entered != NULL);
+    if (run != NULL && start_visitor(run, entered, effect, streams, &err) != ERR_NONE)
+        uv_instances_failed(run, 0, err.text);
+}
 
 void uv_instances_start(struct uv_instances *instances, const struct effect_start *effect)
 {
@@ -195,15 +277,9 @@ void uv_instances_start_attached(struct uv_instances *instances, const struct ef
         run->wanted = true;
         return;
     }
-    run = uv_instances_add(instances, effect->instance);
-    if (run == NULL) {
-        struct node_event event = {.type = NODE_EXITED};
-        event.instance.instance = effect->instance;
-        event.instance.exit = (struct supervise_exit){SUPERVISE_EXIT_FAILED, ENOMEM};
-        event.instance.reason = err_text(ERR_NOMEM);
-        instances->post.event(instances->post.context, &event);
+    run = add_run(instances, effect->instance);
+    if (run == NULL)
         return;
-    }
     effect_folder_name(effect->workload, effect->instance, run->folder);
     run->known.endpoints = effect->endpoints;
     run->is_image = effect->workload->image != NULL;

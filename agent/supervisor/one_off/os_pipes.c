@@ -4,7 +4,9 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "proto/base/encoding.h"
@@ -43,6 +45,46 @@ static void end_input(int *fd)
     if (*fd >= 0)
         (void)recv(*fd, &guard, 1, 0); /* a pipe has none */
     close_stream(fd);
+}
+
+/* The kernel sends SIGWINCH only if the size is new. */
+static void take_size(int terminal, const json_t *request)
+{
+    const struct winsize size = {
+        .ws_row = (unsigned short)json_integer_value(json_object_get(request, "rows")),
+        .ws_col = (unsigned short)json_integer_value(json_object_get(request, "columns"))};
+
+    if (size.ws_row > 0)
+        (void)ioctl(terminal, TIOCSWINSZ, &size);
+}
+
+/* Backspace then erases a whole character. */
+static bool expect_utf8(int terminal)
+{
+    struct termios modes;
+
+    if (tcgetattr(terminal, &modes) != 0)
+        return false;
+    modes.c_iflag |= IUTF8;
+    return tcsetattr(terminal, TCSANOW, &modes) == 0;
+}
+
+int pipes_open_terminal(struct pipes *own, struct pipes *command, const json_t *request,
+                        struct err *err)
+{
+    int master = own->fd[STDIN_FILENO] = posix_openpt(O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+    bool is_open = master >= 0 && unlockpt(master) == 0;
+
+    for (int i = 0; i < STREAM_COUNT && is_open; i++) {
+        command->fd[i] = ioctl(master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
+        is_open = command->fd[i] >= 0;
+    }
+    if (is_open && expect_utf8(master))
+        own->fd[STDOUT_FILENO] = fcntl(master, F_DUPFD_CLOEXEC, 0);
+    if (own->fd[STDOUT_FILENO] < 0)
+        return err_errno(err, ERR_IO, errno, "create a terminal for the command");
+    take_size(master, request);
+    return ERR_NONE;
 }
 
 int pipes_open(struct pipes *own, struct pipes *command, struct err *err)
@@ -116,9 +158,10 @@ int pipes_exchange(struct pipes *own, const json_t *request, json_t *answer, boo
 {
     struct chunk *chunk = malloc(sizeof *chunk);
     bool reads = json_is_true(json_object_get(request, "read"));
-    int rc =
-        chunk != NULL ? write_input(&own->fd[STDIN_FILENO], request, chunk, answer) : ERR_NOMEM;
+    int rc;
 
+    take_size(own->fd[STDOUT_FILENO], request);
+    rc = chunk != NULL ? write_input(&own->fd[STDIN_FILENO], request, chunk, answer) : ERR_NOMEM;
     *is_drained = reads;
     if (rc == ERR_NONE && reads)
         rc = read_output(own->fd[STDOUT_FILENO], "stdout", chunk, answer, is_drained);

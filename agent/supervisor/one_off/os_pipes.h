@@ -19,6 +19,10 @@ static const struct pipes pipes_closed = {{-1, -1, -1}};
  * process dies before the client has closed the input. Errors: ERR_IO. */
 int pipes_open_guarded_input(struct pipes *own, struct pipes *command, struct err *err);
 
+/* Opens all streams as one pseudo-terminal, with the size in @request. Errors: ERR_IO. */
+int pipes_open_terminal(struct pipes *own, struct pipes *command, const json_t *request,
+                        struct err *err);
+
 /* Opens the streams that @command lacks. Close both after a failure too. Errors: ERR_IO. */
 int pipes_open(struct pipes *own, struct pipes *command, struct err *err);
 void pipes_close(struct pipes *streams);

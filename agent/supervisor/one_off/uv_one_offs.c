@@ -143,7 +143,8 @@ static struct one_off_session *open_session(struct one_offs *all, const json_t *
                                         .id = id,
                                         .order = json_incref((json_t *)request),
                                         .streams = pipes_closed};
-    session->answer = json_pack("{s:s, s:b}", "state", "starting", "hasOperations", true);
+    session->answer = json_pack("{s:s, s:b, s:b}", "state", "starting", "hasOperations", true,
+                                "hasTerminals", true);
     session->operation = json_string_value(json_object_get(request, "operation"));
     uv_timer_init(all->self->loop, &session->timer);
     session->timer.data = session;
@@ -199,6 +200,8 @@ static json_t *advance_session(struct one_off_session *session, const json_t *re
     answer = json_pack("{s:s}", "state", "running");
     if (session->reads_file)
         json_object_set_new(answer, "readsFile", json_true());
+    if (may_start && session->is_new)
+        json_object_set_new(answer, "isNew", json_true());
     rc = pipes_exchange(&session->streams, request, answer, &is_drained, &err);
     if (rc == ERR_NONE && (session->state == ONE_OFF_RUNNING || !is_drained))
         return answer;

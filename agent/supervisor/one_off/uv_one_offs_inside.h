@@ -31,6 +31,7 @@ struct one_off_session {
     struct err failure;
     bool is_stopping;
     bool reads_file; /* the order's inputFile */
+    bool is_new;     /* it was to enter a container that does not run */
     mono_t expires;
     uv_timer_t timer;
 };

@@ -72,7 +72,13 @@ struct launch {
     const struct desired *desired;
     const char *args[SHIM_ARGS_MAX + 1];
     struct pipes streams;
+    char container[INSTANCE_MAX]; /* the instance that it enters; "": it has its own sandbox */
 };
+
+static const char *read_order(const struct one_off_session *session, const char *name)
+{
+    return json_string_value(json_object_get(session->order, name));
+}
 
 static int read_command(const json_t *command, const char **args, struct err *err)
 {
@@ -95,12 +101,34 @@ static void launch_process(void *context, const struct effect_start *rendered)
     start.desired = launch->desired;
     start.args = launch->args;
     start.is_beside_image = json_is_true(json_object_get(session->order, "besideImage"));
+    start.terminal = read_order(session, "terminal");
+    start.image_user = read_order(session, "user");
     start.generation = session->place.generation;
     session->state = ONE_OFF_RUNNING;
     /* The arguments may hold a password, and the status page shows the events. */
     journal_report(session->all->journal, EFFECT_INFO, start.workload->name,
                    "%s runs a one-off command", start.workload->name);
-    uv_instances_start_attached(session->all->instances, &start, launch->streams.fd);
+    if (launch->container[0] != '\0')
+        uv_instances_enter(session->all->instances, launch->container, &start, launch->streams.fd);
+    else
+        uv_instances_start_attached(session->all->instances, &start, launch->streams.fd);
+}
+
+static int choose_container(struct launch *launch, const struct desired_workload *w,
+                            struct err *err)
+{
+    struct one_off_session *session = launch->session;
+
+    if (w->image == NULL && read_order(session, "user") != NULL)
+        return err_set(err, ERR_INVALID, "%s is no container and has only one user: remove --user",
+                       w->name);
+    if (w->image == NULL || !json_is_true(json_object_get(session->order, "enters")))
+        return ERR_NONE;
+    snprintf(launch->container, sizeof launch->container, "%s.0", w->name);
+    session->is_new = !uv_instances_can_enter(session->all->instances, launch->container);
+    if (session->is_new)
+        launch->container[0] = '\0';
+    return ERR_NONE;
 }
 
 static int check_folder(const struct one_off_session *session, struct err *err)
@@ -122,7 +150,7 @@ static int check_folder(const struct one_off_session *session, struct err *err)
 static int open_named_file(const struct one_off_session *session, const char *name, int flags,
                            int *fd, struct err *err)
 {
-    const char *path = json_string_value(json_object_get(session->order, name));
+    const char *path = read_order(session, name);
 
     if (path == NULL)
         return ERR_NONE;
@@ -134,6 +162,8 @@ static int open_streams(struct one_off_session *session, struct pipes *command, 
 {
     int rc = ERR_NONE;
 
+    if (read_order(session, "terminal") != NULL)
+        return pipes_open_terminal(&session->streams, command, session->order, err);
     if (session->operation != NULL) {
         rc = pipes_open_guarded_input(&session->streams, command, err);
     } else {
@@ -162,6 +192,8 @@ static int start_here(struct one_off_session *session, const struct desired *des
     workload.hand_over = false;
     workload.pre_start = workload.post_stop = (struct desired_hook){0};
     if (rc == ERR_NONE)
+        rc = choose_container(&launch, w, err);
+    if (rc == ERR_NONE)
         rc = check_results(session->all, w, err);
     if (rc == ERR_NONE)
         rc = check_folder(session, err);
@@ -186,8 +218,8 @@ static void report_open_folder(const struct one_off_session *session)
 
 int one_off_start(struct one_off_session *session, struct err *err)
 {
-    const char *name = json_string_value(json_object_get(session->order, "name"));
-    const char *app = json_string_value(json_object_get(session->order, "app"));
+    const char *name = read_order(session, "name");
+    const char *app = read_order(session, "app");
     struct one_offs *all = session->all;
     const struct desired *desired = node_desired(all->self->node);
     const struct desired_workload *w = desired_workload(desired, name);

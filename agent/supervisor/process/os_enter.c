@@ -97,13 +97,22 @@ static size_t begin_command(pid_t pid, const char *const *cgroups, struct os_ent
     return n;
 }
 
-int os_enter_image(pid_t pid, const char *program, const char *const *cgroups,
-                   const char *const *command, struct os_enter *enter, struct err *err)
+size_t os_enter_begin_image(pid_t pid, const char *program, const char *const *cgroups,
+                            struct os_enter *enter)
 {
-    const char *const own[] = {program, "enter", "--pid", enter->numbers[0], "--", NULL};
+    const char *const own[] = {program, "enter", "--pid", enter->numbers[0], NULL};
     size_t n = begin_command(pid, cgroups, enter);
 
     add(enter, &n, own, SIZE_MAX);
+    return n;
+}
+
+int os_enter_image(pid_t pid, const char *program, const char *const *cgroups,
+                   const char *const *command, struct os_enter *enter, struct err *err)
+{
+    size_t n = os_enter_begin_image(pid, program, cgroups, enter);
+
+    enter->argv[n++] = "--";
     add(enter, &n, command, DESIRED_ARGS_MAX);
     return split_environ(enter, err); /* it is empty: the program gives it the image's */
 }

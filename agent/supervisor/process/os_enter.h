@@ -35,6 +35,11 @@ int os_enter(pid_t pid, uid_t uid, gid_t gid, const char *const *cgroups,
 /* The same inside the image that the process @pid runs. @program is agent-image. */
 int os_enter_image(pid_t pid, const char *program, const char *const *cgroups,
                    const char *const *command, struct os_enter *enter, struct err *err);
+
+/* Writes only the words up to the further options of that program, and returns their number.
+ * Nothing needs to be freed. */
+size_t os_enter_begin_image(pid_t pid, const char *program, const char *const *cgroups,
+                            struct os_enter *enter);
 /* Adds "NAME=value", which is borrowed, to the environment. At most once after os_enter. */
 void os_enter_add_variable(struct os_enter *enter, const char *variable);
 void os_enter_free(struct os_enter *enter);

@@ -38,6 +38,7 @@ struct shim {
     int holder;        /* the socket of the program spec->network; -1: there is none */
     int network, outer_network; /* the namespace that it has sent, and the Pi's; -1: none yet */
     bool asked_to_stop;
+    bool is_attached;
     int stop_signal;
     int64_t stop_timeout_ms;
     int64_t armed;   /* what the timer is set to; 0: nothing */

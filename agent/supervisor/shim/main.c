@@ -198,6 +198,7 @@ int main(int argc, char **argv)
             snprintf(shim.record.network, sizeof shim.record.network, "%s", spec.network_note);
         shim.record.deadline_ms = spec.deadline_ms;
         shim.clients.sockets = spec.listen;
+        shim.is_attached = spec.is_attached;
         shim.stop_signal = spec.stop_signal;
         shim.stop_timeout_ms = spec.stop_timeout_ms;
         shim.spec = &spec;

@@ -76,8 +76,9 @@ static bool is_main_alive(const struct shim *s)
 static void kill_all(struct shim *s, int64_t now)
 {
     s->killing = true;
+    /* In a running container, only their process group shows whose the orphans are. */
     if (is_main_alive(s))
-        kill(s->record.pid, SIGKILL);
+        kill(s->is_attached ? -s->record.pid : s->record.pid, SIGKILL);
     for (size_t i = 0; i < SHIM_CGROUPS_MAX; i++) {
         write_control(s->cgroups[i], "pids.max", "0");
         write_control(s->cgroups[i], "cgroup.kill", "1");

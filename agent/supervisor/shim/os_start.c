@@ -271,6 +271,8 @@ static struct failure become(const struct shim_spec *s, const char *const *argv,
     if (setsid() < 0 || reset_signals() != 0 ||
         (!s->is_attached && redirect(birth->output, birth->error) != 0))
         return (struct failure){STAGE_SETUP, errno};
+    if (s->is_attached && isatty(STDIN_FILENO) && ioctl(STDIN_FILENO, TIOCSCTTY, 0) != 0)
+        return (struct failure){STAGE_SETUP, errno};
     failure = restrict_self(s);
     if (failure.errnum != 0)
         return failure;

@@ -37,8 +37,7 @@ static bool matches_name(const char *argument, const char *name)
     return name != NULL && strlen(name) == len && strncmp(argument, name, len) == 0;
 }
 
-static const struct command_option *find_option(const struct command_option *table,
-                                                const char *argument)
+const struct command_option *option_find(const struct command_option *table, const char *argument)
 {
     for (; table != NULL && table->name != NULL; table++)
         if ((matches_name(argument, table->name) || matches_name(argument, table->alias)) &&
@@ -63,8 +62,8 @@ static bool add_option(struct command_line *line, char *argument, char *next)
 {
     const struct command *command = line->command;
     const struct command_option *own =
-        find_option(command != NULL ? command->options : NULL, argument);
-    const struct command_option *option = own != NULL ? own : find_option(global_options, argument);
+        option_find(command != NULL ? command->options : NULL, argument);
+    const struct command_option *option = own != NULL ? own : option_find(global_options, argument);
     char *equals = strchr(argument, '=');
     char *value = equals != NULL ? equals + 1 : next;
 
@@ -107,7 +106,7 @@ static void check_verbs(struct command_line *line)
         const char *name = option->name;
 
         while (option != NULL && !command_line_accepts(line, option))
-            option = find_option(option + 1, name);
+            option = option_find(option + 1, name);
         if (option == NULL)
             line->unknown = name;
     }

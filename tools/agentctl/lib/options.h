@@ -24,6 +24,9 @@ struct command_option {
 
 extern const struct command_option global_options[];
 
+/* The entry of @table for @argument, which may be "--name=value"; or NULL. */
+const struct command_option *option_find(const struct command_option *table, const char *argument);
+
 struct parsed_option {
     const struct command_option *option;
     bool global;

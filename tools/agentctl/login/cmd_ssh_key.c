@@ -17,6 +17,7 @@
 #include "tools/agentctl/repository/files/secret_file.h"
 
 #define OPTIONS "restrict" /* no forwarding, no terminal: sshd(8) */
+#define TERMINAL ",pty"    /* but a key that may use run gets one */
 #define FORCED OPTIONS ",command=\""
 #define FORCED_MAX 256
 #define PATH_SIZE 4096
@@ -136,31 +137,44 @@ static struct access_key read_access(const char *line)
     return access;
 }
 
-static void put_line(struct text *out, const struct access_key *access, const char *line)
+static void put_options(struct text *out, const struct access_key *access)
 {
     if (access->app[0] == '\0' && access->granted == 0) {
-        text_put(out, OPTIONS " %s\n", line);
+        text_put(out, OPTIONS);
         return;
     }
     text_put(out, FORCED);
     access_put_forced(out, access);
-    text_put(out, "\" %s\n", line);
+    text_put(out, "\"");
 }
 
-/* Whether @line has only the options that put_line writes. */
-static bool has_own_options(const char *line)
+static bool needs_terminal(const struct access_key *access)
+{
+    return access->app[0] == '\0' || (access->granted & RIGHT_RUN) != 0;
+}
+
+static void put_line(struct text *out, const struct access_key *access, const char *line)
+{
+    put_options(out, access);
+    text_put(out, "%s %s\n", needs_terminal(access) ? TERMINAL : "", line);
+}
+
+/* Whether the options of @line are those of put_options, and @end follows them. */
+static bool has_options(const char *line, const char *end)
 {
     const struct access_key access = read_access(line);
     struct text own = {0};
     bool is_same;
 
-    put_line(&own, &access, "");
-    is_same = !own.failed && strncmp(line, own.data, own.size - strlen("\n")) == 0;
+    put_options(&own, &access);
+    text_put(&own, "%s", end);
+    is_same = !own.failed && text_starts_with(line, own.data);
     text_free(&own);
     return is_same;
 }
 
-/* Writes @line, which has @key, to @out. A key that is there already gains the new grants. */
+/* Writes @line, which has @key, to @out. A key that is there already gains the new grants, and
+ * the terminal that Covey 0.7 gave to no key. */
 static int add_line(struct text *out, const char *line, const char *key, size_t len,
                     struct access_key access, unsigned *count, struct err *err)
 {
@@ -169,14 +183,15 @@ static int add_line(struct text *out, const char *line, const char *key, size_t 
     if (old != NULL) {
         const struct access_key had = read_access(old);
         size_t old_size = strcspn(old, "\n") + 1;
+        bool has_no_terminal = has_options(old, " ");
 
         if (strcmp(had.app, access.app) != 0)
             return err_set(err, ERR_EXISTS, "may push to %s already: remove it first",
                            had.app[0] != '\0' ? had.app : "every repository");
         access.granted |= had.granted;
-        if (access.granted == had.granted)
+        if (access.granted == had.granted && !(has_no_terminal && needs_terminal(&access)))
             return ERR_NONE;
-        if (!has_own_options(old))
+        if (!has_no_terminal && !has_options(old, TERMINAL " "))
             return err_set(err, ERR_EXISTS, "has other options already: remove it first");
         memmove(old, old + old_size, strlen(old + old_size));
         text_truncate(out, out->size - old_size);

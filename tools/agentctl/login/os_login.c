@@ -112,19 +112,46 @@ static int refuse_unknown(const struct access_request *request, int count, char 
 
 /* ---- a command ---- */
 
+/* How many words the option of @command at @word has; 0: it is none of its own. */
+static int measure_option(const struct command *command, const char *word)
+{
+    const struct command_option *option = option_find(command->options, word);
+
+    if (option == NULL)
+        return 0;
+    return option->value != NULL && strchr(word, '=') == NULL ? 2 : 1;
+}
+
+/* The index of the first word after the app and the options around it. */
+static int find_program(const struct command *command, int count, char **words)
+{
+    bool has_app = false;
+    int at = 1;
+
+    while (at < count) {
+        int length = measure_option(command, words[at]);
+
+        if (length == 0 && has_app)
+            break;
+        has_app = has_app || length == 0;
+        at += length > 0 ? length : 1;
+    }
+    return at;
+}
+
 /* Writes the command line of agentctl, and returns its length. */
 static int translate(const struct access_row *row, int count, char **words, char **argv)
 {
-    bool runs_program = command_named(name_command(row))->runs_program;
-    int argc = 0;
+    const struct command *command = command_named(name_command(row));
+    int argc = 0, program = command->runs_program ? find_program(command, count, words) : 0;
 
     argv[argc++] = "agentctl";
     argv[argc++] = (char *)name_command(row);
     if (row->implied != NULL)
         argv[argc++] = (char *)row->implied;
     for (int i = 1; i < count; i++) {
-        /* All that follows the app is the program's, even an option that agentctl has too. */
-        if (runs_program && i == 2 && strcmp(words[i], "--") != 0)
+        /* All from there on is the program's, even an option that agentctl has too. */
+        if (i == program && strcmp(words[i], "--") != 0)
             argv[argc++] = "--";
         argv[argc++] = words[i];
     }

@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/random.h>
 #include <sys/signalfd.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "agent/sys/os_clock.h"
@@ -18,6 +20,7 @@
 #include "tools/agentctl/lib/limited_key.h"
 
 #define PAUSE_MAX_MS 200 /* between exchanges that move nothing */
+#define TERMINAL_PAUSE_MAX_MS 50
 #define RETRY_MS 500
 #define HANGUP_MS 1000 /* the longest that sshd takes from closing one pipe to closing the next */
 #define NODES_ASKED_MAX 3 /* the data may move while its node is looked for */
@@ -36,6 +39,8 @@ struct client {
     char node[NODE_NAME_MAX + 1]; /* "": that of the agent */
     json_int_t id, sequence;
     int signals;
+    bool is_raw; /* the terminal, which had .modes before */
+    struct termios modes;
     struct stream streams[STREAMS];
     char text[BASE64_TEXT(ONE_OFF_CHUNK)];
 };
@@ -122,6 +127,30 @@ static int serve_streams(struct client *c, int pause_ms, struct err *err)
     return rc;
 }
 
+/* ---- this side's terminal ---- */
+
+/* From here on, keys such as Ctrl-C go to the command's terminal. */
+static void make_raw(struct client *c)
+{
+    struct termios raw;
+
+    if (c->is_raw || tcgetattr(c->command->input, &c->modes) != 0)
+        return;
+    raw = c->modes;
+    cfmakeraw(&raw);
+    c->is_raw = tcsetattr(c->command->input, TCSADRAIN, &raw) == 0;
+}
+
+static void add_size(const struct client *c, json_t *request)
+{
+    struct winsize size;
+
+    if (!c->command->has_terminal || ioctl(c->command->output, TIOCGWINSZ, &size) != 0)
+        return;
+    json_object_set_new(request, "rows", json_integer(size.ws_row));
+    json_object_set_new(request, "columns", json_integer(size.ws_col));
+}
+
 /* ---- exchanges ---- */
 
 /* Sends @request, which it releases, and repeats it for up to @patience_ms. */
@@ -136,6 +165,7 @@ static int exchange(struct client *c, json_t *request, int64_t patience_ms, json
     json_object_set_new(request, "sequence", json_integer(c->sequence++));
     if (c->node[0] != '\0')
         json_object_set_new(request, "node", json_string(c->node));
+    add_size(c, request);
     do {
         rc = client_request(c->context, "POST", "/v1/one-off", request, answer, NULL, err);
     } while ((rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT) && !mono_reached(os_clock_now(), end) &&
@@ -167,6 +197,11 @@ static int exchange_streams(struct client *c, json_t **answer, struct err *err)
         !take_output(&s[ERRORS], member_string(*answer, "stderr")))
         return err_set(err, ERR_IO, "the agent's answer about the command is not valid");
     consume(&s[INPUT], (size_t)written);
+    if (member_true(*answer, "isNew") && !c->context->quiet)
+        fprintf(stderr,
+                "%s does not run, so the command gets a new container with its files and "
+                "variables.%s\n",
+                c->command->workload, c->is_raw ? "\r" : "");
     if (member_true(*answer, "readsFile")) {
         s[INPUT].fd = -1;
         s[INPUT].size = 0;
@@ -174,12 +209,14 @@ static int exchange_streams(struct client *c, json_t **answer, struct err *err)
     return ERR_NONE;
 }
 
-static int choose_pause(const json_t *answer, int last_ms)
+static int choose_pause(const struct client *c, const json_t *answer, int last_ms)
 {
+    int most_ms = c->is_raw ? TERMINAL_PAUSE_MAX_MS : PAUSE_MAX_MS;
+
     if (member_integer(answer, "written") > 0 || json_object_get(answer, "stdout") != NULL ||
         json_object_get(answer, "stderr") != NULL)
         return 0;
-    return last_ms < PAUSE_MAX_MS / 2 ? 2 * last_ms + 1 : PAUSE_MAX_MS;
+    return last_ms < most_ms / 2 ? 2 * last_ms + 1 : most_ms;
 }
 
 /* Ctrl-C asks for the end of an operation. A lost connection does not. */
@@ -188,6 +225,27 @@ static bool is_cancelled(void)
     sigset_t pending;
 
     return sigpending(&pending) == 0 && sigismember(&pending, SIGINT) == 1;
+}
+
+/* Covey 0.7 would pass over the user and the terminal. Nothing has started at its first @answer. */
+static int check_node(struct client *c, const json_t *answer, struct err *err)
+{
+    const struct one_off *command = c->command;
+    bool is_older = member_is(answer, "state", "starting") && !member_true(answer, "hasTerminals");
+
+    if (is_older && command->user != NULL)
+        return err_set(err, ERR_VERSION, "the Pi of %s is too old for --user: upgrade it",
+                       command->workload);
+    if (!is_older && command->has_terminal)
+        make_raw(c);
+    return ERR_NONE;
+}
+
+static void restore_terminal(struct client *c)
+{
+    if (c->is_raw)
+        (void)tcsetattr(c->command->input, TCSADRAIN, &c->modes);
+    c->is_raw = false;
 }
 
 /* Leaves the node's last answer in *@answer. */
@@ -204,9 +262,10 @@ static int run_on_node(struct client *c, const json_t *order, json_t **answer, s
     rc = exchange(c, json_deep_copy(order), 0, answer, err);
     if (rc != ERR_NONE)
         return err_wrap(err, "the command was not started");
+    rc = check_node(c, *answer, err);
     while (rc == ERR_NONE &&
            (member_is(*answer, "state", "starting") || member_is(*answer, "state", "running"))) {
-        pause_ms = choose_pause(*answer, pause_ms);
+        pause_ms = choose_pause(c, *answer, pause_ms);
         json_decref(*answer);
         *answer = NULL;
         rc = serve_streams(c, pause_ms, err);
@@ -215,6 +274,7 @@ static int run_on_node(struct client *c, const json_t *order, json_t **answer, s
     }
     (void)exchange(c, json_pack("{s:b, s:b}", "stop", true, "cancel", is_cancelled()), 0, NULL,
                    &ignored);
+    restore_terminal(c);
     return rc;
 }
 
@@ -279,6 +339,15 @@ static int run_with_signals_held(struct client *c, const json_t *order, int *sta
     return rc;
 }
 
+static const char *name_terminal(const struct one_off *command)
+{
+    const char *type = getenv("TERM");
+
+    if (!command->has_terminal)
+        return NULL;
+    return type != NULL && type[0] != '\0' && strlen(type) <= ONE_OFF_TERMINAL_MAX ? type : "xterm";
+}
+
 static int make_order(const struct one_off *command, json_t **order, struct err *err)
 {
     json_t *words = json_array();
@@ -286,12 +355,12 @@ static int make_order(const struct one_off *command, json_t **order, struct err 
 
     for (size_t i = 0; command->argv[i] != NULL && is_text; i++)
         is_text = json_array_append_new(words, json_string(command->argv[i])) == 0;
-    *order = json_pack("{s:s, s:o, s:s*, s:s*}", "name", command->workload, "command", words, "app",
-                       getenv(LIMITED_KEY_VARIABLE), "operation", command->operation);
+    *order = json_pack("{s:s, s:o, s:s*, s:s*, s:b, s:b, s:s*, s:s*}", "name", command->workload,
+                       "command", words, "app", getenv(LIMITED_KEY_VARIABLE), "operation",
+                       command->operation, "besideImage", command->is_beside_image, "enters",
+                       command->enters, "user", command->user, "terminal", name_terminal(command));
     if (!is_text || *order == NULL)
         return err_set(err, ERR_INVALID, "the command must be UTF-8");
-    if (command->is_beside_image && json_object_set_new(*order, "besideImage", json_true()) != 0)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (command->file != NULL) /* if this fails, the streams carry it */
         json_object_set_new(*order, command->input >= 0 ? "inputFile" : "outputFile",
                             json_string(command->file));

@@ -14,6 +14,9 @@ struct one_off {
     /* A name makes it an operation, which the agent finishes alone once the input is complete. */
     const char *operation;
     bool is_beside_image; /* it is a program of the Pi, even if the workload has an image */
+    bool enters;          /* it runs inside the workload's container, if that runs */
+    const char *user;     /* of an image, in place of the workload's; or NULL */
+    bool has_terminal;    /* .input and .output are one, and the command gets one too */
 };
 
 /* Returns when the command has ended and its output is written. *@status is then its exit status,
