@@ -20,6 +20,9 @@ add_test(NAME unit.agentctl_saved_files
 add_test(NAME lab.pasted_keys
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_keys.py $<TARGET_FILE:agentctl>)
 set_tests_properties(lab.pasted_keys PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME lab.files_work
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_files_work.py $<TARGET_FILE:agentctl>)
+set_tests_properties(lab.files_work PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME unit.agentctl_unsupported
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_unsupported.py $<TARGET_FILE:agentctl>)
 add_test(NAME unit.agentctl_advice

@@ -16,6 +16,7 @@ sys.path.insert(0, str(ROOT / "tests/lab"))  # its flock.py takes the place of t
 import debian_images as images  # noqa: E402
 import flock  # noqa: E402
 from image_lab import ImageTest  # noqa: E402
+from images_files import FilesBench  # noqa: E402
 from network_lab import find_holder  # noqa: E402
 from proc import list_descendants  # noqa: E402
 from report import PATIENCE, SMOKE, Report, median, parse_options, run_main  # noqa: E402
@@ -257,6 +258,7 @@ class Bench(ImageTest):
 def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--files", action="store_true")
     parser.add_argument("--json")
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
@@ -264,12 +266,13 @@ def main() -> int:
     flock.leases = flock.SLOW_TIMERS if SMOKE else ""
     report = Report("images", ROOT)
     Bench.rounds = 1 if options.quick else 5
+    bench = FilesBench if options.files else Bench
     try:
-        Bench.setUpClass()
-        Bench().measure(report)
+        bench.setUpClass()
+        bench().measure(report)
     finally:
-        Bench.doClassCleanups()
-    return report.end("podman", options.json)
+        bench.doClassCleanups()
+    return report.end("tar" if options.files else "podman", options.json)
 
 
 if __name__ == "__main__":

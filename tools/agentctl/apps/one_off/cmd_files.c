@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/desired/image/container.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
 #include "proto/base/id.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
 #include "tools/agentctl/apps/one_off/os_app_transfer.h"
@@ -21,14 +21,26 @@ static bool is_verb(const char *word)
     return strcmp(word, "get") == 0 || strcmp(word, "put") == 0 || strcmp(word, "remove") == 0;
 }
 
+/* Whether @path, as the user has typed it, is FILES_REPLACED or one of its folders. */
+static bool is_kept_folder(const char *path)
+{
+    static const char all[] = "~/" FILES_REPLACED;
+    const char *rest;
+
+    if (!text_starts_with(path, all))
+        return false;
+    rest = path + strlen(all);
+    if (*rest == '/')
+        rest += 1 + strcspn(rest + 1, "./"); /* a name of mkdtemp has no dot */
+    return strcmp(rest, "") == 0 || strcmp(rest, "/") == 0;
+}
+
 static int run_transfer(const struct context *context, const char *app, const char *verb,
                         const char *path)
 {
     bool is_put = strcmp(verb, "put") == 0;
     char self[PATH_MAX], operation[OPERATION_SIZE];
-    const char *const words[] = {
-        self, "files-work", "--", verb, path, option_given(context, "--force") ? "force" : NULL,
-        NULL};
+    const char *words[] = {self, "files-work", "--", verb, path, NULL, NULL, NULL};
     /* As an operation, it does not take a lost connection for the end of its input. */
     const struct one_off command = {.workload = app,
                                     .argv = words,
@@ -39,6 +51,10 @@ static int run_transfer(const struct context *context, const char *app, const ch
     struct err err;
     int status = 0;
 
+    if (option_given(context, "--force"))
+        words[text_list_count(words)] = "force";
+    if (option_given(context, "--no-same-owner"))
+        words[text_list_count(words)] = "no-same-owner";
     snprintf(operation, sizeof operation, "files %.63s put", app);
     if (realpath("/proc/self/exe", self) == NULL) {
         err_errno(&err, ERR_IO, errno, "find agentctl");
@@ -66,9 +82,9 @@ static int cmd_files(const struct context *context, int argc, char **argv)
                               "in the app");
     is_put = strcmp(argv[1], "put") == 0;
     is_removal = strcmp(argv[1], "remove") == 0;
-    if (!is_put && option_given(context, "--force"))
-        return usage("files", "takes --force only with put");
-    if (is_removal && !app_transfer_is_kept_folder(argv[2]))
+    if (!is_put && (option_given(context, "--force") || option_given(context, "--no-same-owner")))
+        return usage("files", "takes --force and --no-same-owner only with put");
+    if (is_removal && !is_kept_folder(argv[2]))
         return usage("files", "removes only \"~/" FILES_REPLACED "\" or one of its folders. "
                               "For other files, run rm in the app");
     if (!is_removal && isatty(is_put ? STDIN_FILENO : STDOUT_FILENO))
@@ -78,43 +94,76 @@ static int cmd_files(const struct context *context, int argc, char **argv)
     return run_transfer(context, argv[0], argv[1], argv[2]);
 }
 
-/* This program does not see the mounts of a container, so it goes to the source of the innermost
- * one that has @path. */
-static int enter_image(const char *home, char path[PATH_MAX], struct err *err)
+/* ---- in the app's sandbox ---- */
+
+static bool is_in_home(const char *path)
 {
-    const char *mounts = getenv(IMAGE_MOUNTS_VARIABLE);
-    char line[CONTAINER_MOUNT_LINE_MAX], root[PATH_MAX], wanted[PATH_MAX];
-    struct kind_mount mount;
-    int rc = os_path_format(wanted, err, "/%s", path + strspn(path, "/"));
+    return strcmp(path, "~") == 0 || text_starts_with(path, "~/");
+}
 
-    snprintf(root, sizeof root, "%s", getenv(IMAGE_ROOT_VARIABLE));
-    while (rc == ERR_NONE && mounts != NULL && container_mount_next(&mounts, line, &mount)) {
-        const char *inside =
-            text_starts_with(wanted, mount.path) ? wanted + strlen(mount.path) : "-";
-        bool is_volume = mount.type == CONTAINER_MOUNT_VOLUME;
+static int open_image_view(struct view *view, struct app_transfer *transfer, bool is_put,
+                           char inside[PATH_MAX], struct err *err)
+{
+    const struct view_sources sources = {getenv(IMAGE_MOUNTS_VARIABLE), transfer->home,
+                                         getenv(IMAGE_FILES_VARIABLE), .includes_missing = is_put};
+    const char *root = is_in_home(transfer->name) ? transfer->home : getenv(IMAGE_ROOT_VARIABLE);
 
-        if (strcspn(inside, "/") > 0)
-            continue;
-        if (mount.type == CONTAINER_MOUNT_IMAGE) {
-            snprintf(root, sizeof root, "%s", getenv(IMAGE_ROOT_VARIABLE));
-            memcpy(path, wanted, sizeof wanted);
-        } else if (is_volume || mount.type == CONTAINER_MOUNT_PROJECT) {
-            rc = os_path_format(root, err, "%s/%s", home,
-                                is_volume ? CONTAINER_VOLUMES : CONTAINER_PROJECT);
-            if (rc == ERR_NONE)
-                rc = os_path_format(path, err, "%s%s", mount.source, inside);
-        } else if (mount.type == CONTAINER_MOUNT_HOST) {
-            rc = err_set(err, ERR_INVALID, "%s belongs to the Pi, and not to the app", mount.path);
-        } else if (mount.type == CONTAINER_MOUNT_FOLDER) {
-            rc = os_path_format(root, err, "/%s", mount.source);
-            if (rc == ERR_NONE)
-                rc = os_path_format(path, err, "/%s", inside + strspn(inside, "/"));
-        } else {
-            rc = err_set(err, ERR_INVALID, "%s exists only in the memory of the running container",
-                         mount.path);
-        }
+    if (realpath(root, view->root) == NULL)
+        return err_errno(err, ERR_IO, errno, "open the files of the image");
+    if (is_in_home(transfer->name)) {
+        transfer->volumes = getenv(IMAGE_VOLUMES_VARIABLE);
+        return view_resolve(view, transfer->name + strlen("~"), inside, err);
     }
-    return rc == ERR_NONE ? app_transfer_enter_image(root, path, err) : rc;
+    if (sources.mounts != NULL && view_add_mounts(view, &sources, err) != ERR_NONE)
+        return err->code;
+    return view_resolve(view, transfer->name, inside, err);
+}
+
+/* A pushed app sees what this process sees. */
+static int open_own_view(const struct view *view, const struct app_transfer *transfer,
+                         char inside[PATH_MAX], struct err *err)
+{
+    const char *name = transfer->name;
+    char start[PATH_MAX] = "", path[PATH_MAX];
+    int rc;
+
+    if (is_in_home(name))
+        snprintf(start, sizeof start, "%s", transfer->home);
+    else if (name[0] != '/' && getcwd(start, sizeof start) == NULL)
+        return err_errno(err, ERR_IO, errno, "open the app's folder");
+    rc = os_path_format(path, err, "%s/%s", start, name + is_in_home(name));
+    return rc == ERR_NONE ? view_resolve(view, path, inside, err) : rc;
+}
+
+/* A command of an image cannot do this, because it does not see the data folder. */
+static int remove_kept(const struct app_transfer *transfer, struct err *err)
+{
+    char path[PATH_MAX];
+    struct stat info;
+    int rc = os_path_format(path, err, "%s%s", transfer->home, transfer->name + strlen("~"));
+
+    if (rc == ERR_NONE && os_lstat(path, &info) != 0 && errno == ENOENT)
+        return err_set(err, ERR_NOTFOUND, "the app has no folder %.200s", transfer->name);
+    return rc == ERR_NONE ? os_folder_remove(path, err) : rc;
+}
+
+static int transfer_files(struct app_transfer transfer, bool is_put, struct err *err)
+{
+    struct view *view = calloc(1, sizeof *view);
+    char inside[PATH_MAX];
+    int rc;
+
+    if (view == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    transfer.view = view;
+    transfer.path = inside;
+    transfer.stream = is_put ? STDIN_FILENO : STDOUT_FILENO;
+    rc = getenv(IMAGE_ROOT_VARIABLE) != NULL ? open_image_view(view, &transfer, is_put, inside, err)
+                                             : open_own_view(view, &transfer, inside, err);
+    if (rc == ERR_NONE)
+        rc = is_put ? app_transfer_put(&transfer, err) : app_transfer_get(&transfer, err);
+    free(view);
+    return rc;
 }
 
 static void advise_if_read_only(void)
@@ -131,27 +180,25 @@ static void advise_if_read_only(void)
 
 static int cmd_files_work(const struct context *context, int argc, char **argv)
 {
-    struct app_transfer transfer = {.home = getenv("HOME"), .may_replace = argc == 3};
-    char path[PATH_MAX];
+    const char *const *words = (const char *const *)argv, *given = getenv("HOME");
+    char home[PATH_MAX];
+    struct app_transfer transfer = {.home = home};
     struct err err;
-    bool is_in_home, is_put;
+    bool is_put;
     int rc;
 
     (void)context;
-    if (argc < 2 || argc > 3 || !is_verb(argv[0]) || transfer.home == NULL)
+    if (argc < 2 || !is_verb(argv[0]) || given == NULL || realpath(given, home) == NULL)
         return fail_with(ERR_IO, "files-work is run by the command files, and needs $HOME");
     is_put = strcmp(argv[0], "put") == 0;
-    is_in_home = strcmp(argv[1], "~") == 0 || text_starts_with(argv[1], "~/");
-    rc = os_path_format(path, &err, "%s%s", is_in_home ? transfer.home : "", argv[1] + is_in_home);
-    if (rc == ERR_NONE && !is_in_home && getenv(IMAGE_ROOT_VARIABLE) != NULL)
-        rc = enter_image(transfer.home, path, &err);
-    transfer.path = path;
-    transfer.stream = is_put ? STDIN_FILENO : STDOUT_FILENO;
-    if (rc == ERR_NONE && strcmp(argv[0], "remove") == 0)
-        rc = app_transfer_remove(&transfer, &err);
-    else if (rc == ERR_NONE)
-        rc = is_put ? app_transfer_put(&transfer, &err) : app_transfer_get(&transfer, &err);
-    if (rc != ERR_NONE && is_put && !is_in_home)
+    transfer.name = argv[1];
+    transfer.may_replace = text_list_has(words + 2, "force");
+    transfer.keeps_modes = !text_list_has(words + 2, "no-same-owner");
+    transfer.keeps_owners = transfer.keeps_modes && getenv(IMAGE_ROOT_VARIABLE) != NULL &&
+                            text_ends_with(transfer.name, "/");
+    rc = strcmp(argv[0], "remove") == 0 ? remove_kept(&transfer, &err)
+                                        : transfer_files(transfer, is_put, &err);
+    if (rc != ERR_NONE && is_put && !is_in_home(transfer.name))
         advise_if_read_only();
     /* The status of a usage error is left to an agentctl that lacks this command. */
     if (rc != ERR_NONE && err_exit_status(rc) == err_exit_status(ERR_USAGE))
@@ -161,6 +208,7 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
 
 static const struct command_option files_options[] = {
     {"--force", .help = "with put: replace what exists, and keep it in ~/files-replaced"},
+    {"--no-same-owner", .help = "with put: an archive's files get the owner of their folder"},
     {0},
 };
 
@@ -170,14 +218,19 @@ const struct command files_command = {
     .summary = "copy a file or a folder out of an app, or into it",
     .help = "get writes to standard output, and put reads standard input. PATH begins in the\n"
             "app's folder, or with ~/ in its $HOME. A folder travels as a tar archive; for\n"
-            "put, end its PATH with a slash. For an image, PATH begins at its root.\n"
+            "put, end its PATH with a slash. It keeps modes, times, links and holes, and in\n"
+            "a container the owners. For an image, PATH begins at its root, and leads into\n"
+            "its mounts. ~/volumes/NAME/ is a volume, and ~/volumes/ takes an archive of\n"
+            "several from Docker.\n"
             "remove deletes only what put --force has kept, in ~/files-replaced.\n\n"
-            "The app may keep running. A SQLite database is read as of one moment, and is\n"
-            "replaced in one transaction. The command \"file\" reads from a backup instead.\n\n"
+            "The app may keep running. get gives its files as they were at one instant, or\n"
+            "fails. A SQLite database is replaced in one transaction. The command \"file\"\n"
+            "reads from a backup instead.\n\n"
             "PowerShell alters binary data, so there write: cmd /c \"ssh ... > FILE\"\n",
     .examples = "  agentctl files shop get db.sqlite3 > db.sqlite3\n"
                 "  agentctl files shop put db.sqlite3 --force < db.sqlite3\n"
-                "  tar -C uploads -cf - . | agentctl files shop put uploads/\n",
+                "  tar -C uploads -cf - . | agentctl files shop put uploads/\n"
+                "  agentctl files wiki put '~/volumes/' < volumes.tar.gz\n",
     .options = files_options,
     .place = PLACE_PI,
     .run = cmd_files,
@@ -185,7 +238,7 @@ const struct command files_command = {
 
 const struct command files_work_command = {
     .name = "files-work",
-    .arguments = "get PATH | put PATH [force] | remove PATH",
+    .arguments = "get PATH | put PATH [force] [no-same-owner] | remove PATH",
     .summary = "copy files in an app's sandbox",
     .help = "For internal use: the command files runs it as a one-off command.\n",
     .place = PLACE_HERE,
