@@ -132,6 +132,7 @@ struct desired_probe {
     uint32_t failure_threshold; /* 1..100 */
     bool client_errors;         /* HTTP: 400 to 499 pass too */
     const char *origin;         /* HTTP: "https://shop.local", of its port's Route; or NULL */
+    bool hides_client;          /* that Route sends no X-Forwarded-For for a client at home */
 };
 
 /* What happens to the data folder of an instance (docs/design/data.md). */

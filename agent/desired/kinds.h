@@ -286,7 +286,7 @@ struct kind_route {
     const char *const *allow, *const *exempt_ports;
     const char *access_from;
     uint32_t rate;
-    bool strip_prefix;
+    bool strip_prefix, hides_home_clients;
 };
 
 struct kind_k3s {

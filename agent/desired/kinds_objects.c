@@ -206,6 +206,11 @@ static const struct schema_field route_fields[] = {
      .since = SCHEMA_0_8,
      .help =
          "in the Route with its app's name: the app's ports that stay open without the password"},
+    {.name = "hideHomeClients",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct kind_route, hides_home_clients),
+     .since = SCHEMA_0_8,
+     .help = "send no X-Forwarded-For for a client at home, because the program refuses it"},
     {.name = "requestsPerSecond",
      .type = SCHEMA_INTEGER,
      .high = DESIRED_RATE_MAX,

@@ -271,7 +271,7 @@ services:
         self.assertEqual((specs["site"]["workload"], specs["site"]["ports"]),
                          ("app", [{"name": "http", "port": 3000}]))
         self.assertEqual([spec.get("publishedPorts") for spec in specs.values()],
-                         [None, ["53:53/udp", "7:17", "8:18"], ["8081:8080"]])
+                         [["3000:3000"], ["53:53/udp", "7:17", "8:18"], ["8081:8080"]])
         for reason in "80:8000 is not", "reach its port 9229", "9999:1 is not":
             self.assertIn(reason, self.answer["notes"])
         for reason in ("api at app.local:53/udp, app.local:7, app.local:8.",

@@ -67,10 +67,14 @@ class Grants(Case):
                                                    **grants("/run/dbus"))),
                          [("host", "run/dbus", "/b", False)])
 
+    def test_a_page_in_the_pi_s_network_may_list_its_port(self):
+        self.plan(one("network_mode: host\n    ports: ['8123:8123']"), **grants("hostNetwork"))
+        self.assertIn("kind: Route", self.answer["manifest"])
+
     def test_a_long_range_keeps_its_numbers(self):
         spec = self.plan_one("ports: ['8080:80', '100-200:100-200/udp', '150:1/udp', '1-99:1-99',"
                              " '300-400:500-600', '700-710:700-710']")
-        self.assertEqual(spec["publishedPorts"], ["100-200/udp", "700-710"])
+        self.assertEqual(spec["publishedPorts"], ["100-200/udp", "700-710", "8080:80"])
         self.assertEqual(self.answer["notes"].count("is not published"), 3)
 
     def test_a_service_of_a_shared_network_declares_its_ports(self):

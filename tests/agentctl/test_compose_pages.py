@@ -99,6 +99,16 @@ workloads: {app-films: {publishedPorts: null}}""")
         self.assertEqual(self.plan_one(keys, **request)["publishedPorts"], ["2223:22"])
         self.assertNotIn("publishedPorts", self.plan_one(keys, limited=True, **request))
 
+    def test_the_web_port_is_published_only_while_its_route_checks_nothing(self):
+        for port, source, published in (
+                ("8096:80", "{}", ["8096:80"]), ("80:8080", "{}", None), ("8080", "{}", None),
+                ("8096:80", "route: {auth: {secret: s}}", None),
+                ("8096:80", "route: {allow: [10.0.0.0/24]}", None),
+                ("8096:80", "route: {auth: {secret: s}, exemptPorts: [8096]}", ["8096:80"]),
+                ("127.0.0.1:8096:80", "route: {auth: null}", None)):
+            spec = self.plan_one(f"ports: ['{port}']", source=source)
+            self.assertEqual(spec.get("publishedPorts"), published, (port, source))
+
     def test_the_pages_return_to_their_ports_without_the_password(self):
         self.plan(self.MEDIA, source=self.PASSWORD)
         specs = self.plan(self.MEDIA, source="deployedRoute: {auth: {secret: s}}", command=True,

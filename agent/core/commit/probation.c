@@ -16,6 +16,7 @@ bool commits_differs(const struct desired *desired, const struct desired_workloa
     const struct desired_workload *other = desired_workload(desired, w->name);
 
     return other == NULL || other->digest != w->digest ||
+           other->readiness.hides_client != w->readiness.hides_client ||
            !text_equals(other->readiness.origin, w->readiness.origin);
 }
 

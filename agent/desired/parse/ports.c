@@ -311,6 +311,7 @@ static void set_origin(struct build *build, const char *workload, struct desired
     if (route == NULL)
         return;
     host = find_first_host(route);
+    probe->hides_client = route->spec->hides_home_clients;
     probe->origin = build_text(build, build->arena, "%s://%s",
                                desired_host_has_tls(build->desired, host) ? "https" : "http", host);
 }

@@ -13,17 +13,17 @@
 /* HTTP/1.0: the answer ends with the connection, and no chunks need to be understood. */
 #define REQUEST_HEAD "GET %.*s HTTP/1.0\r\nHost: %s\r\nUser-Agent: covey-probe\r\n"
 
-void probe_http_format_request(const char *origin, const struct addr *target, const char *path,
-                               char request[PROBE_REQUEST_MAX])
+void probe_http_format_request(const char *origin, bool hides_client, const struct addr *target,
+                               const char *path, char request[PROBE_REQUEST_MAX])
 {
     char address[ADDR_TEXT];
 
     if (origin != NULL) {
         size_t scheme_len = strcspn(origin, ":");
 
-        snprintf(request, PROBE_REQUEST_MAX, REQUEST_HEAD "X-Forwarded-Proto: %.*s\r\n\r\n",
-                 PROBE_PATH_MAX, path, origin + scheme_len + strlen("://"), (int)scheme_len,
-                 origin);
+        snprintf(request, PROBE_REQUEST_MAX, REQUEST_HEAD "X-Forwarded-Proto: %.*s\r\n%s\r\n",
+                 PROBE_PATH_MAX, path, origin + scheme_len + strlen("://"), (int)scheme_len, origin,
+                 hides_client ? "" : "X-Forwarded-For: 127.0.0.1\r\n");
         return;
     }
     addr_format(target, address);

@@ -13,8 +13,9 @@ struct probe_answer {
     bool is_refusal; /* a visitor gets no page: 400, 421, a 5xx, or a redirect to the same URL */
 };
 
-void probe_http_format_request(const char *origin, const struct addr *target, const char *path,
-                               char request[PROBE_REQUEST_MAX]);
+/* With an @origin, it has the headers of the reverse proxy, which some programs refuse. */
+void probe_http_format_request(const char *origin, bool hides_client, const struct addr *target,
+                               const char *path, char request[PROBE_REQUEST_MAX]);
 
 /* Whether @text, the start of an answer, is enough for probe_http_read_answer. */
 bool probe_http_is_complete(const char *origin, const char *text);

@@ -30,7 +30,7 @@ struct uv_probe {
     char path[PROBE_PATH_MAX + 1];
     uint16_t refusal; /* the status of the answer for the origin, if that was a refusal */
     bool names;       /* the answer has a name, and is read to its end */
-    bool client_errors;
+    bool client_errors, hides_client;
     unsigned redirects, redirects_max; /* that it has followed, after which it has passed */
     bool done;
     int handles;
@@ -223,7 +223,8 @@ static int connect_to_target(struct uv_probe *probe)
     union os_sockaddr address;
 
     os_sockaddr_set(&address, &probe->target, probe->target.port);
-    probe_http_format_request(current_origin(probe), &probe->target, probe->path, probe->request);
+    probe_http_format_request(current_origin(probe), probe->hides_client, &probe->target,
+                              probe->path, probe->request);
     uv_tcp_init(probe->timer.loop, &probe->tcp);
     probe->tcp.data = probe->connect.data = probe;
     return uv_tcp_connect(&probe->connect, &probe->tcp, &address.any, on_connect);
@@ -237,6 +238,7 @@ static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spe
     if (wanted->origin != NULL)
         snprintf(probe->origin, sizeof probe->origin, "%s", wanted->origin);
     probe->client_errors = wanted->client_errors;
+    probe->hides_client = wanted->hides_client;
     probe->redirects_max =
         spec->follows_redirect && wanted->client_errors ? PROBE_REDIRECTS_MAX : 0;
     probe->names = strcmp(probe->path, DESIRED_TUNNEL_PATH) == 0;

@@ -25,6 +25,7 @@ static const char *const options[] = {
     ", allow: [10.0.0.0/8, 128.0.0.0/1]",
     ", stripPrefix: true, allow: [10.1.1.1]",
     ", requestsPerSecond: 100000",
+    ", hideHomeClients: true",
     ", virtualIP: front",
     ", virtualIP: front, auth: {secret: users}, allow: [10.1.1.1]",
 };

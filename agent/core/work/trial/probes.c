@@ -38,7 +38,9 @@ static uint64_t identify_url(const struct desired_workload *w)
 
     if (probe->origin == NULL)
         return 0;
-    return hash64_mix(hash64_string(probe->origin), hash64_string(probe->path)) | 1;
+    return hash64_mix(hash64_string(probe->origin),
+                      hash64_string(probe->path) + probe->hides_client) |
+           1;
 }
 
 void probes_forget_answer(struct process *process)
@@ -87,6 +89,11 @@ static void describe_refusal(const struct process *process, struct problem *prob
                          "%s redirects %s%s to itself. Make it trust the header X-Forwarded-Proto "
                          "(Django: SECURE_PROXY_SSL_HEADER)",
                          name, probe->origin, probe->path);
+    } else if (status == 400 && process->judge->image != NULL && !probe->hides_client) {
+        problem_describe(problem, "%s answers with status 400. Allow its host name", name);
+        advice_set(&problem->next, ", or if it refuses X-Forwarded-For: {}");
+        advice_add_command(&problem->next, "agentctl settings %s set hideHomeClients=true",
+                           process->judge->app);
     } else if (status < 500) {
         problem_describe(problem,
                          "%s answers %s%s with status %u. Allow that host (Django: ALLOWED_HOSTS), "

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/kinds.h"
 #include "proto/base/encoding.h"
 
 #define SITE_MAX 288  /* "ADDRESS@HOST"; no Host header can have that form */
@@ -125,6 +126,12 @@ static void add_name(struct site *site, const struct proxy_name *name)
     site->names[site->count++] = name;
 }
 
+/* Whether any rule needs to know that a request is for @route. */
+static bool has_rules(const struct desired_route *route)
+{
+    return proxy_has_policy(route) || route->strip_prefix || route->spec->hides_home_clients;
+}
+
 /* A line of PROXY_NAMES_FILE is "SITE/PATH/ SERVICE|ROUTE|EXEMPT|DEPTH|SITE". It has the last three
  * fields only on a strict site, whose paths PROXY_STRICT_FILE also maps to their depth. */
 static void put_site(const struct proxy_plan *plan, const struct site *site, struct text *names,
@@ -141,8 +148,7 @@ static void put_site(const struct proxy_plan *plan, const struct site *site, str
         const struct proxy_name *name = site->names[i];
         text_put(names, "%s%.*s/ %s|%s", key, (int)path_length(name->path), name->path,
                  plan->services[name->service].name,
-                 proxy_has_policy(name->route) || name->route->strip_prefix ? name->route->name
-                                                                            : "");
+                 has_rules(name->route) ? name->route->name : "");
         if (checked) {
             text_put(names, "|%d|%u|%s", name->exempt, path_depth(name->path), key);
             text_put(strict, "%s/", key);
@@ -276,19 +282,39 @@ void proxy_hosts_put_path_rules(struct text *out)
 }
 
 /* The prefix is counted in segments, so that no path appears in the configuration. */
-void proxy_hosts_put_rewrites(const struct proxy_plan *plan, struct text *out)
+static void put_prefix_rules(const struct desired_route *route, struct text *out)
 {
-    for (size_t i = 0; i < plan->name_count; i++) {
-        const struct desired_route *route = plan->names[i].route;
-        unsigned depth = path_depth(route->path);
-        if (!route->strip_prefix || depth == 0 || (i > 0 && plan->names[i - 1].route == route))
-            continue;
+    unsigned depth = path_depth(route->path);
+
+    if (route->strip_prefix && depth > 0)
         text_put(out,
                  "    http-request set-header X-Forwarded-Prefix /%%[path,field(2,/,%u)] if "
                  "{ var(txn.route) -m str %s }\n"
                  "    http-request replace-path '^(?:/[^/]*){%u}/?(.*)' '/\\1' if "
                  "{ var(txn.route) -m str %s }\n",
                  depth, route->name, depth, route->name);
+}
+
+/* Such a program trusts a request without the header as one from home. So the header stays for a
+ * tunnel, a proxy and the router, which may carry anybody. */
+static void put_hiding_rule(const struct desired_route *route, struct text *out)
+{
+    if (route->spec->hides_home_clients)
+        text_put(out,
+                 "    http-request del-header X-Forwarded-For if { var(txn.route) -m str %s } "
+                 "{ src 10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 } !proxy !router\n",
+                 route->name);
+}
+
+void proxy_hosts_put_rewrites(const struct proxy_plan *plan, struct text *out)
+{
+    for (size_t i = 0; i < plan->name_count; i++) {
+        const struct desired_route *route = plan->names[i].route;
+
+        if (i > 0 && plan->names[i - 1].route == route)
+            continue;
+        put_prefix_rules(route, out);
+        put_hiding_rule(route, out);
     }
 }
 

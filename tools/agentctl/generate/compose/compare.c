@@ -127,7 +127,7 @@ bool compare_publishes(struct compose *c, const struct service *s, struct image_
     return publishes(compare_read_previous(c), s, port);
 }
 
-/* The port that APP.local leads to does not count, because it was never published. */
+/* The port that APP.local leads to counts only if it was published too. */
 static bool has_opened(const struct compose *c, const struct tree_document *manifest,
                        const struct service *s, struct image_port port)
 {

@@ -300,6 +300,8 @@ bool places_is_deployed(struct compose *c, const char *place);
 
 void pages_find_password(struct compose *c);      /* sets .has_password, once .main is known */
 bool pages_had_password(const struct compose *c); /* before this change */
+/* Whether the web port may be published, which leads around all that its Route checks. */
+bool pages_may_publish_web(const struct compose *c, struct image_port port);
 /* Whether that port of c->current would lead around the password, and so must not be published. */
 bool pages_need_cover(struct compose *c, struct image_port port);
 void pages_cover(struct compose *c, struct image_port port);

@@ -85,6 +85,15 @@ static bool is_exempt(const struct tree_node *route, struct image_port port)
     return false;
 }
 
+bool pages_may_publish_web(const struct compose *c, struct image_port port)
+{
+    const struct tree_node *route = c->input->route;
+    bool has_rules = c->has_password || patch_first(tree_get(route, "allow")) != NULL ||
+                     !patch_is_empty(tree_get(route, "accessFrom"));
+
+    return !has_rules || is_exempt(route, port);
+}
+
 static enum image_port_protocol guess_protocol(const struct service *s, struct image_port port)
 {
     if (port.following > 0 && !port.udp)

@@ -139,21 +139,48 @@ static bool decide_port(struct compose *c, const struct service_port *listed)
     return objection == NULL && !needs_cover;
 }
 
+/* TVs and the apps of phones expect the number of the file. The proxy itself has 80 and 443. */
+static bool decide_web_port(struct compose *c, const struct service_port *listed)
+{
+    struct image_port port = listed->port;
+    bool has_own_number = port.published != 0 && port.published != DESIRED_HTTP_PORT &&
+                          port.published != DESIRED_HTTPS_PORT;
+
+    if (!has_own_number || listed->address != NULL)
+        return false;
+    if (pages_may_publish_web(c, port))
+        return decide_port(c, listed);
+    if (compare_publishes(c, c->current, port))
+        compose_tell(c, "port %u is closed now, because it would lead around the rules of %s.local",
+                     (unsigned)port.published, c->input->app);
+    return false;
+}
+
+static bool is_web_port(const struct service *s, const struct service_port *listed)
+{
+    return !listed->port.udp && listed->port.number == s->web_port;
+}
+
+static void publish(struct compose *c, struct image_port port, struct text *opened)
+{
+    if (json_array_append_new(compose_array(c->current->spec, "publishedPorts"),
+                              json_string(format_port(c, port))) == 0)
+        text_put(opened, "%s%s.local:%s", opened->size > 0 ? ", " : "", c->input->app,
+                 format_outside(c, port));
+}
+
+/* The web port comes last, because its visitors have another way if the service has too many. */
 void publish_ports(struct compose *c)
 {
     struct service *s = c->current;
     struct text opened = {0};
 
-    for (const struct service_port *at = s->ports; at < s->ports + s->port_count; at++) {
-        /* The web port would be a way around the app's password. */
-        bool is_web_port = !at->port.udp && at->port.number == s->web_port;
-
-        if (!is_web_port && decide_port(c, at) &&
-            json_array_append_new(compose_array(s->spec, "publishedPorts"),
-                                  json_string(format_port(c, at->port))) == 0)
-            text_put(&opened, "%s%s.local:%s", opened.size > 0 ? ", " : "", c->input->app,
-                     format_outside(c, at->port));
-    }
+    for (const struct service_port *at = s->ports; at < s->ports + s->port_count; at++)
+        if (!is_web_port(s, at) && decide_port(c, at))
+            publish(c, at->port, &opened);
+    for (const struct service_port *at = s->ports; at < s->ports + s->port_count; at++)
+        if (is_web_port(s, at) && decide_web_port(c, at))
+            publish(c, at->port, &opened);
     if (opened.size > 0)
         compose_note(
             c, NULL, "the whole home network reaches %s at %s. To close that, run: %s", s->name,
