@@ -134,8 +134,18 @@ class NetworkTest(ImageTest):
                              "net.ipv4.conf.all.rp_filter=2")
         for host in "ap", "client", "pi1", "pi2":
             cls.start(host, *PYTHON, TELL, str(OUTSIDE))
-        cls.start("pi1" if cls.name_server.startswith("127.") else "ap", *DNSMASQ,
-                  f"--listen-address={cls.name_server}", f"--address=/far.example/{INTERNET}")
+        for host in ("pi1", "pi2") if cls.name_server.startswith("127.") else ("ap",):
+            cls.start_name_server(host)
+
+    @classmethod
+    def start_name_server(cls, host: str) -> None:
+        cls.start(host, *DNSMASQ, f"--listen-address={cls.name_server}",
+                  f"--address=/far.example/{INTERNET}")
+
+    def power_on(self, pi: flock.Pi) -> None:
+        self.flock.power_on(pi)
+        if self.name_server.startswith("127."):
+            self.start_name_server(pi.name)
 
     def pin(self, app: str, pi: str) -> None:
         self.shell("settings", app, "set", f"nodeSelector={{covey.dev/node: {pi}}}")

@@ -101,7 +101,7 @@ class Favourites(NetworkTest):
         for visits, pi in enumerate(self.flock.pis, 2):
             self.shut_down(pi)
             self.assert_served(visits)
-            self.flock.power_on(pi)
+            self.power_on(pi)
 
 
 if __name__ == "__main__":

@@ -147,7 +147,7 @@ class HostNetwork(NetworkTest):
         pi = self.home("home")
         self.shut_down(pi)
         self.await_discovery()
-        self.flock.power_on(pi)
+        self.power_on(pi)
         self.await_all_good()
 
     def test_4_a_password_closes_its_ports(self) -> None:

@@ -256,7 +256,7 @@ class Vpn(NetworkTest):
             self.shut_down(pi)
             self.await_phone()
             self.await_tunnel()
-            self.flock.power_on(pi)
+            self.power_on(pi)
 
     def test_5_the_owner_can_let_it_past_the_tunnel(self) -> None:
         self.await_all_good()
