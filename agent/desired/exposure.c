@@ -169,8 +169,12 @@ static void visit_published_ports(const struct walk *walk, const struct desired_
 
         if (w->ports[i].published == 0)
             continue;
-        snprintf(exposure.at, sizeof exposure.at, "*:%u%s", (unsigned)w->ports[i].published,
-                 w->ports[i].udp ? "/udp" : "");
+        snprintf(exposure.at, sizeof exposure.at, "*:%u", (unsigned)w->ports[i].published);
+        if (w->ports[i].following > 0)
+            text_join(exposure.at, sizeof exposure.at, "-", "%u",
+                      (unsigned)w->ports[i].published + w->ports[i].following);
+        if (w->ports[i].udp)
+            text_join(exposure.at, sizeof exposure.at, "/", "udp");
         report(walk, &exposure);
     }
 }

@@ -117,6 +117,10 @@ static void add_ports(const struct api *api, const struct status *status,
             addr_format(&listener->at, at);
         else
             snprintf(at, sizeof at, "*:%u", (unsigned)listener->at.port);
+        if (listener->is_published && plan->services[listener->service].port->following > 0)
+            text_join(at, sizeof at, "-", "%u",
+                      (unsigned)listener->at.port +
+                          plan->services[listener->service].port->following);
         if (plan->services[listener->service].udp)
             snprintf(at + strlen(at), sizeof at - strlen(at), "/udp");
         shown[listener->service] = shown[listener->service] || !has_own_address;
@@ -225,18 +229,25 @@ static json_t *name_json(const struct names *names, const struct names_entry *en
         [NAMES_PENDING] = "coming", [NAMES_PUBLISHED] = "published", [NAMES_REFUSED] = "refused"};
     const char *why;
     enum names_state state = names_state(names, entry->name, &why);
+    const char *route = "Ingress", *workload = "k3s";
     char address[ADDR_TEXT] = "";
 
+    if (entry->route != NULL) {
+        route = entry->route->name;
+        workload = entry->route->workload;
+    } else if (entry->publisher != NULL) {
+        route = "-";
+        workload = entry->publisher->name;
+    }
     if (entry->address.family != 0)
         addr_format_ip(&entry->address, address);
     else
-        why = entry->route != NULL ? "its VirtualIP has no address"
-                                   : "its Ingress has no address, and neither has a VirtualIP";
+        why = entry->route != NULL || entry->publisher != NULL
+                  ? "its VirtualIP has no address"
+                  : "its Ingress has no address, and neither has a VirtualIP";
     return json_pack("{s:s, s:o, s:s, s:s, s:s, s:s}", "name", entry->name, "address",
-                     address[0] != '\0' ? json_string(address) : json_null(), "route",
-                     entry->route != NULL ? entry->route->name : "Ingress", "workload",
-                     entry->route != NULL ? entry->route->workload : "k3s", "state", states[state],
-                     "reason", why);
+                     address[0] != '\0' ? json_string(address) : json_null(), "route", route,
+                     "workload", workload, "state", states[state], "reason", why);
 }
 
 void api_get_names(struct api *api, struct http_request *request)

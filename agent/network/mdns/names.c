@@ -8,6 +8,7 @@
 #include "agent/desired/exposure.h"
 
 #define LOCAL ".local"
+#define APP_NAME_SIZE (NODE_NAME_MAX + sizeof LOCAL)
 
 static bool is_local(const char *host)
 {
@@ -29,13 +30,17 @@ static struct addr find_route_address(const struct desired *desired,
     return (struct addr){.family = 0};
 }
 
-/* Orders by host name, then by Route; the array of Routes is sorted by name. Ingresses come last,
- * as at the reverse proxy. */
+/* Orders by host name, then by Route; the array of Routes is sorted by name. Ingresses come next,
+ * as at the reverse proxy, and published ports last. */
 static int compare_names(const void *left, const void *right)
 {
     const struct names_entry *a = left, *b = right;
     int order = strcmp(a->name, b->name);
 
+    if (order == 0 && (a->publisher == NULL) != (b->publisher == NULL))
+        return a->publisher != NULL ? 1 : -1;
+    if (order == 0 && a->publisher != NULL)
+        return (a->publisher > b->publisher) - (a->publisher < b->publisher);
     if (order == 0 && (a->route == NULL || b->route == NULL))
         return (a->route == NULL) - (b->route == NULL);
     return order != 0 ? order : (a->route > b->route) - (a->route < b->route);
@@ -72,8 +77,34 @@ static size_t add_ingress_hosts(struct ingress_hosts *hosts, struct addr otherwi
             struct addr address = otherwise;
             if (is_local(name) && name[len] == '\0' && len < NAMES_TEXT &&
                 (word == NULL || addr_parse(word, 0, &address, NULL) == ERR_NONE))
-                list[count++] = (struct names_entry){name, NULL, address};
+                list[count++] = (struct names_entry){name, .address = address};
         }
+    return count;
+}
+
+static bool publishes_port(const struct desired_workload *w)
+{
+    for (size_t i = 0; w->replicas > 0 && i < w->port_count; i++)
+        if (w->ports[i].published != 0)
+            return true;
+    return false;
+}
+
+/* Returns the number of entries that it has written to @list. Their names go to @texts. */
+static size_t add_publishers(const struct desired *desired, struct addr address,
+                             struct names_entry *list, char *texts)
+{
+    size_t count = 0;
+
+    for (const struct desired_workload *w = desired->workloads;
+         w < desired->workloads + desired->workload_count; w++) {
+        char *name = texts + count * APP_NAME_SIZE;
+
+        if (!publishes_port(w))
+            continue;
+        snprintf(name, APP_NAME_SIZE, "%.*s" LOCAL, NODE_NAME_MAX, w->app);
+        list[count++] = (struct names_entry){name, .address = address, .publisher = w};
+    }
     return count;
 }
 
@@ -82,22 +113,28 @@ struct names_entry *names_list(const struct desired *desired, const struct ingre
                                size_t *left_out)
 {
     size_t ingresses = desired != NULL ? count_ingress_hosts(hosts) : 0;
-    size_t all = ingresses, unique = 0;
+    size_t copy_size = ingresses > 0 ? sizeof *hosts : 0;
+    size_t all = ingresses, publishers = 0, unique = 0;
     struct ingress_hosts *copy; /* behind the list, for the names to point into */
     struct names_entry *list;
+    struct addr usual;
 
     *count = *left_out = 0;
     for (size_t i = 0; desired != NULL && i < desired->route_count; i++)
         for (const char *const *host = desired->routes[i].hosts; *host != NULL; host++)
             all += is_local(*host);
-    list = calloc(1, (all + 1) * sizeof *list + (ingresses > 0 ? sizeof *copy : 0));
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
+        publishers += publishes_port(&desired->workloads[i]);
+    all += publishers;
+    list = calloc(1, (all + 1) * sizeof *list + copy_size + publishers * APP_NAME_SIZE);
     if (list == NULL || all == 0)
         return list;
     copy = (struct ingress_hosts *)&list[all + 1];
-    all = 0;
+    usual = find_route_address(desired, NULL, address_of, context);
+    all = add_publishers(desired, usual, list, (char *)copy + copy_size);
     if (ingresses > 0) {
         *copy = *hosts;
-        all = add_ingress_hosts(copy, find_route_address(desired, NULL, address_of, context), list);
+        all += add_ingress_hosts(copy, usual, list + all);
     }
     for (size_t i = 0; i < desired->route_count; i++) {
         const struct desired_route *route = &desired->routes[i];
@@ -106,7 +143,7 @@ struct names_entry *names_list(const struct desired *desired, const struct ingre
             continue;
         for (const char *const *host = route->hosts; *host != NULL; host++)
             if (is_local(*host))
-                list[all++] = (struct names_entry){*host, route, address};
+                list[all++] = (struct names_entry){*host, route, .address = address};
     }
     qsort(list, all, sizeof *list, compare_names);
     for (size_t i = 0; i < all; i++)

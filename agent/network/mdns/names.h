@@ -1,5 +1,6 @@
-/* Lists the cluster's mDNS names: the .local hosts of all Routes and Ingresses, each with its
- * address. Pure. uv_names.h publishes them through agent-names. */
+/* Lists the cluster's mDNS names: the .local hosts of all Routes and Ingresses, and APP.local of an
+ * app that publishes a port, each with its address. Pure. uv_names.h publishes them through
+ * agent-names. */
 #ifndef COVEY_MDNS_NAMES_H
 #define COVEY_MDNS_NAMES_H
 
@@ -11,10 +12,11 @@
 #define NAMES_REASON 160 /* bytes of the reason why a name is not published */
 
 struct names_entry {
-    const char *name; /* a host of a Route or an Ingress */
-    const struct desired_route
-        *route;          /* the first Route by name with this host; NULL: an Ingress */
-    struct addr address; /* family 0: none yet */
+    const char *name;
+    const struct desired_route *route; /* the first Route by name with this host, or NULL */
+    struct addr address;               /* family 0: none yet */
+    /* Without a Route, one that publishes a port; NULL: the name is that of an Ingress. */
+    const struct desired_workload *publisher;
 };
 
 typedef const struct addr *names_address(const void *context, const struct desired_vip *vip);

@@ -70,6 +70,32 @@ static void local_names_have_the_address_of_their_route(void **state)
     desired_free(d);
 }
 
+#define PUBLISHER(name, replicas, port)                                                            \
+    "---\n" WORKLOAD_HEAD(name) "  image: example.org/dns@sha256:"                                 \
+                                "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef" \
+                                "\n  replicas: " replicas "\n  publishedPorts: ['" port "']\n"
+
+static void an_app_with_a_published_port_has_its_name(void **state)
+{
+    struct desired *d = accepted(
+        FILES(FILE_OF("cluster.yaml", CLUSTER),
+              FILE_OF("apps/dns/all.yaml", PUBLISHER("a", "1", "53/udp") PUBLISHER("b", "1", "54")),
+              FILE_OF("apps/off/all.yaml", PUBLISHER("off", "0", "55")),
+              FILE_OF("apps/web/all.yaml", ADDRESSES WEB ROUTE("r1", "hosts: [web.local]")),
+              FILE_OF("apps/wiki/all.yaml", PUBLISHER("wiki", "1", "56")),
+              FILE_OF("apps/www/all.yaml", ROUTE("r2", "hosts: [wiki.local], virtualIP: other"))));
+    size_t count, left_out;
+    struct names_entry *list = names_list(d, NULL, get_address, NULL, &count, &left_out);
+
+    (void)state;
+    assert_int_equal(count, 3);
+    expect(&list[0], "dns.local", "", "10.0.0.211");
+    assert_string_equal(list[0].publisher->name, "a");
+    expect(&list[2], "wiki.local", "r2", "10.0.0.212");
+    free(list);
+    desired_free(d);
+}
+
 static void ingress_hosts_are_listed_unless_a_route_has_them(void **state)
 {
     static const struct ingress_hosts hosts = {
@@ -142,6 +168,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(local_names_have_the_address_of_their_route),
+        cmocka_unit_test(an_app_with_a_published_port_has_its_name),
         cmocka_unit_test(ingress_hosts_are_listed_unless_a_route_has_them),
         cmocka_unit_test(what_avahi_would_refuse_is_counted),
         cmocka_unit_test(a_collision_names_a_member_that_runs_another_commit),
