@@ -154,6 +154,11 @@ is_listening() {
 # start_dns ADDRESS: the router resolves the apps' names. A real PC uses mDNS, but Debian's package
 # for that would change how this machine resolves names.
 start_dns() {
+    local server
+    # Containers ask this machine's name servers, and would wait for them in vain.
+    while read -r server; do
+        printf 'link set lo up\naddress replace %s dev lo\n' "$server" | ip -n "$prefix-ap" -batch -
+    done < <(awk '$1 == "nameserver" && $2 ~ /^[0-9.]+$/ && $2 !~ /^127\./ { print $2 }' /etc/resolv.conf 2>/dev/null)
     (close_lock && lab_in "$prefix" ap "$DNSMASQ" --conf-file=/dev/null --pid-file --no-resolv --no-hosts \
         --address="/local/$1" --local=/local/)
 }

@@ -3,6 +3,8 @@
 #include <arpa/inet.h>
 #include <arpa/nameser.h>
 #include <assert.h>
+#include <resolv.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/text.h"
@@ -11,7 +13,8 @@
 #define FLAGS_AT 2
 #define QUESTIONS_AT 4
 #define ANSWERS_AT 6
-#define IS_ANSWER 0x80 /* these four are in the first byte of the flags */
+#define RECORD_TYPE_AT 3 /* its lower byte */
+#define IS_ANSWER 0x80   /* these four are in the first byte of the flags */
 #define OPCODE 0x78
 #define IS_AUTHORITATIVE 0x04
 #define WANTS_RECURSION 0x01
@@ -57,6 +60,7 @@ bool dns_read_question(const uint8_t *message, size_t size, struct dns_question 
     question->size = at + NS_QFIXEDSZ;
     question->wants_ipv4 =
         (type == ns_t_a || type == ns_t_any) && read_number(message + at + NS_INT16SZ) == ns_c_in;
+    question->wants_name = type == ns_t_ptr && read_number(message + at + NS_INT16SZ) == ns_c_in;
     return true;
 }
 
@@ -80,6 +84,49 @@ static bool has_name(char *line, const char *name, struct in_addr *address)
     return false;
 }
 
+/* The first name in @line, which is cut into words, if @reversed stands for its address. */
+static const char *find_name(char *line, const char *reversed)
+{
+    char own[sizeof "255.255.255.255.in-addr.arpa"];
+    uint8_t bytes[NS_INADDRSZ];
+
+    if (inet_pton(AF_INET, strsep(&line, " "), bytes) != 1)
+        return NULL;
+    snprintf(own, sizeof own, "%u.%u.%u.%u.in-addr.arpa", bytes[3], bytes[2], bytes[1], bytes[0]);
+    return strcasecmp(own, reversed) == 0 ? strsep(&line, " ") : NULL;
+}
+
+/* Appends a record with @name to the @size bytes of @answer. Returns the new size, or 0. */
+static size_t add_name(uint8_t *answer, size_t size, const char *name)
+{
+    uint8_t *own = answer + size;
+    int length = dn_comp(name, own + sizeof record, DNS_NAME_MAX, NULL, NULL);
+
+    assert(size + sizeof record + DNS_NAME_MAX <= DNS_ANSWER_MAX); /* such a question is short */
+    if (length < 0)
+        return 0;
+    memcpy(own, record, sizeof record);
+    own[RECORD_TYPE_AT] = ns_t_ptr;
+    own[sizeof record - 1] = (uint8_t)length;
+    answer[ANSWERS_AT + 1] = 1;
+    return size + sizeof record + (size_t)length;
+}
+
+/* Many servers look their clients up, and would wait for a name server that cannot know them. */
+static size_t answer_with_name(const struct dns_question *question, const char *hosts,
+                               uint8_t *answer, size_t size)
+{
+    char line[HOSTS_LINE_MAX];
+
+    while (text_next_line(&hosts, line, sizeof line)) {
+        const char *name = find_name(line, question->name);
+
+        if (name != NULL)
+            return add_name(answer, size, name);
+    }
+    return 0;
+}
+
 size_t dns_answer_from_hosts(const struct dns_question *question, const char *hosts,
                              uint8_t answer[DNS_ANSWER_MAX])
 {
@@ -89,6 +136,8 @@ size_t dns_answer_from_hosts(const struct dns_question *question, const char *ho
     bool is_known = false;
 
     answer[FLAGS_AT] |= IS_AUTHORITATIVE;
+    if (question->wants_name)
+        return answer_with_name(question, hosts, answer, size);
     while (*count < DNS_ADDRESSES_MAX && text_next_line(&hosts, line, sizeof line)) {
         struct in_addr address;
 

@@ -14,14 +14,15 @@ struct dns_question {
     const uint8_t *message; /* borrowed */
     size_t size;            /* of its header and its question */
     char name[DNS_NAME_MAX];
-    bool wants_ipv4;
+    bool wants_ipv4, wants_name;
 };
 
 /* False: @message is no query with one question. */
 bool dns_read_question(const uint8_t *message, size_t size, struct dns_question *question);
 
 /* Answers from @hosts, which has the format of /etc/hosts. Returns the size of the answer, or 0 if
- * the name has no IPv4 address there. A question for another type gets an empty answer. */
+ * the name has no IPv4 address there. A question for another type gets an empty answer, and one for
+ * the name of an address gets the first. */
 size_t dns_answer_from_hosts(const struct dns_question *question, const char *hosts,
                              uint8_t answer[DNS_ANSWER_MAX]);
 

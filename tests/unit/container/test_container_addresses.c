@@ -100,6 +100,23 @@ static void only_whole_names_are_answered(void **state)
     assert_int_equal(COUNT("\300\14" IPV4), -2);
 }
 
+#define NAME_OF(host) HEADER host "\0011\00224\003172\7IN-ADDR\4arpa\0\0\x0c\0\x01"
+
+static void an_address_has_its_first_name(void **state)
+{
+    static const char known[] = NAME_OF("\0012"), unknown[] = NAME_OF("\0013");
+    static const char end[] = "\xc0\x0c\0\x0c\0\x01\0\0\0\5\0\5\3web";
+    struct dns_question question;
+    uint8_t answer[DNS_ANSWER_MAX];
+
+    (void)state;
+    assert_true(dns_read_question((const uint8_t *)known, sizeof known - 1, &question));
+    assert_int_equal(dns_answer_from_hosts(&question, HOSTS, answer), question.size + sizeof end);
+    assert_int_equal(answer[7], 1);
+    assert_memory_equal(answer + question.size, end, sizeof end);
+    assert_int_equal(count_addresses(unknown, sizeof unknown - 1), -1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +124,7 @@ int main(void)
         cmocka_unit_test(an_address_names_its_block),
         cmocka_unit_test(a_note_keeps_its_format),
         cmocka_unit_test(only_whole_names_are_answered),
+        cmocka_unit_test(an_address_has_its_first_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
