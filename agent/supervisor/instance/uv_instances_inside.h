@@ -44,10 +44,11 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     bool udp[VALUE_PORTS_MAX];  /* of known.ports; false for an earlier agent's */
     bool found;                 /* by a scan, while it had no main process yet */
     bool is_image;
+    bool is_pushed_image;          /* of a Compose file or a Dockerfile */
     bool follows;                  /* it is a pair's standby, whose hook "follow" runs first */
     bool shows_error;              /* a dump, a restore or a pair: its error is quoted */
-    char *secrets;                 /* of a release step, whose commit is not applied; or NULL */
     bool wanted;                   /* found so, and its start was asked for since */
+    char *secrets;                 /* of a release step, whose commit is not applied; or NULL */
     struct os_cgroup_usage before; /* at its start */
     uint64_t memory_limit;         /* as it was started with; 0: none, or not known */
     uint64_t open_files;           /* likewise */

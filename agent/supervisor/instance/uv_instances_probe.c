@@ -82,7 +82,10 @@ static void explain_other_port(const struct run *run, char advice[PROBE_REASON_M
 {
     unsigned port = run->search.other_port;
 
-    if (run->is_image)
+    if (run->is_pushed_image)
+        snprintf(advice, PROBE_REASON_MAX,
+                 "it listens on port %u instead. Set source.web to its page's port, or none", port);
+    else if (run->is_image)
         snprintf(advice, PROBE_REASON_MAX,
                  "it listens on port %u instead. Run: agentctl image set %.*s --port %u", port,
                  (int)strcspn(run->name, "."), run->name, port);

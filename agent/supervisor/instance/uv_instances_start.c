@@ -283,6 +283,8 @@ void uv_instances_start_attached(struct uv_instances *instances, const struct ef
     effect_folder_name(effect->workload, effect->instance, run->folder);
     run->known.endpoints = effect->endpoints;
     run->is_image = effect->workload->image != NULL;
+    run->is_pushed_image = run->is_image && (effect->workload->container != NULL ||
+                                             effect->workload->image->dockerfile != NULL);
     run->follows = effect->pair.standby;
     run->shows_error = effect->quotes_error || effect->workload->apart_from != NULL ||
                        effect->home != NULL || effect->pair.copy != 0;

@@ -7,6 +7,8 @@
 #include "agent/desired/image/container.h"
 #include "agent/desired/results.h"
 
+#define PAGE_OR_NONE "If that port serves pages, run {}. If the app has none, run {}."
+
 void port_advice_take_probe(const struct work *work, struct process *process,
                             const struct node_event_probe *event)
 {
@@ -48,8 +50,9 @@ static void describe_image(const char *app, unsigned port, struct problem *probl
         advice_add_command(&problem->next, "agentctl image set %s --port none", app);
     } else {
         problem_describe(problem, "%s listens on port %u, and not on its web port", app, port);
-        advice_set(&problem->next, "Run: {}");
+        advice_set(&problem->next, PAGE_OR_NONE);
         advice_add_command(&problem->next, "agentctl image set %s --port %u", app, port);
+        advice_add_command(&problem->next, "agentctl image set %s --port none", app);
     }
 }
 
@@ -57,19 +60,18 @@ static void describe_image(const char *app, unsigned port, struct problem *probl
 static void describe_pushed_image(const struct desired_workload *w, const char *node, unsigned port,
                                   struct problem *problem)
 {
-    char web[CONTAINER_NAME_MAX + sizeof ":65535"] = "none";
-
     if (port == 0) {
         problem_describe(problem, "%s has opened no port yet", w->app);
         advice_set(&problem->next, "It may still be starting. If it is no web server, run: {}");
     } else {
         problem_describe(problem, "%s listens on port %u, and not on its web port", w->app, port);
-        advice_set(&problem->next, "Run: {}");
-        snprintf(web, sizeof web, "%s%s%u", w->container != NULL ? w->container->spec->name : "",
-                 w->container != NULL ? ":" : "", port);
+        advice_set(&problem->next, PAGE_OR_NONE);
+        advice_add_command(&problem->next, "ssh covey@%s.local settings %s set source.web=%s%s%u",
+                           node, w->app, w->container != NULL ? w->container->spec->name : "",
+                           w->container != NULL ? ":" : "", port);
     }
-    advice_add_command(&problem->next, "ssh covey@%s.local settings %s set source.web=%s", node,
-                       w->app, web);
+    advice_add_command(&problem->next, "ssh covey@%s.local settings %s set source.web=none", node,
+                       w->app);
 }
 
 static void describe(const struct work *work, const struct instance *instance,

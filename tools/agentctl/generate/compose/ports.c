@@ -1,4 +1,5 @@
 /* The ports that a service lists, and which of them is the app's web page. */
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -183,7 +184,12 @@ static void consider(struct candidate *best, struct service *s, struct image_por
     /* The weightiest first. */
     const bool merits[] = {is_in_front, !is_developers_tool(s), is_named_for_visitors(s),
                            !s->is_needed, has_port_80};
-    int rank = ports_has_udp(s, port.number) ? 0 : image_rank_web_port(port.number);
+    /* Nobody puts a page at the number of SSH or of mail, unless it is plain that it is one. */
+    bool is_other_outside = port.published < IPPORT_RESERVED &&
+                            image_port_guess(port.published, false) == IMAGE_PORT_OTHER &&
+                            image_port_guess(port.number, false) == IMAGE_PORT_UNKNOWN;
+    int rank =
+        ports_has_udp(s, port.number) || is_other_outside ? 0 : image_rank_web_port(port.number);
     long score = 0;
 
     for (size_t i = 0; i < sizeof merits / sizeof merits[0]; i++)
