@@ -87,6 +87,22 @@ networks: {x: {external: true}, y: {name: other}, z: {}}"""), images=test_compos
         self.assertEqual({name: [port["name"] for port in spec.get("ports", [])]
                           for name, spec in specs.items()},
                          {"a": ["http", "udp-5"], "b": ["tcp-5432"], "c": []})
+        self.assertNotIn("reach no port", self.answer["notes"])
+        self.plan(one("networks: [x]", "networks: {x: {external: true}}"))
+        self.assertIn("other apps reach no port of a", self.answer["notes"])
+
+    def test_a_network_must_be_defined(self):
+        self.plan(one("networks: [default, front]", "networks: {front: }"))
+        self.plan(one("networks: [store]"))
+        self.plan(one("networks: [store]", "  b: {image: x, networks: [store]}"))
+        for rest in "networks: {front: }", "  b: {image: x, networks: [front]}":
+            answer = test_compose.ask({"compose.yaml": one("networks: [frnot]", rest)})
+            self.assertIn("error", answer)
+            self.assertRegex(answer["notes"], "compose.yaml:4: .*not define the network frnot")
+
+    def test_the_outside_number_of_another_protocol_is_no_page(self):
+        self.assertEqual(self.plan(one("ports: ['22:2200']"))["a"]["publishedPorts"], ["22:2200"])
+        self.assertIn("no service lists a port for web pages", self.answer["notes"])
 
 
 if __name__ == "__main__":

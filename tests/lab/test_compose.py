@@ -168,7 +168,7 @@ class Compose(ImageTest):
         self.shell("settings", "blog", "set",
                    f"nodeSelector={{covey.dev/node: {self.home('shop').name}}}")
         said = self.push_project("blog", "made-up-2")
-        self.assertIn("6380:6379 is not published, because another app has that number", said)
+        self.assertRegex(said, r"6380:6379 is not published, because the app \w+ has that number")
         self.assertEqual([self.get(app, "/cgi-bin/token") for app in ("shop", "blog")],
                          ["made-up-1\n", "made-up-2\n"])
         other = self.sh("shop-app", "grep ' db' /etc/hosts").split()[0]

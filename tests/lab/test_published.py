@@ -7,7 +7,7 @@ import socket
 import debian_images as images
 import flock
 from flock import eventually
-from network_lab import TELL, NetworkTest, ask, enter, web
+from network_lab import PYTHON, TELL, NetworkTest, ask, enter, web
 from policy_lab import LAN
 
 RANGE = [str(port) for port in (9000, 9001, 9050)]
@@ -29,6 +29,11 @@ services:
   member: {{image: "{image}", ports: ["8080:80"], networks: [default, house]}}
   stranger: {{image: "{image}"}}
 networks: {{house: {{external: true}}}}
+"""
+SEND = f"""import socket, sys
+link = socket.socket(type=socket.SOCK_DGRAM)
+link.bind(("", int(sys.argv[1])))
+link.sendto(b"?", ("{LAN}", 5060))
 """
 
 
@@ -69,6 +74,15 @@ class Published(NetworkTest):
         self.flock.hand_to(self.home("teller"))
         self.await_all(LAN, self.client, *self.ports)
         self.assert_all("refused", self.client, f"{self.address}:9051", f"{self.address}:23")
+        self.assertEqual(self.sh("teller", "nslookup -type=a teller.local").split()[-1],
+                         self.address)
+
+        peer = self.flock.socket("client", socket.AF_INET, socket.SOCK_DGRAM)
+        peer.bind(("", 5060))
+        peer.settimeout(flock.WAIT_S)
+        for port, is_kept in (9020, True), (9051, False):
+            flock.run(*enter(self.home("teller"), "teller"), *PYTHON, SEND, str(port))
+            self.assertEqual(peer.recvfrom(9)[1][1] == port, is_kept, port)
 
     def test_2_and_on_the_other_pi(self) -> None:
         self.pin("anchor", self.flock.other(self.home("teller")).name)
@@ -103,6 +117,8 @@ class Published(NetworkTest):
             self.assert_all("refused", enter(self.pi1, "shop-stranger"), *ports)
             self.assert_all("refused", member, f"{address}:24")
             self.shell("data", "move", "teller", self.flock.other(self.home("teller")).name)
+        self.assertRegex(self.shell("describe", "shop").stdout,
+                         rf"(?s)Refused connections.*{address}:24 ")
         self.shell("settings", "shop", "unset", "networkPolicy.egress.to")
         self.assert_all("refused", member, *ports)
         self.shell("stop", "shop")

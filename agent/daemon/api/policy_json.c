@@ -1,3 +1,4 @@
+#include "agent/desired/image/container.h"
 #include "agent/daemon/api/policy_json.h"
 
 #include <string.h>
@@ -170,6 +171,13 @@ static struct kind_egress find_limits(const struct desired *desired,
     return egress;
 }
 
+/* A container of an external network has a name for linked apps, even without a port. */
+static bool can_be_called(const struct desired_workload *w)
+{
+    return w->port_count > 0 ||
+           (w->container != NULL && w->container->spec->external_networks != NULL);
+}
+
 static json_t *describe_policy(const struct desired *desired, const struct desired_workload *w)
 {
     static const char *const closures[] = {[POLICY_NOT_CLOSED] = NULL,
@@ -188,7 +196,7 @@ static json_t *describe_policy(const struct desired *desired, const struct desir
             continue;
         if (policy_grants(other, w))
             add_once(from, other->app);
-        if (other->port_count > 0 && policy_grants(w, other))
+        if (can_be_called(other) && policy_grants(w, other))
             json_array_append_new(to, json_string(other->name));
     }
     return json_pack("{s:s, s:s?, s:o, s:o, s:b, s:b, s:b, s:b, s:b, s:o, s:[], s:{}}", "name",

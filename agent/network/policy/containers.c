@@ -10,6 +10,7 @@
 
 #define FROM "iifname " CONTAINER_LINKS " "
 #define TO "oifname " CONTAINER_LINKS " "
+#define HOST "ip daddr & 0.0.0.255"
 #define SET_JUDGED "meta mark set meta mark or %#" PRIx32 "\n"
 /* Servers trust a low source port, and a fixed one would take the answers for a program of the Pi.
  */
@@ -43,7 +44,7 @@ static void put_chains(struct text *script)
 
     for (size_t i = 0; i < sizeof chains / sizeof chains[0]; i++)
         text_put(script, "add chain " TABLE " %s { type %s; }\n", chains[i][0], chains[i][1]);
-    text_put(script, "add chain " TABLE " container\n");
+    text_put(script, "add chain " TABLE " container\nadd chain " TABLE " absent\n");
     for (size_t i = 0; i < 2 * (size_t)POLICY_WAYS; i++)
         text_put(script, "add set " TABLE " %s_%s { type inet_proto; flags dynamic; size 256; }\n",
                  i < POLICY_WAYS ? "entered" : "passed", policy_way_names[i % POLICY_WAYS]);
@@ -114,7 +115,11 @@ static void put_transit(const struct policy_view *view, struct text *script)
     text_put(script, RULE "routed ip daddr " SUBNET " == @subnets " TRANSIT_SET_MARK " accept\n");
     text_put(script, RULE "routed ct status dnat " TRANSIT_SET_MARK "\n");
     text_put(script, RULE "transit ip daddr " SUBNET " == @subnets oifname != " CONTAINER_LINKS
-                          " goto refuse\n");
+                          " goto absent\n");
+    /* A closed port of another app's container is counted, so that describe shows it. */
+    text_put(script, RULE "absent " FROM HOST " >= 0.0.0.%d " HOST " < 0.0.0.%d goto refuse_port\n",
+             CONTAINER_FIRST_PEER_HOST, CONTAINER_FIRST_SPARE_HOST);
+    text_put(script, RULE "absent goto refuse\n");
     text_put(script, RULE "translated ct status dnat ip daddr " SUBNET
                           " == @subnets rt ip nexthop " SUBNET " != @subnets goto refuse\n");
     /* This comes after the translation, so it also closes the way through an assigned port. */

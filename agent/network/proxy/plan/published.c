@@ -1,5 +1,6 @@
 #include "agent/network/proxy/plan/published.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 
 #include "agent/desired/image/grants.h"
@@ -29,6 +30,7 @@ static const char chains[] =
     "add chain " TABLE " ranges { type nat hook prerouting priority -109; }\n"
     "add chain " TABLE " own_ranges { type nat hook output priority -109; }\n"
     "add chain " TABLE " routed { type filter hook prerouting priority 0; }\n"
+    "add chain " TABLE " own_port { type nat hook postrouting priority 88; }\n"
     "add chain " TABLE " out { type nat hook postrouting priority 90; }\n"
     "add chain " TABLE " back { type filter hook postrouting priority 200; }\n"
     "add chain " TABLE " port\n"
@@ -240,6 +242,22 @@ static void put_arriving_range(const struct writer *w, const struct proxy_servic
         add_range_target(w, service, at, *inside);
 }
 
+/* SIP, RTP and games send from the port on which they listen, and the policy would give them a high
+ * one. Servers trust a port below IPPORT_RESERVED, so that stays hidden. */
+static void put_own_port(const struct writer *w, const struct proxy_service *service,
+                         const struct addr *inside)
+{
+    char ip[ADDR_TEXT];
+
+    if (inside->port != service->port->published || inside->port < IPPORT_RESERVED)
+        return;
+    addr_format_ip(inside, ip);
+    text_put(w->script,
+             RULE "own_port ip saddr %s udp sport >= %u udp sport <= %u oifname != " CONTAINER_LINKS
+                  " ip daddr != @machines masquerade\n",
+             ip, (unsigned)inside->port, (unsigned)inside->port + service->port->following);
+}
+
 static void put_arrival(const struct writer *w, const struct proxy_service *service,
                         struct addr assigned)
 {
@@ -252,8 +270,10 @@ static void put_arrival(const struct writer *w, const struct proxy_service *serv
     put_element(w, "arrivals", &assigned, service);
     text_put(w->script, RULE "in %s ct mark set " RETURNS " dnat to %s\n",
              format_match(service, &assigned, 0, match), to);
-    if (service->udp)
+    if (service->udp) {
         add_target(w, service, assigned, inside);
+        put_own_port(w, service, &inside);
+    }
     if (service->port->following > 0)
         put_arriving_range(w, service, assigned, &inside);
 }

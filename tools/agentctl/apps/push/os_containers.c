@@ -28,6 +28,7 @@ struct lookup { /* what compose_input's functions use */
     char unreadable[DESIRED_PATH_MAX]; /* one of them that is not text, or "" */
     struct pins pins;
     struct desired *desired; /* of the head; it is loaded when it is needed */
+    char refusal[NODE_NAME_MAX + 128];
 };
 
 static bool is_push(const struct import *import)
@@ -135,8 +136,13 @@ static const char *refuse_port(void *context, struct image_port port, bool was_o
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++) {
         bool is_own = strcmp(desired->workloads[i].app, push->import->name) == 0;
 
-        if (has_port(&desired->workloads[i], port, is_own))
-            return is_own ? NULL : "another app has that number";
+        if (!has_port(&desired->workloads[i], port, is_own))
+            continue;
+        snprintf(lookup->refusal, sizeof lookup->refusal,
+                 "the app %.63s has that number. Choose another outside number, or free this one "
+                 "and push again",
+                 desired->workloads[i].app);
+        return is_own ? NULL : lookup->refusal;
     }
     for (size_t i = 0; desired != NULL && i < desired->vip_count; i++)
         if (desired_vip_port(&desired->vips[i], port.published, port.udp) != NULL)

@@ -54,16 +54,20 @@ static bool has_port(const json_t *spec, struct image_port wanted)
     return false;
 }
 
+static size_t count_ports(const json_t *spec)
+{
+    return json_array_size(json_object_get(spec, "ports")) +
+           json_array_size(json_object_get(spec, "publishedPorts"));
+}
+
 static void declare_port(struct compose *c, struct image_port port)
 {
     json_t *spec = c->current->spec;
     const char *protocol = port.udp ? "udp" : "tcp";
-    size_t count = json_array_size(json_object_get(spec, "ports")) +
-                   json_array_size(json_object_get(spec, "publishedPorts"));
 
     if (has_port(spec, port))
         return;
-    if (count >= DESIRED_PORTS_MAX) {
+    if (count_ports(spec) >= DESIRED_PORTS_MAX) {
         compose_note(c, c->current->entry,
                      "other apps do not reach its port %u/%s, because a service has at most %d",
                      (unsigned)port.number, protocol, DESIRED_PORTS_MAX);
@@ -121,9 +125,14 @@ void external_read(struct compose *c)
             declare_ports(c);
         if (owner == s)
             (void)json_object_set(compose_object(s->spec, "container"), "externalNetworks", names);
-        compose_note(c, NULL, "%s finds the services of another app in the network %s after: %s",
-                     s->name, json_string_value(json_array_get(names, 0)),
+        compose_note(c, NULL, "if %s is to reach another app in the network %s, run: %s", s->name,
+                     json_string_value(json_array_get(names, 0)),
                      compose_suggest(c, "networkPolicy.egress.to=OTHER-APP"));
+        if (!s->runs_once && count_ports(s->spec) == 0)
+            compose_note(c, NULL,
+                         "other apps reach no port of %s. If it serves them, list its ports "
+                         "under expose",
+                         s->name);
     }
     json_decref(names);
 }

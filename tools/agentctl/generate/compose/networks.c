@@ -105,6 +105,38 @@ static const struct entry *find_definition(const struct compose *c, const char *
     return entry_get(entry_get(c->top, "networks"), network);
 }
 
+static bool has_network(const struct entry *first, const char *name)
+{
+    while (first != NULL && !text_equals(first->key, name))
+        first = first->next;
+    return first != NULL;
+}
+
+/* The files of some app stores define no network, and put their services into the store's. */
+static bool is_known(const struct compose *c, const char *name)
+{
+    const struct entry *defined = entry_first(entry_get(c->top, "networks"));
+
+    if (strcmp(name, "default") == 0 || has_network(defined, name))
+        return true;
+    for (const struct service *s = c->services; s < c->services + c->service_count; s++)
+        if (defined == NULL && s != c->current && has_network(list_networks(s), name))
+            return true;
+    return defined == NULL && c->service_count == 1;
+}
+
+/* A misspelt name would cut the service off. A deployed file still serves for commands. */
+static void check_definitions(struct compose *c)
+{
+    for (const struct entry *network = list_networks(c->current); network != NULL;
+         network = network->next)
+        if (c->input->occasion == COMPOSE_PUSH && !is_known(c, network->key))
+            compose_refuse(c, network,
+                           "the file does not define the network %.60s. Correct the name, or add "
+                           "it under the top-level key networks",
+                           network->key);
+}
+
 /* The entry that switches this option of Docker's bridge off, or NULL. */
 static const struct entry *find_off(struct compose *c, const char *network, const char *option)
 {
@@ -211,6 +243,7 @@ void networks_read(struct compose *c)
     const struct entry *of_build = entry_get(entry_get(service, "build"), "network");
 
     if (read_mode(c, entry_get(service, "network_mode"))) {
+        check_definitions(c);
         read_way_out(c);
         read_neighbours(c);
     }

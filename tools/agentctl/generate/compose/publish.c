@@ -42,7 +42,7 @@ static const char *find_objection(struct compose *c, const struct service *s,
     if (port.following > 0 && !port.udp && (needs_cover || covers(port, s->web_port)))
         return "it would be a way to the app's pages that needs no password";
     if (is_published(c, s, port))
-        return "that port or number is published already";
+        return "that port or number is published already, and a port has only one number";
     if (count >= DESIRED_PORTS_MAX)
         return "the service has too many ports";
     return was_opened && needs_cover ? NULL
