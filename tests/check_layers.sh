@@ -124,9 +124,9 @@ SLEEPERS='tools/agentctl/(lib/wait|status/cmd_top|repository/os_address)'
 # agentctl's data commands: these files decide, from structs. They neither print, ask the agent nor read options.
 DECIDERS='tools/agentctl/(data/(.*decide_[a-z_]*|restore/order|choose|sources?|points/timeline)|worker/points/journal)'
 # And these get the agent's answers as structs, so that a mistyped name cannot read as "absent".
-TYPED='tools/agentctl/(data/((restore|points)/)?|worker/points/)[a-z_]*'
+TYPED='tools/agentctl/(data|worker)/.*'
 # The exceptions are the files that make those structs.
-DECODERS='tools/agentctl/data/(answers|label|points/releases)'
+DECODERS='tools/agentctl/(data/(answers|label|points/releases|offsite/decode)|worker/k3s/decode)'
 
 sources() {
     { find proto agent store workloads tools -name '*.[ch]' 2>/dev/null || true; } | sort
@@ -264,6 +264,8 @@ check_decisions() {
     sources | { grep -E "^($TYPED)\.c$" | grep -vE "^($DECODERS)\.c$" || true; } |
         refuse '(^|[^A-Za-z0-9_])(member_[a-z]+|json_object_get|listing_text)\(' \
             "decode the answer into a struct, as tools/agentctl/data/answers.c does"
+    sources | { grep -E "^($TYPED)\.c$" || true; } |
+        refuse 'map_(has|get_text)\([^(),]*, *"' "a fixed name belongs in a decoder, and not in the key of a map"
 }
 
 check_lengths() {
@@ -341,6 +343,8 @@ self_test() {
     breaks tools/agentctl/data/restore/decide_x.c '    printf("x");'
     breaks tools/agentctl/data/restore/x.c '    if (member_is(label, "reason", "push"))'
     breaks tools/agentctl/worker/points/x.c '    x = json_object_get(journal, "of");'
+    breaks tools/agentctl/data/offsite/recovery/x.c '    x = member_true(plan, "retries");'
+    breaks tools/agentctl/worker/k3s/x.c '    x = map_get_text(pod, "name");'
     breaks agent/daemon/x.c '#include "agent/k3s/uv_k3s.h"'
     breaks tools/agentctl/data/x.c '#include "agent/k3s/storage/os_storage.h"'
     breaks agent/network/vip/uv_x.c '#include "agent/daemon/agent.h"'

@@ -6,6 +6,7 @@
 #include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/app_revisions.h"
 
 unsigned answer_read_choice(const json_t *json, const char *member, const char *const *names)
 {
@@ -13,6 +14,16 @@ unsigned answer_read_choice(const json_t *json, const char *member, const char *
         if (member_is(json, member, names[i]))
             return i;
     return 0;
+}
+
+bool map_has(const json_t *map, const char *key)
+{
+    return json_object_get(map, key) != NULL;
+}
+
+const char *map_get_text(const json_t *map, const char *key)
+{
+    return member_string(map, key);
 }
 
 static int64_t read_seconds(const json_t *json, const char *member)
@@ -33,27 +44,37 @@ static int read_code(const json_t *json)
 struct answer_self answer_read_self(const json_t *status)
 {
     const json_t *self = json_object_get(status, "self");
+    const json_t *machine = json_object_get(status, "machine");
 
     return (struct answer_self){member_string(self, "name"), member_string(self, "id"),
-                                member_string(json_object_get(status, "machine"), "stateDir"),
-                                member_true(self, "replaced")};
+                                member_string(machine, "stateDir"),
+                                member_string(machine, "runDir"), member_true(self, "replaced")};
+}
+
+struct answer_workload answer_read_workload(const json_t *workload)
+{
+    bool should_run =
+        member_is(workload, "schedule", "") && member_integer(workload, "desired") > 0;
+    bool has_ready = member_integer(workload, "ready") > 0;
+
+    return (struct answer_workload){.json = workload,
+                                    .name = member_string(workload, "name"),
+                                    .app = member_string(workload, "app"),
+                                    .database = member_string(workload, "database"),
+                                    .is_service = member_is(workload, "kind", "Workload"),
+                                    .has_ready = has_ready,
+                                    .is_down = should_run && !has_ready};
 }
 
 bool answer_next_workload(const json_t *status, struct answer_workload *workload)
 {
     const json_t *list = json_object_get(status, "apps");
-    const json_t *json =
-        json_array_get(list != NULL ? list : json_object_get(status, "items"), workload->next);
-    bool should_run = member_is(json, "schedule", "") && member_integer(json, "desired") > 0;
+    size_t at = workload->next;
 
-    *workload = (struct answer_workload){json,
-                                         workload->next + 1,
-                                         member_string(json, "name"),
-                                         member_string(json, "app"),
-                                         member_string(json, "database"),
-                                         member_integer(json, "ready") > 0,
-                                         should_run && member_integer(json, "ready") == 0};
-    return json != NULL;
+    *workload = answer_read_workload(
+        json_array_get(list != NULL ? list : json_object_get(status, "items"), at));
+    workload->next = at + 1;
+    return workload->json != NULL;
 }
 
 struct answer_workload answer_find_workload(const json_t *status, const char *name)
@@ -128,14 +149,94 @@ struct answer_pair answer_find_pair(const json_t *status, const char *name)
     return pair;
 }
 
+static enum answer_offsite read_offsite(const json_t *folder)
+{
+    static const char *const states[] = {"", "none", "included", "elsewhere", "failing", NULL};
+
+    return answer_read_choice(folder, "offsite", states);
+}
+
 bool answer_next_folder(const json_t *status, struct answer_folder *folder)
 {
     const json_t *json = json_array_get(json_object_get(status, "data"), folder->next);
 
-    *folder =
-        (struct answer_folder){folder->next + 1, member_string(json, "instance"),
-                               member_string(json, "node"), member_true(json, "mayBeReplaced")};
+    *folder = (struct answer_folder){folder->next + 1,
+                                     member_string(json, "instance"),
+                                     member_string(json, "node"),
+                                     member_string(json, "disk"),
+                                     read_offsite(json),
+                                     member_true(json, "mayBeReplaced")};
     return json != NULL;
+}
+
+struct answer_folder answer_find_folder(const json_t *status, const char *instance)
+{
+    struct answer_folder folder = {0};
+
+    while (answer_next_folder(status, &folder) && strcmp(folder.instance, instance) != 0)
+        continue;
+    return folder;
+}
+
+bool answer_next_host_folder(const struct answer_workload *workload,
+                             struct answer_host_folder *folder)
+{
+    const json_t *json = json_array_get(json_object_get(workload->json, "folders"), folder->next);
+
+    *folder = (struct answer_host_folder){folder->next + 1, member_string(json, "path"),
+                                          read_offsite(json), member_true(json, "writable")};
+    return json != NULL;
+}
+
+struct answer_disk answer_read_disk(const json_t *disk)
+{
+    bool is_ready = member_is(disk, "state", "ready");
+
+    return (struct answer_disk){.json = disk,
+                                .name = member_string(disk, "name"),
+                                .node = member_string(disk, "node"),
+                                .state = member_string(disk, "state"),
+                                .type = member_string(disk, "type"),
+                                .path = member_string(disk, "path"),
+                                .workloads = json_object_get(disk, "workloads"),
+                                .size = (uint64_t)member_integer(disk, "sizeMiB") << 20,
+                                .free = (uint64_t)member_integer(disk, "freeMiB") << 20,
+                                .is_ready = is_ready,
+                                .is_readable = is_ready || member_is(disk, "state", "read-only"),
+                                .is_mounting = member_is(disk, "state", "mounting"),
+                                .can_hold_data = member_true(disk, "canHoldData"),
+                                .cannot_hold_data =
+                                    json_is_false(json_object_get(disk, "canHoldData"))};
+}
+
+bool answer_next_disk(const json_t *status, struct answer_disk *disk)
+{
+    size_t at = disk->next;
+
+    *disk = answer_read_disk(json_array_get(json_object_get(status, "disks"), at));
+    disk->next = at + 1;
+    return disk->json != NULL;
+}
+
+struct answer_disk answer_find_disk(const json_t *status, const char *name)
+{
+    return answer_read_disk(member_find(json_object_get(status, "disks"), "name", name));
+}
+
+struct answer_candidate answer_find_candidate(const json_t *status, const char *app)
+{
+    const json_t *json = json_object_get(app_revisions_find(status, app), "candidate");
+
+    return (struct answer_candidate){
+        member_is(json, "state", "untried") ? "" : member_string(json, "state"),
+        member_string(json, "cause")};
+}
+
+const char *answer_find_trouble(const json_t *status, const char *subject)
+{
+    const json_t *trouble = member_find(json_object_get(status, "troubles"), "subject", subject);
+
+    return trouble != NULL ? member_string(trouble, "what") : NULL;
 }
 
 bool answer_lacks_first_commit(const json_t *status)
@@ -180,11 +281,14 @@ static struct debian read_system(const json_t *owner)
 
 bool answer_next_member(const json_t *members, struct answer_member *member)
 {
-    const json_t *json = json_array_get(json_object_get(members, "items"), member->next);
+    const json_t *list = json_object_get(members, "items");
+    const json_t *json =
+        json_array_get(list != NULL ? list : json_object_get(members, "nodes"), member->next);
 
     *member = (struct answer_member){.json = json,
                                      .next = member->next + 1,
                                      .name = member_string(json, "name"),
+                                     .version = member_string(json, "version"),
                                      .system = read_system(json),
                                      .is_self = member_true(json, "self"),
                                      .is_alive = member_is(json, "state", "alive"),
@@ -298,7 +402,7 @@ struct answer_result answer_read_result(const json_t *result)
     return read;
 }
 
-/* ---- snapshots, and single members ---- */
+/* ---- snapshots ---- */
 
 struct answer_index answer_read_index(const json_t *index)
 {
@@ -307,8 +411,21 @@ struct answer_index answer_read_index(const json_t *index)
 
 struct answer_snapshot answer_read_snapshot(const json_t *snapshot)
 {
-    return (struct answer_snapshot){snapshot, member_string(snapshot, "id"),
-                                    read_seconds(snapshot, "time")};
+    return (struct answer_snapshot){.json = snapshot,
+                                    .id = member_string(snapshot, "id"),
+                                    .cluster = member_string(snapshot, "cluster"),
+                                    .utc = member_string(snapshot, "time"),
+                                    .time = read_seconds(snapshot, "time"),
+                                    .names = json_object_get(snapshot, "data")};
+}
+
+bool answer_next_snapshot(const json_t *snapshots, struct answer_snapshot *snapshot)
+{
+    size_t at = snapshot->next;
+
+    *snapshot = answer_read_snapshot(json_array_get(snapshots, at));
+    snapshot->next = at + 1;
+    return snapshot->json != NULL;
 }
 
 int64_t answer_find_saved_time(const json_t *snapshot, const char *name)
@@ -316,9 +433,27 @@ int64_t answer_find_saved_time(const json_t *snapshot, const char *name)
     return read_seconds(json_object_get(snapshot, "data"), name);
 }
 
-bool answer_needs_signatures(const json_t *repository)
+/* ---- others ---- */
+
+struct answer_repository answer_read_repository(const json_t *repository)
 {
-    return member_true(repository, "mustBeSigned");
+    return (struct answer_repository){member_string(repository, "path"),
+                                      member_string(repository, "branch"),
+                                      member_true(repository, "mustBeSigned")};
+}
+
+bool answer_next_key(const json_t *keys, struct answer_key *key)
+{
+    const json_t *json = json_array_get(json_object_get(keys, "items"), key->next);
+
+    *key =
+        (struct answer_key){key->next + 1, member_string(json, "node"), member_string(json, "key")};
+    return json != NULL;
+}
+
+const char *answer_find_file(const json_t *files, const char *path)
+{
+    return json_string_value(json_object_get(json_object_get(files, "files"), path));
 }
 
 const char *answer_read_node(const json_t *answer)

@@ -14,7 +14,7 @@
 /* ---- GET /v1/status; the workloads also of GET /v1/apps, and the pairs of GET /v1/data ---- */
 
 struct answer_self {
-    const char *name, *id, *state_dir;
+    const char *name, *id, *state_dir, *run_dir;
     bool is_replaced;
 };
 
@@ -23,6 +23,7 @@ struct answer_workload {
     size_t next;
     const char *name, *app;
     const char *database; /* the server that it is linked to */
+    bool is_service;      /* it is no CronWorkload */
     bool has_ready;
     bool is_down; /* it should run, and has no ready replica */
 };
@@ -55,13 +56,44 @@ struct answer_pair {
     bool is_serving;
 };
 
+enum answer_offsite { /* whether the off-site backup has a folder */
+                      ANSWER_OFFSITE_OTHER,
+                      ANSWER_OFFSITE_NONE,
+                      ANSWER_OFFSITE_INCLUDED,
+                      ANSWER_OFFSITE_ELSEWHERE, /* the Pi that makes it lacks the disk */
+                      ANSWER_OFFSITE_FAILING,
+};
+
 struct answer_folder {
     size_t next;
-    const char *instance, *node;
+    const char *instance, *node, *disk;
+    enum answer_offsite offsite;
     bool may_be_replaced; /* by newer data on a Pi that is absent */
 };
 
+struct answer_host_folder { /* of a workload's spec.folders */
+    size_t next;
+    const char *path;
+    enum answer_offsite offsite;
+    bool is_writable;
+};
+
+struct answer_disk {
+    const json_t *json; /* NULL: there is none */
+    size_t next;
+    const char *name, *node, *state, *type, *path;
+    const json_t *workloads; /* the names of those whose data or copies it has */
+    uint64_t size, free;     /* bytes; known if it is readable */
+    bool is_ready, is_readable, is_mounting;
+    bool can_hold_data, cannot_hold_data; /* neither: its file system is not known */
+};
+
+struct answer_candidate { /* an app's newest revision, unless that has passed or is untried */
+    const char *state, *cause;
+};
+
 struct answer_self answer_read_self(const json_t *status);
+struct answer_workload answer_read_workload(const json_t *workload);
 bool answer_next_workload(const json_t *status, struct answer_workload *workload);
 struct answer_workload answer_find_workload(const json_t *status, const char *name);
 bool answer_next_instance(const struct answer_workload *workload, struct answer_instance *instance);
@@ -71,18 +103,26 @@ struct answer_instance answer_find_instance(const json_t *status, const char *na
 bool answer_next_pair(const json_t *status, struct answer_pair *pair);
 struct answer_pair answer_find_pair(const json_t *status, const char *name);
 bool answer_next_folder(const json_t *status, struct answer_folder *folder);
+struct answer_folder answer_find_folder(const json_t *status, const char *instance);
+bool answer_next_host_folder(const struct answer_workload *workload,
+                             struct answer_host_folder *folder);
+struct answer_disk answer_read_disk(const json_t *disk);
+bool answer_next_disk(const json_t *status, struct answer_disk *disk);
+struct answer_disk answer_find_disk(const json_t *status, const char *name);
+struct answer_candidate answer_find_candidate(const json_t *status, const char *app);
+const char *answer_find_trouble(const json_t *status, const char *subject); /* its text, or NULL */
 
 /* Whether another member runs a commit, and this one none yet. */
 bool answer_lacks_first_commit(const json_t *status);
 /* Whether the card of @node has a problem other than being full. */
 bool answer_has_disk_failure(const json_t *status, const char *node);
 
-/* ---- GET /v1/members, and the .data_format of a listing's item ---- */
+/* ---- GET /v1/members or the nodes of the status, and the .data_format of a listing's item ---- */
 
 struct answer_member {
     const json_t *json; /* NULL: there is none */
     size_t next;
-    const char *name;
+    const char *name, *version;
     struct debian system;
     bool is_self, is_alive, is_witness;
 };
@@ -150,12 +190,15 @@ struct answer_state answer_find_state(const json_t *states, const char *node);
 struct answer_job answer_read_job(const json_t *states, const char *node);
 struct answer_result answer_read_result(const json_t *result);
 
-/* ---- the index of the off-site snapshots, and single members ---- */
+/* ---- off-site snapshots (offsite/history.h), and their index (offsite/index.h) ---- */
 
 struct answer_snapshot {
-    const json_t *json;
-    const char *id;
-    int64_t time; /* Unix seconds */
+    const json_t *json; /* NULL: there is none */
+    size_t next;
+    const char *id, *cluster;
+    const char *utc;     /* its time. Those of one list compare as text */
+    int64_t time;        /* Unix seconds */
+    const json_t *names; /* of its data; an array, except in the index */
 };
 
 struct answer_index {
@@ -165,12 +208,31 @@ struct answer_index {
 
 struct answer_index answer_read_index(const json_t *index);
 struct answer_snapshot answer_read_snapshot(const json_t *snapshot);
+bool answer_next_snapshot(const json_t *snapshots, struct answer_snapshot *snapshot);
 /* When the data of the instance @name in @snapshot was saved; 0: it has none. */
 int64_t answer_find_saved_time(const json_t *snapshot, const char *name);
 
-bool answer_needs_signatures(const json_t *repository);
+/* ---- others ---- */
+
+struct answer_repository { /* GET /v1/repository */
+    const char *path, *branch;
+    bool needs_signatures;
+};
+
+struct answer_key { /* GET /v1/secrets/keys */
+    size_t next;
+    const char *node, *key;
+};
+
+struct answer_repository answer_read_repository(const json_t *repository);
+bool answer_next_key(const json_t *keys, struct answer_key *key);
+const char *answer_find_file(const json_t *files, const char *path); /* of GET /v1/files; or NULL */
 const char *answer_read_node(const json_t *answer); /* that has performed a request */
 int64_t answer_read_time(const json_t *json);       /* such as an export's; 0: it has none */
+
+/* For an object whose keys are data, such as paths. The text of a key that it lacks is "". */
+bool map_has(const json_t *map, const char *key);
+const char *map_get_text(const json_t *map, const char *key);
 
 /* The index of @member in @names, whose first one stands for what this version does not know. */
 unsigned answer_read_choice(const json_t *json, const char *member, const char *const *names);

@@ -348,7 +348,7 @@ static void print_status(const struct context *context, const json_t *document)
     print_vips(context, json_object_get(document, "vips"));
     if (json_object_get(document, "disks") != NULL)
         printf("\n");
-    disk_view_print_table(context, json_object_get(document, "disks"));
+    disk_view_print_table(context, document);
     print_apps(context, json_object_get(document, "apps"));
     app_revisions_print(context, document);
     data_print_pairs(context, document, NULL);

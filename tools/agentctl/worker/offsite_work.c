@@ -48,7 +48,7 @@ static int resume(struct offsite *offsite, struct err *err)
 
     if (rc == ERR_NONE && stored == NULL) /* its own command has finished it meanwhile */
         return rc;
-    if (rc == ERR_NONE && member_is(stored, "verb", "restore"))
+    if (rc == ERR_NONE && offsite_decode_request(stored).verb == OFFSITE_VERB_RESTORE)
         rc = offsite_resume_restore(offsite, stored, err);
     else if (rc == ERR_NONE)
         rc = recovery_run(offsite, stored, err);
@@ -58,7 +58,7 @@ static int resume(struct offsite *offsite, struct err *err)
     return rc;
 }
 
-static int run_request(const struct context *context, json_t *request)
+static int run_request(const struct context *context, enum offsite_verb verb, json_t *request)
 {
     struct offsite offsite;
     struct err err;
@@ -66,11 +66,11 @@ static int run_request(const struct context *context, json_t *request)
 
     if (rc == ERR_NONE)
         rc = offsite_lock(&offsite, &err);
-    if (rc == ERR_NONE && member_is(request, "verb", "add"))
+    if (rc == ERR_NONE && verb == OFFSITE_VERB_ADD)
         rc = offsite_set_up(&offsite, request, &err);
-    else if (rc == ERR_NONE && member_is(request, "verb", "recover"))
+    else if (rc == ERR_NONE && verb == OFFSITE_VERB_RECOVER)
         rc = recovery_run(&offsite, request, &err);
-    else if (rc == ERR_NONE && member_is(request, "verb", "resume"))
+    else if (rc == ERR_NONE && verb == OFFSITE_VERB_RESUME)
         rc = resume(&offsite, &err);
     else if (rc == ERR_NONE)
         rc = err_set(&err, ERR_VERSION, "this Pi does not know that request: upgrade it");
@@ -95,7 +95,8 @@ static int redirect_streams(bool has_output, struct err *err)
 int offsite_work(const struct context *given, const char *id, json_t *request)
 {
     struct context context = branch_extend_timeout(given);
-    long long form = member_integer(request, "form");
+    const struct offsite_request order = offsite_decode_request(request);
+    int64_t form = order.form;
     struct err err;
 
     (void)id;
@@ -103,14 +104,14 @@ int offsite_work(const struct context *given, const char *id, json_t *request)
         return fail(&err);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the next agentd resumes what is stored */
     offsite_allow_oom_kill();
-    context.quiet = member_true(request, "quiet");
+    context.quiet = order.is_quiet;
     context.json = form >= FORM_JSON && form <= FORM_NAME;
     context.form = context.json ? (enum form)form : FORM_TABLE;
-    if (member_is(request, "verb", "command"))
-        return run_words(context, json_object_get(request, "words"));
-    if (member_is(request, "verb", OFFSITE_RESTORE_DATA))
+    if (order.verb == OFFSITE_VERB_COMMAND)
+        return run_words(context, order.words);
+    if (order.verb == OFFSITE_VERB_RESTORE_DATA)
         return offsite_serve_restore(&context, request);
-    return run_request(&context, request);
+    return run_request(&context, order.verb, request);
 }
 
 int offsite_backup_work(const struct context *given, const char *id, json_t *order)

@@ -13,6 +13,7 @@
 #include "tools/agentctl/apps/change/openings.h"
 #include "tools/agentctl/generate/yaml_text.h"
 #include "tools/agentctl/lib/jobs/work.h"
+#include "tools/agentctl/data/answers.h"
 
 #define DETAIL_MAX 150 /* bytes; with them, a sentence about any pushed app fits into a problem */
 
@@ -60,7 +61,7 @@ int openings_work(const struct context *context, const char *id, json_t *order)
     json_t *repository = NULL, *revision;
     struct err err;
     int rc = apps_find_readable_repository(context, &repository, &err);
-    const struct git_repo repo = {.path = member_string(repository, "path")};
+    const struct git_repo repo = {.path = answer_read_repository(repository).path};
     const char *app;
 
     (void)id;

@@ -30,13 +30,10 @@ static bool can_return_to(const struct timeline *timeline, const struct answer_r
 static void add_release(json_t *lines, const struct timeline *timeline,
                         const struct answer_release *release)
 {
-    static const char *const members[] = {"commit", "time",    "subject", "result",
-                                          "reason", "running", NULL};
     json_t *line = json_pack("{s:s, s:b}", "source", release->source, "canReturn",
                              can_return_to(timeline, release));
 
-    for (const char *const *name = members; *name != NULL; name++)
-        json_object_set(line, *name, json_object_get(release->json, *name));
+    answer_copy_summary(release, line);
     add_line(lines, "releases", line);
 }
 
@@ -66,7 +63,7 @@ static void add_points(json_t *lines, const struct survey *survey)
         if (points_count_newer_of_kind(timeline, i) >= POINTS_SHOWN)
             continue;
         line = points_describe(timeline, &timeline->points[i]);
-        if (json_object_get(line, "file") != NULL) /* its name is the app's data */
+        if (point_find_file(&timeline->points[i]) != NULL) /* its name is the app's data */
             json_object_set_new(line, "file", json_true());
         json_object_set_new(line, "lacksPart",
                             json_boolean(lacks_part(timeline, &timeline->points[i])));
@@ -82,17 +79,19 @@ static void add_points(json_t *lines, const struct survey *survey)
 /* The log archive is not asked, because that would run a script of its server. */
 int page_work(const struct context *context, const char *id, json_t *order)
 {
-    const char *app = member_string(order, "app");
+    const char *app = "";
+    int shows_output = 0;
     struct survey survey = {0};
     struct err err;
     json_t *lines;
     int rc;
 
     (void)id;
-    if (!name_valid(app))
+    if (json_unpack(order, "{s:s, s?b}", "app", &app, "output", &shows_output) != 0 ||
+        !name_valid(app))
         return usage(JOBS_COMMAND, "needs the name of an app");
     /* With this variable, the agent hides what its messages quote. */
-    if (!member_true(order, "output") && setenv(LIMITED_KEY_VARIABLE, app, 1) != 0)
+    if (!shows_output && setenv(LIMITED_KEY_VARIABLE, app, 1) != 0)
         return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     lines = json_array();
     rc = survey_read(context, app, &survey, &err);

@@ -11,12 +11,31 @@
 #define ANSWER_MAX 65536
 #define VARIABLE_SIZE 128
 
+struct databases { /* the list in both its forms */
+    json_t *items;
+    struct table *table; /* NULL with -o json, and before the first row */
+};
+
+static void add_row(const struct context *context, const struct app_link *link, const char *size,
+                    const char *variable, struct databases *list)
+{
+    static const char *const columns[] = {"APP", "IN", "SIZE", "VARIABLE", NULL};
+
+    if (list->table == NULL)
+        list->table = table_new(context, columns);
+    table_cell(list->table, TABLE_PLAIN, "%s", link->app);
+    table_cell(list->table, TABLE_PLAIN, "%s", link->entry);
+    table_cell(list->table, TABLE_PLAIN, "%s", size != NULL && size[0] != '\0' ? size : "-");
+    table_cell(list->table, TABLE_PLAIN, "%s", variable);
+}
+
 /* Each of the @lines has an app, and may have a tab and a size. They are split in place. */
-static void add_items(const struct tree_node *entry, const struct link_repository *repository,
-                      const struct desired *applied, char *lines, json_t *items)
+static void add_items(const struct context *context, const struct tree_node *entry,
+                      const struct link_repository *repository, const struct desired *applied,
+                      char *lines, struct databases *list)
 {
     for (char *size; (size = strsep(&lines, "\n")) != NULL;) {
-        const char *app = strsep(&size, "\t");
+        const char *app = strsep(&size, "\t"), *unlinked;
         char variable[VARIABLE_SIZE];
         struct app_link link;
         bool is_linked, is_used;
@@ -25,7 +44,10 @@ static void add_items(const struct tree_node *entry, const struct link_repositor
             continue;
         is_linked = app_link_find_variable(&link, repository, variable, sizeof variable);
         is_used = app_link_find_user(&link, applied) != NULL;
-        json_array_append_new(items,
+        unlinked = is_used ? "removed, but still in use" : "not linked";
+        if (!context->json)
+            add_row(context, &link, size, is_linked ? variable : unlinked, list);
+        json_array_append_new(list->items,
                               json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:b}", "app", app, "entry",
                                         entry->key, "server", link.server, "size", size, "variable",
                                         is_linked ? variable : NULL, "inUse", is_used));
@@ -77,32 +99,11 @@ static bool is_server(const struct tree_node *entry, const struct desired_worklo
     return false;
 }
 
-static void print_items(const struct context *context, const json_t *items)
-{
-    static const char *const columns[] = {"APP", "IN", "SIZE", "VARIABLE", NULL};
-    struct table *table = table_new(context, columns);
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(items, i, item)
-    {
-        const char *size = member_string(item, "size"), *variable = member_string(item, "variable");
-
-        if (variable[0] == '\0')
-            variable = member_true(item, "inUse") ? "removed, but still in use" : "not linked";
-        table_cell(table, TABLE_PLAIN, "%s", member_string(item, "app"));
-        table_cell(table, TABLE_PLAIN, "%s", member_string(item, "entry"));
-        table_cell(table, TABLE_PLAIN, "%s", size[0] != '\0' ? size : "-");
-        table_cell(table, TABLE_PLAIN, "%s", variable);
-    }
-    table_print(table);
-}
-
 int db_list(const struct context *context, const struct catalog *catalog,
             const struct link_repository *repository)
 {
     struct desired *applied = fetch_desired(context, "/v1/files", NULL, NULL);
-    json_t *items = json_array();
+    struct databases list = {.items = json_array()};
     int status = 0;
 
     for (const struct tree_node *entry = catalog->entries.node.first; entry; entry = entry->next)
@@ -118,18 +119,18 @@ int db_list(const struct context *context, const struct catalog *catalog,
                                    "start it, push \"replicas: 1\" for it",
                                    link.server);
             else if (ask_server(context, &link, &answer) == 0)
-                add_items(entry, repository, applied, answer.data, items);
+                add_items(context, entry, repository, applied, answer.data, &list);
             else
                 status = fail_with(ERR_DEGRADED, "the list lacks what %s holds", link.server);
             text_free(&answer);
         }
     if (context->json)
-        print_document(context, "DatabaseList", json_pack("{s:O}", "items", items));
-    else if (json_array_size(items) > 0)
-        print_items(context, items);
+        print_document(context, "DatabaseList", json_pack("{s:O}", "items", list.items));
+    else if (list.table != NULL)
+        table_print(list.table);
     else if (status == 0)
         printf("No app has a database. To give it one: add postgres --for APP\n");
-    json_decref(items);
+    json_decref(list.items);
     desired_free(applied);
     return status;
 }

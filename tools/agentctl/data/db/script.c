@@ -6,6 +6,7 @@
 #include "proto/wire/points.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
 #include "tools/agentctl/data/db/db.h"
+#include "tools/agentctl/data/answers.h"
 
 #define ARGUMENTS_MAX 32
 #define FIXED_WORDS 6
@@ -23,11 +24,10 @@ void db_name_dump(const struct app_link *link, const struct listing_entry *copy,
 static void explain_failure(const struct context *context, const struct app_link *link, int fd)
 {
     json_t *status = client_get(context, "/v1/status", NULL);
-    const json_t *server = member_find(json_object_get(status, "apps"), "name", link->server);
-    const json_t *pair = member_find(json_object_get(status, "pairs"), "name", link->server);
-    bool is_down = server != NULL && member_integer(server, "ready") == 0;
+    const struct answer_workload server = answer_find_workload(status, link->server);
+    bool is_down = server.json != NULL && !server.has_ready;
 
-    if (is_down || member_is(pair, "state", "waiting"))
+    if (is_down || answer_find_pair(status, link->server).state == ANSWER_PAIR_WAITING)
         dprintf(fd, "%s is not ready. See: status\n", link->server);
     json_decref(status);
 }

@@ -6,6 +6,7 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/repository/progress/verdict.h"
+#include "tools/agentctl/data/answers.h"
 
 #define INSTEAD "Remove the link's files in a clone (docs/reference/databases.md), and push that."
 #define SUBJECT_SIZE 192
@@ -25,7 +26,7 @@ static int find_running_login(const struct context *context, const struct app_li
     const struct desired_workload *user = app_link_find_user(link, applied);
     int rc = applied != NULL ? ERR_NONE : err->code;
 
-    *exists = json_object_get(json_object_get(running, "files"), link->file) != NULL;
+    *exists = answer_find_file(running, link->file) != NULL;
     if (user != NULL)
         rc = err_set(err, ERR_CONFLICT,
                      "the login stays, because the running version of %s uses it", user->name);

@@ -44,6 +44,11 @@ static const char *find_uuid(const struct call *call, const char *name)
 
 /* ---- list ---- */
 
+static bool is_new(const struct call *call, const struct plugged_disk *disk)
+{
+    return !disk->is_of_system && find_name(call, disk->uuid) == NULL;
+}
+
 static json_t *list_new_disks(const struct call *call)
 {
     json_t *items = json_array();
@@ -51,7 +56,7 @@ static json_t *list_new_disks(const struct call *call)
     for (size_t i = 0; i < call->plugged.count; i++) {
         const struct plugged_disk *disk = &call->plugged.items[i];
 
-        if (!disk->is_of_system && find_name(call, disk->uuid) == NULL)
+        if (is_new(call, disk))
             json_array_append_new(items, json_pack("{s:s, s:s, s:I}", "uuid", disk->uuid, "label",
                                                    disk->label, "sizeMiB",
                                                    (json_int_t)(disk->bytes >> 20)));
@@ -61,40 +66,39 @@ static json_t *list_new_disks(const struct call *call)
 
 static void print_new_disks(const struct call *call, FILE *out)
 {
-    json_t *items = list_new_disks(call);
-    const json_t *item;
     char size[SIZE_TEXT];
-    size_t i;
+    size_t count = 0;
 
-    if (json_array_size(items) > 0)
-        fprintf(out, "These are plugged into %s. To add one: disk add LABEL, or its UUID\n",
-                call->node);
-    json_array_foreach(items, i, item)
-    {
-        fprintf(out, "  %-36s  %9s  %s\n", member_string(item, "uuid"),
-                size_format((uint64_t)member_integer(item, "sizeMiB") << 20, size),
-                member_string(item, "label"));
+    for (size_t i = 0; i < call->plugged.count; i++) {
+        const struct plugged_disk *disk = &call->plugged.items[i];
+
+        if (!is_new(call, disk))
+            continue;
+        if (count++ == 0)
+            fprintf(out, "These are plugged into %s. To add one: disk add LABEL, or its UUID\n",
+                    call->node);
+        fprintf(out, "  %-36s  %9s  %s\n", disk->uuid, size_format(disk->bytes, size), disk->label);
     }
-    if (json_array_size(items) == 0)
+    if (count == 0)
         fprintf(out, "No other disk with a file system is plugged into %s.\n", call->node);
-    json_decref(items);
 }
 
 static int list_disks(const struct call *call)
 {
-    json_t *disks = json_object_get(call->status, "disks");
+    json_t *disks = json_array();
 
+    for (struct answer_disk disk = {0}; answer_next_disk(call->status, &disk);)
+        json_array_append_new(disks, json_deep_copy(disk.json));
     if (call->context->json) {
         print_document(call->context, "DiskList",
-                       json_pack("{s:o, s:o}", "items",
-                                 disks != NULL ? json_incref(disks) : json_array(), "notAdded",
-                                 list_new_disks(call)));
-        return 0;
+                       json_pack("{s:O, s:o}", "items", disks, "notAdded", list_new_disks(call)));
+    } else {
+        disk_view_print_table(call->context, call->status);
+        if (json_array_size(disks) > 0)
+            printf("\n");
+        print_new_disks(call, stdout);
     }
-    disk_view_print_table(call->context, disks);
-    if (disks != NULL)
-        printf("\n");
-    print_new_disks(call, stdout);
+    json_decref(disks);
     return 0;
 }
 
@@ -145,11 +149,10 @@ static void suggest_name(const struct plugged_disk *disk, char name[NODE_NAME_MA
 
 static int check_new_name(const struct call *call, const char *name, struct err *err)
 {
-    const json_t *disk;
-    size_t i, count = 0;
+    size_t count = 0;
 
-    json_array_foreach(json_object_get(call->status, "disks"), i, disk) count +=
-        member_is(disk, "node", call->node);
+    for (struct answer_disk disk = {0}; answer_next_disk(call->status, &disk);)
+        count += strcmp(disk.node, call->node) == 0;
     if (!name_valid(name))
         return err_set(err, ERR_USAGE, "--name: expected %s", format_name.expected);
     if (find_uuid(call, name) != NULL)
@@ -167,12 +170,12 @@ static enum wait_state check_mounted(struct wait *wait, struct err *err)
 {
     const char *name = wait->subject;
     json_t *status = client_get(wait->context, "/v1/status", err);
-    const json_t *disk = member_find(json_object_get(status, "disks"), "name", name);
+    const struct answer_disk disk = answer_find_disk(status, name);
     enum wait_state state = status != NULL ? WAIT_DONE : WAIT_SILENT;
     const char *trouble = disk_view_find_trouble(status, TROUBLE_DISK, name);
 
-    if (member_is(disk, "state", "ready")) {
-        disk_view_print_added(disk);
+    if (disk.is_ready) {
+        disk_view_print_added(&disk);
     } else if (trouble != NULL) {
         err_set(err, ERR_DEGRADED, "%s", trouble);
         state = WAIT_FAILED;
@@ -227,15 +230,15 @@ static int add_disk(const struct call *call, const char *word)
 /* A disk that does not work can always be removed, because its apps wait for that. */
 static int check_unused(const struct call *call, const char *name, struct err *err)
 {
-    const json_t *folder = member_find(json_object_get(call->status, "data"), "disk", name);
-    const char *instance = member_string(folder, "instance");
+    struct answer_folder folder = {0};
 
+    while (answer_next_folder(call->status, &folder) && strcmp(folder.disk, name) != 0)
+        continue;
     for (size_t i = 0; call->desired != NULL && i < call->desired->workload_count; i++) {
         const struct desired_workload *w = &call->desired->workloads[i];
         const struct desired_storage storage = storage_of(w);
 
-        if (folder != NULL && text_starts_with(instance, w->name) &&
-            instance[strlen(w->name)] == '.')
+        if (text_starts_with(folder.instance, w->name) && folder.instance[strlen(w->name)] == '.')
             return err_set(err, ERR_CONFLICT,
                            "the disk %s has the data of %s. First run \"settings %s unset disk\", "
                            "or set another disk",
@@ -251,27 +254,23 @@ static int check_unused(const struct call *call, const char *name, struct err *e
 
 static int remove_disk(const struct call *call, const char *name)
 {
-    const json_t *disk = member_find(json_object_get(call->status, "disks"), "name", name);
-    const json_t *folder;
+    bool is_ready = answer_find_disk(call->status, name).is_ready;
     struct err err;
-    size_t i;
     int status;
 
     if (find_uuid(call, name) == NULL)
         return fail_with(ERR_NOTFOUND, "there is no disk %.63s: see agentctl disk", name);
-    if (member_is(disk, "state", "ready") && check_unused(call, name, &err) != ERR_NONE)
+    if (is_ready && check_unused(call, name, &err) != ERR_NONE)
         return fail(&err);
     status = commit_disk(call, name, NULL);
     if (status != 0)
         return status;
     fprintf(stderr, VERDICT_PREFIX "the disk %s is being unmounted. Its files stay on it\n", name);
-    json_array_foreach(json_object_get(call->status, "data"), i, folder)
-    {
-        if (member_is(folder, "disk", name))
+    for (struct answer_folder folder = {0}; answer_next_folder(call->status, &folder);)
+        if (strcmp(folder.disk, name) == 0)
             fprintf(stderr,
                     VERDICT_PREFIX "it had the data of %s. The status names the next step\n",
-                    member_string(folder, "instance"));
-    }
+                    folder.instance);
     return 0;
 }
 
@@ -282,12 +281,11 @@ static int open_call(struct call *call, struct err *err)
     call->status = client_get(call->context, "/v1/status", err);
     if (call->status == NULL)
         return err->code;
-    call->node = member_string(json_object_get(call->status, "self"), "name");
+    call->node = answer_read_self(call->status).name;
     call->desired = branch_read_for_change(call->context, &call->before, err);
     if (call->desired == NULL)
         return err->code;
-    os_plugged_list(member_string(json_object_get(call->status, "machine"), "stateDir"),
-                    &call->plugged);
+    os_plugged_list(answer_read_self(call->status).state_dir, &call->plugged);
     return ERR_NONE;
 }
 

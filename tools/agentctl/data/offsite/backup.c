@@ -363,13 +363,13 @@ static void lower_priority(void)
 
 static int begin_writing(struct offsite *offsite, struct err *err)
 {
-    const char *maker = member_string(offsite->settings, "madeBy");
+    const char *maker = offsite->settings.maker;
 
     if (maker[0] == '\0')
         maker = "the node that holds the cluster key (agentctl node list), or on spec.offsite.node";
-    if (!member_true(offsite->settings, "makesBackups"))
+    if (!offsite->settings.makes_backups)
         return err_set(err, ERR_CONFLICT, "%s does not make the off-site backups. Run this on %s",
-                       member_string(offsite->settings, "node"), maker);
+                       offsite->settings.node, maker);
     return offsite_lock(offsite, err);
 }
 
@@ -377,7 +377,7 @@ static int begin_writing(struct offsite *offsite, struct err *err)
 static bool is_proven(const struct offsite *offsite)
 {
     return os_offsite_read_proven(offsite->state_dir) ==
-           strtoull(member_string(offsite->settings, "digest"), NULL, 16);
+           strtoull(offsite->settings.digest, NULL, 16);
 }
 
 int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
@@ -407,29 +407,29 @@ int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
     set_reserve(offsite, true); /* again, or what fills the disk takes the room of a forget */
     if (rc == ERR_NONE)
         rc = os_offsite_write_recovered(offsite->state_dir, "", err);
-    return rc == ERR_NONE ? os_offsite_write_proven(offsite->state_dir,
-                                                    member_string(offsite->settings, "digest"), err)
-                          : rc;
+    return rc == ERR_NONE
+               ? os_offsite_write_proven(offsite->state_dir, offsite->settings.digest, err)
+               : rc;
 }
 
 /* ---- agentctl offsite remove ---- */
 
 /* What is intact in the newest snapshot of a folder may exist nowhere else. */
-static int check_is_replaced(const json_t *snapshots, const json_t *snapshot, struct err *err)
+static int check_is_replaced(const json_t *snapshots, const char *id, struct err *err)
 {
+    const struct answer_snapshot snapshot = snapshot_find(snapshots, id, NULL, NULL);
     const json_t *name;
     size_t i;
 
-    json_array_foreach(json_object_get(snapshot, "data"), i, name)
+    json_array_foreach(snapshot.names, i, name)
     {
-        if (snapshot_find(snapshots, NULL, member_string(snapshot, "cluster"),
-                          json_string_value(name)) == snapshot)
+        if (snapshot_find(snapshots, NULL, snapshot.cluster, json_string_value(name)).json ==
+            snapshot.json)
             return err_set(
                 err, ERR_CONFLICT,
                 "nothing was deleted, because the damaged snapshot %s is the newest of %s. "
                 "Back that up first, or: agentctl offsite remove %s",
-                member_string(snapshot, "id"), json_string_value(name),
-                member_string(snapshot, "id"));
+                id, json_string_value(name), id);
     }
     return ERR_NONE;
 }
@@ -445,7 +445,7 @@ static int confirm_forgetting(const json_t *snapshots, const json_t *ids, struct
     json_array_foreach(ids, i, id)
     {
         fprintf(stderr, "The snapshot %s of %.10s lacks files.\n", json_string_value(id),
-                member_string(snapshot_find(snapshots, json_string_value(id), NULL, NULL), "time"));
+                snapshot_find(snapshots, json_string_value(id), NULL, NULL).utc);
     }
     return confirm("Delete them, with the intact files in them?")
                ? ERR_NONE
@@ -460,7 +460,7 @@ static int choose_forgotten(const struct offsite *offsite, const json_t *snapsho
     int rc;
 
     if (strcmp(id, "damaged") != 0) {
-        if (snapshot_find(snapshots, id, NULL, NULL) == NULL)
+        if (snapshot_find(snapshots, id, NULL, NULL).json == NULL)
             return err_set(err, ERR_NOTFOUND, "there is no snapshot %s: see agentctl offsite", id);
         json_array_append_new(ids, json_string(id));
         return ERR_NONE;
@@ -470,8 +470,7 @@ static int choose_forgotten(const struct offsite *offsite, const json_t *snapsho
     json_array_foreach(ids, i, value)
     {
         if (rc == ERR_NONE)
-            rc = check_is_replaced(
-                snapshots, snapshot_find(snapshots, json_string_value(value), NULL, NULL), err);
+            rc = check_is_replaced(snapshots, json_string_value(value), err);
     }
     return rc == ERR_NONE ? confirm_forgetting(snapshots, ids, err) : rc;
 }
@@ -479,7 +478,7 @@ static int choose_forgotten(const struct offsite *offsite, const json_t *snapsho
 /* If this is interrupted, the missing proof makes a backup due, which renews the index. */
 static int forget_and_index(const struct offsite *offsite, json_t *ids, struct err *err)
 {
-    const char *digest = is_proven(offsite) ? member_string(offsite->settings, "digest") : "";
+    const char *digest = is_proven(offsite) ? offsite->settings.digest : "";
     int rc = os_offsite_write_proven(offsite->state_dir, "", err);
 
     if (rc == ERR_NONE)
@@ -508,10 +507,9 @@ int offsite_forget(struct offsite *offsite, const char *id, struct err *err)
     json_array_foreach(ids, i, value)
     {
         if (rc == ERR_NONE)
-            offsite_note(
-                offsite, "the off-site snapshot %s of %.10s was deleted", json_string_value(value),
-                member_string(snapshot_find(snapshots, json_string_value(value), NULL, NULL),
-                              "time"));
+            offsite_note(offsite, "the off-site snapshot %s of %.10s was deleted",
+                         json_string_value(value),
+                         snapshot_find(snapshots, json_string_value(value), NULL, NULL).utc);
     }
     json_decref(snapshots);
     json_decref(ids);

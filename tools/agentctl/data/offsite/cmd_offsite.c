@@ -11,20 +11,21 @@
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/login/os_login.h"
 
-static void add_row(struct table *table, const json_t *snapshot)
+static void add_row(struct table *table, const struct answer_snapshot *snapshot)
 {
     struct text data = {0};
+    char text[AGE_TEXT];
     const json_t *name;
     size_t i;
 
-    json_array_foreach(json_object_get(snapshot, "data"), i, name)
+    json_array_foreach(snapshot->names, i, name)
     {
         text_put(&data, "%s%s", i > 0 ? " " : "", json_string_value(name));
     }
-    table_cell(table, TABLE_PLAIN, "%s", member_string(snapshot, "id"));
-    table_cell(table, TABLE_PLAIN, "%.19sZ", member_string(snapshot, "time"));
-    table_age(table, json_object_get(snapshot, "time"));
-    table_cell(table, TABLE_PLAIN, "%s", member_string(snapshot, "cluster"));
+    table_cell(table, TABLE_PLAIN, "%s", snapshot->id);
+    table_cell(table, TABLE_PLAIN, "%.19sZ", snapshot->utc);
+    table_cell(table, TABLE_PLAIN, "%s", age_of(snapshot->utc, text, sizeof text));
+    table_cell(table, TABLE_PLAIN, "%s", snapshot->cluster);
     table_cell(table, TABLE_PLAIN, "%s", data.size > 0 ? data.data : "-");
     text_free(&data);
 }
@@ -33,9 +34,7 @@ void offsite_print_snapshots(const struct offsite *offsite, json_t *snapshots)
 {
     static const char *const columns[] = {"SNAPSHOT", "TIME", "AGE", "CLUSTER", "DATA", NULL};
     const struct context *context = offsite->context;
-    const json_t *snapshot;
     struct table *table;
-    size_t i;
 
     if (context->json) {
         print_document(
@@ -45,7 +44,8 @@ void offsite_print_snapshots(const struct offsite *offsite, json_t *snapshots)
         printf("%s has no snapshot yet.\n", offsite->repository);
     } else {
         table = table_new(context, columns);
-        json_array_foreach(snapshots, i, snapshot) add_row(table, snapshot);
+        for (struct answer_snapshot snapshot = {0}; answer_next_snapshot(snapshots, &snapshot);)
+            add_row(table, &snapshot);
         table_print(table);
     }
 }
@@ -55,8 +55,8 @@ static int list_snapshots(struct offsite *offsite, struct err *err)
     json_t *snapshots;
     int rc;
 
-    if (!member_is(offsite->settings, "problem", ""))
-        offsite_say(offsite, "The last %s", member_string(offsite->settings, "problem"));
+    if (offsite->settings.problem[0] != '\0')
+        offsite_say(offsite, "The last %s", offsite->settings.problem);
     rc = offsite_list(offsite, &snapshots, err);
     if (rc != ERR_NONE)
         return rc;
@@ -72,7 +72,7 @@ int offsite_back_up_and_record(struct offsite *offsite, const struct context *co
 
     if (rc == ERR_NONE)
         rc = offsite_backup(offsite, repairs, err);
-    if (member_true(offsite->settings, "makesBackups"))
+    if (offsite->settings.makes_backups)
         (void)os_offsite_write_problem(offsite->state_dir, rc == ERR_NONE ? "" : err->text,
                                        OS_DURABLE, NULL);
     return rc;
@@ -87,7 +87,7 @@ int offsite_back_up_and_report(struct offsite *offsite, const struct context *co
     char problem[ERR_TEXT_MAX];
 
     snprintf(problem, sizeof problem, "%s", rc == ERR_NONE ? "" : err->text);
-    if (member_true(offsite->settings, "makesBackups") || option_given(context, "--scheduled"))
+    if (offsite->settings.makes_backups || option_given(context, "--scheduled"))
         (void)client_post(context, "/v1/offsite",
                           json_pack("{s:s}", "problem", utf8_repair(problem)), NULL, NULL);
     return rc;

@@ -43,10 +43,11 @@ static void add_option(json_t *options, const char *option, const char *path)
 
 static void exclude_found(void *context, const json_t *found)
 {
+    const char *path = restic_decode_found(found).path;
     struct reading *reading = context;
 
-    add_option(reading->options, "--exclude=", member_string(found, "path"));
-    json_object_set_new(reading->unrestored, member_string(found, "path"), json_true());
+    add_option(reading->options, "--exclude=", path);
+    json_object_set_new(reading->unrestored, path, json_true());
 }
 
 /* restic restores nothing if the index lacks a blob of one file, so such files are excluded. It
@@ -56,8 +57,7 @@ static int exclude_lacking(struct reading *reading, struct err *err)
     static const char *const check[] = {"check", "--no-lock", NULL};
     const struct download *download = reading->download;
     const char *const find[] = {
-        "find",   "--no-lock", "--json", "--snapshot", member_string(download->snapshot, "id"),
-        "--blob", NULL};
+        "find", "--no-lock", "--json", "--snapshot", download->snapshot.id, "--blob", NULL};
     json_t *blobs = json_object();
     struct text messages = {0};
     const json_t *name;
@@ -69,7 +69,7 @@ static int exclude_lacking(struct reading *reading, struct err *err)
     json_object_clear(reading->options);
     add_option(reading->options, "--exclude=/", OFFSITE_ARCHIVE);
     add_option(reading->options, "--exclude=/", OFFSITE_FOLDERS);
-    json_array_foreach(json_object_get(download->snapshot, "data"), i, name)
+    json_array_foreach(download->snapshot.names, i, name)
     {
         if (strcmp(json_string_value(name), download->name) != 0)
             add_option(reading->options, "--exclude=/data/", json_string_value(name));
@@ -85,21 +85,18 @@ static int exclude_lacking(struct reading *reading, struct err *err)
     return rc;
 }
 
-static void add_matches(void *paths, const json_t *found)
+static void add_matches(void *paths, const json_t *json)
 {
-    const json_t *match;
-    size_t i;
+    const struct restic_found found = restic_decode_found(json);
 
-    json_array_foreach(json_object_get(found, "matches"), i, match)
-    {
-        json_object_set_new(paths, member_string(match, "path"), json_true());
-    }
+    for (struct restic_entry match = {0}; restic_next_match(&found, &match);)
+        json_object_set_new(paths, match.path, json_true());
 }
 
 /* If the search fails, the damaged files are still found on disk. Only the list is less exact. */
 static int note_unrestored(struct reading *reading, const char *messages, struct err *err)
 {
-    const char *id = member_string(reading->download->snapshot, "id");
+    const char *id = reading->download->snapshot.id;
     const char *pattern = "*" MESSAGE_SEPARATOR "*";
     const char *const find[] = {"find", "--no-lock", "--json", "--snapshot", id, pattern, NULL};
     json_t *known = json_object();
@@ -116,7 +113,7 @@ static int note_unrestored(struct reading *reading, const char *messages, struct
 static int run_restore(struct reading *reading, const char *folder, struct err *err)
 {
     const struct download *download = reading->download;
-    const char *const restore[] = {"restore",  "--no-lock", member_string(download->snapshot, "id"),
+    const char *const restore[] = {"restore",  "--no-lock", download->snapshot.id,
                                    "--target", folder,      NULL};
     const char **args = restic_add_arguments(restore, reading->options);
     struct text messages = {0};
@@ -192,8 +189,7 @@ static int find_damaged(void *context, const struct tree_entry *entry, struct er
     char path[PATH_MAX], inode[INODE_TEXT];
     int rc = os_path_format(path, err, "%s/files/%s", reading->top, entry->path);
 
-    if (rc == ERR_NONE && S_ISREG(entry->stat.st_mode) &&
-        json_object_get(reading->unrestored, path) != NULL &&
+    if (rc == ERR_NONE && S_ISREG(entry->stat.st_mode) && map_has(reading->unrestored, path) &&
         json_object_set_new(reading->inodes, format_inode(entry, inode), json_true()) != 0)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return rc;
@@ -208,7 +204,7 @@ static int sort_entry(void *context, const struct tree_entry *entry, struct err 
     if (S_ISLNK(entry->stat.st_mode) &&
         !text_append(&reading->links, entry->path, strlen(entry->path) + 1))
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (json_object_get(reading->inodes, format_inode(entry, inode)) == NULL) {
+    if (!map_has(reading->inodes, format_inode(entry, inode))) {
         reading->download->entries++;
         reading->download->files += !S_ISDIR(entry->stat.st_mode);
         return ERR_NONE;
@@ -272,35 +268,34 @@ static int move_up(struct reading *reading, const char *folder, struct err *err)
     const struct download *download = reading->download;
     char from[PATH_MAX], files[PATH_MAX];
     struct listing_entry source = {.name = download->name, .time = ""};
-    json_t *description;
-    bool is_munged, is_dump;
+    struct export_description description = {download->snapshot.utc, .is_dump = download->is_dump,
+                                             .has_munged_links = true};
+    json_t *json;
     int rc = os_path_format(from, err, "%s%s/" DATA_DESCRIPTION, folder, reading->top);
 
     if (rc != ERR_NONE)
         return rc;
-    description = json_load_file(from, 0, NULL);
-    snprintf(reading->download->time, sizeof download->time, "%s",
-             member_string(description != NULL ? description : download->snapshot, "time"));
+    json = json_load_file(from, 0, NULL);
+    if (json != NULL)
+        description = offsite_decode_description(json);
+    snprintf(reading->download->time, sizeof download->time, "%s", description.utc);
     source.time = download->time;
-    is_munged = description == NULL || member_true(description, "mungedLinks");
-    is_dump = description != NULL ? member_true(description, "dump") : download->is_dump;
-    source.kind = is_dump ? LISTING_DUMP : LISTING_FILES;
+    source.kind = description.is_dump ? LISTING_DUMP : LISTING_FILES;
     rc = data_describe_export(&source, folder, false, err);
-    json_decref(description);
+    json_decref(json);
     if (rc == ERR_NONE)
         rc = os_path_format(from, err, "%s%s/files", folder, reading->top);
     if (rc == ERR_NONE)
         rc = os_path_format(files, err, "%s/files", folder);
     if (rc == ERR_NONE && rename(from, files) != 0)
         rc = err_errno(err, ERR_CORRUPT, errno, "the snapshot lacks %s/files", reading->top);
-    return rc == ERR_NONE ? clean_files(reading, files, is_munged, err) : rc;
+    return rc == ERR_NONE ? clean_files(reading, files, description.has_munged_links, err) : rc;
 }
 
 /* The state OFFSITE_LACKING stays, because the status reports it. */
 static void ask_for_repair(const struct offsite *offsite)
 {
-    bool is_noted = member_true(offsite->settings, "makesBackups") &&
-                    !option_given(offsite->context, "--from") &&
+    bool is_noted = offsite->settings.makes_backups && !option_given(offsite->context, "--from") &&
                     os_offsite_read_damage(offsite->state_dir) != OFFSITE_LACKING &&
                     os_offsite_write_damage(offsite->state_dir, OFFSITE_MENDING, NULL) == ERR_NONE;
 
@@ -350,7 +345,6 @@ int download_unpack_whole(void *download, const char *folder, struct err *err)
 
     if (rc == ERR_NONE && json_object_size(done->damaged) > 0)
         return err_set(err, ERR_CORRUPT, "%zu files of %s are damaged in snapshot %s",
-                       json_object_size(done->damaged), done->name,
-                       member_string(done->snapshot, "id"));
+                       json_object_size(done->damaged), done->name, done->snapshot.id);
     return rc;
 }

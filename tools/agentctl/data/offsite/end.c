@@ -5,6 +5,7 @@
 #include "agent/desired/offsite.h"
 #include "tools/agentctl/data/offsite/sheet.h"
 #include "tools/agentctl/generate/settings_file.h"
+#include "tools/agentctl/data/answers.h"
 
 #define CLUSTER_FILE "cluster.yaml"
 
@@ -17,11 +18,12 @@ bool offsite_is_named(const struct desired *desired, const char *name)
 static int remove_settings(json_t *before, json_t *files, struct err *err)
 {
     static const char *const keys[] = {"spec", "offsite", NULL};
+    const char *content = answer_find_file(before, CLUSTER_FILE);
     struct desired *next = NULL;
     struct text file = {0};
     int rc;
 
-    text_put(&file, "%s", member_string(json_object_get(before, "files"), CLUSTER_FILE));
+    text_put(&file, "%s", content != NULL ? content : "");
     rc = settings_file_unset_cluster(&file, CLUSTER_FILE, keys, err);
     if (rc == ERR_NOTFOUND)
         rc = err_set(err, rc, "Covey finds no spec.offsite in " CLUSTER_FILE);

@@ -31,10 +31,8 @@ struct search {
     struct listing list;
     json_t *snapshots;
     const struct listing_item *item; /* of .list; NULL: only snapshots have the name */
-    /* Newest first: [{"id", "place", "time", "type", "bytes", "modified", "damaged", "setAside"}]
-     */
-    json_t *versions;
-    struct restore_sources sources; /* the same, for the planner */
+    json_t *versions;                /* newest first; see struct file_version */
+    struct restore_sources sources;  /* the same, for the planner */
 };
 
 /* ---- the versions ---- */
@@ -66,8 +64,10 @@ static int read_path(struct search *search, const char *path, struct err *err)
 /* @file is taken over. Times in UTC compare as text. */
 static void add_version(struct search *search, struct restore_source source, json_t *file)
 {
-    size_t at = 0;
+    struct file_version other = {0};
+    char utc[RFC3339_TEXT];
 
+    rfc3339_format(source.time * RFC3339_SECOND, 0, utc);
     json_object_set_new(file, "id", json_string(source.id));
     json_object_set_new(file, "place", json_string(source.place));
     json_object_set_new(file, "time", listing_time(source.time));
@@ -78,11 +78,9 @@ static void add_version(struct search *search, struct restore_source source, jso
         source.needs_name = false;
     }
     restore_sources_add(&search->sources, source);
-    while (strcmp(member_string(json_array_get(search->versions, at), "time"),
-                  member_string(file, "time")) >= 0 &&
-           at < json_array_size(search->versions))
-        at++;
-    json_array_insert_new(search->versions, at, file);
+    while (offsite_next_version(search->versions, &other) && strcmp(other.utc, utc) >= 0)
+        continue;
+    json_array_insert_new(search->versions, other.next - 1, file);
 }
 
 /* A name that the cluster does not know may still be in a snapshot. */
@@ -111,53 +109,41 @@ static int find_on_pis(struct search *search, const char *name, struct err *err)
     return rc;
 }
 
-/* @found has the matches in one snapshot, which include all that is below a directory. */
-static void add_match(void *context, const json_t *found)
+/* @json has the matches in one snapshot, which include all that is below a directory. */
+static void add_match(void *context, const json_t *json)
 {
     struct search *search = context;
-    const json_t *snapshot, *match;
-    struct restore_source source;
-    char id[sizeof "01234567"], modified[RFC3339_TEXT];
-    size_t i;
+    const struct restic_found found = restic_decode_found(json);
+    const json_t *snapshot =
+        snapshot_find_long(search->snapshots, found.snapshot, search->offsite.host).json;
+    struct restore_source source = sources_describe_snapshot(snapshot);
+    char modified[RFC3339_TEXT];
 
-    snprintf(id, sizeof id, "%.8s", member_string(found, "snapshot"));
-    snapshot = snapshot_find(search->snapshots, id, search->offsite.host, NULL);
-    source = sources_describe_snapshot(snapshot);
     source.place = OUTSIDE;
-    source.is_damaged = member_true(snapshot, "damaged");
-    json_array_foreach(json_object_get(found, "matches"), i, match)
-    {
-        if (snapshot == NULL || !member_is(match, "path", search->stored))
+    for (struct restic_entry match = {0}; restic_next_match(&found, &match);) {
+        if (snapshot == NULL || strcmp(match.path, search->stored) != 0)
             continue;
-        rfc3339_format(member_time(match, "mtime"), 0, modified);
+        rfc3339_format(match.modified_us, 0, modified);
         add_version(search, source,
-                    json_pack("{s:s, s:I, s:s}", "type", member_string(match, "type"), "bytes",
-                              (json_int_t)json_number_value(json_object_get(match, "size")),
-                              "modified", modified));
+                    json_pack("{s:s, s:I, s:s}", "type", match.type, "bytes",
+                              (json_int_t)match.size, "modified", modified));
     }
 }
 
 static int find_outside(struct search *search, struct err *err)
 {
-    struct text pattern = {0};
     size_t len = strlen(search->name);
     int rc = search->snapshots == NULL ? offsite_list(&search->offsite, &search->snapshots, err)
                                        : ERR_NONE;
 
     if (rc != ERR_NONE)
         return rc;
-    if (search->item == NULL && snapshot_find(search->snapshots, NULL, NULL, search->name) == NULL)
+    if (search->item == NULL &&
+        snapshot_find(search->snapshots, NULL, NULL, search->name).json == NULL)
         snprintf(search->name + len, sizeof search->name - len, ".0");
     snprintf(search->stored, sizeof search->stored, "/data/%s/files/%s", search->name,
              search->path);
-    restic_put_pattern(&pattern, search->stored);
-    rc = restic_read_objects(
-        &search->offsite,
-        pattern.failed ? NULL
-                       : (const char *const[]){"find", "--no-lock", "--json", pattern.data, NULL},
-        add_match, search, err);
-    text_free(&pattern);
-    return rc;
+    return restic_find_path(&search->offsite, search->stored, add_match, search, err);
 }
 
 /* @id may end in "@NODE", or be NULL. Of two copies with one id, either will do. */
@@ -225,21 +211,18 @@ static int find_versions(struct search *search, const char *name, const char *id
 /* ---- list ---- */
 
 /* The time of a directory says nothing about the files in it. */
-static bool repeats(const json_t *versions, size_t at)
+static bool repeats(const json_t *versions, const struct file_version *version)
 {
-    const json_t *version = json_array_get(versions, at);
-    bool is_same = false;
+    struct file_version newer = {0};
 
-    for (size_t i = 0; i < at && !is_same; i++) {
-        const json_t *newer = json_array_get(versions, i);
+    while (offsite_next_version(versions, &newer) && newer.next < version->next) {
+        bool is_usable = newer.is_file && !newer.is_damaged && !newer.is_set_aside;
 
-        is_same = member_is(newer, "type", "file") && !member_true(newer, "damaged") &&
-                  !member_true(newer, "setAside") &&
-                  member_is(newer, "place", member_string(version, "place")) &&
-                  member_is(newer, "modified", member_string(version, "modified")) &&
-                  member_integer(newer, "bytes") == member_integer(version, "bytes");
+        if (is_usable && strcmp(newer.place, version->place) == 0 &&
+            strcmp(newer.modified, version->modified) == 0 && newer.bytes == version->bytes)
+            return true;
     }
-    return is_same;
+    return false;
 }
 
 static void print_versions(const struct search *search)
@@ -247,23 +230,18 @@ static void print_versions(const struct search *search)
     static const char *const columns[] = {"VERSION", "WHERE", "AGE", "SIZE", "MODIFIED", NULL};
     const struct context *context = search->offsite.context;
     struct table *table = table_new(context, columns);
-    const json_t *version;
-    char size[SIZE_TEXT];
-    size_t i;
+    char text[SIZE_TEXT], age_text[AGE_TEXT];
 
-    json_array_foreach(search->versions, i, version)
-    {
-        if (context->form != FORM_WIDE && repeats(search->versions, i))
+    for (struct file_version version = {0}; offsite_next_version(search->versions, &version);) {
+        if (context->form != FORM_WIDE && repeats(search->versions, &version))
             continue;
-        table_cell(table, TABLE_PLAIN, "%s", member_string(version, "id"));
-        table_cell(table, TABLE_PLAIN, "%s%s", member_string(version, "place"),
-                   member_true(version, "damaged") ? " (damaged)" : "");
-        table_age(table, json_object_get(version, "time"));
+        table_cell(table, TABLE_PLAIN, "%s", version.id);
+        table_cell(table, TABLE_PLAIN, "%s%s", version.place,
+                   version.is_damaged ? " (damaged)" : "");
+        table_cell(table, TABLE_PLAIN, "%s", age_of(version.utc, age_text, sizeof age_text));
         table_cell(table, TABLE_PLAIN, "%s",
-                   member_is(version, "type", "file")
-                       ? size_format((uint64_t)member_integer(version, "bytes"), size)
-                       : member_string(version, "type"));
-        table_cell(table, TABLE_PLAIN, "%s", member_string(version, "modified"));
+                   version.is_file ? size_format(version.bytes, text) : version.type);
+        table_cell(table, TABLE_PLAIN, "%s", version.modified);
     }
     table_print(table);
     if (!context->quiet)
@@ -276,12 +254,12 @@ static void print_versions(const struct search *search)
 static int stage_version(const struct search *search, const struct restore_source *version,
                          const char *folder, size_t *damaged, struct err *err)
 {
-    struct download download = {&search->offsite, version->origin, search->name,
-                                .only = search->path};
+    struct download download = {&search->offsite, .name = search->name, .only = search->path};
     char files[PATH_MAX];
     int rc;
 
     if (version->kind == RESTORE_FROM_SNAPSHOT) {
+        download.snapshot = answer_read_snapshot(version->origin);
         rc = download_unpack(&download, folder, err);
         *damaged = json_object_size(download.damaged);
         json_decref(download.damaged);
@@ -418,8 +396,7 @@ static int get_version(const struct search *search, const char *id, struct err *
     const struct context *context = search->offsite.context;
     const struct restore_choice choice = plan_version(search, id);
     const struct restore_source *version = &choice.source;
-    json_t *time;
-    char target[PATH_MAX], folder[PATH_MAX], text[24];
+    char target[PATH_MAX], folder[PATH_MAX], utc[RFC3339_TEXT], text[AGE_TEXT];
     int lock, rc;
 
     if (choice.refusal != RESTORE_ACCEPTED)
@@ -440,9 +417,8 @@ static int get_version(const struct search *search, const char *id, struct err *
     close(lock);
     if (rc != ERR_NONE)
         return rc;
-    time = listing_time(version->time);
-    age(time, text, sizeof text);
-    json_decref(time);
+    rfc3339_format(version->time * RFC3339_SECOND, 0, utc);
+    age_of(utc, text, sizeof text);
     if (strcmp(target, "-") == 0)
         offsite_say(&search->offsite, "%s is from %s (%s old).", search->path, version->id, text);
     else if (context->json)
@@ -468,7 +444,7 @@ int file_versions_run(const struct context *context, int argc, char **argv)
         return fail(&err);
     if (offsite_open_to_read(&search.offsite, context, &err) != ERR_NONE)
         search.unopened = err;
-    if (search.offsite.settings == NULL)
+    if (search.offsite.settings.json == NULL)
         return fail(&err);
     search.versions = json_array();
     rc = find_versions(&search, argv[1], id, &err);

@@ -56,7 +56,7 @@ static bool find_in_place(const struct offsite *offsite, const struct listing_en
     bool is_copy = source->kind != LISTING_FOLDER;
     int lock;
 
-    if (strcmp(source->node, member_string(offsite->settings, "node")) != 0 ||
+    if (strcmp(source->node, offsite->settings.node) != 0 ||
         os_data_path(path, NULL, offsite->state_dir, "%s", source->path) != 0)
         return false;
     if (!is_copy)
@@ -71,20 +71,19 @@ static bool find_in_place(const struct offsite *offsite, const struct listing_en
 static int find_stage(const struct offsite *offsite, const struct gathering *gathering,
                       const char *name, char path[PATH_MAX], struct err *err)
 {
-    const json_t *folder =
-        member_find(json_object_get(gathering->status, "data"), "instance", name);
+    const char *disk = answer_find_folder(gathering->status, name).disk;
     int rc = os_data_check(offsite->state_dir, name, err);
 
     if (rc == ERR_NONE && os_data_is_on_disk(offsite->state_dir, name)) {
         rc = os_data_path(path, err, offsite->state_dir, STAGED_ON_DISK "/%s", name);
         return rc == ERR_NONE ? os_folder_make_parents(path, 0700, false, err) : rc;
     }
-    if (rc == ERR_NONE && json_object_get(folder, "disk") != NULL)
+    if (rc == ERR_NONE && disk[0] != '\0')
         return err_set(
             err, ERR_CONFLICT,
             "%s is left out, because %s makes the backups and has no disk with ext4 for it. "
             "Add one there: disk add LABEL",
-            name, member_string(offsite->settings, "node"));
+            name, offsite->settings.node);
     return rc == ERR_NONE ? os_path_format(path, err, STAGED "/%s", offsite->folder, name) : rc;
 }
 
@@ -141,7 +140,7 @@ static bool is_wanted(const struct listing_item *item)
 
 static bool is_here(const struct offsite *offsite, const struct listing_item *item)
 {
-    return strcmp(item->node, member_string(offsite->settings, "node")) == 0;
+    return strcmp(item->node, offsite->settings.node) == 0;
 }
 
 /* A scheduled run takes the copies that the workloads' own schedules have made, so that it pushes
@@ -189,24 +188,20 @@ static bool is_superseded(const struct offsite *offsite, struct gathering *gathe
 {
     char path[PATH_MAX];
     const char *args[] = {"dump", "--no-lock", NULL, path, NULL};
-    const json_t *snapshot;
+    struct answer_snapshot snapshot;
     json_t *description;
     struct err ignored;
     int64_t stored, copy_s = copy->time_us / RFC3339_SECOND;
-    FILE *output;
 
     if (gathering->snapshots == NULL)
         (void)restic_snapshots(offsite, &gathering->snapshots, &ignored);
     snapshot = snapshot_find(gathering->snapshots, NULL, offsite->host, name);
-    args[2] = member_string(snapshot, "id");
-    if (snapshot == NULL ||
-        member_time(snapshot, "time") / RFC3339_SECOND + CLOCK_SLACK_S <= copy_s ||
-        os_path_format(path, NULL, "/data/%s/" DATA_DESCRIPTION, name) != ERR_NONE ||
-        restic_open_output(offsite, args, RESTIC_READ_TIMEOUT_S, &output, &ignored) != ERR_NONE)
+    args[2] = snapshot.id;
+    if (snapshot.json == NULL || snapshot.time + CLOCK_SLACK_S <= copy_s ||
+        os_path_format(path, NULL, "/data/%s/" DATA_DESCRIPTION, name) != ERR_NONE)
         return false;
-    description = json_loadf(output, 0, NULL);
-    (void)fclose(output);
-    stored = member_time(description, "time") / RFC3339_SECOND;
+    description = restic_read_object(offsite, args);
+    stored = offsite_decode_description(description).time;
     json_decref(description);
     return stored > copy_s && stored <= os_clock_wall_ms() / 1000 + CLOCK_SLACK_S;
 }

@@ -1,86 +1,86 @@
 #include "tools/agentctl/data/offsite/history.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/base/rfc3339.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "agent/data/listing.h"
+#include "proto/base/text.h"
 
 #define DAY_S 86400
 #define MONDAY_DAYS 3 /* 1970 began three days after a Monday */
 #define SERIES 3
 
-static bool matches(const json_t *snapshot, const char *host, const char *name)
+static bool matches(const struct answer_snapshot *snapshot, const char *host, const char *name)
 {
-    return (host == NULL || member_is(snapshot, "cluster", host)) &&
-           (name == NULL || listing_has_name(json_object_get(snapshot, "data"), name));
+    return (host == NULL || strcmp(snapshot->cluster, host) == 0) &&
+           (name == NULL || listing_has_name(snapshot->names, name));
 }
 
-const json_t *snapshot_find(const json_t *snapshots, const char *id, const char *host,
-                            const char *name)
+struct answer_snapshot snapshot_find(const json_t *snapshots, const char *id, const char *host,
+                                     const char *name)
 {
-    const json_t *snapshot;
-    size_t i;
+    struct answer_snapshot snapshot = {0};
 
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        if ((id == NULL || member_is(snapshot, "id", id)) && matches(snapshot, host, name))
-            return snapshot;
-    }
-    return NULL;
+    while (answer_next_snapshot(snapshots, &snapshot))
+        if ((id == NULL || strcmp(snapshot.id, id) == 0) && matches(&snapshot, host, name))
+            break;
+    return snapshot;
 }
 
-const json_t *snapshot_find_older(const json_t *snapshots, const json_t *newer, const char *name)
+struct answer_snapshot snapshot_find_long(const json_t *snapshots, const char *id, const char *host)
 {
-    const json_t *snapshot;
+    char start[sizeof "01234567"];
+
+    snprintf(start, sizeof start, "%.8s", id);
+    return snapshot_find(snapshots, start, host, NULL);
+}
+
+struct answer_snapshot snapshot_find_older(const json_t *snapshots,
+                                           const struct answer_snapshot *newer, const char *name)
+{
+    struct answer_snapshot snapshot = {0};
     bool is_older = false;
-    size_t i;
 
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        if (is_older && matches(snapshot, member_string(newer, "cluster"), name))
-            return snapshot;
-        is_older = is_older || snapshot == newer;
+    while (answer_next_snapshot(snapshots, &snapshot)) {
+        if (is_older && matches(&snapshot, newer->cluster, name))
+            break;
+        is_older = is_older || snapshot.json == newer->json;
     }
-    return NULL;
+    return snapshot;
 }
 
-static bool continues_data(const json_t *newer, const json_t *older)
+static bool continues_data(const struct answer_snapshot *newer, const struct answer_snapshot *older)
 {
-    const json_t *names = json_object_get(older, "data");
-
-    for (size_t i = 0; i < json_array_size(names); i++)
-        if (matches(newer, NULL, json_string_value(json_array_get(names, i))))
+    for (size_t i = 0; i < json_array_size(older->names); i++)
+        if (matches(newer, NULL, json_string_value(json_array_get(older->names, i))))
             return true;
-    return json_array_size(names) == 0;
+    return json_array_size(older->names) == 0;
 }
 
 bool history_is_one_line(const json_t *snapshots)
 {
-    for (size_t i = 1; i < json_array_size(snapshots); i++) {
-        const json_t *newer = json_array_get(snapshots, i - 1);
-        const json_t *older = json_array_get(snapshots, i);
+    struct answer_snapshot newer = {0};
 
-        if (member_is(older, "cluster", member_string(newer, "cluster")))
+    for (struct answer_snapshot older = {0}; answer_next_snapshot(snapshots, &older);
+         newer = older) {
+        if (newer.json == NULL || strcmp(older.cluster, newer.cluster) == 0)
             continue;
-        if (snapshot_find_older(snapshots, newer, NULL) != NULL || !continues_data(newer, older))
+        if (snapshot_find_older(snapshots, &newer, NULL).json != NULL ||
+            !continues_data(&newer, &older))
             return false;
     }
     return true;
 }
 
-/* Sets @periods to the numbers of the day, the week and the month of @snapshot. Returns its time.
- */
-static int64_t read_time(const json_t *snapshot, int64_t periods[SERIES])
+/* Sets @periods to the numbers of the day, the week and the month of @snapshot. */
+static void find_periods(const struct answer_snapshot *snapshot, int64_t periods[SERIES])
 {
-    const char *text = member_string(snapshot, "time");
-    int64_t us = 0;
-    bool is_valid = rfc3339_parse(text, strlen(text), &us);
+    const char *utc = snapshot->utc;
 
-    periods[0] = us / RFC3339_SECOND / DAY_S;
+    periods[0] = snapshot->time / DAY_S;
     periods[1] = (periods[0] + MONDAY_DAYS) / 7;
-    periods[2] = is_valid ? strtoll(text, NULL, 10) * 12 + strtoll(text + 5, NULL, 10) : 0;
-    return us / RFC3339_SECOND;
+    periods[2] = snapshot->time != 0 ? strtoll(utc, NULL, 10) * 12 + strtoll(utc + 5, NULL, 10) : 0;
 }
 
 /* Sets the flag in @kept of each snapshot in the history of @name; NULL: of the node's archive.
@@ -90,18 +90,14 @@ static void mark_history(const json_t *snapshots, const char *host, const char *
 {
     unsigned left[SERIES] = {HISTORY_DAYS, HISTORY_WEEKS, HISTORY_MONTHS};
     int64_t latest[SERIES] = {-1, -1, -1}, periods[SERIES];
-    const json_t *snapshot;
-    size_t i;
+    struct answer_snapshot snapshot = {0};
 
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        int64_t time;
-
-        if (!matches(snapshot, host, name))
+    for (size_t i = 0; answer_next_snapshot(snapshots, &snapshot); i++) {
+        if (!matches(&snapshot, host, name))
             continue;
-        time = read_time(snapshot, periods);
-        kept[i] = kept[i] || time >= now - HISTORY_ALL_S;
-        for (size_t k = 0; k < SERIES && time <= now; k++) {
+        find_periods(&snapshot, periods);
+        kept[i] = kept[i] || snapshot.time >= now - HISTORY_ALL_S;
+        for (size_t k = 0; k < SERIES && snapshot.time <= now; k++) {
             if (left[k] == 0 || periods[k] == latest[k])
                 continue;
             latest[k] = periods[k];
@@ -115,27 +111,24 @@ json_t *history_list_expired(const json_t *snapshots, const char *host, int64_t 
 {
     bool *kept = calloc(json_array_size(snapshots) + 1, sizeof *kept);
     json_t *expired = kept != NULL ? json_array() : NULL;
-    const json_t *snapshot, *name;
-    size_t i, k;
+    const json_t *name;
+    size_t k;
 
     if (expired == NULL) {
         free(kept);
         return NULL;
     }
     mark_history(snapshots, host, NULL, now, kept);
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        json_array_foreach(json_object_get(snapshot, "data"), k, name)
+    for (struct answer_snapshot s = {0}; answer_next_snapshot(snapshots, &s);) {
+        json_array_foreach(s.names, k, name)
         {
-            if (snapshot_find(snapshots, NULL, host, json_string_value(name)) == snapshot)
+            if (snapshot_find(snapshots, NULL, host, json_string_value(name)).json == s.json)
                 mark_history(snapshots, host, json_string_value(name), now, kept);
         }
     }
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        if (!kept[i] && matches(snapshot, host, NULL))
-            json_array_append(expired, json_object_get(snapshot, "id"));
-    }
+    for (struct answer_snapshot s = {0}; answer_next_snapshot(snapshots, &s);)
+        if (!kept[s.next - 1] && matches(&s, host, NULL))
+            json_array_append_new(expired, json_string(s.id));
     free(kept);
     return expired;
 }

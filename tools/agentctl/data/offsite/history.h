@@ -7,9 +7,7 @@
 #ifndef COVEY_AGENTCTL_OFFSITE_HISTORY_H
 #define COVEY_AGENTCTL_OFFSITE_HISTORY_H
 
-#include <jansson.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "tools/agentctl/data/answers.h"
 
 #define HISTORY_ALL_S (INT64_C(2) * 86400) /* every snapshot of this age or less is kept */
 #define HISTORY_DAYS 14                    /* and the last one of so many days, weeks and months */
@@ -17,12 +15,17 @@
 #define HISTORY_MONTHS 12
 
 /* The newest snapshot with @id, of the cluster @host, with the data @name. Each of the three may be
- * NULL. Borrowed; NULL: there is none. */
-const json_t *snapshot_find(const json_t *snapshots, const char *id, const char *host,
-                            const char *name);
+ * NULL. */
+struct answer_snapshot snapshot_find(const json_t *snapshots, const char *id, const char *host,
+                                     const char *name);
+
+/* The same for an id that may be restic's long one. */
+struct answer_snapshot snapshot_find_long(const json_t *snapshots, const char *id,
+                                          const char *host);
 
 /* The next older snapshot of the cluster of @newer that has the data @name (may be NULL). */
-const json_t *snapshot_find_older(const json_t *snapshots, const json_t *newer, const char *name);
+struct answer_snapshot snapshot_find_older(const json_t *snapshots,
+                                           const struct answer_snapshot *newer, const char *name);
 
 /* Whether each cluster in the list continues the one before it: it begins after that one's last
  * snapshot, and with some of the same data. The newest snapshot is then the one to recover. */

@@ -12,27 +12,24 @@
 #include "proto/base/disk_paths.h"
 #include "tools/agentctl/data/offsite/offsite.h"
 
-json_t *host_folders_list(const struct desired *desired)
+bool host_folders_next(const struct desired *desired, struct saved_folder *folder)
 {
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        const struct desired_workload *w = &desired->workloads[i];
+    for (; folder->workload_index < desired->workload_count; folder->workload_index++) {
+        const struct desired_workload *w = &desired->workloads[folder->workload_index];
         const struct desired_storage storage = storage_of(w);
 
-        for (size_t k = 0; w->data_from == NULL && k < storage.granted_count; k++) {
-            const struct host_folder *folder = &storage.granted[k];
+        while (w->data_from == NULL && folder->next < storage.granted_count) {
+            const struct host_folder *granted = &storage.granted[folder->next++];
 
-            if (folder->is_backed_up &&
-                json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "path", folder->path,
-                                                      "disk", folder->disk, "app", w->app,
-                                                      "workload", w->name)) != 0) {
-                json_decref(list);
-                return NULL;
-            }
+            folder->workload = w;
+            folder->path = granted->path;
+            folder->disk = granted->disk;
+            if (granted->is_backed_up)
+                return true;
         }
+        folder->next = 0;
     }
-    return list;
+    return false;
 }
 
 /* ---- backing up ---- */
@@ -44,25 +41,33 @@ static bool is_mounted(const char *path)
     return os_stat(path, &folder) == 0 && os_stat("/", &root) == 0 && folder.st_dev != root.st_dev;
 }
 
+static bool runs_only_elsewhere(const struct answer_workload *workload, const char *node)
+{
+    bool has_instance = false;
+
+    for (struct answer_instance instance = {0}; answer_next_instance(workload, &instance);) {
+        if (strcmp(instance.node, node) == 0)
+            return false;
+        has_instance = true;
+    }
+    return has_instance;
+}
+
 /* An empty folder may be a mount point without its mount. A folder on this Pi's card may only have
  * the name of the one that the app uses on another. */
-static int check_folder(const char *node, const json_t *status, const json_t *app, const char *path,
-                        struct err *err)
+static int check_folder(const char *node, const json_t *status, const struct answer_workload *app,
+                        const char *path, struct err *err)
 {
     char real[PATH_MAX];
     struct host_folder folder;
-    const json_t *disk = host_folder_parse(path, &folder)
-                             ? member_find(json_object_get(status, "disks"), "name", folder.disk)
-                             : NULL;
-    const json_t *instances = json_object_get(app, "instances");
-    bool runs_elsewhere =
-        json_array_size(instances) > 0 && member_find(instances, "node", node) == NULL;
-    bool is_readable = member_is(disk, "state", "ready") || member_is(disk, "state", "read-only");
+    const struct answer_disk disk =
+        answer_find_disk(status, host_folder_parse(path, &folder) ? folder.disk : "");
 
-    if (disk != NULL && !is_readable)
+    if (disk.json != NULL && !disk.is_readable)
         return err_set(err, ERR_NOTFOUND, "%s is left out, because the disk %s is %s", path,
-                       folder.disk, member_string(disk, "state"));
-    if (disk != NULL ? !member_is(disk, "node", node) : runs_elsewhere && !is_mounted(path))
+                       disk.name, disk.state);
+    if (disk.json != NULL ? strcmp(disk.node, node) != 0
+                          : runs_only_elsewhere(app, node) && !is_mounted(path))
         return err_set(
             err, ERR_NOTFOUND,
             "%s is left out, because it is not on %s, which makes the backups. Plug its disk "
@@ -94,20 +99,16 @@ static int add_folder(const char *path, struct err *err)
 
 void host_folders_gather(const struct offsite *offsite, struct gathering *gathering)
 {
-    const char *node = member_string(offsite->settings, "node");
-    const json_t *app, *folder;
+    const char *node = offsite->settings.node;
     struct err why;
-    size_t i, k;
 
-    json_array_foreach(json_object_get(gathering->status, "apps"), i, app)
-    {
-        json_array_foreach(json_object_get(app, "folders"), k, folder)
-        {
-            const char *path = member_string(folder, "path");
+    for (struct answer_workload app = {0}; answer_next_workload(gathering->status, &app);) {
+        for (struct answer_host_folder folder = {0}; answer_next_host_folder(&app, &folder);) {
+            const char *path = folder.path;
 
-            if (member_is(folder, "offsite", "none"))
+            if (folder.offsite == ANSWER_OFFSITE_NONE)
                 continue;
-            if (check_folder(node, gathering->status, app, path, &why) == ERR_NONE &&
+            if (check_folder(node, gathering->status, &app, path, &why) == ERR_NONE &&
                 add_folder(path, &why) == ERR_NONE) {
                 offsite_say(offsite, "Adding the folder %s", path);
                 gathering->has_host_folders = true;
@@ -124,20 +125,18 @@ void host_folders_gather(const struct offsite *offsite, struct gathering *gather
 struct search {
     const struct offsite *offsite;
     json_t *snapshots;
-    const json_t *newest; /* of those that have the path */
+    struct answer_snapshot newest; /* of those that have the path */
 };
 
 static void take_newer(void *context, const json_t *found)
 {
     struct search *search = context;
     const char *wanted = search->offsite->snapshot;
-    const json_t *snapshot;
-    char id[sizeof "01234567"];
+    const struct answer_snapshot snapshot =
+        snapshot_find_long(search->snapshots, restic_decode_found(found).snapshot, NULL);
 
-    snprintf(id, sizeof id, "%.8s", member_string(found, "snapshot"));
-    snapshot = snapshot_find(search->snapshots, id, NULL, NULL);
-    if (snapshot != NULL && (wanted == NULL || strcmp(wanted, id) == 0) &&
-        member_time(snapshot, "time") > member_time(search->newest, "time"))
+    if (snapshot.json != NULL && (wanted == NULL || strcmp(wanted, snapshot.id) == 0) &&
+        strcmp(snapshot.utc, search->newest.utc) > 0)
         search->newest = snapshot;
 }
 
@@ -146,9 +145,8 @@ static int download(const struct search *search, const char *stored, const char 
                     const char *to, struct err *err)
 {
     char part[PATH_MAX], from[PATH_MAX];
-    const char *const args[] = {"restore",   "--no-lock", member_string(search->newest, "id"),
-                                "--include", pattern,     "--target",
-                                part,        NULL};
+    const char *const args[] = {
+        "restore", "--no-lock", search->newest.id, "--include", pattern, "--target", part, NULL};
     int rc = os_path_format(part, err, "%s.part-XXXXXX", to);
 
     if (rc == ERR_NONE && mkdtemp(part) == NULL)
@@ -163,14 +161,14 @@ static int download(const struct search *search, const char *stored, const char 
     if (rename(from, to) != 0)
         return err_errno(err, ERR_IO, errno, "rename %s", from);
     (void)os_folder_remove(part, NULL);
-    printf("%s is as it was in the snapshot %s of %.10s.\n", to,
-           member_string(search->newest, "id"), member_string(search->newest, "time"));
+    printf("%s is as it was in the snapshot %s of %.10s.\n", to, search->newest.id,
+           search->newest.utc);
     return ERR_NONE;
 }
 
 int host_folders_get(struct offsite *offsite, const char *path, const char *to, struct err *err)
 {
-    struct search search = {.offsite = offsite};
+    struct search search = {offsite, .newest = answer_read_snapshot(NULL)};
     struct text pattern = {0};
     char stored[PATH_MAX];
     struct stat info;
@@ -179,16 +177,13 @@ int host_folders_get(struct offsite *offsite, const char *path, const char *to, 
     if (rc == ERR_NONE && os_lstat(to, &info) == 0)
         return err_set(err, ERR_EXISTS, "%s exists. Choose another name with --to", to);
     restic_put_pattern(&pattern, stored);
+    if (rc == ERR_NONE && pattern.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = offsite_list(offsite, &search.snapshots, err);
     if (rc == ERR_NONE)
-        rc = restic_read_objects(
-            offsite,
-            pattern.failed
-                ? NULL
-                : (const char *const[]){"find", "--no-lock", "--json", pattern.data, NULL},
-            take_newer, &search, err);
-    if (rc == ERR_NONE && search.newest == NULL)
+        rc = restic_find_path(offsite, stored, take_newer, &search, err);
+    if (rc == ERR_NONE && search.newest.json == NULL)
         rc = err_set(err, ERR_NOTFOUND,
                      "no such snapshot has %s. The status of its app says whether it is backed up",
                      path);

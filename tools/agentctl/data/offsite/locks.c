@@ -50,36 +50,28 @@ static bool may_be_restic(long long pid)
 }
 
 /* Like restic, this takes a lock with this host's name for one of this host. */
-static enum lock_state judge_lock(const json_t *content)
+static enum lock_state judge_lock(const struct restic_lock *content)
 {
     char host[HOST_TEXT] = "";
-    long long pid = member_integer(content, "pid");
 
-    if (content == NULL)
-        return LOCK_UNREADABLE;
-    if (gethostname(host, sizeof host - 1) != 0 || !member_is(content, "hostname", host) ||
-        pid <= 0)
+    if (gethostname(host, sizeof host - 1) != 0 || strcmp(content->host, host) != 0 ||
+        content->pid <= 0)
         return LOCK_FOREIGN;
-    return may_be_restic(pid) ? LOCK_HELD : LOCK_STALE;
+    return may_be_restic(content->pid) ? LOCK_HELD : LOCK_STALE;
 }
 
 static void read_lock(const struct offsite *offsite, struct lock *lock)
 {
     const char *const args[] = {"cat", "--no-lock", "lock", lock->id, NULL};
-    json_t *content = NULL;
-    struct err ignored; /* the lock is then left alone */
-    FILE *output;
+    json_t *json = restic_read_object(offsite, args);
+    const struct restic_lock content = restic_decode_lock(json);
 
-    if (restic_open_output(offsite, args, RESTIC_READ_TIMEOUT_S, &output, &ignored) == ERR_NONE) {
-        content = json_loadf(output, 0, NULL);
-        (void)fclose(output);
-    }
-    lock->state = judge_lock(content);
-    lock->is_exclusive = member_true(content, "exclusive");
-    lock->pid = member_integer(content, "pid");
-    lock->time = member_time(content, "time");
-    snprintf(lock->host, sizeof lock->host, "%s", member_string(content, "hostname"));
-    json_decref(content);
+    lock->state = json != NULL ? judge_lock(&content) : LOCK_UNREADABLE;
+    lock->is_exclusive = content.is_exclusive;
+    lock->pid = content.pid;
+    lock->time = content.time_us;
+    snprintf(lock->host, sizeof lock->host, "%s", content.host);
+    json_decref(json);
 }
 
 static int read_locks(const struct offsite *offsite, struct locks *locks, struct err *err)
@@ -176,8 +168,8 @@ int locks_remove_all(const struct offsite *offsite, struct err *err)
 /* The status has room for about 140 characters of these messages. */
 int locks_explain(const struct offsite *offsite, struct err *err)
 {
-    bool is_own = member_true(offsite->settings, "makesBackups") &&
-                  member_is(offsite->settings, "repository", offsite->repository);
+    bool is_own = offsite->settings.makes_backups &&
+                  strcmp(offsite->settings.repository, offsite->repository) == 0;
     const char *command = is_own ? UNLOCK_COMMAND : "restic unlock --remove-all";
     const struct lock *lock;
     char time[RFC3339_TEXT];

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tools/agentctl/data/answers.h"
+
 #define HEX "0123456789abcdef"
 #define UNRESTORED "ignoring error for "
 #define SHORT_ID_LEN 10
@@ -67,7 +69,7 @@ static void add_key(json_t *set, const char *text, size_t len, bool value)
     char key[PATH_MAX];
 
     snprintf(key, sizeof key, "%.*s", (int)len, text);
-    if (value || json_object_get(set, key) == NULL)
+    if (value || !map_has(set, key))
         json_object_set_new_nocheck(set, key, json_boolean(value)); /* a path need not be UTF-8 */
 }
 

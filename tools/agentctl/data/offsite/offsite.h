@@ -14,9 +14,11 @@
 
 #include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
+#include "tools/agentctl/data/offsite/decode.h"
 #include "tools/agentctl/data/offsite/history.h"
 #include "tools/agentctl/lib/agentctl.h"
 
+#define AGE_TEXT 24
 #define OFFSITE_TAG "covey"
 #define OFFSITE_ARCHIVE "node.archive"
 #define OFFSITE_FOLDERS "folders"
@@ -31,12 +33,12 @@ struct snapshot_order { /* each text may be NULL */
 
 struct offsite {
     const struct context *context;
-    json_t *settings;       /* of GET /v1/offsite; NULL on a card that is in no cluster */
-    const char *repository; /* borrowed */
-    const char *state_dir;  /* NULL without .settings */
-    char host[32];          /* of this cluster's snapshots; "" without .settings */
-    char folder[PATH_MAX];  /* STATE/OFFSITE_FOLDER */
-    char disk[PATH_MAX];    /* where this process has mounted a USB disk, or "" */
+    struct offsite_settings settings; /* owns its JSON */
+    const char *repository;           /* borrowed */
+    const char *state_dir;            /* NULL on a card that is in no cluster */
+    char host[32];                    /* of this cluster's snapshots; "" on such a card */
+    char folder[PATH_MAX];            /* STATE/OFFSITE_FOLDER */
+    char disk[PATH_MAX];              /* where this process has mounted a USB disk, or "" */
     int lock;
     /* These two see the disks that are mounted after this process has got a mount namespace. */
     FILE *outer_mounts;          /* NULL before that */
@@ -157,6 +159,14 @@ int restic_read_objects(const struct offsite *offsite, const char *const *args,
                         void (*visit)(void *context, const json_t *object), void *context,
                         struct err *err);
 
+/* The same for one object, which the caller frees. NULL: it cannot be read. */
+json_t *restic_read_object(const struct offsite *offsite, const char *const *args);
+
+/* Runs restic find for exactly @path, as restic_read_objects does. */
+int restic_find_path(const struct offsite *offsite, const char *path,
+                     void (*visit)(void *context, const json_t *found), void *context,
+                     struct err *err);
+
 /* Appends the pattern that matches exactly @path. */
 void restic_put_pattern(struct text *pattern, const char *path);
 
@@ -193,7 +203,7 @@ extern const char *const download_logs[DOWNLOAD_LOGS];
 
 struct download {
     const struct offsite *offsite;
-    const json_t *snapshot;
+    struct answer_snapshot snapshot;
     const char *name;
     const char *only; /* the path that is needed, below the folder; NULL: all are */
     bool is_dump;     /* is assumed if the snapshot's description is damaged */
@@ -227,7 +237,7 @@ int offsite_probe(const struct offsite *offsite, struct err *err);
 /* restore.c: opens OFFSITE_ARCHIVE of @snapshot, one of @snapshots. *@archive is NULL on failure.
  */
 int offsite_open_archive(const struct offsite *offsite, const json_t *snapshots,
-                         const json_t *snapshot, FILE **archive, struct err *err);
+                         const struct answer_snapshot *snapshot, FILE **archive, struct err *err);
 int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct err *err);
 
 int offsite_backup(struct offsite *offsite, bool repairs, struct err *err);   /* backup.c */
@@ -264,20 +274,26 @@ void host_folders_gather(const struct offsite *offsite, struct gathering *gather
  * ERR_NOTFOUND, and those of restic_run. */
 int host_folders_get(struct offsite *offsite, const char *path, const char *to, struct err *err);
 
-/* Returns the folders of @desired that have ":offsite", as [{path, disk, app, workload}], or NULL
- * without memory. */
-json_t *host_folders_list(const struct desired *desired);
+struct saved_folder { /* a folder of spec.folders that has ":offsite" */
+    size_t workload_index, next;
+    const struct desired_workload *workload;
+    const char *path, *disk;
+};
+
+/* Replaces @folder, which begins as {0}, by the next one of @desired; false: there is none. */
+bool host_folders_next(const struct desired *desired, struct saved_folder *folder);
 
 /* ---- os_host_folders_restore.c ---- */
 
-/* @folder is an item of that list. Errors: ERR_UNREACHABLE, with what the owner must do. */
-int host_folder_check_mounted(const struct offsite *offsite, const json_t *folder, struct err *err);
+/* Errors: ERR_UNREACHABLE, with what the owner must do. */
+int host_folder_check_mounted(const struct offsite *offsite, const struct saved_folder *folder,
+                              struct err *err);
 
 /* Gives the mounted folder @path the files that it lacks, from @snapshot or the newest earlier one
  * of @snapshots that has it. With @only_if_lost, a folder that has any of them is left as it is.
  * Errors: ERR_NOSPACE, ERR_IO, and those of restic_run. */
 int host_folder_restore(const struct offsite *offsite, const json_t *snapshots,
-                        const json_t *snapshot, const char *path, bool only_if_lost,
+                        struct answer_snapshot snapshot, const char *path, bool only_if_lost,
                         struct err *err);
 
 /* ---- locks.c ---- */

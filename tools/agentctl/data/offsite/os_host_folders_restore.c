@@ -25,10 +25,11 @@ struct restoring {
     char disk_data[PATH_MAX];
 
     /* What the comparison finds. */
-    json_t *top;     /* the folder's own entry; NULL: the snapshot lacks it */
-    json_t *missing; /* the outermost paths that the folder lacks */
-    uint64_t bytes;  /* below those */
-    size_t present;  /* files that the folder has */
+    bool is_found;                  /* the snapshot has the folder */
+    uint32_t uid, gid, permissions; /* of that */
+    json_t *missing;                /* the outermost paths that the folder lacks */
+    uint64_t bytes;                 /* below those */
+    size_t present;                 /* files that the folder has */
     size_t differing;
     char passed[PATH_MAX]; /* the last entry whose contents need no comparison */
     bool is_passed_missing;
@@ -59,10 +60,9 @@ static void pass_contents(struct restoring *r, const char *path, bool is_missing
     r->is_passed_missing = is_missing;
 }
 
-static void compare_entry(struct restoring *r, const json_t *entry, const char *path)
+static void compare_entry(struct restoring *r, const struct restic_entry *entry, const char *path)
 {
     int fd = open_outside(r, path, O_PATH | O_NOFOLLOW);
-    double size = json_number_value(json_object_get(entry, "size"));
     struct stat info;
 
     if (fd < 0 && errno == ENOENT) {
@@ -71,22 +71,23 @@ static void compare_entry(struct restoring *r, const json_t *entry, const char *
             err_set(&r->failure, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     } else if (fd < 0 || os_fstat(fd, &info) != 0) {
         err_errno(&r->failure, ERR_IO, errno, "read %s", path);
-    } else if (member_is(entry, "type", "dir") && !S_ISDIR(info.st_mode)) {
+    } else if (entry->is_directory && !S_ISDIR(info.st_mode)) {
         pass_contents(r, path, false);
         r->differing++;
-    } else if (member_is(entry, "type", "file")) {
+    } else if (entry->is_file) {
         r->present++;
-        r->differing += !S_ISREG(info.st_mode) || info.st_size != (off_t)size;
+        r->differing += !S_ISREG(info.st_mode) || (uint64_t)info.st_size != entry->size;
     }
     if (fd >= 0)
         close(fd);
 }
 
 /* restic lists a directory before its contents. */
-static void take_entry(void *context, const json_t *entry)
+static void take_entry(void *context, const json_t *json)
 {
+    const struct restic_entry entry = restic_decode_entry(json);
     struct restoring *r = context;
-    const char *stored = member_string(entry, "path"), *path;
+    const char *stored = entry.path, *path;
 
     if (!text_starts_with(stored, STORED_AT) || r->failure.code != ERR_NONE)
         return;
@@ -94,12 +95,16 @@ static void take_entry(void *context, const json_t *entry)
     /* The apps' data on a disk has backups of its own, and the snapshot only its empty place. */
     if (!path_is_at_or_below(path, r->path) || path_is_at_or_below(path, r->disk_data))
         return;
-    if (r->top == NULL)
-        r->top = json_deep_copy(entry);
+    if (!r->is_found) {
+        r->is_found = true;
+        r->uid = entry.uid;
+        r->gid = entry.gid;
+        r->permissions = entry.permissions;
+    }
     if (!path_is_at_or_below(path, r->passed))
-        compare_entry(r, entry, path);
+        compare_entry(r, &entry, path);
     if (r->is_passed_missing && path_is_at_or_below(path, r->passed))
-        r->bytes += (uint64_t)json_number_value(json_object_get(entry, "size"));
+        r->bytes += entry.size;
 }
 
 static int compare(struct restoring *r, struct err *err)
@@ -178,15 +183,12 @@ static int download(const struct restoring *r, size_t first, const char *target,
 static void give_top(const struct restoring *r)
 {
     int fd = open_outside(r, r->path, O_RDONLY | O_DIRECTORY);
-    double uid = json_number_value(json_object_get(r->top, "uid"));
-    double gid = json_number_value(json_object_get(r->top, "gid"));
-    double mode = json_number_value(json_object_get(r->top, "mode"));
     struct stat info;
 
     if (fd < 0)
         return;
-    if (os_fstat(fd, &info) == 0 && info.st_uid == 0 && fchown(fd, (uid_t)uid, (gid_t)gid) == 0)
-        (void)fchmod(fd, (mode_t)((uint64_t)mode & 0777));
+    if (os_fstat(fd, &info) == 0 && info.st_uid == 0 && fchown(fd, r->uid, r->gid) == 0)
+        (void)fchmod(fd, r->permissions);
     close(fd);
 }
 
@@ -276,10 +278,11 @@ static int fetch(const struct restoring *r, struct err *err)
 
 /* ---- the folder ---- */
 
-int host_folder_check_mounted(const struct offsite *offsite, const json_t *folder, struct err *err)
+int host_folder_check_mounted(const struct offsite *offsite, const struct saved_folder *folder,
+                              struct err *err)
 {
-    const char *path = member_string(folder, "path"), *disk = member_string(folder, "disk");
-    const char *node = member_string(offsite->settings, "node");
+    const char *path = folder->path, *disk = folder->disk;
+    const char *node = offsite->settings.node;
     const struct needed_mount needed = os_mounts_find_needed(path);
 
     if (os_mounts_have(offsite->outer_mounts, &needed))
@@ -298,7 +301,7 @@ static int fill(const struct restoring *r, bool only_if_lost, struct err *err)
 {
     bool has_missing = json_array_size(r->missing) > 0;
 
-    if (r->top == NULL) {
+    if (!r->is_found) {
         offsite_note(r->offsite, "no snapshot of this cluster's apps has %s", r->path);
         return ERR_NONE;
     }
@@ -315,21 +318,20 @@ static int fill(const struct restoring *r, bool only_if_lost, struct err *err)
 }
 
 int host_folder_restore(const struct offsite *offsite, const json_t *snapshots,
-                        const json_t *snapshot, const char *path, bool only_if_lost,
+                        struct answer_snapshot snapshot, const char *path, bool only_if_lost,
                         struct err *err)
 {
     struct restoring r = {.offsite = offsite, .path = path, .missing = json_array()};
     int rc = os_path_format(r.disk_data, err, "%s/" DISK_DATA_FOLDER, path);
 
     /* A backup leaves a folder out while its disk is unplugged. */
-    for (; rc == ERR_NONE && snapshot != NULL && r.top == NULL;
-         snapshot = snapshot_find_older(snapshots, snapshot, NULL)) {
-        r.id = member_string(snapshot, "id");
+    for (; rc == ERR_NONE && snapshot.json != NULL && !r.is_found;
+         snapshot = snapshot_find_older(snapshots, &snapshot, NULL)) {
+        r.id = snapshot.id;
         rc = compare(&r, err);
     }
     if (rc == ERR_NONE)
         rc = fill(&r, only_if_lost, err);
-    json_decref(r.top);
     json_decref(r.missing);
     return rc == ERR_NONE ? rc : err_wrap(err, "%s was not restored", path);
 }

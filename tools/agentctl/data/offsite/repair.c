@@ -127,7 +127,7 @@ static int replace_snapshots(const struct mending *mending, struct err *err)
 
     while (rc == ERR_NONE && fgets(id, sizeof id, list) != NULL) {
         snprintf(start, sizeof start, "%.10s", id);
-        if (json_object_get(mending->snapshots, start) == NULL)
+        if (!map_has(mending->snapshots, start))
             continue;
         id[RESTIC_ID_LEN] = '\0';
         rc = replace_from_cache(mending->offsite, "snapshots", id, err);
@@ -162,17 +162,15 @@ static int replace_packs(const struct mending *mending, struct err *err)
 
 /* ---- the intact blobs of a damaged pack ---- */
 
-static void note_blob(void *context, const json_t *found)
+static void note_blob(void *context, const json_t *json)
 {
+    const struct restic_found found = restic_decode_found(json);
     struct mending *mending = context;
-    const char *id = member_string(found, "id");
-    size_t len = strlen(mending->fresh);
+    bool is_fresh = mending->fresh[0] != '\0' && text_starts_with(found.snapshot, mending->fresh);
 
-    if (member_is(found, "object_type", "blob") && strlen(id) == RESTIC_ID_LEN &&
-        !member_true(mending->blobs, id))
-        json_object_set_new(mending->blobs, id,
-                            json_boolean(len > 0 && strncmp(member_string(found, "snapshot"),
-                                                            mending->fresh, len) == 0));
+    if (found.is_blob && strlen(found.id) == RESTIC_ID_LEN &&
+        (is_fresh || !map_has(mending->blobs, found.id)))
+        json_object_set_new(mending->blobs, found.id, json_boolean(is_fresh));
 }
 
 /* Writes the blob @id to a file of that name. A damaged one is left out. */
@@ -278,7 +276,7 @@ int repair_mend(const struct offsite *offsite, bool is_saved, struct err *err)
         rc = find_damage(&mending, err);
     if (rc == ERR_NONE && is_saved && json_object_size(mending.packs) > 0)
         rc = restic_snapshots(offsite, &snapshots, err);
-    mending.fresh = member_string(snapshot_find(snapshots, NULL, offsite->host, NULL), "id");
+    mending.fresh = snapshot_find(snapshots, NULL, offsite->host, NULL).id;
     if (rc == ERR_NONE && json_object_size(mending.packs) + json_object_size(mending.snapshots) > 0)
         rc = mend_files(&mending, err);
     json_decref(snapshots);
@@ -291,18 +289,15 @@ int repair_mend(const struct offsite *offsite, bool is_saved, struct err *err)
 /* "restic stats" looks up each blob of a snapshot. */
 static int list_lacking(const struct offsite *offsite, json_t *ids, struct err *err)
 {
-    json_t *snapshots = NULL, *snapshot;
-    size_t i;
+    json_t *snapshots = NULL;
     int rc = restic_snapshots(offsite, &snapshots, err);
 
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        const char *const args[] = {
-            "stats", "--no-lock", "--mode", "raw-data", member_string(snapshot, "id"), NULL};
+    for (struct answer_snapshot snapshot = {0}; answer_next_snapshot(snapshots, &snapshot);) {
+        const char *const args[] = {"stats", "--no-lock", "--mode", "raw-data", snapshot.id, NULL};
 
         if (rc == ERR_NONE)
             rc = restic_run(offsite, &(struct restic_call){.args = args}, err);
-        if (rc == ERR_CORRUPT && json_array_append(ids, json_object_get(snapshot, "id")) == 0)
+        if (rc == ERR_CORRUPT && json_array_append_new(ids, json_string(snapshot.id)) == 0)
             rc = ERR_NONE;
     }
     json_decref(snapshots);

@@ -20,10 +20,9 @@
 #define INPUT_HINT_MS 1000 /* without input, after which the command says what it waits for */
 #define PART_MAX 8192      /* more than the agent sends at once */
 
-/* Returns the number of bytes in the member @name. @to may be NULL. */
-static size_t print_part(const json_t *progress, const char *name, FILE *to)
+/* Returns the number of bytes that the Base64 @text has. @to may be NULL. */
+static size_t print_part(const char *text, FILE *to)
 {
-    const char *text = member_string(progress, name);
     char bytes[PART_MAX];
     size_t size = 0;
 
@@ -44,6 +43,7 @@ struct run { /* this client's job, or the one that it waits for */
 static int read_run(struct job_call *call, struct err *err)
 {
     struct run *run = call->own;
+    struct offsite_progress progress;
     size_t before;
 
     do {
@@ -54,10 +54,11 @@ static int read_run(struct job_call *call, struct err *err)
                  run->output_at, run->messages_at);
         if (job_call_ask(call, "GET", path, NULL, err) != ERR_NONE)
             return err->code;
-        run->messages_at += print_part(call->state, "messages", stderr);
-        run->output_at += print_part(call->state, "output", call->is_accepted ? stdout : NULL);
+        progress = offsite_decode_progress(call->state);
+        run->messages_at += print_part(progress.messages, stderr);
+        run->output_at += print_part(progress.output, call->is_accepted ? stdout : NULL);
     } while (run->output_at + run->messages_at > before);
-    call->is_done = !member_true(call->state, "running");
+    call->is_done = !progress.is_running;
     return ERR_NONE;
 }
 
@@ -69,8 +70,8 @@ static int submit_run(struct job_call *call, struct err *err)
         if (job_call_ask(call, "POST", "/v1/offsite/requests", call->order, err) != ERR_NONE)
             return err->code;
         *run = (struct run){0};
-        snprintf(run->id, sizeof run->id, "%s", member_string(call->state, "id"));
-        if (member_true(call->state, "accepted"))
+        snprintf(run->id, sizeof run->id, "%s", offsite_decode_progress(call->state).id);
+        if (offsite_decode_progress(call->state).is_accepted)
             return ERR_NONE;
         fputs("An earlier off-site command is running, and this one waits for it:\n", stderr);
     }
@@ -95,7 +96,7 @@ static int submit(const struct context *context, json_t *request)
     json_object_set_new(request, "quiet", json_boolean(context->quiet));
     json_object_set_new(request, "form", json_integer(context->form));
     rc = job_call_run(&call, &err);
-    status = (int)member_integer(call.state, "status");
+    status = offsite_decode_progress(call.state).status;
     json_decref(call.state);
     json_decref(request);
     if (rc != ERR_NONE && call.is_accepted)

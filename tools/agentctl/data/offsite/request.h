@@ -6,8 +6,6 @@
 
 #include "tools/agentctl/data/offsite/offsite.h"
 
-#define OFFSITE_RESTORE_DATA "restore-data" /* the verb of a request */
-
 /* @argv has the arguments after "add offsite". */
 int offsite_request_add(const struct context *context, int argc, char **argv);
 

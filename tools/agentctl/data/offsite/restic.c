@@ -39,7 +39,7 @@ static int spawn_restic(const struct offsite *offsite, const struct restic_call 
                         int *status, struct err *err)
 {
     bool shows = call->shows_progress && !offsite->context->quiet && isatty(STDERR_FILENO);
-    long long rate = member_integer(offsite->settings, "maxRate");
+    long long rate = offsite->settings.max_rate;
     char cache[PATH_MAX + 32], limit[48];
     size_t count = text_list_count(call->args), used = 0;
     const char **argv = call->args != NULL ? (const char **)calloc(count + 5, sizeof *argv) : NULL;
@@ -51,7 +51,7 @@ static int spawn_restic(const struct offsite *offsite, const struct restic_call 
     snprintf(cache, sizeof cache, "--cache-dir=%s/cache", offsite->folder);
     snprintf(limit, sizeof limit, "--limit-upload=%lld", (rate + 1023) / 1024);
     argv[used++] = "restic";
-    argv[used++] = offsite->settings != NULL && !call->ignores_cache ? cache : "--no-cache";
+    argv[used++] = offsite->settings.json != NULL && !call->ignores_cache ? cache : "--no-cache";
     argv[used++] = limit;
     if (!shows && !call->prints_summary)
         argv[used++] = "--quiet";
@@ -100,10 +100,10 @@ static bool is_disk_full(const struct offsite *offsite)
 
 static int explain_missing(const struct offsite *offsite, struct err *err)
 {
-    const char *maker = member_string(offsite->settings, "madeBy");
+    const char *maker = offsite->settings.maker;
     bool is_disk = offsite->repository[0] == '/';
 
-    if (is_disk && maker[0] != '\0' && !member_true(offsite->settings, "makesBackups") &&
+    if (is_disk && maker[0] != '\0' && !offsite->settings.makes_backups &&
         !option_given(offsite->context, "--from"))
         return err_set(err, ERR_NOTFOUND,
                        "there is no restic repository at %s. %s makes the backups: run this there, "
@@ -124,7 +124,7 @@ static int explain_status(const struct offsite *offsite, const struct restic_cal
 
     if (strstr(messages, "wrong password or no key found") != NULL)
         return err_set(err, ERR_AUTH, "the password does not open %s", offsite->repository);
-    if (strstr(messages, "Host key verification failed") != NULL && offsite->settings != NULL)
+    if (strstr(messages, "Host key verification failed") != NULL && offsite->settings.json != NULL)
         return err_set(err, ERR_DENIED,
                        "the server has a new host key. If that is right, delete %s/%s",
                        offsite->folder, "known_hosts");
@@ -271,28 +271,56 @@ int restic_read_objects(const struct offsite *offsite, const char *const *args,
     return rc;
 }
 
+json_t *restic_read_object(const struct offsite *offsite, const char *const *args)
+{
+    struct err ignored;
+    json_t *object;
+    FILE *output;
+
+    if (restic_open_output(offsite, args, RESTIC_READ_TIMEOUT_S, &output, &ignored) != ERR_NONE)
+        return NULL;
+    object = json_loadf(output, 0, NULL);
+    (void)fclose(output);
+    return object;
+}
+
+int restic_find_path(const struct offsite *offsite, const char *path,
+                     void (*visit)(void *context, const json_t *found), void *context,
+                     struct err *err)
+{
+    const char *args[] = {"find", "--no-lock", "--json", NULL, NULL};
+    struct text pattern = {0};
+    int rc;
+
+    restic_put_pattern(&pattern, path);
+    args[text_list_count(args)] = pattern.data;
+    rc = restic_read_objects(offsite, pattern.failed ? NULL : args, visit, context, err);
+    text_free(&pattern);
+    return rc;
+}
+
 /* ---- snapshots ---- */
 
 /* Keeps @snapshots sorted. The times are in UTC and of one length, so they compare as text. */
-static void add_snapshot(json_t *snapshots, const json_t *listed)
+static void add_snapshot(json_t *snapshots, struct restic_snapshot listed)
 {
+    struct answer_snapshot other = {0};
     json_t *data = json_array();
     char time[RFC3339_TEXT];
-    size_t at = 0, i;
+    size_t i;
     json_t *tag;
 
-    rfc3339_format(member_time(listed, "time"), 6, time);
-    json_array_foreach(json_object_get(listed, "tags"), i, tag)
+    rfc3339_format(listed.time_us, 6, time);
+    json_array_foreach(listed.tags, i, tag)
     {
         if (json_is_string(tag) && strcmp(json_string_value(tag), OFFSITE_TAG) != 0)
             json_array_append(data, tag);
     }
-    while (strcmp(member_string(json_array_get(snapshots, at), "time"), time) > 0)
-        at++;
-    json_array_insert_new(snapshots, at,
-                          json_pack("{s:s, s:s, s:s, s:o}", "id", member_string(listed, "short_id"),
-                                    "time", time, "cluster", member_string(listed, "hostname"),
-                                    "data", data));
+    while (answer_next_snapshot(snapshots, &other) && strcmp(other.utc, time) > 0)
+        continue;
+    json_array_insert_new(snapshots, other.next - 1,
+                          json_pack("{s:s, s:s, s:s, s:o}", "id", listed.id, "time", time,
+                                    "cluster", listed.host, "data", data));
 }
 
 static int list_tagged(const struct offsite *offsite, const char *tag, json_t **snapshots,
@@ -313,7 +341,7 @@ static int list_tagged(const struct offsite *offsite, const char *tag, json_t **
     if (listed == NULL)
         return err_set(err, ERR_IO, "restic's list of snapshots is not JSON");
     *snapshots = json_array();
-    json_array_foreach(listed, i, item) add_snapshot(*snapshots, item);
+    json_array_foreach(listed, i, item) add_snapshot(*snapshots, restic_decode_snapshot(item));
     json_decref(listed);
     return ERR_NONE;
 }
@@ -337,12 +365,11 @@ int restic_forget(const struct offsite *offsite, json_t *ids, struct err *err)
 
 int restic_forget_tagged(const struct offsite *offsite, const char *tag, struct err *err)
 {
-    json_t *ids = json_array(), *snapshots, *snapshot;
-    size_t i;
+    json_t *ids = json_array(), *snapshots;
     int rc = list_tagged(offsite, tag, &snapshots, err);
 
-    json_array_foreach(snapshots, i, snapshot)
-        json_array_append(ids, json_object_get(snapshot, "id"));
+    for (struct answer_snapshot snapshot = {0}; answer_next_snapshot(snapshots, &snapshot);)
+        json_array_append_new(ids, json_string(snapshot.id));
     if (rc == ERR_NONE)
         rc = restic_forget(offsite, ids, err);
     json_decref(snapshots);

@@ -11,53 +11,46 @@
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/nodes/backup_file.h"
 
-#define AGE_TEXT 24
 #define DEFAULT_STATE_DIR "/var/lib/covey"
 
 /* ---- the node ---- */
 
-static const json_t *choose_node_snapshot(const struct offsite *offsite, const json_t *snapshots,
-                                          struct err *err)
+static int choose_node_snapshot(const struct offsite *offsite, const json_t *snapshots,
+                                struct answer_snapshot *found, struct err *err)
 {
     const char *id = option_value(offsite->context, "--snapshot");
-    const json_t *found = snapshot_find(snapshots, id, NULL, NULL);
-    const json_t *other;
-    size_t i;
 
-    if (found == NULL)
-        err_set(err, ERR_NOTFOUND, "%s has no snapshot %s", offsite->repository,
-                id != NULL ? id : "of a cluster");
-    json_array_foreach(snapshots, i, other)
-    {
-        if (id != NULL || member_is(other, "cluster", member_string(found, "cluster")))
-            continue;
-        err_set(err, ERR_CONFLICT,
+    *found = snapshot_find(snapshots, id, NULL, NULL);
+    if (found->json == NULL)
+        return err_set(err, ERR_NOTFOUND, "%s has no snapshot %s", offsite->repository,
+                       id != NULL ? id : "of a cluster");
+    for (struct answer_snapshot other = {0}; answer_next_snapshot(snapshots, &other);)
+        if (id == NULL && strcmp(other.cluster, found->cluster) != 0)
+            return err_set(
+                err, ERR_CONFLICT,
                 "the repository has snapshots of several clusters. Choose one with --snapshot ID: "
                 "sudo agentctl offsite list %s",
                 offsite->repository);
-        return NULL;
-    }
-    return found;
+    return ERR_NONE;
 }
 
 int offsite_open_archive(const struct offsite *offsite, const json_t *snapshots,
-                         const json_t *snapshot, FILE **archive, struct err *err)
+                         const struct answer_snapshot *snapshot, FILE **archive, struct err *err)
 {
-    const char *const args[] = {"dump", "--no-lock", member_string(snapshot, "id"),
-                                ("/" OFFSITE_ARCHIVE), NULL};
-    const json_t *older = snapshot_find_older(snapshots, snapshot, NULL);
+    const char *const args[] = {"dump", "--no-lock", snapshot->id, ("/" OFFSITE_ARCHIVE), NULL};
+    const struct answer_snapshot older = snapshot_find_older(snapshots, snapshot, NULL);
     int rc = restic_open_output(offsite, args, 0, archive, err);
 
-    if (*archive == NULL && older != NULL)
+    if (*archive == NULL && older.json != NULL)
         return err_wrap(
             err,
             "the snapshot cannot be read. To use the one before it, add --snapshot %s. The cause",
-            member_string(older, "id"));
+            older.id);
     return rc;
 }
 
 static int recover_from(const struct offsite *offsite, const json_t *snapshots,
-                        const json_t *snapshot, struct err *err)
+                        const struct answer_snapshot *snapshot, struct err *err)
 {
     const char *state_dir = option_value(offsite->context, "--state-dir");
     char text[AGE_TEXT];
@@ -72,28 +65,27 @@ static int recover_from(const struct offsite *offsite, const json_t *snapshots,
         rc = os_offsite_write_recovered(state_dir != NULL ? state_dir : DEFAULT_STATE_DIR,
                                         offsite->repository, err);
     if (rc == ERR_NONE && offsite->context->json)
-        print_member(offsite->context, "OffsiteRecover", "snapshot", member_string(snapshot, "id"));
+        print_member(offsite->context, "OffsiteRecover", "snapshot", snapshot->id);
     else if (rc == ERR_NONE && !offsite->context->quiet)
         printf("This card is the node of snapshot %s, which is %s old. Next:\n\n"
                "  1. sudo systemctl start agentd\n"
                "  2. for each other Pi that has a new card:\n"
                "     sudo agentctl -q node replace NAME | ssh NAME sudo agentctl join -\n"
                "  3. sudo agentctl restore --offsite\n",
-               member_string(snapshot, "id"),
-               age(json_object_get(snapshot, "time"), text, sizeof text));
+               snapshot->id, age_of(snapshot->utc, text, sizeof text));
     return rc;
 }
 
 static int recover_node(struct offsite *offsite, struct err *err)
 {
     json_t *snapshots = NULL;
-    const json_t *snapshot;
+    struct answer_snapshot snapshot;
     int rc = restic_snapshots(offsite, &snapshots, err);
 
-    if (rc != ERR_NONE)
-        return rc;
-    snapshot = choose_node_snapshot(offsite, snapshots, err);
-    rc = snapshot != NULL ? recover_from(offsite, snapshots, snapshot, err) : err->code;
+    if (rc == ERR_NONE)
+        rc = choose_node_snapshot(offsite, snapshots, &snapshot, err);
+    if (rc == ERR_NONE)
+        rc = recover_from(offsite, snapshots, &snapshot, err);
     json_decref(snapshots);
     return rc;
 }
@@ -119,17 +111,17 @@ int offsite_restore_identity(const struct context *context, const char *reposito
 
 static void offer_older(const json_t *snapshots, const struct download *download)
 {
-    const json_t *older = snapshot_find_older(snapshots, download->snapshot, download->name);
+    const struct answer_snapshot older =
+        snapshot_find_older(snapshots, &download->snapshot, download->name);
     char text[AGE_TEXT];
 
-    if (older != NULL)
+    if (older.json != NULL)
         fprintf(stderr,
                 "For one file of an earlier snapshot, add --file PATH to an id from: agentctl "
                 "restore %s --list\n"
                 "To restore the snapshot before it (%s old): agentctl restore %s "
                 "--snapshot %s\n",
-                download->name, age(json_object_get(older, "time"), text, sizeof text),
-                download->name, member_string(older, "id"));
+                download->name, age_of(older.utc, text, sizeof text), download->name, older.id);
 }
 
 /* A database that lacks a file may start and be wrong, so its intact files only become a copy. */
@@ -137,7 +129,7 @@ static int install_download(const struct listing_item *item, const struct listin
                             const char *node, const struct download *download, struct err *err)
 {
     const struct context *context = download->offsite->context;
-    const char *name = download->name, *id = member_string(download->snapshot, "id");
+    const char *name = download->name, *id = download->snapshot.id;
     size_t damaged = json_object_size(download->damaged);
     bool is_k3s = k3s_is_data_name(name);
     char text[AGE_TEXT], of[SOURCE_COMMAND_TEXT];
@@ -161,7 +153,7 @@ static int install_download(const struct listing_item *item, const struct listin
             err, ERR_CORRUPT,
             "%s was restored on %s from snapshot %s, but without the damaged files (%zu)", name,
             node, id, damaged);
-    age(json_object_get(download->snapshot, "time"), text, sizeof text);
+    age_of(download->snapshot.utc, text, sizeof text);
     if (!context->quiet && !context->json && is_k3s)
         printf("%s has a copy from snapshot %s (%s old). To use it: agentctl restore %s %s "
                "--node NODE\n",
@@ -172,11 +164,12 @@ static int install_download(const struct listing_item *item, const struct listin
 }
 
 static int restore_item(const struct offsite *offsite, const struct listing_item *item,
-                        const json_t *snapshots, const json_t *snapshot, struct err *err)
+                        const json_t *snapshots, const struct answer_snapshot *snapshot,
+                        struct err *err)
 {
     const struct context *context = offsite->context;
     const char *name = item->name;
-    struct download download = {offsite, snapshot, name,
+    struct download download = {offsite, *snapshot, name,
                                 .is_dump = item->backup == LISTING_BACKUP_DUMP};
     const char *node = k3s_is_data_name(name) ? "" : choose_node(item, offsite->node, NULL, err);
     struct listing_entry copy;
@@ -185,11 +178,11 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
     if (node == NULL)
         return err->code;
     if (offsite->is_dry) {
-        offsite_say(offsite, "%s would be restored from snapshot %s, of %.19sZ", name,
-                    member_string(snapshot, "id"), member_string(snapshot, "time"));
+        offsite_say(offsite, "%s would be restored from snapshot %s, of %.19sZ", name, snapshot->id,
+                    snapshot->utc);
         return ERR_NONE;
     }
-    offsite_say(offsite, "Reading %s from snapshot %s", name, member_string(snapshot, "id"));
+    offsite_say(offsite, "Reading %s from snapshot %s", name, snapshot->id);
     rc = data_import(context, item, download_unpack, &download, "the snapshot", &copy, err);
     if (rc == ERR_NONE)
         rc = install_download(item, &copy, node, &download, err);
@@ -208,19 +201,16 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
 static void add_snapshots(const struct offsite *offsite, const json_t *snapshots, const char *name,
                           struct restore_sources *sources)
 {
-    bool has_own = snapshot_find(snapshots, NULL, offsite->host, name) != NULL;
-    const json_t *snapshot;
+    bool has_own = snapshot_find(snapshots, NULL, offsite->host, name).json != NULL;
     json_t *index = NULL;
-    size_t i;
 
     (void)offsite_load(offsite, OFFSITE_INDEX, &index, NULL);
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        struct restore_source source = sources_describe_snapshot(snapshot);
+    for (struct answer_snapshot snapshot = {0}; answer_next_snapshot(snapshots, &snapshot);) {
+        struct restore_source source = sources_describe_snapshot(snapshot.json);
 
-        source.needs_name = has_own ? !member_is(snapshot, "cluster", offsite->host)
-                                    : member_find(index, "id", source.id) == NULL;
-        if (listing_has_name(json_object_get(snapshot, "data"), name))
+        source.needs_name = has_own ? strcmp(snapshot.cluster, offsite->host) != 0
+                                    : snapshot_find(index, source.id, NULL, NULL).json == NULL;
+        if (listing_has_name(snapshot.names, name))
             restore_sources_add(sources, source);
     }
     json_decref(index);
@@ -274,6 +264,7 @@ static int restore_chosen(const struct offsite *offsite, const struct listing *l
                                       .part_count = 1,
                                       .wants_snapshot = true,
                                       .only_if_lost = !is_k3s && !(is_named && offsite->snapshot)};
+    struct answer_snapshot chosen;
     struct restore_plan plan;
 
     request.parts[0].id = offsite->snapshot;
@@ -286,7 +277,8 @@ static int restore_chosen(const struct offsite *offsite, const struct listing *l
         return err_set(err, ERR_CONFLICT, "no workload with data: keep owns %s", item->name);
     if (plan.refusal != RESTORE_ACCEPTED)
         return refuse_snapshot(offsite, item, &plan.choices[0], err);
-    return restore_item(offsite, item, snapshots, plan.choices[0].source.origin, err);
+    chosen = answer_read_snapshot(plan.choices[0].source.origin);
+    return restore_item(offsite, item, snapshots, &chosen, err);
 }
 
 /* One failure does not keep the other workloads down. Returns the number of failures. */
@@ -301,35 +293,33 @@ static size_t try_restore(const struct offsite *offsite, const struct listing *l
     return 1;
 }
 
-/* They come first, so that no app starts on an empty one. Adds each that is not back to the array
- * @lacking, and returns how many there are in all. */
+/* They come first, so that no app starts on an empty one. Adds the workload of each that is not
+ * back to the array @lacking, and returns how many there are in all. */
 static size_t restore_host_folders(const struct offsite *offsite, const json_t *snapshots,
                                    json_t *lacking)
 {
     const char *host = offsite->snapshot == NULL ? offsite->host : NULL;
-    const json_t *snapshot = snapshot_find(snapshots, offsite->snapshot, host, NULL);
+    const struct answer_snapshot snapshot = snapshot_find(snapshots, offsite->snapshot, host, NULL);
     struct desired *desired = fetch_desired(offsite->context, "/v1/files", NULL, NULL);
-    json_t *folders = desired != NULL ? host_folders_list(desired) : NULL, *folder;
-    size_t i, count = json_array_size(folders);
+    struct saved_folder folder = {0};
+    size_t count = 0;
     struct err err;
 
-    json_array_foreach(folders, i, folder)
-    {
-        const char *path = member_string(folder, "path");
+    for (; desired != NULL && host_folders_next(desired, &folder); count++) {
+        const char *path = folder.path;
 
-        if (!member_true(offsite->settings, "makesBackups")) { /* only that Pi has the folder */
+        if (!offsite->settings.makes_backups) { /* only that Pi has the folder */
             offsite_say(offsite, "If %s is lost, run this on %s too", path,
-                        member_string(offsite->settings, "madeBy"));
+                        offsite->settings.maker);
         } else if (offsite->is_dry) {
             offsite_say(offsite, "%s would be restored if it has none of its files", path);
-        } else if (host_folder_check_mounted(offsite, folder, &err) != ERR_NONE ||
+        } else if (host_folder_check_mounted(offsite, &folder, &err) != ERR_NONE ||
                    host_folder_restore(offsite, snapshots, snapshot, path, true, &err) !=
                        ERR_NONE) {
             (void)fail(&err);
-            json_array_append(lacking, folder);
+            json_array_append_new(lacking, json_string(folder.workload->name));
         }
     }
-    json_decref(folders);
     desired_free(desired);
     return count;
 }
@@ -338,14 +328,14 @@ static size_t restore_host_folders(const struct offsite *offsite, const json_t *
 static int restore_all(const struct offsite *offsite, const struct listing *list,
                        const json_t *snapshots, struct err *err)
 {
-    const json_t *newest = snapshot_find(snapshots, NULL, offsite->host, NULL), *name;
+    const json_t *names = snapshot_find(snapshots, NULL, offsite->host, NULL).names, *name;
     json_t *lacking = json_array();
     size_t host_count = restore_host_folders(offsite, snapshots, lacking);
     size_t i, failures = json_array_size(lacking), count = 0;
 
     for (i = 0; i < list->count; i++) {
         const struct listing_item *item = &list->items[i];
-        bool lacks_folder = member_find(lacking, "workload", item->workload) != NULL;
+        bool lacks_folder = listing_has_name(lacking, item->workload);
 
         if (item->state == LISTING_WAITING && !lacks_folder) {
             failures += try_restore(offsite, list, item, snapshots);
@@ -353,7 +343,7 @@ static int restore_all(const struct offsite *offsite, const struct listing *list
         }
     }
     json_decref(lacking);
-    json_array_foreach(json_object_get(newest, "data"), i, name)
+    json_array_foreach(names, i, name)
     {
         struct listing_item item = listing_find(list, json_string_value(name));
 
@@ -416,8 +406,8 @@ int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct
     json_t *snapshots = NULL;
     int rc = offsite_use_sheet(offsite, stored, err);
 
-    offsite->snapshot = json_string_value(json_object_get(stored, "snapshot"));
-    offsite->node = json_string_value(json_object_get(stored, "node"));
+    offsite->snapshot = offsite_decode_request(stored).snapshot;
+    offsite->node = offsite_decode_request(stored).node;
     if (rc == ERR_NONE)
         rc = restic_snapshots(offsite, &snapshots, err);
     if (rc == ERR_NONE)

@@ -163,10 +163,9 @@ static bool is_given(const char *variable, bool has_key)
     return getenv(variable) != NULL || (has_key && strcmp(variable, "AWS_SESSION_TOKEN") == 0);
 }
 
-static int use_secret(const struct offsite *offsite, const json_t *sheet, bool user_wins,
+static int use_secret(const struct offsite *offsite, json_t *secret, bool user_wins,
                       struct err *err)
 {
-    json_t *secret = json_object_get(sheet, "secret");
     bool has_key = getenv("AWS_ACCESS_KEY_ID") != NULL;
     const json_t *value;
     const char *key;
@@ -190,16 +189,15 @@ static int use_secret(const struct offsite *offsite, const json_t *sheet, bool u
 static int fetch_settings(struct offsite *offsite, const struct context *context, const char *path,
                           struct err *err)
 {
-    int rc;
+    json_t *answer = NULL;
+    int rc = client_request(context, "GET", path, NULL, &answer, NULL, err);
 
-    *offsite = (struct offsite){.context = context, .lock = -1};
-    rc = client_request(context, "GET", path, NULL, &offsite->settings, NULL, err);
+    *offsite = (struct offsite){context, offsite_decode_settings(answer), .lock = -1};
     if (rc != ERR_NONE)
         return rc;
-    offsite->repository = member_string(offsite->settings, "repository");
-    offsite->state_dir = member_string(offsite->settings, "stateDir");
-    snprintf(offsite->host, sizeof offsite->host, "covey-%s",
-             member_string(offsite->settings, "cluster"));
+    offsite->repository = offsite->settings.repository;
+    offsite->state_dir = offsite->settings.state_dir;
+    snprintf(offsite->host, sizeof offsite->host, "covey-%s", offsite->settings.cluster);
     rc = os_path_format(offsite->folder, err, "%s/" OFFSITE_FOLDER, offsite->state_dir);
     return rc == ERR_NONE ? os_folder_make(offsite->folder, 0700, 0700, err) : rc;
 }
@@ -207,12 +205,12 @@ static int fetch_settings(struct offsite *offsite, const struct context *context
 /* Only the Pi that makes the backups is sure to have restic and the disk. */
 static int begin_member_session(struct offsite *offsite, struct err *err)
 {
-    const char *maker = member_string(offsite->settings, "madeBy");
+    const char *maker = offsite->settings.maker;
     int rc = machine_install_restic(offsite, err);
 
     if (rc == ERR_NONE)
         rc = begin_session(offsite, err);
-    if (rc != ERR_NONE && maker[0] != '\0' && !member_true(offsite->settings, "makesBackups"))
+    if (rc != ERR_NONE && maker[0] != '\0' && !offsite->settings.makes_backups)
         return err_wrap(err, "run this on %s, which makes the off-site backups. On this Pi", maker);
     return rc;
 }
@@ -223,7 +221,7 @@ int offsite_open(struct offsite *offsite, const struct context *context, struct 
 
     if (rc == ERR_NONE)
         rc = begin_member_session(offsite, err);
-    return rc == ERR_NONE ? use_secret(offsite, offsite->settings, false, err) : rc;
+    return rc == ERR_NONE ? use_secret(offsite, offsite->settings.secret, false, err) : rc;
 }
 
 int offsite_open_settings(struct offsite *offsite, const struct context *context, struct err *err)
@@ -233,12 +231,13 @@ int offsite_open_settings(struct offsite *offsite, const struct context *context
 
 int offsite_use_sheet(struct offsite *offsite, const json_t *sheet, struct err *err)
 {
+    const struct offsite_request given = offsite_decode_request(sheet);
     int rc = machine_install_restic(offsite, err);
 
-    offsite->repository = member_string(sheet, "repository");
+    offsite->repository = given.repository;
     if (rc == ERR_NONE)
         rc = begin_session(offsite, err);
-    return rc == ERR_NONE ? use_secret(offsite, sheet, false, err) : rc;
+    return rc == ERR_NONE ? use_secret(offsite, given.secret, false, err) : rc;
 }
 
 json_t *offsite_read_sheet(const struct offsite *offsite)
@@ -303,8 +302,8 @@ int offsite_open_bare(struct offsite *offsite, const struct context *context,
 {
     int rc;
 
-    *offsite = (struct offsite){
-        .context = context, .repository = repository, .folder = OFFSITE_MEMORY, .lock = -1};
+    *offsite = (struct offsite){context, offsite_decode_settings(NULL), .repository = repository,
+                                .folder = OFFSITE_MEMORY, .lock = -1};
     if (geteuid() != 0)
         return err_set(err, ERR_DENIED, "only root may use the off-site backup: use sudo");
     rc = begin_session(offsite, err);
@@ -318,11 +317,12 @@ int offsite_open_to_read(struct offsite *offsite, const struct context *context,
 
     if (rc != ERR_NONE)
         return rc;
-    if (os_offsite_read_recovered(offsite->state_dir, recovered, sizeof recovered))
-        json_object_set_new(offsite->settings, "repository", json_string(recovered));
-    offsite->repository = option_given(context, "--from")
-                              ? option_value(context, "--from")
-                              : member_string(offsite->settings, "repository");
+    if (os_offsite_read_recovered(offsite->state_dir, recovered, sizeof recovered)) {
+        json_object_set_new(offsite->settings.json, "repository", json_string(recovered));
+        offsite->settings = offsite_decode_settings(offsite->settings.json);
+    }
+    offsite->repository = option_given(context, "--from") ? option_value(context, "--from")
+                                                          : offsite->settings.repository;
     if (offsite->repository[0] == '\0')
         return err_set(err, ERR_NOTFOUND,
                        "the applied cluster.yaml has no spec.offsite. After a fire, pipe the "
@@ -330,10 +330,9 @@ int offsite_open_to_read(struct offsite *offsite, const struct context *context,
                        "agentctl help offsite");
     rc = begin_member_session(offsite, err);
     if (rc == ERR_NONE)
-        rc = use_secret(offsite, offsite->settings, true, err);
+        rc = use_secret(offsite, offsite->settings.secret, true, err);
     if (rc == ERR_NONE)
-        rc = use_options(offsite,
-                         json_object_size(json_object_get(offsite->settings, "secret")) == 0, err);
+        rc = use_options(offsite, json_object_size(offsite->settings.secret) == 0, err);
     return rc;
 }
 
@@ -341,7 +340,7 @@ int offsite_list(struct offsite *offsite, json_t **snapshots, struct err *err)
 {
     int rc = restic_snapshots(offsite, snapshots, err);
 
-    if (rc == ERR_IO && offsite->settings != NULL && offsite->repository[0] != '/')
+    if (rc == ERR_IO && offsite->settings.json != NULL && offsite->repository[0] != '/')
         offsite_say(offsite, "If the sealed key is outdated, give the present one with --ssh-key, "
                              "or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.");
     if (rc != ERR_AUTH || !offsite->may_ask)
@@ -375,5 +374,5 @@ void offsite_close(struct offsite *offsite)
         (void)fclose(offsite->outer_mounts);
         close(offsite->outer_root);
     }
-    json_decref(offsite->settings);
+    json_decref(offsite->settings.json);
 }

@@ -52,9 +52,9 @@ static int add_new_password(const struct offsite *offsite, json_t *secret, struc
 static int complete_sheet(struct setup *setup, const json_t *request, struct err *err)
 {
     const struct offsite *offsite = setup->offsite;
-    json_t *given = json_object_get(request, "secret");
-    json_t *sealed = json_object_get(offsite->settings, "secret"), *secret = json_copy(sealed);
-    const char *repository = member_string(request, "repository");
+    json_t *given = offsite_decode_request(request).secret;
+    json_t *sealed = offsite->settings.secret, *secret = json_copy(sealed);
+    const char *repository = offsite_decode_request(request).repository;
     int rc = ERR_NONE;
 
     if (repository[0] == '\0')
@@ -70,12 +70,12 @@ static int complete_sheet(struct setup *setup, const json_t *request, struct err
                        "s3:https://HOST/BUCKET");
     setup->is_same_place = text_equals(repository, offsite->repository);
     setup->is_unchanged = setup->is_same_place && json_equal(secret, sealed);
-    setup->has_password = json_object_get(sealed, OFFSITE_PASSWORD) != NULL;
-    if (setup->has_password &&
-        !member_is(secret, OFFSITE_PASSWORD, member_string(sealed, OFFSITE_PASSWORD)))
+    setup->has_password = map_has(sealed, OFFSITE_PASSWORD);
+    if (setup->has_password && !text_equals(map_get_text(secret, OFFSITE_PASSWORD),
+                                            map_get_text(sealed, OFFSITE_PASSWORD)))
         offsite_say(offsite, "This password differs from the sealed one. Keep the old recovery "
                              "sheet for any snapshots that need it.");
-    if (json_object_get(secret, OFFSITE_PASSWORD) == NULL)
+    if (!map_has(secret, OFFSITE_PASSWORD))
         rc = add_new_password(offsite, secret, err);
     return rc == ERR_NONE ? sheet_check(setup->sheet, err) : rc;
 }
@@ -102,9 +102,10 @@ static int print_sheet(const struct setup *setup, struct err *err)
 
 static struct text read_file(const struct setup *setup, const char *path)
 {
+    const char *content = answer_find_file(setup->change.before, path);
     struct text file = {0};
 
-    text_put(&file, "%s", member_string(json_object_get(setup->change.before, "files"), path));
+    text_put(&file, "%s", content != NULL ? content : "");
     return file;
 }
 
@@ -143,7 +144,7 @@ static int add_setting(struct text *file, const char *key, const char *value, st
 static int edit_cluster(struct setup *setup, struct err *err)
 {
     const struct desired_offsite *old = setup->desired->offsite;
-    const char *repository = member_string(setup->sheet, "repository");
+    const char *repository = offsite_decode_request(setup->sheet).repository;
     struct text file = read_file(setup, CLUSTER_FILE);
     int rc = old != NULL
                  ? offsite_replace_setting(&file, "repository", old->repository, repository, err)
@@ -166,7 +167,7 @@ static int edit_secret(struct setup *setup, struct err *err)
     struct text file = read_file(setup, path);
     char *document = NULL;
     int rc = secret_seal_values(setup->offsite->context, name,
-                                json_object_get(setup->sheet, "secret"), &document, err);
+                                offsite_decode_request(setup->sheet).secret, &document, err);
 
     if (rc == ERR_NONE && settings == NULL && file.size > 0 && !setup->has_password)
         rc = err_set(err, ERR_EXISTS,
@@ -213,7 +214,8 @@ static int check_existing(const struct setup *setup, struct err *err)
     const struct offsite *offsite = setup->offsite;
     json_t *snapshots = NULL;
     int rc = restic_snapshots(offsite, &snapshots, err);
-    bool is_own = setup->is_same_place || snapshot_find(snapshots, NULL, offsite->host, NULL);
+    bool is_own =
+        setup->is_same_place || snapshot_find(snapshots, NULL, offsite->host, NULL).json != NULL;
 
     if (rc == ERR_NONE && !is_own && json_array_size(snapshots) > 0)
         rc = err_set(err, ERR_EXISTS,
@@ -254,9 +256,9 @@ static int try_destination(const struct setup *setup, struct err *err)
 
 int offsite_check_may_commit(const struct offsite *offsite, json_t **repository, struct err *err)
 {
-    const char *holder = member_string(offsite->settings, "keyHolder");
+    const char *holder = offsite->settings.key_holder;
 
-    if (!member_is(offsite->settings, "node", holder))
+    if (!text_equals(offsite->settings.node, holder))
         return err_set(err, ERR_CONFLICT,
                        "the Pi with the cluster key makes the off-site backups. Run this on %s",
                        holder[0] != '\0' ? holder : "that Pi: agentctl node list");
@@ -302,7 +304,7 @@ int offsite_set_up(struct offsite *offsite, const json_t *request, struct err *e
 
     if (rc == ERR_NONE)
         rc = complete_sheet(&setup, request, err);
-    only_prints = setup.is_unchanged && member_is(request, "repository", "");
+    only_prints = setup.is_unchanged && offsite_decode_request(request).repository[0] == '\0';
     if (rc == ERR_NONE && !setup.is_unchanged)
         rc = plan_commit(&setup, err);
     if (rc == ERR_NONE && !only_prints)

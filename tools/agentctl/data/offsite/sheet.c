@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/offsite.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/data/offsite/decode.h"
 
 #define USB "usb:"
 #define KEY_ID OFFSITE_ENV_PREFIX "ACCESS_KEY_ID"
@@ -49,7 +49,8 @@ int sheet_set_destination(json_t *sheet, const char *destination, struct err *er
 static int set_secret(json_t *sheet, const char *key, const char *value, size_t len,
                       struct err *err)
 {
-    if (json_object_set_new(json_object_get(sheet, "secret"), key, json_stringn(value, len)) != 0)
+    if (json_object_set_new(offsite_decode_request(sheet).secret, key, json_stringn(value, len)) !=
+        0)
         return err_set(err, ERR_INVALID, "%s is not UTF-8: save the file as that", key);
     return ERR_NONE;
 }
@@ -128,12 +129,12 @@ int sheet_check(const json_t *sheet, struct err *err)
                  {"sftp:", OFFSITE_SSH_KEY, "the private SSH key (the file without .pub)"},
                  {"s3:", KEY_ID, "the line " KEY_ID "=..."},
                  {"s3:", SECRET_KEY, "the line " SECRET_KEY "=..."}};
-    const char *repository = member_string(sheet, "repository");
+    const char *repository = offsite_decode_request(sheet).repository;
     const char *lacking = offsite_is_repository(repository) ? NULL : "the line DESTINATION=...";
 
     for (size_t i = 0; lacking == NULL && i < sizeof needs / sizeof needs[0]; i++)
         if (text_starts_with(repository, needs[i].prefix) &&
-            member_is(json_object_get(sheet, "secret"), needs[i].key, ""))
+            map_get_text(offsite_decode_request(sheet).secret, needs[i].key)[0] == '\0')
             lacking = needs[i].what;
     if (lacking == NULL)
         return ERR_NONE;
@@ -149,7 +150,7 @@ void sheet_drop_replaced(json_t *values, const json_t *given)
 
     json_object_foreach_safe(values, next, key, value)
     {
-        if (json_object_get(given, KEY_ID) != NULL && text_starts_with(key, OFFSITE_ENV_PREFIX))
+        if (map_has(given, KEY_ID) && text_starts_with(key, OFFSITE_ENV_PREFIX))
             json_object_del(values, key);
     }
 }
@@ -168,8 +169,8 @@ static void put_line(struct text *out, const char *name, const char *value)
 
 void sheet_write(const json_t *sheet, struct text *out)
 {
-    const char *repository = member_string(sheet, "repository"), *key;
-    json_t *secret = json_object_get(sheet, "secret"), *value;
+    const char *repository = offsite_decode_request(sheet).repository, *key;
+    json_t *secret = offsite_decode_request(sheet).secret, *value;
     char usb[sizeof USB + SHEET_LABEL_MAX] = USB;
 
     text_put(out,
@@ -178,13 +179,13 @@ void sheet_write(const json_t *sheet, struct text *out)
              "# On new Pis: cat recovery.txt | ssh covey@pi1.local restore --sheet\n");
     put_line(out, "DESTINATION",
              sheet_find_label(repository, usb + strlen(USB)) ? usb : repository);
-    put_line(out, "PASSWORD", member_string(secret, OFFSITE_PASSWORD));
+    put_line(out, "PASSWORD", map_get_text(secret, OFFSITE_PASSWORD));
     json_object_foreach(secret, key, value)
     {
         if (text_starts_with(repository, "s3:") && text_starts_with(key, OFFSITE_ENV_PREFIX))
-            put_line(out, key, member_string(secret, key));
+            put_line(out, key, map_get_text(secret, key));
     }
-    key = member_string(secret, OFFSITE_SSH_KEY);
+    key = map_get_text(secret, OFFSITE_SSH_KEY);
     if (text_starts_with(repository, "sftp:"))
         text_put(out, "%s%s", key, text_ends_with(key, "\n") ? "" : "\n");
     text_put(out, "# End of the recovery sheet.\n");

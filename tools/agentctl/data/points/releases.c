@@ -80,3 +80,12 @@ bool answer_has_open_push(const struct answer_releases *releases)
     return releases->count > 0 && (releases->items[0].outcome == ANSWER_RELEASE_BUILDING ||
                                    releases->items[0].outcome == ANSWER_RELEASE_WAITING);
 }
+
+void answer_copy_summary(const struct answer_release *release, json_t *to)
+{
+    static const char *const members[] = {"commit", "time",    "subject", "result",
+                                          "reason", "running", NULL};
+
+    for (const char *const *name = members; *name != NULL; name++)
+        json_object_set(to, *name, json_object_get(release->json, *name));
+}

@@ -48,4 +48,7 @@ const struct answer_release *answer_find_head(const struct answer_releases *rele
 
 bool answer_has_open_push(const struct answer_releases *releases); /* the newest has no result */
 
+/* Adds the members of @release that the status page shows to the object @to. */
+void answer_copy_summary(const struct answer_release *release, json_t *to);
+
 #endif

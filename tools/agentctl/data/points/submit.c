@@ -56,7 +56,7 @@ static bool is_before_rename(const struct timeline *timeline, const struct job_o
 static bool stays_here(const struct context *context, bool is_one_file)
 {
     json_t *repository = client_get(context, "/v1/repository", NULL);
-    bool needs_signatures = answer_needs_signatures(repository);
+    bool needs_signatures = answer_read_repository(repository).needs_signatures;
 
     json_decref(repository);
     return needs_signatures && !is_one_file;

@@ -91,21 +91,17 @@ static int write_sealed(const struct job *job, const char *staged, const char *p
 static int write_keys(const struct job *job, const uint8_t key[SEAL_KEY], struct err *err)
 {
     json_t *members = NULL, *keys = json_object();
-    const json_t *member;
     char path[PATH_MAX];
-    size_t i;
     int rc = client_request(&job->context, "GET", "/v1/secrets/keys", NULL, &members, NULL, err);
 
-    json_array_foreach(json_object_get(members, "items"), i, member)
-    {
+    for (struct answer_key member = {0}; answer_next_key(members, &member);) {
         uint8_t public_key[KEYS_PUBLIC];
         char sealed[SEAL_KEY_TEXT];
 
-        if (seal_public_parse(member_string(member, "key"), public_key) != ERR_NONE ||
+        if (seal_public_parse(member.key, public_key) != ERR_NONE ||
             seal_key(public_key, key, sealed) != ERR_NONE ||
-            json_object_set_new(keys, member_string(member, "node"), json_string(sealed)) != 0)
-            rc = err_set(err, ERR_INVALID, "cannot seal the copy to %s",
-                         member_string(member, "node"));
+            json_object_set_new(keys, member.node, json_string(sealed)) != 0)
+            rc = err_set(err, ERR_INVALID, "cannot seal the copy to %s", member.node);
     }
     if (rc == ERR_NONE)
         rc = os_path_format(path, err, "%s/" KEYS_FILE, job->out);
@@ -155,9 +151,7 @@ static int ask_passphrase(const struct job *job, const char *staged,
                           char passphrase[HMAC_SHA256_TEXT], struct err *err)
 {
     json_t *keys, *answers = NULL;
-    const json_t *answer;
     char path[PATH_MAX];
-    size_t i;
     int rc = os_path_format(path, err, "%s/" KEYS_FILE, staged);
 
     keys = rc == ERR_NONE ? json_load_file(path, 0, NULL) : NULL;
@@ -165,14 +159,7 @@ static int ask_passphrase(const struct job *job, const char *staged,
         rc = err_set(err, ERR_CORRUPT, "the copy has no readable " KEYS_FILE);
     else
         rc = client_request(&job->context, "POST", "/v1/k3s/key", keys, &answers, NULL, err);
-    passphrase[0] = '\0';
-    json_array_foreach(json_object_get(answers, "items"), i, answer)
-    {
-        const char *found = member_string(json_object_get(answer, "answer"), "passphrase");
-
-        if (found[0] != '\0')
-            snprintf(passphrase, HMAC_SHA256_TEXT, "%s", found);
-    }
+    snprintf(passphrase, HMAC_SHA256_TEXT, "%s", k3s_decode_passphrase(answers));
     if (rc == ERR_NONE && passphrase[0] == '\0')
         rc = err_set(err, ERR_DENIED,
                      "no reachable Pi can decrypt the copy. It is sealed to the nodes that were "
@@ -285,31 +272,24 @@ int datastore_restore(struct job *job, const struct listing_entry *source, struc
 
 /* ---- the first start ---- */
 
-static bool has_answered(const struct job *job, const json_t *node)
-{
-    return !listing_lacks(&job->list, member_string(node, "name")) &&
-           member_is(node, "state", "alive");
-}
-
 int datastore_check_fresh(const struct job *job, struct err *err)
 {
     const struct listing_entry *copy = listing_find(&job->list, K3S_DATASTORE_NAME).copies;
-    const json_t *node;
     char text[24];
-    size_t i;
 
     if (copy != NULL)
         return err_set(err, ERR_CONFLICT,
                        "k3s has no datastore here; %s has a copy, %s old: agentctl restore "
                        "k3s %s. To start empty: agentctl restore k3s --empty",
                        copy->node, age_of(copy->time, text, sizeof text), copy->id);
-    json_array_foreach(json_object_get(job->status, "nodes"), i, node)
-    {
-        if ((job_can_hold(job, node) || member_is(node, "version", "")) && !has_answered(job, node))
+    for (struct answer_member node = {0}; answer_next_member(job->status, &node);) {
+        bool has_answered = node.is_alive && !listing_lacks(&job->list, node.name);
+
+        if ((job_can_hold(job, &node) || node.version[0] == '\0') && !has_answered)
             return err_set(err, ERR_UNREACHABLE,
                            "k3s has no datastore here, and waits for %s, which may have a copy. To "
                            "start empty: agentctl restore k3s --empty",
-                           member_string(node, "name"));
+                           node.name);
     }
     return ERR_NONE;
 }

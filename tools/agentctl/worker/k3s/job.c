@@ -17,6 +17,7 @@
 #include "proto/wire/keys.h"
 #include "tools/agentctl/lib/jobs/work.h"
 
+#define HOLDERS_MAX (FLOCK_NODES_MAX + 1)
 #define FOLDERS_REPORTED_MAX 64 /* more than the agent follows, and they fit in one report */
 
 /* Waits for a job that an agent left behind when it was killed. */
@@ -30,7 +31,7 @@ static int lock_jobs(struct job *job, struct err *err)
 
 int job_open(struct job *job, const struct context *context, struct err *err)
 {
-    const json_t *machine;
+    struct answer_self self;
     int rc;
 
     *job = (struct job){.context = *context, .lock = -1, .folders = json_array()};
@@ -40,10 +41,10 @@ int job_open(struct job *job, const struct context *context, struct err *err)
         rc = client_request(context, "GET", "/v1/status", NULL, &job->status, NULL, err);
     if (rc != ERR_NONE)
         return rc;
-    machine = json_object_get(job->status, "machine");
-    job->node = member_string(json_object_get(job->status, "self"), "name");
-    job->state_dir = member_string(machine, "stateDir");
-    job->run_dir = member_string(machine, "runDir");
+    self = answer_read_self(job->status);
+    job->node = self.name;
+    job->state_dir = self.state_dir;
+    job->run_dir = self.run_dir;
     rc = os_storage_data_dir(job->state_dir, job->dir, err);
     if (rc == ERR_NONE)
         rc = lock_jobs(job, err);
@@ -98,38 +99,36 @@ static int64_t find_newest(const struct job *job, const char *name, const char *
     return 0;
 }
 
-bool job_can_hold(const struct job *job, const json_t *node)
+bool job_can_hold(const struct job *job, const struct answer_member *node)
 {
-    return !member_is(node, "name", job->node) && !member_is(node, "role", "witness");
+    return strcmp(node->name, job->node) != 0 && !node->is_witness;
 }
 
 /* Asks the scheduler for the node that gets a copy now; NULL: none does. */
 static const char *choose_holder(const struct job *job, const char *name, const char *folder,
                                  bool if_due)
 {
-    const json_t *nodes = json_object_get(job->status, "nodes"), *node;
-    struct backup_holder *holders = calloc(json_array_size(nodes) + 1, sizeof *holders);
     struct backup_plan plan = {.folder = hash64_string(folder)};
     /* The job's failures may be another volume's, so they do not make this copy due. */
     struct backup backup = {.failures = if_due ? 0 : job->failures};
+    struct backup_holder holders[HOLDERS_MAX] = {0};
+    const char *names[HOLDERS_MAX];
+    struct answer_member node = {0};
+    size_t count = 0;
     int chosen;
-    size_t i;
 
-    if (holders == NULL)
-        return NULL;
-    json_array_foreach(nodes, i, node)
-    {
-        holders[i].id.v = hash64_string(member_string(node, "name"));
-        holders[i].present = job_can_hold(job, node) && member_is(node, "state", "alive");
-        if (holders[i].present)
-            holders[i].newest = find_newest(job, name, folder, member_string(node, "name"));
+    for (; count < HOLDERS_MAX && answer_next_member(job->status, &node); count++) {
+        names[count] = node.name;
+        holders[count].id.v = hash64_string(node.name);
+        holders[count].present = job_can_hold(job, &node) && node.is_alive;
+        if (holders[count].present)
+            holders[count].newest = find_newest(job, name, folder, node.name);
     }
     (void)cron_parse(K3S_SCHEDULE, &plan.schedule, NULL);
-    chosen = if_due ? backup_step(&backup, &plan, holders, json_array_size(nodes), os_clock_now(),
+    chosen = if_due ? backup_step(&backup, &plan, holders, count, os_clock_now(),
                                   os_clock_wall_ms() / 1000)
-                    : backup_choose(&backup, &plan, holders, json_array_size(nodes));
-    free(holders);
-    return chosen >= 0 ? member_string(json_array_get(nodes, (size_t)chosen), "name") : NULL;
+                    : backup_choose(&backup, &plan, holders, count);
+    return chosen >= 0 ? names[chosen] : NULL;
 }
 
 /* Without a holder the copy counts as due, so that the job fails and is tried again. */

@@ -8,6 +8,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/worker/k3s/decode.h"
 
 #define JOB_LONG_MS (6 * 3600 * 1000) /* the limit of a transfer, a dump or its restore */
 
@@ -36,9 +37,8 @@ void job_close(struct job *job);
 
 void job_progress(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Whether @node (an item of the status) runs a version that can hold copies, and is not this one.
- */
-bool job_can_hold(const struct job *job, const json_t *node);
+/* Whether @node is another one that can hold copies. */
+bool job_can_hold(const struct job *job, const struct answer_member *node);
 
 /* Whether the nightly job must copy this folder now. It also names the folder to agentd. */
 bool job_is_due(struct job *job, const char *name, const char *folder);
@@ -107,15 +107,12 @@ int volumes_restore(struct job *job, const struct listing_entry *source, struct 
 
 /* ---- pods.c ---- */
 
-struct claim { /* a PersistentVolumeClaim; the strings are borrowed */
-    const char *space, *name;
-};
+/* Lists the pods in the namespace of @claim, for k3s_next_pod. Free *@pods with json_decref. */
+int pods_list(struct job *job, const struct claim *claim, json_t **pods, struct err *err);
 
-/* Lists the pods that use @claim and have a node. Free *@pods with json_decref. */
-int pods_find(struct job *job, const struct claim *claim, json_t **pods, struct err *err);
-
-/* Deletes those pods and waits until they are gone. Their controllers create new ones. Errors:
- * ERR_CONFLICT (one of them has no controller; none was deleted). With @dry_run it only checks. */
+/* Deletes the pods of @claim and waits until they are gone. Their controllers create new ones.
+ * Errors: ERR_CONFLICT (one of them has no controller; none was deleted). With @dry_run it only
+ * checks. */
 int pods_delete(struct job *job, const struct claim *claim, bool dry_run, struct err *err);
 
 /* Runs @call in the first ready pod of @claim. Waits up to @wait_s for such a pod. */

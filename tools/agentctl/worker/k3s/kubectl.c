@@ -14,18 +14,19 @@ static int fetch_kubeconfig(struct job *job, struct err *err)
 {
     json_t *applier = NULL, *config = NULL;
     int rc = client_request(&job->context, "GET", "/v1/k3s/applier", NULL, &applier, NULL, err);
-    const char *text;
+    struct k3s_access access;
 
     if (rc == ERR_NONE)
         rc = client_request(&job->context, "GET", "/v1/k3s/kubeconfig", NULL, &config, NULL, err);
     if (rc == ERR_NONE)
         rc = os_path_format(job->kubeconfig, err, "%s/k3s-data.kubeconfig", job->run_dir);
-    text = member_string(config, "kubeconfig");
+    access = k3s_decode_access(applier, config);
     if (rc == ERR_NONE)
-        rc = os_file_replace(AT_FDCWD, job->kubeconfig, text, strlen(text), 0600, OS_VOLATILE, err);
+        rc = os_file_replace(AT_FDCWD, job->kubeconfig, access.kubeconfig,
+                             strlen(access.kubeconfig), 0600, OS_VOLATILE, err);
     if (rc == ERR_NONE) {
-        snprintf(job->k3s, sizeof job->k3s, "%s", member_string(applier, "k3s"));
-        snprintf(job->server, sizeof job->server, "%s", member_string(config, "server"));
+        snprintf(job->k3s, sizeof job->k3s, "%s", access.program);
+        snprintf(job->server, sizeof job->server, "%s", access.server);
     }
     json_decref(applier);
     json_decref(config);

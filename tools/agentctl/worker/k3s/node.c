@@ -6,36 +6,16 @@
 
 #define NAMES_BYTES 240 /* of volumes in the job's message */
 
-static const json_t *member_at(const json_t *object, const char *first, const char *second)
-{
-    return json_object_get(json_object_get(object, first), second);
-}
-
-/* local-path pins each volume by one term with one expression. */
-static bool is_pinned_to(const json_t *spec, const char *node)
-{
-    const json_t *terms =
-        json_object_get(member_at(spec, "nodeAffinity", "required"), "nodeSelectorTerms");
-    const json_t *expression =
-        json_array_get(json_object_get(json_array_get(terms, 0), "matchExpressions"), 0);
-    const char *value = json_string_value(json_array_get(json_object_get(expression, "values"), 0));
-
-    return value != NULL && strcmp(value, node) == 0;
-}
-
 static void name_volumes(struct job *job, const json_t *volumes, const char *node)
 {
-    const json_t *volume;
-    size_t i, named = 0, others = 0, limit = job->done.size + NAMES_BYTES;
+    size_t named = 0, others = 0, limit = job->done.size + NAMES_BYTES;
 
-    json_array_foreach(json_object_get(volumes, "items"), i, volume)
-    {
-        const json_t *claim = member_at(volume, "spec", "claimRef");
+    for (struct local_volume volume = {0}; k3s_next_volume(volumes, &volume);) {
         char name[INSTANCE_MAX];
 
-        if (claim == NULL || !is_pinned_to(json_object_get(volume, "spec"), node))
+        if (volume.claim[0] == '\0' || strcmp(volume.node, node) != 0)
             continue;
-        storage_volume_name(member_string(claim, "namespace"), member_string(claim, "name"), name);
+        storage_volume_name(volume.space, volume.claim, name);
         if (job->done.size + strlen(name) > limit)
             others++;
         else

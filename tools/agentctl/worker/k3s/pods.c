@@ -15,95 +15,42 @@
 #define DELETE_MS 900000 /* Prometheus asks for ten minutes to shut down */
 #define POLL_MS 2000
 
-static const char *name_of(const json_t *object)
-{
-    return member_string(json_object_get(object, "metadata"), "name");
-}
-
-static bool uses_claim(const json_t *pod, const struct claim *claim)
-{
-    const json_t *spec = json_object_get(pod, "spec"), *status = json_object_get(pod, "status");
-    const json_t *volume;
-    size_t i;
-
-    if (member_is(spec, "nodeName", "") || member_is(status, "phase", "Succeeded") ||
-        member_is(status, "phase", "Failed"))
-        return false;
-    json_array_foreach(json_object_get(spec, "volumes"), i, volume)
-    {
-        if (member_is(json_object_get(volume, "persistentVolumeClaim"), "claimName", claim->name))
-            return true;
-    }
-    return false;
-}
-
-int pods_find(struct job *job, const struct claim *claim, json_t **pods, struct err *err)
+int pods_list(struct job *job, const struct claim *claim, json_t **pods, struct err *err)
 {
     const struct kubectl_call call = {.words = {"get", "pods", "-n", claim->space, "-o", "json"}};
-    json_t *list = NULL, *pod;
-    int rc = kubectl_run(job, &call, &list, err);
-    size_t i;
 
-    *pods = json_array();
-    json_array_foreach(json_object_get(list, "items"), i, pod)
-    {
-        if (uses_claim(pod, claim) && json_array_append(*pods, pod) != 0)
-            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    }
-    json_decref(list);
-    return rc;
+    *pods = NULL;
+    return kubectl_run(job, &call, pods, err);
 }
 
 int pods_delete(struct job *job, const struct claim *claim, bool dry_run, struct err *err)
 {
-    const json_t *pod;
     json_t *pods;
-    int rc = pods_find(job, claim, &pods, err);
-    size_t i;
+    int rc = pods_list(job, claim, &pods, err);
 
-    json_array_foreach(pods, i, pod)
-    {
-        if (json_array_size(json_object_get(json_object_get(pod, "metadata"), "ownerReferences")) ==
-            0)
+    for (struct pod pod = {0}; k3s_next_pod(pods, claim, &pod);)
+        if (!pod.has_controller)
             rc = err_set(
                 err, ERR_CONFLICT,
                 "the pod %s has no controller that would start it again: delete it yourself first",
-                name_of(pod));
-    }
-    for (i = 0; rc == ERR_NONE && !dry_run && i < json_array_size(pods); i++) {
-        const char *name = name_of(json_array_get(pods, i));
+                pod.name);
+    for (struct pod pod = {0}; rc == ERR_NONE && !dry_run && k3s_next_pod(pods, claim, &pod);) {
         const struct kubectl_call call = {
-            .words = {"delete", "pod", name, "-n", claim->space, "--ignore-not-found"},
+            .words = {"delete", "pod", pod.name, "-n", claim->space, "--ignore-not-found"},
             .timeout_ms = DELETE_MS};
 
-        job_progress("Stopping the pod %s", name);
+        job_progress("Stopping the pod %s", pod.name);
         rc = kubectl_run(job, &call, NULL, err);
     }
     json_decref(pods);
     return rc;
 }
 
-static const char *find_ready(const json_t *pods)
-{
-    const json_t *pod, *condition;
-    size_t i, k;
-
-    json_array_foreach(pods, i, pod)
-    {
-        json_array_foreach(json_object_get(json_object_get(pod, "status"), "conditions"), k,
-                           condition)
-        {
-            if (member_is(condition, "type", "Ready") && member_is(condition, "status", "True"))
-                return name_of(pod);
-        }
-    }
-    return NULL;
-}
-
 struct search {
     struct job *job;
     const struct claim *claim;
     json_t *pods;
+    struct pod ready; /* one of them */
 };
 
 static enum wait_state check_pods(struct wait *wait, struct err *err)
@@ -111,11 +58,11 @@ static enum wait_state check_pods(struct wait *wait, struct err *err)
     struct search *search = wait->subject;
 
     json_decref(search->pods);
-    search->pods = NULL;
-    if (pods_find(search->job, search->claim, &search->pods, err) != ERR_NONE)
+    if (pods_list(search->job, search->claim, &search->pods, err) != ERR_NONE)
         return WAIT_FAILED;
-    if (find_ready(search->pods) != NULL)
-        return WAIT_DONE;
+    for (search->ready.next = 0; k3s_next_pod(search->pods, search->claim, &search->ready);)
+        if (search->ready.is_ready)
+            return WAIT_DONE;
     err_set(err, ERR_UNREACHABLE, "no pod that uses the volume is ready");
     return WAIT_PENDING;
 }
@@ -123,15 +70,13 @@ static enum wait_state check_pods(struct wait *wait, struct err *err)
 int pods_exec(struct job *job, const struct claim *claim, const struct exec_call *call, int wait_s,
               struct err *err)
 {
-    struct search search = {job, claim, NULL};
+    struct search search = {.job = job, .claim = claim};
     struct wait wait = {NULL, &search, wait_deadline(wait_s * 1000LL), .interval_ms = POLL_MS};
     int rc = wait_until(&wait, check_pods, err);
 
     if (rc == ERR_NONE) {
-        const char *pod = find_ready(search.pods);
-
-        job_progress("Running its command in the pod %s", pod);
-        rc = exec_run(job, claim->space, pod, call, err);
+        job_progress("Running its command in the pod %s", search.ready.name);
+        rc = exec_run(job, claim->space, search.ready.name, call, err);
     }
     json_decref(search.pods);
     return rc;

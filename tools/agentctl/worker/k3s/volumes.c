@@ -11,10 +11,6 @@
 #include "proto/wire/keys.h"
 #include "tools/agentctl/worker/k3s/job.h"
 
-#define MODE "covey.dev/backup" /* "files", "stop" or "dump" */
-#define BACKUP_COMMAND "covey.dev/backup-command"
-#define RESTORE_COMMAND "covey.dev/restore-command"
-#define SELECTED_NODE "volume.kubernetes.io/selected-node"
 #define DUMP_FILE "dump"
 #define COPIES_KEPT 14
 #define READY_S 900 /* that the restore of a dump waits for a pod: a new card pulls its image */
@@ -22,7 +18,6 @@
 
 struct volume {
     struct claim claim;
-    const json_t *annotations;
     char name[INSTANCE_MAX];
     char path[COPY_PATH_MAX];
     const char *directory; /* the last part of path */
@@ -35,46 +30,38 @@ static int list_claims(struct job *job, json_t **claims, struct err *err)
     return kubectl_run(job, &call, claims, err);
 }
 
-/* False: the claim has no volume yet. */
-static bool read_volume(const json_t *claim, struct volume *volume)
+/* Passes over the claims that have no volume yet. @volume begins as {0}. */
+static bool next_volume(const json_t *claims, struct volume *volume)
 {
-    const json_t *metadata = json_object_get(claim, "metadata");
-    const char *bound = member_string(json_object_get(claim, "spec"), "volumeName");
+    const struct claim *claim = &volume->claim;
 
-    volume->claim = (struct claim){.space = member_string(metadata, "namespace"),
-                                   .name = member_string(metadata, "name")};
-    volume->annotations = json_object_get(metadata, "annotations");
-    storage_volume_name(volume->claim.space, volume->claim.name, volume->name);
-    snprintf(volume->path, sizeof volume->path, K3S_VOLUMES_DIR "/%s_%s_%s", bound,
-             volume->claim.space, volume->claim.name);
-    volume->directory = volume->path + sizeof K3S_VOLUMES_DIR;
-    return bound[0] != '\0' && strchr(volume->directory, '/') == NULL;
+    while (k3s_next_claim(claims, &volume->claim)) {
+        storage_volume_name(claim->space, claim->name, volume->name);
+        snprintf(volume->path, sizeof volume->path, K3S_VOLUMES_DIR "/%s_%s_%s", claim->volume,
+                 claim->space, claim->name);
+        volume->directory = volume->path + sizeof K3S_VOLUMES_DIR;
+        if (claim->volume[0] != '\0' && strchr(volume->directory, '/') == NULL)
+            return true;
+    }
+    return false;
 }
 
 static int find_volume(const json_t *claims, const char *name, struct volume *volume,
                        struct err *err)
 {
-    const json_t *claim;
-    size_t i;
-
-    json_array_foreach(json_object_get(claims, "items"), i, claim)
-    {
-        if (read_volume(claim, volume) && strcmp(volume->name, name) == 0)
+    for (*volume = (struct volume){0}; next_volume(claims, volume);)
+        if (strcmp(volume->name, name) == 0)
             return ERR_NONE;
-    }
     err_set(err, ERR_NOTFOUND,
             "k3s has no such PersistentVolumeClaim with a volume. See: kubectl get pvc -A");
     return ERR_NOTFOUND;
 }
 
-static int find_command(const struct volume *volume, const char *annotation, const char **command,
-                        struct err *err)
+static int require_command(const char *command, const char *annotation, struct err *err)
 {
-    *command = member_string(volume->annotations, annotation);
-    return (*command)[0] != '\0'
-               ? ERR_NONE
-               : err_set(err, ERR_INVALID, "a dump needs the annotation %s on its claim",
-                         annotation);
+    if (command[0] == '\0')
+        return err_set(err, ERR_INVALID, "a dump needs the annotation %s on its claim", annotation);
+    return ERR_NONE;
 }
 
 static int set_new_id(const struct job *job, const struct volume *volume, struct err *err)
@@ -92,12 +79,12 @@ static int set_new_id(const struct job *job, const struct volume *volume, struct
 static int require_stopped(struct job *job, const struct volume *volume, struct err *err)
 {
     json_t *pods;
-    int rc = pods_find(job, &volume->claim, &pods, err);
+    int rc = pods_list(job, &volume->claim, &pods, err);
 
-    if (rc == ERR_NONE && json_array_size(pods) > 0)
+    if (rc == ERR_NONE && k3s_next_pod(pods, &volume->claim, &(struct pod){0}))
         rc = err_set(err, ERR_CONFLICT,
                      "its pod has started again, because it tolerates every taint or names its "
-                     "node. Use " MODE ": dump");
+                     "node. Use " K3S_BACKUP_MODE ": dump");
     json_decref(pods);
     return rc;
 }
@@ -127,9 +114,9 @@ static int send_dump(struct job *job, const struct volume *volume, struct copy_r
                      struct err *err)
 {
     char file[PATH_MAX];
-    const char *command;
+    const char *command = volume->claim.backup_command;
     struct stat dump;
-    int rc = find_command(volume, BACKUP_COMMAND, &command, err);
+    int rc = require_command(command, K3S_BACKUP_COMMAND, err);
 
     if (rc == ERR_NONE)
         rc = os_path_format(file, err, "%s/" DUMP_FILE, job->out);
@@ -139,8 +126,8 @@ static int send_dump(struct job *job, const struct volume *volume, struct copy_r
         rc = pods_exec(job, &volume->claim, &(struct exec_call){.command = command, .output = file},
                        0, err);
     if (rc == ERR_NONE && (os_stat(file, &dump) != 0 || dump.st_size == 0))
-        rc =
-            err_set(err, ERR_INVALID, BACKUP_COMMAND " has written nothing to its standard output");
+        rc = err_set(err, ERR_INVALID,
+                     K3S_BACKUP_COMMAND " has written nothing to its standard output");
     request->kind = COPY_DUMP;
     snprintf(request->source, sizeof request->source, "%.1000s", job->out);
     return rc == ERR_NONE ? job_send(job, request, err) : rc;
@@ -149,15 +136,16 @@ static int send_dump(struct job *job, const struct volume *volume, struct copy_r
 static int backup_volume(struct job *job, const struct volume *volume, bool only_if_due,
                          struct err *err)
 {
-    const char *mode = member_string(volume->annotations, MODE);
+    const char *mode = volume->claim.mode;
     struct copy_request request = {
         .kind = COPY_FILES, .keep = COPIES_KEPT, .live = strcmp(mode, "files") == 0};
 
     if (mode[0] == '\0')
-        return err_set(err, ERR_INVALID,
-                       "choose a backup method first: kubectl -n %s annotate pvc %s " MODE
-                       "=stop (for a database; else =files)",
-                       volume->claim.space, volume->claim.name);
+        return err_set(
+            err, ERR_INVALID,
+            "choose a backup method first: kubectl -n %s annotate pvc %s " K3S_BACKUP_MODE
+            "=stop (for a database; else =files)",
+            volume->claim.space, volume->claim.name);
     snprintf(request.source, sizeof request.source, "%s", volume->path);
     snprintf(request.name, sizeof request.name, "%s", volume->name);
     os_storage_volume_id(job->state_dir, volume->directory, request.folder);
@@ -174,23 +162,20 @@ static int backup_volume(struct job *job, const struct volume *volume, bool only
         return send_stopped(job, volume, &request, err);
     if (strcmp(mode, "dump") == 0)
         return send_dump(job, volume, &request, err);
-    return err_set(err, ERR_INVALID, MODE " is \"%.40s\"; expected files, stop or dump", mode);
+    return err_set(err, ERR_INVALID, K3S_BACKUP_MODE " is \"%.40s\"; expected files, stop or dump",
+                   mode);
 }
 
 /* One volume's failure does not keep the others from being copied. */
 static int backup_all(struct job *job, const json_t *claims, struct err *err)
 {
-    const json_t *claim;
     int rc = ERR_NONE;
-    size_t i;
 
-    json_array_foreach(json_object_get(claims, "items"), i, claim)
-    {
-        struct volume volume;
+    for (struct volume volume = {0}; next_volume(claims, &volume);) {
         struct err why;
 
-        if (read_volume(claim, &volume) && !member_is(volume.annotations, MODE, "") &&
-            access(volume.path, F_OK) == 0 && backup_volume(job, &volume, true, &why) != ERR_NONE)
+        if (volume.claim.mode[0] != '\0' && access(volume.path, F_OK) == 0 &&
+            backup_volume(job, &volume, true, &why) != ERR_NONE)
             rc = err_set(err, why.code, "%s was not copied: %s", volume.name, why.text);
     }
     return rc;
@@ -279,8 +264,8 @@ static int restore_volume(struct job *job, const struct volume *volume,
 {
     bool dump = source->kind == LISTING_DUMP, copy = source->kind != LISTING_ASIDE;
     char staged[PATH_MAX], aside[PATH_MAX];
-    const char *command = NULL;
-    int rc = dump ? find_command(volume, RESTORE_COMMAND, &command, err) : ERR_NONE;
+    const char *command = volume->claim.restore_command;
+    int rc = dump ? require_command(command, K3S_RESTORE_COMMAND, err) : ERR_NONE;
 
     if (rc == ERR_NONE)
         rc = pods_delete(job, &volume->claim, true, err);
@@ -338,7 +323,7 @@ int volumes_restore(struct job *job, const struct listing_entry *source, struct 
 
     if (rc == ERR_NONE)
         rc = find_volume(claims, source->name, &volume, err);
-    node = rc == ERR_NONE ? member_string(volume.annotations, SELECTED_NODE) : "";
+    node = rc == ERR_NONE ? volume.claim.node : "";
     os_node_name_read(job->node, own);
     if (node[0] != '\0' && strcmp(node, own) != 0)
         rc = err_set(err, ERR_CONFLICT,

@@ -13,14 +13,9 @@
 
 static bool has_other_holder(const struct job *job)
 {
-    const json_t *node;
-    size_t i;
-
-    json_array_foreach(json_object_get(job->status, "nodes"), i, node)
-    {
-        if (job_can_hold(job, node))
+    for (struct answer_member node = {0}; answer_next_member(job->status, &node);)
+        if (job_can_hold(job, &node))
             return true;
-    }
     return false;
 }
 
@@ -86,26 +81,26 @@ static int run_remove(struct job *job, const struct listing_entry *entry, struct
     return os_folder_remove(path, err);
 }
 
-static int run_job(struct job *job, const json_t *order, struct err *err)
+static int run_job(struct job *job, struct k3s_order order, struct err *err)
 {
-    const char *name = member_string(order, "name"), *copy = member_string(order, "copy");
+    const char *name = order.name, *copy = order.copy;
     bool datastore = strcmp(name, K3S_DATASTORE_NAME) == 0;
-    bool removes = member_is(order, "verb", "remove");
+    bool removes = order.verb == K3S_VERB_REMOVE;
     const struct listing_entry *entry;
     struct listing_item item;
 
-    job->failures = (unsigned)member_integer(order, "failures");
-    if (member_is(order, "verb", "nightly"))
+    job->failures = order.failures;
+    if (order.verb == K3S_VERB_NIGHTLY)
         return run_nightly(job, err);
-    if (member_is(order, "verb", "check"))
+    if (order.verb == K3S_VERB_CHECK)
         return datastore_check_fresh(job, err);
-    if (member_is(order, "verb", "new") && datastore)
+    if (order.verb == K3S_VERB_NEW && datastore)
         return run_new(job, err);
-    if (member_is(order, "verb", "backup"))
+    if (order.verb == K3S_VERB_BACKUP)
         return datastore ? datastore_backup(job, err) : volumes_backup(job, name, err);
-    if (member_is(order, "verb", "delete-node"))
+    if (order.verb == K3S_VERB_DELETE_NODE)
         return node_delete(job, name, err);
-    if (copy[0] == '\0' || !(removes || member_is(order, "verb", "restore")))
+    if (copy[0] == '\0' || !(removes || order.verb == K3S_VERB_RESTORE))
         return err_set(err, ERR_USAGE, "there is no such job");
     item = listing_find(&job->list, name);
     entry = source_find_entry(&item, copy, err);
@@ -128,7 +123,7 @@ int k3s_work(const struct context *context, const char *id, json_t *order)
     signal(SIGPIPE, SIG_IGN); /* if agentd is gone, the job still cleans up */
     rc = job_open(&job, context, &err);
     if (rc == ERR_NONE)
-        rc = run_job(&job, order, &err);
+        rc = run_job(&job, k3s_decode_order(order), &err);
     if (rc == ERR_NONE && job.done.data != NULL)
         job_report_text("message", job.done.data);
     job_close(&job);

@@ -19,7 +19,7 @@ struct adaptation {
     const struct recovery *recovery;
     const struct desired *lost, *current;
     const char *self;
-    const json_t *keys; /* [{node, key}] of the new Pis */
+    const json_t *keys; /* of the new Pis: GET /v1/secrets/keys */
     json_t *successors; /* the new name by each old one; null if there are too few Pis */
     struct pool_move move;
     bool moves_pool;
@@ -29,8 +29,10 @@ struct adaptation {
 
 static void add_old_name(struct adaptation *a, const char *name)
 {
-    bool is_kept = member_find(a->keys, "node", name) != NULL;
+    bool is_kept = false;
 
+    for (struct answer_key key = {0}; answer_next_key(a->keys, &key);)
+        is_kept = is_kept || strcmp(key.node, name) == 0;
     json_object_set_new(a->successors, name, is_kept ? json_string(name) : json_null());
 }
 
@@ -40,7 +42,7 @@ static void add_new_name(struct adaptation *a, const char *name)
     const char *old;
     json_t *successor;
 
-    if (json_object_get(a->successors, name) != NULL)
+    if (map_has(a->successors, name))
         return;
     json_object_foreach(a->successors, old, successor)
     {
@@ -55,20 +57,21 @@ static void add_new_name(struct adaptation *a, const char *name)
 /* What was bound to a Pi without a successor comes to this one. */
 static const char *find_successor(const struct adaptation *a, const char *old)
 {
-    const char *name = member_string(a->successors, old);
+    const char *name = map_get_text(a->successors, old);
 
     return name[0] != '\0' ? name : a->self;
 }
 
 static void match_names(struct adaptation *a)
 {
-    json_t *folders = json_object_get(a->recovery->plan, "folders"), *item;
+    const json_t *folders = recovery_decode_plan(a->recovery->plan).folders;
     const struct desired *lost = a->lost;
     size_t i;
 
     for (i = 0; i < lost->node_count; i++)
         add_old_name(a, lost->nodes[i].name);
-    json_array_foreach(folders, i, item) add_old_name(a, member_string(item, "node"));
+    for (struct recovery_folder folder = {0}; recovery_next_folder(folders, &folder);)
+        add_old_name(a, folder.node);
     for (i = 0; i < lost->workload_count; i++) {
         const char *pinned = desired_map_get(&lost->workloads[i].node_selector, "covey.dev/node");
 
@@ -79,16 +82,11 @@ static void match_names(struct adaptation *a)
         for (size_t k = 0; k < lost->secrets[i].recipient_count; k++)
             add_old_name(a, lost->secrets[i].recipients[k].node);
     add_new_name(a, a->self);
-    json_array_foreach(a->keys, i, item)
-    {
-        if (!member_is(item, "node", a->self))
-            add_new_name(a, member_string(item, "node"));
-    }
-    json_array_foreach(folders, i, item)
-    {
-        json_object_set_new(item, "newNode",
-                            json_string(find_successor(a, member_string(item, "node"))));
-    }
+    for (struct answer_key key = {0}; answer_next_key(a->keys, &key);)
+        if (strcmp(key.node, a->self) != 0)
+            add_new_name(a, key.node);
+    for (struct recovery_folder folder = {0}; recovery_next_folder(folders, &folder);)
+        json_object_set_new(folder.json, "newNode", json_string(find_successor(a, folder.node)));
 }
 
 static int rename_nodes(const struct adaptation *a, const char *path, struct text *file,
@@ -133,19 +131,15 @@ static bool is_recipient(const struct adaptation *a, const struct desired_secret
 static bool seal_to_new_pis(const struct adaptation *a, const struct desired_secret *secret,
                             const uint8_t key[SEAL_KEY], json_t *recipients)
 {
-    const json_t *entry;
-    size_t i;
-
     json_array_clear(recipients);
-    json_array_foreach(a->keys, i, entry)
-    {
-        const char *node = member_string(entry, "node");
+    for (struct answer_key entry = {0}; answer_next_key(a->keys, &entry);) {
+        const char *node = entry.node;
         uint8_t public_key[KEYS_PUBLIC];
         char text[SEAL_KEY_TEXT];
 
         if (!is_recipient(a, secret, node))
             continue;
-        if (seal_public_parse(member_string(entry, "key"), public_key) != ERR_NONE ||
+        if (seal_public_parse(entry.key, public_key) != ERR_NONE ||
             seal_key(public_key, key, text) != ERR_NONE ||
             json_array_append_new(recipients, json_pack("{s:s, s:s}", "node", node, "key", text)))
             return false;
@@ -157,7 +151,7 @@ static bool seal_to_new_pis(const struct adaptation *a, const struct desired_sec
 static bool seal_credentials(const struct adaptation *a, const char *name,
                              const uint8_t key[SEAL_KEY], json_t *data)
 {
-    json_t *given = json_object_get(a->recovery->request, "secret"), *value;
+    json_t *given = offsite_decode_request(a->recovery->request).secret, *value;
     char text[SEAL_VALUE_TEXT_MAX];
     const char *part;
 
@@ -166,7 +160,7 @@ static bool seal_credentials(const struct adaptation *a, const char *name,
     sheet_drop_replaced(data, given);
     json_object_foreach(given, part, value)
     {
-        const char *plain = member_string(given, part);
+        const char *plain = map_get_text(given, part);
 
         if (seal_value(key, name, part, plain, strlen(plain), text) != ERR_NONE ||
             json_object_set_new(data, part, json_string(text)) != 0)
@@ -180,7 +174,7 @@ static int reseal(const struct adaptation *a, const struct desired_secret *secre
 {
     uint8_t key[SEAL_KEY];
     char *document = NULL;
-    json_t *sealed;
+    json_t *sealed, *recipients, *data;
     int rc = old_card_open_secret(a->recovery->card, secret, key, err);
 
     if (rc == ERR_DENIED) { /* the other apps need not wait for it */
@@ -190,8 +184,8 @@ static int reseal(const struct adaptation *a, const struct desired_secret *secre
     if (rc != ERR_NONE)
         return rc;
     sealed = secret_json(secret);
-    if (seal_to_new_pis(a, secret, key, json_object_get(sealed, "recipients")) &&
-        seal_credentials(a, secret->name, key, json_object_get(sealed, "encryptedData")))
+    if (json_unpack(sealed, "{s:o, s:o}", "recipients", &recipients, "encryptedData", &data) == 0 &&
+        seal_to_new_pis(a, secret, key, recipients) && seal_credentials(a, secret->name, key, data))
         document = secret_document(sealed);
     if (document == NULL || !yaml_replace_document(file, "SealedSecret", secret->name, document))
         rc = err_set(err, ERR_INVALID, "the secret %s in %s cannot be sealed to the new Pis",
@@ -313,8 +307,8 @@ int recovery_adapt(const struct recovery *recovery, const struct desired *lost,
     struct adaptation a = {.recovery = recovery,
                            .lost = lost,
                            .current = current,
-                           .self = member_string(recovery->offsite->settings, "node"),
-                           .keys = json_object_get(keys, "items"),
+                           .self = recovery->offsite->settings.node,
+                           .keys = keys,
                            .successors = json_object()};
     const char *path;
     int rc = keys != NULL ? choose_pool(&a, current, err) : err->code;

@@ -9,12 +9,12 @@
 
 #define TRAILER "Recovered-From: "
 
-/* Returns a proposal as branch_move takes it, or NULL. */
-static json_t *propose(const char *tree, const char *const parents[2], const char *message)
+/* Returns the commit's object, which the caller frees. */
+static struct text format_commit(const char *tree, const char *const parents[2],
+                                 const char *message)
 {
     long long now = os_clock_wall_ms() / 1000;
     struct text text = {0};
-    json_t *proposal;
 
     text_put(&text, "tree %s\n", tree);
     for (size_t i = 0; i < 2; i++)
@@ -22,20 +22,18 @@ static json_t *propose(const char *tree, const char *const parents[2], const cha
             text_put(&text, "parent %s\n", parents[i]);
     text_put(&text, "author agentctl <agentctl@localhost> %lld +0000\n", now);
     text_put(&text, "committer agentctl <agentctl@localhost> %lld +0000\n\n%s\n", now, message);
-    proposal = text.failed ? NULL : json_pack("{s:s}", "text", text.data);
-    text_free(&text);
-    return proposal;
+    return text;
 }
 
 int recovery_write_commit(const struct git_repo *repo, const char *tree,
                           const char *const parents[2], const char *message,
                           char commit[COMMIT_TEXT], struct err *err)
 {
-    json_t *proposal = propose(tree, parents, message);
-    const char *text = member_string(proposal, "text");
-    int rc = git_write_commit(repo, text, strlen(text), commit, err);
+    struct text text = format_commit(tree, parents, message);
+    int rc = text.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                         : git_write_commit(repo, text.data, text.size, commit, err);
 
-    json_decref(proposal);
+    text_free(&text);
     return rc;
 }
 
@@ -65,13 +63,15 @@ int recovery_is_committed(const struct recovery *recovery, const char *snapshot,
 static int advance(const struct recovery *recovery, char head[COMMIT_TEXT], const char *merged,
                    const char *tree, const char *message, struct err *err)
 {
-    json_t *proposal = propose(tree, (const char *const[]){head, merged}, message), *done = NULL;
+    struct text text = format_commit(tree, (const char *const[]){head, merged}, message);
+    json_t *proposal = text.failed ? NULL : json_pack("{s:s}", "text", text.data), *done = NULL;
     int rc = branch_move(recovery->context, proposal, &done, err);
 
     if (rc == ERR_NONE) {
-        snprintf(head, COMMIT_TEXT, "%s", member_string(done, "commit"));
+        snprintf(head, COMMIT_TEXT, "%s", offsite_decode_commit(done));
         rc = branch_await_load(recovery->context, err);
     }
+    text_free(&text);
     json_decref(proposal);
     json_decref(done);
     return rc;
@@ -101,19 +101,16 @@ static int await_verdict(const struct recovery *recovery, const char *commit, st
 /* Each app is a group of its own, so its failure takes no other app along. */
 static int commit_apps(const struct recovery *recovery, char head[COMMIT_TEXT], struct err *err)
 {
-    const json_t *plan = recovery->plan;
+    const struct recovery_plan plan = recovery_decode_plan(recovery->plan);
     struct text message = {0};
     const char *app;
     json_t *value;
     int rc;
 
-    text_put(&message, "Recover the apps from the off-site backup\n\n" TRAILER "%s",
-             member_string(plan, "snapshot"));
-    json_object_foreach(json_object_get(plan, "apps"), app, value)
-        text_put(&message, "\nDeploy-Later: %s", app);
-    rc = message.failed
-             ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-             : advance(recovery, head, "", member_string(plan, "tree"), message.data, err);
+    text_put(&message, "Recover the apps from the off-site backup\n\n" TRAILER "%s", plan.snapshot);
+    json_object_foreach(plan.apps, app, value) text_put(&message, "\nDeploy-Later: %s", app);
+    rc = message.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                        : advance(recovery, head, "", plan.tree, message.data, err);
     if (rc == ERR_NONE)
         offsite_say(recovery->offsite, "Code, settings and secrets are committed as %.10s", head);
     text_free(&message);
@@ -122,12 +119,13 @@ static int commit_apps(const struct recovery *recovery, char head[COMMIT_TEXT], 
 
 int recovery_commit(const struct recovery *recovery, struct err *err)
 {
-    const char *history = member_string(recovery->plan, "history");
+    const struct recovery_plan plan = recovery_decode_plan(recovery->plan);
+    const char *history = plan.history;
     char head[COMMIT_TEXT], tree[COMMIT_TEXT];
     bool is_merged = true;
     int rc = recovery_read_head(recovery, head, tree, err);
 
-    if (rc == ERR_NONE && !member_is(recovery->plan, "base", tree))
+    if (rc == ERR_NONE && strcmp(plan.base, tree) != 0)
         return err_set(err, ERR_EXISTS, "another commit has come first. Run this again");
     if (rc == ERR_NONE)
         rc = recovery_claim_folders(recovery, err);

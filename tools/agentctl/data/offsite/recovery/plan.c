@@ -22,7 +22,8 @@ struct planning {
 
 /* ---- the lost node ---- */
 
-static int unpack_card(const struct recovery *recovery, const json_t *snapshot, struct err *err)
+static int unpack_card(const struct recovery *recovery, const struct answer_snapshot *snapshot,
+                       struct err *err)
 {
     FILE *archive = NULL;
     int rc = os_folder_remove(recovery->card, err);
@@ -87,17 +88,16 @@ static void end_planning(const struct planning *p)
     json_decref(p->claims);
 }
 
-int recovery_read_revision(struct recovery *recovery, const json_t *snapshot, const char *app,
-                           char commit[COMMIT_TEXT], struct err *err)
+int recovery_read_revision(struct recovery *recovery, const struct answer_snapshot *snapshot,
+                           const char *app, char commit[COMMIT_TEXT], struct err *err)
 {
     struct planning p = {.recovery = recovery, .revisions = json_object(), .claims = json_array()};
     int rc = unpack_card(recovery, snapshot, err);
-    const char *own;
 
     if (rc == ERR_NONE)
         rc = read_card(&p, err);
-    own = json_string_value(json_object_get(p.revisions, app));
-    snprintf(commit, COMMIT_TEXT, "%s", own != NULL ? own : p.tree);
+    snprintf(commit, COMMIT_TEXT, "%s",
+             map_has(p.revisions, app) ? map_get_text(p.revisions, app) : p.tree);
     end_planning(&p);
     return rc;
 }
@@ -206,7 +206,7 @@ static int adapt_tree(struct planning *p, const struct desired *lost, const stru
     {
         const struct git_change change = {.path = path, .content = json_string_value(text)};
 
-        if (rc == ERR_NONE && !json_equal(text, json_object_get(before, path)))
+        if (rc == ERR_NONE && !text_equals(change.content, map_get_text(before, path)))
             rc = change_tree(p, &change, err);
     }
     json_decref(before);
@@ -254,35 +254,32 @@ static const struct desired_workload *find_owner(const struct desired *lost, con
     return replica == 0 || replica < w->replicas ? w : NULL;
 }
 
-static bool add_folder(const struct recovery *recovery, const json_t *snapshot, json_t *claim,
-                       const struct desired_workload *owner)
+static bool add_folder(const struct recovery *recovery, struct answer_snapshot snapshot,
+                       const struct recovery_folder *claim, const struct desired_workload *owner)
 {
-    const char *name = member_string(claim, "name");
     json_t *more;
 
-    if (!listing_has_name(json_object_get(snapshot, "data"), name))
-        snapshot = snapshot_find_older(recovery->snapshots, snapshot, name);
-    more = json_pack("{s:s, s:s, s:b}", "app", owner->app, "snapshot",
-                     member_string(snapshot, "id"), "dump", owner->backup.restore.command != NULL);
-    return json_object_update_new(claim, more) == 0 &&
-           json_array_append(json_object_get(recovery->plan, "folders"), claim) == 0;
+    if (!listing_has_name(snapshot.names, claim->name))
+        snapshot = snapshot_find_older(recovery->snapshots, &snapshot, claim->name);
+    more = json_pack("{s:s, s:s, s:b}", "app", owner->app, "snapshot", snapshot.id, "dump",
+                     owner->backup.restore.command != NULL);
+    return json_object_update_new(claim->json, more) == 0 &&
+           json_array_append(recovery_decode_plan(recovery->plan).folders, claim->json) == 0;
 }
 
-static int list_contents(const struct planning *p, const json_t *snapshot,
+static int list_contents(const struct planning *p, const struct answer_snapshot *snapshot,
                          const struct desired *lost, struct err *err)
 {
-    json_t *apps = json_object_get(p->recovery->plan, "apps"), *claim;
+    json_t *apps = recovery_decode_plan(p->recovery->plan).apps;
     bool is_whole = true;
-    size_t i;
 
-    for (i = 0; i < lost->workload_count; i++)
+    for (size_t i = 0; i < lost->workload_count; i++)
         is_whole = is_whole && json_object_set_new(apps, lost->workloads[i].app, json_true()) == 0;
-    json_array_foreach(p->claims, i, claim)
-    {
-        const struct desired_workload *owner = find_owner(lost, member_string(claim, "name"));
+    for (struct recovery_folder claim = {0}; recovery_next_folder(p->claims, &claim);) {
+        const struct desired_workload *owner = find_owner(lost, claim.name);
 
         if (owner != NULL)
-            is_whole = is_whole && add_folder(p->recovery, snapshot, claim, owner);
+            is_whole = is_whole && add_folder(p->recovery, *snapshot, &claim, owner);
     }
     if (lost->k3s_count > 0)
         return err_set(err, ERR_CONFLICT,
@@ -291,8 +288,8 @@ static int list_contents(const struct planning *p, const json_t *snapshot,
     return is_whole ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 }
 
-static int build_tree(struct planning *p, const json_t *snapshot, const struct desired *current,
-                      struct err *err)
+static int build_tree(struct planning *p, const struct answer_snapshot *snapshot,
+                      const struct desired *current, struct err *err)
 {
     struct desired *lost = NULL, *next = NULL;
     const char *app;
@@ -318,8 +315,8 @@ static int build_tree(struct planning *p, const json_t *snapshot, const struct d
     return rc;
 }
 
-int recovery_plan(struct recovery *recovery, const json_t *snapshot, const struct desired *current,
-                  struct err *err)
+int recovery_make_plan(struct recovery *recovery, const struct answer_snapshot *snapshot,
+                       const struct desired *current, struct err *err)
 {
     struct planning p = {.recovery = recovery, .revisions = json_object(), .claims = json_array()};
     int rc = unpack_card(recovery, snapshot, err);

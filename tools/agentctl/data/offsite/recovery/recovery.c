@@ -9,8 +9,6 @@
 #include "tools/agentctl/data/offsite/sheet.h"
 #include "tools/agentctl/repository/branch/branch.h"
 
-#define AGE_TEXT 24
-
 /* ---- the snapshot ---- */
 
 static int list_other_clusters(struct recovery *recovery, struct err *err)
@@ -22,32 +20,36 @@ static int list_other_clusters(struct recovery *recovery, struct err *err)
         rc = offsite_use_sheet(offsite, recovery->request, err);
     if (rc == ERR_NONE)
         rc = restic_snapshots(offsite, &recovery->snapshots, err);
-    if (member_true(recovery->request, "dryRun")) /* it also tests a sheet on its own cluster */
+    if (offsite_decode_request(recovery->request)
+            .is_dry) /* it also tests a sheet on its own cluster */
         return rc;
     for (size_t i = json_array_size(recovery->snapshots); i-- > 0;)
-        if (member_is(json_array_get(recovery->snapshots, i), "cluster", offsite->host))
+        if (text_equals(answer_read_snapshot(json_array_get(recovery->snapshots, i)).cluster,
+                        offsite->host))
             json_array_remove(recovery->snapshots, i);
     return rc;
 }
 
-static const json_t *choose_snapshot(const struct recovery *recovery, struct err *err)
+static int choose_snapshot(const struct recovery *recovery, struct answer_snapshot *snapshot,
+                           struct err *err)
 {
-    const char *id = json_string_value(json_object_get(recovery->request, "snapshot"));
-    const json_t *snapshot = snapshot_find(recovery->snapshots, id, NULL, NULL);
+    const char *id = offsite_decode_request(recovery->request).snapshot;
 
-    if (snapshot == NULL && id != NULL) {
-        err_set(err, ERR_NOTFOUND, "no other cluster has a snapshot %s. --dry-run lists them", id);
-    } else if (snapshot == NULL) {
-        err_set(err, ERR_NOTFOUND,
-                "the destination has no snapshot of another cluster. For this cluster's own data: "
-                "restore --offsite");
-    } else if (id == NULL && !history_is_one_line(recovery->snapshots)) {
-        offsite_print_snapshots(recovery->offsite, recovery->snapshots);
-        err_set(err, ERR_CONFLICT,
-                "the destination has snapshots of several clusters. Choose one with --snapshot ID");
-        return NULL;
-    }
-    return snapshot;
+    *snapshot = snapshot_find(recovery->snapshots, id, NULL, NULL);
+    if (snapshot->json == NULL && id != NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "no other cluster has a snapshot %s. --dry-run lists them", id);
+    if (snapshot->json == NULL)
+        return err_set(
+            err, ERR_NOTFOUND,
+            "the destination has no snapshot of another cluster. For this cluster's own data: "
+            "restore --offsite");
+    if (id != NULL || history_is_one_line(recovery->snapshots))
+        return ERR_NONE;
+    offsite_print_snapshots(recovery->offsite, recovery->snapshots);
+    return err_set(
+        err, ERR_CONFLICT,
+        "the destination has snapshots of several clusters. Choose one with --snapshot ID");
 }
 
 /* ---- this cluster ---- */
@@ -55,13 +57,13 @@ static const json_t *choose_snapshot(const struct recovery *recovery, struct err
 /* Git runs as the repository's owner, who must be able to push afterwards. */
 static int open_repository(struct recovery *recovery, const json_t *repository, struct err *err)
 {
-    const char *path = member_string(repository, "path");
+    const char *path = answer_read_repository(repository).path;
     struct stat info;
 
     if (os_stat(path, &info) != 0)
         return err_errno(err, ERR_IO, errno, "read %s", path);
     recovery->repo = (struct git_repo){.path = path,
-                                       .branch = member_string(repository, "branch"),
+                                       .branch = answer_read_repository(repository).branch,
                                        .set_ids = info.st_uid != 0,
                                        .uid = info.st_uid,
                                        .gid = info.st_gid};
@@ -107,7 +109,8 @@ static int check_has_no_data(const struct recovery *recovery, struct err *err)
 /* ---- the steps ---- */
 
 /* The recovery takes effect when its plan is stored. */
-static int store_new_plan(struct recovery *recovery, const json_t *snapshot, struct err *err)
+static int store_new_plan(struct recovery *recovery, const struct answer_snapshot *snapshot,
+                          struct err *err)
 {
     char head[COMMIT_TEXT], tree[COMMIT_TEXT], text[AGE_TEXT];
     struct desired *current = NULL;
@@ -119,19 +122,17 @@ static int store_new_plan(struct recovery *recovery, const json_t *snapshot, str
         rc = git_parse_commit(&recovery->repo, head, &current, err);
     if (current == NULL)
         return rc;
-    recovery->plan =
-        json_pack("{s:s, s:s, s:s, s:{}, s:[]}", "snapshot", member_string(snapshot, "id"),
-                  "cluster", member_string(snapshot, "cluster"), "base", tree, "apps", "folders");
+    recovery->plan = json_pack("{s:s, s:s, s:s, s:{}, s:[]}", "snapshot", snapshot->id, "cluster",
+                               snapshot->cluster, "base", tree, "apps", "folders");
     rc = json_object_set_new(recovery->request, "plan", recovery->plan) == 0
              ? check_has_no_apps(current, err)
              : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = check_has_no_data(recovery, err);
     if (rc == ERR_NONE) {
-        offsite_say(recovery->offsite, "Reading snapshot %s, which is %s old",
-                    member_string(snapshot, "id"),
-                    age(json_object_get(snapshot, "time"), text, sizeof text));
-        rc = recovery_plan(recovery, snapshot, current, err);
+        offsite_say(recovery->offsite, "Reading snapshot %s, which is %s old", snapshot->id,
+                    age_of(snapshot->utc, text, sizeof text));
+        rc = recovery_make_plan(recovery, snapshot, current, err);
     }
     desired_free(current);
     if (rc != ERR_NONE)
@@ -142,11 +143,11 @@ static int store_new_plan(struct recovery *recovery, const json_t *snapshot, str
 /* The present credentials replace the stored ones. */
 static int take_stored_plan(struct recovery *recovery, json_t *plan, struct err *err)
 {
-    const char *id = member_string(plan, "snapshot");
-    bool wants_other = !member_is(recovery->request, "snapshot", "") &&
-                       !member_is(recovery->request, "snapshot", id);
+    const char *id = recovery_decode_plan(plan).snapshot;
+    const char *wanted = offsite_decode_request(recovery->request).snapshot;
+    bool wants_other = wanted != NULL && wanted[0] != '\0' && strcmp(wanted, id) != 0;
 
-    if (wants_other || snapshot_find(recovery->snapshots, id, NULL, NULL) == NULL)
+    if (wants_other || snapshot_find(recovery->snapshots, id, NULL, NULL).json == NULL)
         return err_set(err, ERR_CONFLICT,
                        "the recovery of snapshot %s is unfinished. For one app's data from another "
                        "snapshot: restore APP --snapshot ID",
@@ -169,23 +170,22 @@ static void print_result(const struct recovery *recovery, const char *id, const 
 /* It leaves .plan NULL if there is nothing to do. */
 static int find_plan(struct recovery *recovery, struct err *err)
 {
-    const json_t *snapshot = NULL;
+    struct answer_snapshot snapshot;
     json_t *stored = NULL;
     bool is_done = false;
     int rc = offsite_load(recovery->offsite, OFFSITE_REQUEST, &stored, err);
 
-    if (json_object_get(stored, "plan") != NULL)
-        rc = take_stored_plan(recovery, json_object_get(stored, "plan"), err);
+    if (offsite_decode_request(stored).plan != NULL)
+        rc = take_stored_plan(recovery, offsite_decode_request(stored).plan, err);
     json_decref(stored);
     if (rc != ERR_NONE || recovery->plan != NULL)
         return rc;
-    snapshot = choose_snapshot(recovery, err);
-    if (snapshot == NULL ||
-        recovery_is_committed(recovery, member_string(snapshot, "id"), &is_done, err) != ERR_NONE)
+    if (choose_snapshot(recovery, &snapshot, err) != ERR_NONE ||
+        recovery_is_committed(recovery, snapshot.id, &is_done, err) != ERR_NONE)
         return err->code;
     if (!is_done)
-        return store_new_plan(recovery, snapshot, err);
-    print_result(recovery, member_string(snapshot, "id"),
+        return store_new_plan(recovery, &snapshot, err);
+    print_result(recovery, snapshot.id,
                  "This cluster has been recovered from that backup, so nothing is left to do. See "
                  "agentctl status.");
     return ERR_NONE;
@@ -194,16 +194,15 @@ static int find_plan(struct recovery *recovery, struct err *err)
 static void print_urls(const struct recovery *recovery)
 {
     struct desired *desired = fetch_desired(recovery->context, "/v1/files", NULL, NULL);
+    json_t *apps = recovery_decode_plan(recovery->plan).apps, *value;
     const char *app;
-    json_t *value;
 
-    json_object_foreach(json_object_get(recovery->plan, "apps"), app, value)
-        apps_print_urls(recovery->context, desired, app, false);
+    json_object_foreach(apps, app, value) apps_print_urls(recovery->context, desired, app, false);
     desired_free(desired);
     offsite_say(recovery->offsite,
                 "For HTTPS, install the new cluster's CA on each device: "
                 "http://%s.local:8800/ca.crt",
-                member_string(recovery->offsite->settings, "node"));
+                recovery->offsite->settings.node);
     offsite_say(recovery->offsite, "If your router or your DNS names a virtual IP, compare it with "
                                    "the new one: agentctl vip");
 }
@@ -211,7 +210,7 @@ static void print_urls(const struct recovery *recovery)
 static int carry_out(const struct recovery *recovery, struct err *err)
 {
     const struct offsite *offsite = recovery->offsite;
-    const char *id = member_string(recovery->plan, "snapshot");
+    const char *id = recovery_decode_plan(recovery->plan).snapshot;
     bool is_committed = false;
     int rc = recovery_is_committed(recovery, id, &is_committed, err);
 
@@ -224,7 +223,7 @@ static int carry_out(const struct recovery *recovery, struct err *err)
         return err_wrap(err, "no app was recovered");
     }
     if (rc == ERR_NONE) {
-        index_update(offsite, member_string(recovery->plan, "cluster"), false);
+        index_update(offsite, recovery_decode_plan(recovery->plan).cluster, false);
         rc = recovery_fill_folders(recovery, err);
     }
     if (rc != ERR_NONE && os_offsite_has_request(offsite->state_dir))
@@ -251,7 +250,7 @@ int recovery_run(struct offsite *offsite, json_t *request, struct err *err)
         rc = open_repository(&recovery, repository, err);
     if (rc == ERR_NONE)
         rc = list_other_clusters(&recovery, err);
-    if (rc == ERR_NONE && member_true(request, "dryRun"))
+    if (rc == ERR_NONE && offsite_decode_request(request).is_dry)
         offsite_print_snapshots(offsite, recovery.snapshots);
     else if (rc == ERR_NONE)
         rc = find_plan(&recovery, err);

@@ -1,16 +1,5 @@
 /* restore --sheet on a new cluster: brings back the apps of a lost one (docs/design/offsite.md).
- *
- * The plan is the member "plan" of the stored request:
- *
- *   snapshot, cluster   of the snapshot
- *   base      the tree of this cluster's branch when the plan was made
- *   tree      the tree that replaces it
- *   history   the lost cluster's last commit; "" if its history is left out
- *   apps      the set of the apps that have workloads
- *   hostFolders   the set of the paths that are back
- *   retries   data has arrived since the apps were last tried
- *   folders   each has its lost claim (name, node, nodeId, folder), what is to be done (app,
- * snapshot, dump, newNode), and the result of fetching it (copy, time, empty; or damaged) */
+ * Its plan is stored with its request. struct recovery_plan describes it. */
 #ifndef COVEY_AGENTCTL_OFFSITE_RECOVERY_RECOVERY_H
 #define COVEY_AGENTCTL_OFFSITE_RECOVERY_RECOVERY_H
 
@@ -34,8 +23,8 @@ int recovery_run(struct offsite *offsite, json_t *request, struct err *err);
 
 /* plan.c: completes .plan for @snapshot, and gives .repo the objects that it names. @current is
  * this cluster's state. Nothing that runs is changed. */
-int recovery_plan(struct recovery *recovery, const json_t *snapshot, const struct desired *current,
-                  struct err *err);
+int recovery_make_plan(struct recovery *recovery, const struct answer_snapshot *snapshot,
+                       const struct desired *current, struct err *err);
 
 /* adapt.c: edits @files, the texts of the manifests of @lost by path, for this cluster's Pis, keys
  * and addresses. It also sets "newNode" of each folder. */
@@ -73,7 +62,7 @@ int recovery_fill_folders(const struct recovery *recovery, struct err *err);
 
 /* plan.c: finds the commit as which @app ran when @snapshot was made; "" if it did not run. It
  * needs only .offsite and .card. */
-int recovery_read_revision(struct recovery *recovery, const json_t *snapshot, const char *app,
-                           char commit[COMMIT_TEXT], struct err *err);
+int recovery_read_revision(struct recovery *recovery, const struct answer_snapshot *snapshot,
+                           const char *app, char commit[COMMIT_TEXT], struct err *err);
 
 #endif
