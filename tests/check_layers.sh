@@ -122,7 +122,7 @@ TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/age
 SLEEPERS='tools/agentctl/(lib/wait|status/cmd_top|repository/os_address)'
 
 # agentctl's data commands: these files decide, from structs. They neither print, ask the agent nor read options.
-DECIDERS='tools/agentctl/(data/(.*decide_[a-z_]*|restore/order|choose|sources?|points/timeline)|worker/points/journal)'
+DECIDERS='tools/agentctl/(data/(.*decide_[a-z_]*|restore/order|choose|sources?|points/timeline)|worker/points/(journal|decide_[a-z_]*))'
 # And these get the agent's answers as structs, so that a mistyped name cannot read as "absent".
 TYPED='tools/agentctl/(data|worker)/.*'
 # The exceptions are the files that make those structs.

@@ -7,28 +7,30 @@
  */
 static const struct answer_release *find_release(const struct plan *plan)
 {
-    const struct timeline *timeline = &plan->from->timeline;
-    const struct restore_source *first = &plan->chosen.choices[0].source;
-    const struct point saved = {.time = plan->chosen.moment,
+    const struct timeline *timeline = plan->decision.from;
+    const struct restore_source *first = &plan->decision.chosen.choices[0].source;
+    const struct point saved = {.time = plan->decision.chosen.moment,
                                 .copy = first->kind == RESTORE_FROM_BACKUP ? first->origin : NULL};
-    bool follows_data = plan->point.id == NULL && timeline->has_step && plan->chosen.is_one_moment;
+    bool follows_data = plan->decision.point.id == NULL && timeline->has_step &&
+                        plan->decision.chosen.is_one_moment;
 
-    return timeline_release(timeline, follows_data ? &saved : &plan->point);
+    return timeline_release(timeline, follows_data ? &saved : &plan->decision.point);
 }
 
 static struct code_facts gather_facts(const struct plan *plan)
 {
-    const struct answer_releases *releases = &plan->from->timeline.releases;
-    bool lacks_code = plan->only != NULL && !plan_list_has(plan->only, "code");
+    const struct answer_releases *releases = &plan->decision.from->releases;
+    bool lacks_code = plan->job->task.restore.only != NULL &&
+                      !plan_list_has(plan->job->task.restore.only, "code");
 
     return (struct code_facts){.then = find_release(plan),
                                .now = answer_find_running(releases),
                                .head = answer_find_head(releases),
-                               .is_snapshot = plan->point.snapshot != NULL,
-                               .fills_other = fills_other(plan),
+                               .is_snapshot = plan->decision.point.snapshot != NULL,
+                               .fills_other = plan_fills_other(&plan->decision),
                                .has_step = plan->job->survey.timeline.has_step,
-                               .is_one_file = plan->file != NULL,
-                               .is_left_out = plan->file != NULL || lacks_code,
+                               .is_one_file = plan->decision.file != NULL,
+                               .is_left_out = plan->decision.file != NULL || lacks_code,
                                .keeps_code = plan->job->task.restore.keeps_code};
 }
 
@@ -42,8 +44,8 @@ static void say_code(const struct plan *plan, const struct code_facts *facts, en
     else if (kind == CODE_UNKNOWN)
         job_say(ROW "left as it is now: no release is known to have run then", "code");
     else if (kind == CODE_OF_OTHER_APP)
-        job_say(ROW "left as it is now. %s ran %.10s (%s)", "code", plan->from->app, then->commit,
-                then->subject);
+        job_say(ROW "left as it is now. %s ran %.10s (%s)", "code", plan->decision.from_app,
+                then->commit, then->subject);
     else if (kind == CODE_SAME)
         job_say(ROW "the same as now, %.10s (%s)", "code", then->commit, then->subject);
     else if (kind == CODE_STAYS)
@@ -68,7 +70,7 @@ int plan_choose_code(const struct plan *plan, struct err *err)
             err, ERR_CONFLICT,
             "%s ran other code then, and a release step may have changed its data since. "
             "To go back to that code too, write --only %s,code. Or add --keep-code",
-            job->app, plan->only);
+            job->app, plan->job->task.restore.only);
     say_code(plan, &facts, choice.kind);
     if (choice.forgets_steps)
         (void)LABEL_COPY(journal->ran, facts.then->commit);
