@@ -4,6 +4,7 @@
  * "certificates" (see agent/network/certificates/entries.h), or "copy …" (see
  * agent/data/copy/request.h). */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/cluster/link/wire.h"
@@ -342,6 +343,15 @@ void wire_logs(struct wire *wire, node_id node, const struct log_query *query, w
         send_request(wire, node, request, done, context);
     else
         done(context, err.code, NULL, 0, err.text);
+}
+
+void wire_ignore_answer(void *context, int code, uint8_t *data, size_t size, const char *reason)
+{
+    (void)context;
+    (void)code;
+    (void)size;
+    (void)reason;
+    free(data);
 }
 
 void wire_query(struct wire *wire, node_id node, const char *request, wire_done *done,

@@ -19,6 +19,7 @@ struct log_query; /* agent/supervisor/logs/os_pages.h */
 
 /* Called once. It takes ownership of @data (malloc). */
 typedef void wire_done(void *context, int code, uint8_t *data, size_t size, const char *reason);
+wire_done wire_ignore_answer;
 
 struct wire_watcher { /* callbacks into agent/cluster/trust */
     /* Receives a datagram that bypasses the channel: join traffic, or one from an unknown peer. */

@@ -12,6 +12,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_data_root.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/list.h"
 
 #define ARGUMENTS 4        /* of agent-data, before the control groups */
 #define PUBLISH_MS 60000   /* somebody may remove a copy by hand */
@@ -59,10 +60,7 @@ static void on_closed(uv_handle_t *handle)
     struct copy_job *job = handle->data;
 
     if (job->copier != NULL) {
-        struct copy_job **at = &job->copier->jobs;
-        while (*at != job)
-            at = &(*at)->next;
-        *at = job->next;
+        list_unlink((void *)&job->copier->jobs, job, offsetof(struct copy_job, next));
         if (job->is_current)
             copier_publish_current(job->copier);
         else

@@ -7,6 +7,7 @@
 
 #include "agent/data/copy/uv_copier_inside.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/list.h"
 
 #define SETTLE_S 60       /* for a tick to start its run, and for a run's dump to be published */
 #define SENT_BEFORE_S 900 /* a dump that is sent and then stored here has two times, this close */
@@ -63,15 +64,6 @@ static node_id find_runner(const struct copier *copier, const char *job, bool is
             (is_sent && holders[i].present && node_id_equal(runner, copier->self->identity.id)))
             return runner;
     return NODE_NONE;
-}
-
-static void ignore_answer(void *context, int code, uint8_t *data, size_t size, const char *reason)
-{
-    (void)context;
-    (void)code;
-    (void)size;
-    (void)reason;
-    free(data);
 }
 
 /* Makes the dumps of the @holders count as lost if they are older than this node's, of @own. */
@@ -132,7 +124,7 @@ static void request_if_lost(struct copier *copier, const struct desired_workload
     backup_begin(schedule, runner, wall);
     backup_end(schedule, &plan, false, now);
     snprintf(line, sizeof line, "run {\"name\":\"%s\"}", job);
-    wire_query(copier->wire, runner, line, ignore_answer, NULL);
+    wire_query(copier->wire, runner, line, wire_ignore_answer, NULL);
 }
 
 void lost_dumps_check(struct copier *copier)
@@ -160,23 +152,18 @@ void lost_dumps_check(struct copier *copier)
         if (node_desired(node) != desired) /* the request was a step of this node */
             return;
     }
-    for (struct lost_dump **at = &copier->lost_dumps, *dump; (dump = *at) != NULL;) {
+    for (struct lost_dump *dump = copier->lost_dumps, *next; dump != NULL; dump = next) {
+        next = dump->next;
         if (dump->is_used) {
             dump->is_used = false;
-            at = &dump->next;
             continue;
         }
-        *at = dump->next;
+        list_unlink((void *)&copier->lost_dumps, dump, offsetof(struct lost_dump, next));
         free(dump);
     }
 }
 
 void lost_dumps_free(struct copier *copier)
 {
-    while (copier->lost_dumps != NULL) {
-        struct lost_dump *dump = copier->lost_dumps;
-
-        copier->lost_dumps = dump->next;
-        free(dump);
-    }
+    list_free((void *)&copier->lost_dumps, offsetof(struct lost_dump, next));
 }

@@ -10,6 +10,7 @@
 #include "agent/supervisor/instance/uv_instances.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/list.h"
 
 #define EXIT_PARTIAL 65 /* of backup.verify: only what its last line names does not restore */
 
@@ -70,12 +71,9 @@ static struct restore *find_restore(const struct copier *copier, const char *pro
 static void on_finished(void *context, const struct copy_result *result)
 {
     struct restore *restore = context;
-    struct restore **at = &restore->copier->restores;
     struct copy_result reported = *result;
 
-    while (*at != restore)
-        at = &(*at)->next;
-    *at = restore->next;
+    list_unlink((void *)&restore->copier->restores, restore, offsetof(struct restore, next));
     if (restore->failure.code != ERR_NONE)
         reported.err = restore->failure;
     restore->watcher.done(restore->watcher.context, &reported);
@@ -378,9 +376,5 @@ bool copier_take_event(struct copier *copier, const struct node_event *event)
 
 void restores_free(struct copier *copier)
 {
-    while (copier->restores != NULL) {
-        struct restore *restore = copier->restores;
-        copier->restores = restore->next;
-        free(restore);
-    }
+    list_free((void *)&copier->restores, offsetof(struct restore, next));
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/data/copy/uv_copier_inside.h"
+#include "proto/base/list.h"
 
 struct folder_watcher {
     struct copier *copier;
@@ -50,12 +51,10 @@ static void on_line(void *context, const char *at)
 
 static void on_process_exit(void *context, const struct uv_job_result *result)
 {
-    struct folder_watcher *watcher = context, **at = &watcher->copier->watchers;
+    struct folder_watcher *watcher = context;
 
     (void)result;
-    while (*at != watcher)
-        at = &(*at)->next;
-    *at = watcher->next;
+    list_unlink((void *)&watcher->copier->watchers, watcher, offsetof(struct folder_watcher, next));
     end_look(watcher, 0, true);
     free(watcher);
 }

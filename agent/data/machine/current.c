@@ -7,6 +7,7 @@
 
 #include "agent/core/node_troubles.h"
 #include "agent/data/machine/current_task.h"
+#include "proto/base/list.h"
 
 #define ROUNDS_MAX 3 /* at a time, so that a large folder delays no small one */
 
@@ -386,25 +387,18 @@ void currents_check(struct data_machine *machine)
         (void)current_track(machine, instance);
     for (struct current_task *task = machine->currents; task != NULL; task = task->next)
         advance(task);
-    for (struct current_task **at = &machine->currents, *task; (task = *at) != NULL;) {
+    for (struct current_task *task = machine->currents, *next; task != NULL; task = next) {
         bool awaits_callback = task->work != CURRENT_IDLE || task->is_keeping;
 
-        if (awaits_callback || task->watch.watched_since != 0 ||
-            is_needed(machine, task->instance)) {
-            at = &task->next;
+        next = task->next;
+        if (awaits_callback || task->watch.watched_since != 0 || is_needed(machine, task->instance))
             continue;
-        }
-        *at = task->next;
+        list_unlink((void *)&machine->currents, task, offsetof(struct current_task, next));
         free(task);
     }
 }
 
 void currents_free(struct data_machine *machine)
 {
-    while (machine->currents != NULL) {
-        struct current_task *task = machine->currents;
-
-        machine->currents = task->next;
-        free(task);
-    }
+    list_free((void *)&machine->currents, offsetof(struct current_task, next));
 }

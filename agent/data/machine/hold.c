@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include "proto/base/list.h"
 
 struct data_hold *hold_find(const struct data_machine *machine, const char *name, bool is_stored)
 {
@@ -58,21 +59,12 @@ struct data_hold *hold_add(struct data_machine *machine, const struct data_hold 
 
 void hold_remove(struct data_hold *hold)
 {
-    struct data_hold **at = &hold->machine->holds;
-
-    while (*at != hold)
-        at = &(*at)->next;
-    *at = hold->next;
+    list_unlink((void *)&hold->machine->holds, hold, offsetof(struct data_hold, next));
     tell_node(hold, false);
     free(hold);
 }
 
 void holds_free(struct data_machine *machine)
 {
-    while (machine->holds != NULL) {
-        struct data_hold *hold = machine->holds;
-
-        machine->holds = hold->next;
-        free(hold);
-    }
+    list_free((void *)&machine->holds, offsetof(struct data_hold, next));
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/data/machine/inside.h"
+#include "proto/base/list.h"
 
 /* ---- the node ---- */
 
@@ -168,11 +169,7 @@ void data_machine_check(struct data_machine *machine)
 
 void data_machine_free(struct data_machine *machine)
 {
-    while (machine->jobs != NULL) {
-        struct data_job *job = machine->jobs;
-        machine->jobs = job->next;
-        free(job);
-    }
+    list_free((void *)&machine->jobs, offsetof(struct data_job, next));
     holds_free(machine);
     backups_free(machine);
     currents_free(machine);

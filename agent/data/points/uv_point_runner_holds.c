@@ -176,16 +176,6 @@ void point_hold_ask_owner(struct point_runner *runner, const struct data_hold *h
 
 /* ---- a node that has missed the beginning ---- */
 
-/* The peer's record shows the result. */
-static void ignore_answer(void *context, int code, uint8_t *data, size_t size, const char *reason)
-{
-    (void)context;
-    (void)code;
-    (void)size;
-    (void)reason;
-    free(data);
-}
-
 void point_hold_extend(struct point_runner *runner, const struct data_hold *hold)
 {
     const struct agent_job *job = point_jobs_find(runner, hold->restored);
@@ -201,7 +191,8 @@ void point_hold_extend(struct point_runner *runner, const struct data_hold *hold
              "\"restored\":\"%s\"}",
              hold->name, hold->id, owner, hold->restored);
     for (size_t at = 0; node_next_unheld_peer(runner->self->node, hold->name, &at, &peer);)
-        wire_query(runner->wire, peer, line, ignore_answer, NULL);
+        wire_query(runner->wire, peer, line, wire_ignore_answer,
+                   NULL); /* its record shows the result */
 }
 
 /* ---- the start and the end of agentd ---- */

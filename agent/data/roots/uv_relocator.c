@@ -13,6 +13,7 @@
 #include "agent/sys/os_data_root.h"
 #include "proto/base/shorten.h"
 #include "proto/base/trouble_subjects.h"
+#include "proto/base/list.h"
 
 #define RETRY_MS 60000
 #define STEP_MS 100 /* between checks while one is running */
@@ -482,10 +483,5 @@ bool relocator_is_busy(const struct relocator *relocator)
 void relocator_free(struct relocator *relocator)
 {
     free_relocation(relocator);
-    while (relocator->failures != NULL) {
-        struct failed_relocation *failure = relocator->failures;
-
-        relocator->failures = failure->next;
-        free(failure);
-    }
+    list_free((void *)&relocator->failures, offsetof(struct failed_relocation, next));
 }
