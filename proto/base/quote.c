@@ -39,8 +39,7 @@ bool quote_is_open(const char *text, size_t len)
     return is_open;
 }
 
-/* The length of the quote at the start of @text, without its second mark. */
-static size_t measure_quote(const char *text, size_t len, bool in_json)
+size_t quote_measure(const char *text, size_t len, bool in_json)
 {
     for (size_t at = 0; at < len; at++) {
         if (starts_with_mark(text + at, len - at, QUOTE_END) || (in_json && text[at] == '"'))
@@ -66,7 +65,7 @@ void quote_filter(const char *text, size_t len, enum quote_view view, struct tex
         at += QUOTE_MARK_LEN;
         if (begins && view != QUOTE_SHOW) {
             text_put(out, QUOTE_HIDDEN);
-            at += measure_quote(text + at, len - at, view == QUOTE_HIDE_IN_JSON);
+            at += quote_measure(text + at, len - at, view == QUOTE_HIDE_IN_JSON);
         }
         copied = at;
     }

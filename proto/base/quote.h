@@ -24,6 +24,9 @@
  * logs. */
 #define QUOTE_HIDE_HEADER "Covey-Hide-Output"
 
+/* With this one, a client that may read them removes the marks itself. */
+#define QUOTE_MARK_HEADER "Covey-Mark-Output"
+
 enum quote_view {
     QUOTE_SHOW,
     QUOTE_HIDE,
@@ -37,6 +40,9 @@ bool quote_has_marks(const char *text, size_t len);
 
 /* Whether a quote is open after the first @len bytes of @text. */
 bool quote_is_open(const char *text, size_t len);
+
+/* The length of the quote at the start of @text, which follows its first mark. */
+size_t quote_measure(const char *text, size_t len, bool in_json);
 
 /* Appends the @len bytes at @text to @out, without any marks. */
 void quote_filter(const char *text, size_t len, enum quote_view view, struct text *out);

@@ -38,12 +38,19 @@ static enum quote_view choose_view(const struct http_request *request, bool is_j
     return is_json ? QUOTE_HIDE_IN_JSON : QUOTE_HIDE;
 }
 
+static bool keeps_marks(const struct http_request *request)
+{
+    return choose_view(request, false) == QUOTE_SHOW &&
+           http_header(request, QUOTE_MARK_HEADER) != NULL;
+}
+
 void uv_http_reply(struct http_request *request, unsigned status, const char *type, char *body,
                    size_t size, const char *const *headers)
 {
     bool is_json = text_equals(type, "application/json");
 
-    if ((is_json || text_equals(type, MESSAGE_TYPE)) && quote_has_marks(body, size)) {
+    if ((is_json || text_equals(type, MESSAGE_TYPE)) && quote_has_marks(body, size) &&
+        !keeps_marks(request)) {
         struct text filtered = {0};
 
         quote_filter(body, size, choose_view(request, is_json), &filtered);

@@ -2,7 +2,10 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
+#include <string.h>
 
+#include "proto/base/quote.h"
+#include "tools/agentctl/lib/quotes.h"
 #include "tools/agentctl/login/reader.h"
 
 #include <cmocka.h> /* last, because its macro fail has the name of a function of agentctl */
@@ -12,8 +15,8 @@
 #define LOG_IN(name) "\nFor that " name " command, log in to the Pi with your own user."
 
 static const struct reader owner = {.node = "pi2"};
-static const struct reader viewer = {"pi2", {"shop", RIGHT_VIEW}, false};
-static const struct reader with_signatures = {"pi2", {"", RIGHT_DATA}, true};
+static const struct reader viewer = {"pi2", {"shop", RIGHT_VIEW}, .needs_signatures = false};
+static const struct reader with_signatures = {"pi2", {"", RIGHT_DATA}, .needs_signatures = true};
 
 /* @expected is NULL if the line stays as it is. */
 static void expect(const struct reader *reader, const char *line, const char *expected)
@@ -77,11 +80,31 @@ static void test_other_text_stays(void **state)
            "0123abc (see agentctl apps) has failed: see " SSH "status");
 }
 
+static void test_a_programs_output_in_a_reason_stays(void **state)
+{
+    const char *answer =
+        "{\"reason\":\"exited: " QUOTE_BEGIN "no \\\"key\\\": run agentctl status" QUOTE_END
+        "\",\"cut\":\"" QUOTE_BEGIN "first run agentctl apps, and then start this program again\"}";
+    const char *error = "failed: " QUOTE_BEGIN "try agentctl data" QUOTE_END;
+    struct reader reader = owner;
+
+    (void)state;
+    quotes_note(answer, strlen(answer), true);
+    quotes_note(error, strlen(error), false);
+    reader.quotes = quotes_get();
+    expect(&reader, "exited: no \"key\": run agentctl status. See: agentctl status",
+           "exited: no \"key\": run agentctl status. See: " SSH "status");
+    expect(&reader, "first run agentctl apps, and then start this pr...", NULL);
+    expect(&reader, "failed: try agentctl data", NULL);
+    expect(&reader, "first run agentctl apps", "first run " SSH "apps");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_command_is_written_for_ssh),
                                        cmocka_unit_test(test_a_missing_right_is_named),
                                        cmocka_unit_test(test_another_login_is_named),
+                                       cmocka_unit_test(test_a_programs_output_in_a_reason_stays),
                                        cmocka_unit_test(test_other_text_stays)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,6 +14,8 @@
 #include "proto/base/quote.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/quotes.h"
 
 #define ANSWER_MAX (32 * 1024 * 1024)
 #define HEADER_MAX 24576
@@ -131,12 +133,37 @@ static int code_of_status(long status)
     }
 }
 
+/* Removes the marks around a program's output from @body. Returns false without memory. */
+static bool remove_marks(char *body, size_t *size, bool is_json)
+{
+    struct text plain = {0};
+    bool is_whole;
+
+    quotes_note(body, *size, is_json);
+    quote_filter(body, *size, QUOTE_SHOW, &plain);
+    is_whole = !plain.failed;
+    if (is_whole) {
+        *size = plain.size;
+        memcpy(body, plain.size > 0 ? plain.data : "", plain.size + 1);
+    }
+    text_free(&plain);
+    return is_whole;
+}
+
+/* The header that says what to do with a program's output in the agent's messages. */
+static const char *choose_quote_header(void)
+{
+    if (getenv(LIMITED_KEY_VARIABLE) != NULL)
+        return QUOTE_HIDE_HEADER ": 1\r\n";
+    return getenv(LOGIN_VARIABLE) != NULL ? QUOTE_MARK_HEADER ": 1\r\n" : "";
+}
+
 static int understand(char *data, size_t size, json_t **answer, char **text, struct err *err)
 {
     char *body = strstr(data, "\r\n\r\n");
     json_error_t json_error;
     long status;
-    bool is_json;
+    bool is_json, is_error;
 
     if (size == 0)
         return err_set(err, ERR_UNREACHABLE, "the agent closed the connection before it answered");
@@ -146,10 +173,13 @@ static int understand(char *data, size_t size, json_t **answer, char **text, str
     body += 4;
     size -= (size_t)(body - data);
     status = strtol(data + 9, NULL, 10);
+    is_error = status < 200 || status > 299;
     is_json = strcasestr(data, "content-type: application/json") != NULL;
     if (!is_whole(data, size))
         return err_set(err, ERR_UNREACHABLE, "the agent's answer was cut off");
-    if (status < 200 || status > 299) {
+    if ((is_json || is_error) && quote_has_marks(body, size) && !remove_marks(body, &size, is_json))
+        return err_set(err, ERR_NOMEM, "read the answer: %s", err_text(ERR_NOMEM));
+    if (is_error) {
         size_t len = strcspn(body, "\n");
         if (len == 0)
             return err_set(err, code_of_status(status), "the agent answered with status %ld",
@@ -179,7 +209,6 @@ static int request(const struct context *context, const char *method, const char
 {
     size_t payload_size = payload != NULL ? strlen(payload) : 0;
     bool server = is_address(context->socket);
-    const char *limit = getenv(LIMITED_KEY_VARIABLE) != NULL ? QUOTE_HIDE_HEADER ": 1\r\n" : "";
     char header[HEADER_MAX];
     char *data = NULL;
     size_t size = 0;
@@ -190,7 +219,7 @@ static int request(const struct context *context, const char *method, const char
     n = snprintf(header, sizeof header,
                  "%s %s HTTP/1.%d\r\nHost: agent\r\nConnection: close\r\n%s"
                  "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
-                 method, path, !server, limit,
+                 method, path, !server, choose_quote_header(),
                  payload_size); /* 1.0: the answer comes in one piece */
     if (n < 0 || (size_t)n >= sizeof header) {
         free(payload);

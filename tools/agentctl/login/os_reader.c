@@ -6,6 +6,7 @@
 
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/quotes.h"
 
 /* "GRANTED SIGNED", as two numbers. Only the wording of messages depends on it. */
 #define RIGHTS_VARIABLE "COVEY_SSH_RIGHTS"
@@ -47,6 +48,7 @@ static ssize_t write_lines(void *cookie, const char *bytes, size_t size)
     struct text line = {0}, out = {0};
     bool is_written;
 
+    filter->reader.quotes = quotes_get();
     for (size_t at = 0; at < size && !line.failed;) {
         const char *end = memchr(bytes + at, '\n', size - at);
         size_t len = end != NULL ? (size_t)(end - bytes) - at : size - at;

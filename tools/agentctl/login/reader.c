@@ -9,6 +9,9 @@
 #define COMMAND_MAX 512 /* bytes of a suggested command that count */
 #define WORDS_MAX 64
 #define COMMIT_DIGITS_MIN 7
+#define QUOTE_CUT_MIN                                                                              \
+    40 /* bytes by which a quote is recognised whose end a message has cut off                     \
+        */
 
 enum typist {
     TYPIST_NONE,   /* the words are no command, as in "agentctl talks to agentd" */
@@ -162,15 +165,30 @@ static bool begins_subject(const char *line, const char *at)
     return digits >= COMMIT_DIGITS_MIN && (at == line || at[-1] == ' ');
 }
 
+/* The length of the line of @quotes that stands at @at, or 0. */
+static size_t measure_output(const char *quotes, const char *at)
+{
+    for (size_t whole; quotes != NULL && *quotes != '\0'; quotes += whole + 1) {
+        size_t len = 0;
+
+        whole = strcspn(quotes, "\n");
+        while (len < whole && at[len] == quotes[len])
+            len++;
+        if (len > 0 && (len == whole || len >= QUOTE_CUT_MIN))
+            return len;
+    }
+    return 0;
+}
+
 /* The bytes at @at that are the user's own text. A subject may have parentheses itself. */
-static size_t measure_quotation(const char *line, const char *at)
+static size_t measure_quotation(const struct reader *reader, const char *line, const char *at)
 {
     size_t len = 0;
 
     if (text_starts_with(at, READER_QUOTE))
         return strlen(at);
     if (!begins_subject(line, at))
-        return 0;
+        return measure_output(reader->quotes, at);
     for (size_t depth = 1; at[len] != '\0'; len++) {
         depth += at[len] == '(';
         depth -= at[len] == ')';
@@ -186,7 +204,7 @@ void reader_put_line(struct text *out, const struct reader *reader, const char *
     enum typist needed = TYPIST_NONE;
 
     for (const char *at = line; *at != '\0'; at++) {
-        size_t quoted = measure_quotation(line, at);
+        size_t quoted = measure_quotation(reader, line, at);
         const char *arguments = quoted == 0 ? find_arguments(line, at) : NULL;
         bool is_for_login = text_starts_with(at, LOGIN);
         enum typist typist;

@@ -13,6 +13,7 @@ struct reader {
     char node[NODE_NAME_MAX + 1];
     struct access_key key;
     bool needs_signatures; /* the cluster does */
+    const char *quotes;    /* as from quotes_get, or NULL. They stay as they are too */
 };
 
 /* Appends @line, which has no newline, to @out. Each command that the login has begins with "ssh
