@@ -8,10 +8,10 @@ push_example() {
     cp -r "$here/example/." "$dir/desired/"
     ! $monitoring && ! $k3s || limit=240
     ! $k3s || switch_on_k3s
-    ! $monitoring || switch_on_monitoring || die 1 "monitoring cannot be switched on (see above)"
     git_here init -q -b main
     git_here add -A
     git_here commit -q -m "the first state of the cluster"
+    ! $monitoring || add_monitoring || die 1 "monitoring cannot be added: $(<"$dir/logins")"
     git_here remote add pi1 "$dir/pi1/state/flock.git"
     git_push || die 1 "the push was refused (see above)"
     began=$(now_ms)

@@ -1,7 +1,6 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # demo.sh sets dir, bin, prefix, port
 # How this machine reaches what runs in the demo's network, and what --monitoring adds to it.
 
-MONITORING_APPS=(postgres smartbiz rabbitmq orders monitoring)
 MONITORING_PROGRAMS=(smartbiz-api smartbiz-ui order-generator payment-service fulfillment-service notification-service orderctl)
 
 # forward NAME PORT HOST PORT: what comes to a port of 127.0.0.1 goes to one of a Pi. The client's
@@ -15,18 +14,23 @@ front_address() {
     value pi1 '.items[] | select(.name == "front").address' vip
 }
 
+# read_login APP: its USER:PASSWORD, as agentctl add has printed them.
+read_login() {
+    sed -n "s/.*log in to $1 as \(.*\) with the password /\1:/p" "$dir/logins"
+}
+
 # forward_name NAME PORT: a port of 127.0.0.1 leads to NAME.local, and logs in with the monitoring password.
 forward_name() {
     local vip login
     vip=$(front_address)
-    login=$(sed -n "s|.*//$1.local/ asks for user \(.*\), password |\1:|p" "$dir/logins" | tr -d '\n' | base64)
+    login=$(read_login prometheus | tr -d '\n' | base64)
     cat <<TEXT
 listen $1
     mode http
     bind 127.0.0.1:$2
     http-request set-header Host $1.local
     http-request set-header Authorization "Basic $login"
-    server vip $vip:80 namespace $prefix-client
+    server vip $vip:443 ssl verify none sni str($1.local) namespace $prefix-client
 TEXT
 }
 
@@ -100,15 +104,20 @@ has_grafana() {
     [[ -d /usr/share/grafana ]]
 }
 
-# In the demo's copy of the example, as a user would. PostgreSQL is a pair, and pi2 gets whatever else has data.
+add_here() {
+    (cd "$dir/desired" && GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 ctl pi1 add "$@") >>"$dir/logins" 2>&1
+}
+
+# In the demo's working copy, the entries of the catalogue replace the example's apps, which are off.
 # Scrapes come faster, so that nobody waits for the first curves.
-switch_on_monitoring() {
-    local apps=("${MONITORING_APPS[@]}")
-    ! has_grafana || apps+=(grafana)
-    PATH=$bin:$PATH COVEY_SOCKET=$dir/pi1/run/agent.sock \
-        "$here/demo_enable.sh" "$dir/desired" "${apps[@]}" --pair >"$dir/logins" || return
-    sed -i '/name: pi2/,/labels/s/labels: {/labels: {data: "true", /' "$dir/desired/cluster.yaml"
-    sed -i 's/_interval: 30s/_interval: 5s/' "$dir/desired/apps/monitoring/files/prometheus.yml"
+add_monitoring() {
+    git_here config user.name "Covey demo" && git_here config user.email demo@covey.invalid || return
+    git_here rm -q -r apps/{postgres,smartbiz,rabbitmq,orders,monitoring,grafana,tunnels}
+    git_here commit -q -m "remove the apps that the catalogue has too"
+    add_here smartbiz orders prometheus || return
+    ! has_grafana || add_here grafana --node pi2 || return
+    sed -i 's/_interval: 30s/_interval: 5s/' "$dir/desired/apps/prometheus/files/prometheus.yml"
+    git_here commit -q -a -m "scrape every 5 seconds"
 }
 
 forward_monitoring() {
@@ -137,7 +146,8 @@ TEXT
 
 # shop METHOD PATH [BODY [KEY]]: the shop's reply, as the client gets it through the reverse proxy.
 shop() {
-    at client curl -sf --max-time 8 -u "$shop_login" -H "Host: smartbiz.local" -X "$1" "http://$shop_address/api$2" \
+    at client curl -sfk --max-time 8 -u "$shop_login" --resolve "smartbiz.local:443:$shop_address" \
+        -X "$1" "https://smartbiz.local/api$2" \
         ${3:+-H "Content-Type: application/json" -H "Idempotency-Key: ${4:-}" -d "$3"}
 }
 
@@ -154,7 +164,7 @@ shop_create() {
 place_orders() {
     local stock=1000000 count=0 article customer order began waited left
     [[ -n ${prometheus:-} ]] || die 4 "this demo has no shop: start it with --monitoring"
-    shop_login=$(sed -n 's|.*//smartbiz.local/ asks for user \(.*\), password |\1:|p' "$dir/logins")
+    shop_login=$(read_login smartbiz)
     article=$(shop_create /articles "{\"name\": \"Tea\", \"price_cents\": 450, \"stock\": $stock}")
     customer=$(shop_create /customers '{"name": "Ann", "email": "KEY@example.org"}')
     while :; do

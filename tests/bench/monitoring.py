@@ -66,7 +66,7 @@ def switch_on(flock: Flock, *apps: str) -> None:
     keys = Path(flock.disk, "flock.keys")
     keys.write_text(flock.pis["pi1"].agentctl("secret", "keys"))
     subprocess.run(
-        [Path(ROOT, "provisioning/demo_enable.sh"), flock.work, *apps],
+        [Path(ROOT, "tests/lab/enable_example.sh"), flock.work, *apps],
         check=True,
         stdout=subprocess.DEVNULL,
         env={**os.environ, "PATH": f"{flock.bin}:{os.environ['PATH']}", "KEYS": str(keys)},

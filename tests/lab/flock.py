@@ -402,7 +402,7 @@ class Flock:
 
     def run_switch_on(self, *apps):
         """Returns what the script prints. self.logins gets "user:password" by NAME of NAME.local."""
-        said = run(ROOT / "provisioning/demo_enable.sh", self.desired, *apps, env={
+        said = run(ROOT / "tests/lab/enable_example.sh", self.desired, *apps, env={
             **os.environ, "PATH": f"{programs}:{os.environ['PATH']}", "KEYS": str(self.keys)}).stdout
         for name, user, password in re.findall(r"//(\w+)\.local/ asks for user (\w+), password (\S+)", said):
             self.logins[name] = f"{user}:{password}"

@@ -128,7 +128,7 @@ class Sources(unittest.TestCase):
     def test_switching_on_leads_logs_there(self) -> None:
         for app, server in (("logs", "victorialogs"), ("loki", "loki")):
             copy = shutil.copytree(APPS.parent, self.home / app)
-            subprocess.check_output([APPS.parents[1] / "demo_enable.sh", copy, app])
+            subprocess.check_output([APPS.parents[2] / "tests/lab/enable_example.sh", copy, app])
             cluster = yaml.safe_load((copy / "cluster.yaml").read_text())
             self.assertEqual(cluster["spec"]["logsTo"], server)
             grafana = next(yaml.safe_load_all((copy / "apps/grafana/grafana.yaml").read_text()))

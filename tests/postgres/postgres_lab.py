@@ -81,7 +81,7 @@ class Cluster(test_secret.Flock):
 
     def type_switch_on(self, *words: str) -> subprocess.CompletedProcess:
         return run(
-            *self.pi1.inside(ROOT / "provisioning/demo_enable.sh", self.desired, *words),
+            *self.pi1.inside(ROOT / "tests/lab/enable_example.sh", self.desired, *words),
             check=False,
             env={
                 "PATH": f"{flock.programs}:/usr/sbin:/usr/bin:/bin",
