@@ -1,5 +1,8 @@
 summary: PostgreSQL with a nightly dump; on two Pis, a pair that fails over
 from: example/apps/postgres
+reworded:
+  - {was: 6c931659055ff362 files/backup.sh, is: 49832736a8c111c9 files/backup.sh}
+  - {was: fec5ac83d3f4f759 files/links.sh, is: 37c675dcb7495a67 files/links.sh}
 secrets:
   - {name: postgres, key: password, user: covey}
   - {name: postgres-backup, key: password}

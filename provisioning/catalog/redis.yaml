@@ -1,5 +1,7 @@
 summary: Redis with an hourly dump; --for APP gives an app its own
 from: recipes/redis
+reworded:
+  - {was: f9731882595fd674 files/redis.sh, is: ca9a7b90bdde8262 files/redis.sh}
 secrets:
   - {name: "@NAME@", key: password}
   - {name: "admin-of-@NAME@", key: password}

@@ -1,6 +1,7 @@
 """agentctl add in a clone, without a Pi: every entry, updates, and what it refuses."""
 
 import base64
+import json
 import os
 import re
 import shutil
@@ -244,6 +245,15 @@ class Catalog(unittest.TestCase):
                          ["apps/prometheus/files/prometheus.sh", "apps/prometheus/prometheus.yaml"])
         self.assertRegex(self.add("", newer), "prometheus +added")
 
+    def test_other_words_in_a_script_are_no_update(self):
+        words = json.loads((PROVISIONING.parent / "tests/released/36ec00ab-words.json").read_text())
+        changes = {new.encode(): old.encode() for old, new in words.items()}
+        self.add("postgres redis", self.make_release(changes))
+        self.assertIn(next(iter(words)), self.read("postgres/files/links.sh"))
+        self.assertNotIn("outdated", self.add(""))
+        self.assertRegex(self.add("", self.make_release({b"DROP DATABASE": b"drop database"})),
+                         "postgres +outdated")
+
     def test_a_mistake_changes_nothing(self):
         self.commit({"apps/dns/mine.yaml": "# not yet written\n"})
         for line, reason in {
@@ -299,7 +309,7 @@ class Catalog(unittest.TestCase):
         self.commit({})
         self.assertIn("the name postgres is taken", self.add("smartbiz", succeeds=False))
         self.call("env", f"PATH={PROGRAM.parent}:{os.environ['PATH']}", "KEYS=../keys",
-                  PROVISIONING / "demo_enable.sh", ".", "postgres")
+                  PROVISIONING.parent / "tests/lab/enable_example.sh", ".", "postgres")
         self.commit({})
         self.add("smartbiz")
         self.assertNotIn("apps/postgres", self.call("git", "diff", "--name-only", "HEAD~"))

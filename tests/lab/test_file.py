@@ -1,4 +1,4 @@
-"""agentctl file on the copies of another Pi, and a history that its size limit shortens."""
+"""Single files from the copies of another Pi, and a history that its size limit shortens."""
 
 import contextlib
 import json

@@ -5,7 +5,7 @@
 #   dump HOST:PORT   the backup
 #   restore          makes a data folder from the dump in $BACKUP_DIR
 #   list, open APP [WORD...], export APP, import APP [--yes], undo APP   for "agentctl db"
-#   replace APP      as import, for "agentctl points", which has saved the present keys
+#   replace APP      as import, for the restore's job, which has saved the present keys
 # This script logs in as the user covey, with $ADMIN_PASSWORD.
 set -eu
 umask 077

@@ -125,12 +125,20 @@ static void add_notes(struct addition *a, const struct tree_node *entry)
     }
 }
 
+static bool is_written_as(struct addition *a, const struct catalog_parts *parts, const char *added)
+{
+    struct text manifest = {0};
+    bool is_same = catalog_write_manifest(&a->catalog, parts, &manifest, NULL) == ERR_NONE &&
+                   catalog_is_same_text(added, manifest.data);
+
+    text_free(&manifest);
+    return is_same;
+}
+
 enum addition_state addition_state_of(struct addition *a, const struct tree_node *entry)
 {
-    const struct catalog_parts parts = choose_parts(a, entry);
+    struct catalog_parts parts = choose_parts(a, entry);
     const char *added = find_added(a, entry->key);
-    struct text manifest = {0};
-    bool is_current;
 
     if (added == NULL) {
         bool is_taken = desired_workload(a->desired, entry->key) != NULL ||
@@ -138,10 +146,11 @@ enum addition_state addition_state_of(struct addition *a, const struct tree_node
 
         return is_taken ? ADDITION_OWN : ADDITION_ABSENT;
     }
-    is_current = catalog_write_manifest(&a->catalog, &parts, &manifest, NULL) == ERR_NONE &&
-                 catalog_is_same_text(added, manifest.data);
-    text_free(&manifest);
-    return is_current ? ADDITION_CURRENT : ADDITION_OUTDATED;
+    if (is_written_as(a, &parts, added))
+        return ADDITION_CURRENT;
+    /* An update restarts the server, which other words in its scripts are not worth. */
+    parts.has_former_wording = true;
+    return is_written_as(a, &parts, added) ? ADDITION_CURRENT : ADDITION_OUTDATED;
 }
 
 /* A file that the owner has edited stays. @added is the app's manifest so far, or NULL. */

@@ -174,6 +174,16 @@ bool catalog_has_file(const char *manifest, const char *path, const char *text)
     return has_note(manifest, "# file: ", note);
 }
 
+/* @note has today's checksum, so a later change of the file ends the exception. */
+static const char *find_former_note(const struct tree_node *entry, const char *note)
+{
+    for (const struct tree_node *file = patch_first(tree_get(entry, "reworded")); file != NULL;
+         file = file->next)
+        if (strcmp(tree_text(file, "is"), note) == 0)
+            return tree_text(file, "was");
+    return note;
+}
+
 static void put_notes(const struct catalog_parts *parts, struct text *out)
 {
     text_put(out, "# Written by agentctl add. Your changes go into settings.yaml: see "
@@ -188,7 +198,8 @@ static void put_notes(const struct catalog_parts *parts, struct text *out)
         if (path == NULL || !text_starts_with(path, "files/"))
             continue;
         describe_file(path, catalog_files[i].text, note);
-        text_put(out, "# file: %s\n", note);
+        text_put(out, "# file: %s\n",
+                 parts->has_former_wording ? find_former_note(parts->list[0], note) : note);
     }
 }
 

@@ -20,6 +20,7 @@ struct catalog { /* starts as {0} */
 struct catalog_parts {
     const struct tree_node *list[CATALOG_PARTS_MAX];
     size_t count;
+    bool has_former_wording; /* its files are noted as they were before the entry's "reworded" */
 };
 
 /* Free @catalog also after an error. Errors: ERR_INVALID, ERR_NOMEM. */

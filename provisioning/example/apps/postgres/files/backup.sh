@@ -191,7 +191,7 @@ dump_one_database() { # HOST:PORT
     pg pg_restore --list "$main.new" >/dev/null
     rm -rf "$folder/server"
     mv "$main.new" "$main"
-    echo "backup: only the database $POSTGRES_DB is in $main. For the whole server: sh switch-on.sh postgres"
+    echo "backup: only the database $POSTGRES_DB is in $main. For the whole server: give it BACKUP_PASSWORD."
 }
 
 # ---- restoring ----

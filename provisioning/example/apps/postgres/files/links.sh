@@ -70,7 +70,7 @@ SELECT format('CREATE DATABASE %I OWNER %1$I TEMPLATE template0', name) FROM lin
     WHERE name NOT IN (SELECT datname FROM pg_database) \gexec
 SELECT format('REVOKE ALL ON DATABASE %I FROM PUBLIC', name) FROM links JOIN pg_database ON datname = name
     WHERE datacl IS NULL \gexec
--- This finishes a "db delete" that a power cut has interrupted. Its failure must not fail the links.
+-- This finishes a "db remove" that a power cut has interrupted. Its failure must not fail the links.
 \set ON_ERROR_STOP off
 SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM managed JOIN pg_database
     ON datname IN (name, name || '.import', name || '.interim', name || '.previous') WHERE is_deleted \gexec
