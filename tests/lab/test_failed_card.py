@@ -124,6 +124,30 @@ class Changes(DataTest):
         eventually(lambda: self.pi1.commit()["health"] == "good", self.pi1.headline)
 
 
+class Undo(DataTest):
+    make = card_lab.Flock
+
+    def test_a_restore_away_from_the_card_is_undone(self):
+        self.flock.apply({"cluster.yaml": cluster("pi2"), "apps/notes/app.yaml": workload(
+            "notes", ["sh", "-c", "touch $HOME/note; exec sleep 1d"], data="keep", backup=STAYS,
+            nodeSelector={"data": "true"})})
+        self.flock.apply({"cluster.yaml": cluster("pi1", "pi2")})
+        old, new = (pi.state / "instances/notes.0/note" for pi in (self.pi2, self.pi1))
+        self.kept("notes")
+        old.write_text("copied")
+        self.must("data", "backup", "notes")
+        copy = self.item("notes")["copies"][0]
+        old.write_text("later")
+        card_lab.sync(self.pi2)
+        card_lab.make_read_only(self.pi2)
+        eventually(lambda: "read-only" in self.pi1.headline(), self.pi1.headline)
+        self.must("restore", "notes", f"{copy['id']}@{copy['node']}", "--node", "pi1")
+        self.assertEqual(new.read_text(), "copied")
+        for note in ("later", "copied"):
+            self.assertIn("Taking back the restore", self.must("restore", "notes", "--undo").stderr)
+            self.assertEqual(new.read_text(), note)
+
+
 class Errors(DataTest):
     make = card_lab.Flock
 

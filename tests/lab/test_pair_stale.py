@@ -21,6 +21,11 @@ class Stale(PairTest):
             aside = eventually(lambda pi=pi: list(pi.state.glob("data/aside/ledger.0/*/ledger")),
                                pi.headline)
             self.assertEqual(aside[0].read_text().split(), self.acknowledged)
+        self.paired()
+        self.assertIn("Taking back the empty start", self.must("restore", "ledger", "--undo").stderr)
+        self.paired()
+        self.write()
+        self.must("restore", "ledger", "--undo")
         self.acknowledged.clear()
         primary, standby = self.paired()
         self.write()
@@ -55,11 +60,16 @@ class Stale(PairTest):
         self.must("restore", "ledger", "--accept-loss")
         lost = self.acknowledged.pop()
         self.assertNotIn(lost, eventually(lambda: self.ask("list"), "no list"))
+        self.refused("If that Pi is off", "restore", "ledger", "--undo")
         self.power_on(primary)
         self.paired(standby)
         self.write()
         aside = primary.state.glob("data/aside/ledger.0/*/ledger")
         self.assertIn([*self.acknowledged[:-1], lost], [file.read_text().split() for file in aside])
+        self.must("restore", "ledger", "--undo")
+        self.acknowledged[-1] = lost
+        self.paired()
+        self.write()
 
         # No promotion is advised while the primary is known to run.
         primary, standby = self.paired()

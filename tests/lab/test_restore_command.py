@@ -36,7 +36,12 @@ class Restore(PointsTest):
         self.assertNotIn("leaves out", self.restore("store", "shop"))
         self.assertEqual(self.state("store"), ["last"] * 3)
 
+        self.refused("has got the data of shop before", "restore", "store", "shop")
         self.assertIn("which went to the data of shop", self.restore("store", "--undo"))
+        self.assertNotIn("last", self.state("store"))
+        self.restore("store", "shop")
+        self.assertEqual(self.state("store"), ["last"] * 3)
+        self.restore("store", "--undo")
         self.assertNotIn("last", self.state("store"))
         self.restore("store", "--undo")
         self.assertEqual(self.state("store"), ["last"] * 3)

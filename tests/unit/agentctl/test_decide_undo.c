@@ -41,7 +41,7 @@ static void expect(struct facts facts, enum undo_kind kind, const char *what, in
         copies[i].next = timeline.stored.copies;
         timeline.stored.copies = &copies[i];
     }
-    choice = undo_decide(&timeline);
+    choice = undo_decide(&timeline, &(struct listing){0});
     assert_int_equal(choice.kind, kind);
     assert_string_equal(choice.what, what);
     assert_int_equal(choice.time, time);
@@ -84,11 +84,39 @@ static void test_a_refusal_names_the_folder_with_the_newest_data(void **state)
         .parts = {{"a.0", .item = {.name = "a.0", .claim.epoch = 4, .others = &aside}}},
         .part_count = 1,
         .stored.copies = &copy};
-    struct undo_choice choice = undo_decide(&timeline);
+    struct undo_choice choice = undo_decide(&timeline, &(struct listing){0});
 
     (void)state;
     assert_int_equal(choice.kind, UNDO_SUPERSEDED);
     assert_ptr_equal(choice.later, &left);
+}
+
+static void test_a_pair_gets_the_folder_that_was_set_aside(void **state)
+{
+    const struct listing_entry copy = {
+        .label = LABEL(200, "\"of\":\"x\",\"part\":\"db.0\",\"epochs\":{\"db.0\":3},"
+                            "\"folder\":{\"node\":\"pi1\",\"after\":5},\"files\":{\"db.0\":{\"id\":"
+                            "\"folder-on-pi1\",\"time\":200,\"node\":\"pi1\",\"isLeft\":true}}")};
+    const struct listing_entry earlier = {
+        .kind = LISTING_ASIDE, .id = "a", .node = "pi1", .time_us = 5};
+    const struct listing_entry standby = {
+        .kind = LISTING_ASIDE, .id = "b", .node = "pi2", .time_us = 6, .next = &earlier};
+    const struct listing_entry own = {
+        .kind = LISTING_ASIDE, .id = "c", .node = "pi1", .time_us = 7, .next = &standby};
+    const struct listing_entry later = {
+        .kind = LISTING_ASIDE, .id = "d", .node = "pi1", .time_us = 8, .next = &own};
+    struct listing_item pair = {
+        .name = "db.0", .standby = "pi2", .claim.epoch = 3, .others = &later};
+    const struct listing list = {.items = &pair, .count = 1};
+    const struct timeline timeline = {.stored.copies = &copy};
+
+    (void)state;
+    assert_int_equal(undo_decide(&timeline, &list).kind, UNDO_PAIR);
+    assert_ptr_equal(undo_decide(&timeline, &list).folder, &own);
+    pair.others = &standby;
+    assert_null(undo_decide(&timeline, &list).folder);
+    pair.claim.epoch = 4;
+    assert_int_equal(undo_decide(&timeline, &list).kind, UNDO_SUPERSEDED);
 }
 
 int main(void)
@@ -96,6 +124,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_last_command_is_taken_back),
         cmocka_unit_test(test_a_refusal_names_the_folder_with_the_newest_data),
+        cmocka_unit_test(test_a_pair_gets_the_folder_that_was_set_aside),
         cmocka_unit_test(test_nothing_later_is_passed_over)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -212,6 +212,33 @@ static void test_a_western_zone_is_no_option(void **state)
     command_line_free(&line);
 }
 
+#define REPLACED(time, rest)                                                                       \
+    "{\"id\":\"" #time "\",\"time\":" #time ",\"reason\":\"restore\",\"of\":\"x\"" rest "}"
+
+static void test_an_undone_rename_has_not_brought_the_data(void **state)
+{
+    static const struct {
+        const char *label;
+        bool has_data; /* afterwards */
+    } steps[] = {
+        {REPLACED(1, ",\"former\":\"shop\""), true}, {REPLACED(2, ",\"restored\":\"1\""), false},
+        {REPLACED(3, ",\"restored\":\"2\""), true},  {REPLACED(4, ""), true},
+        {REPLACED(5, ",\"restored\":\"4\""), true},  {REPLACED(6, ",\"restored\":\"1\""), false}};
+    struct listing_entry copies[sizeof steps / sizeof steps[0]];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        struct timeline timeline = {.stored = {.copies = &copies[i], .copy_count = i + 1}};
+
+        copies[i] =
+            (struct listing_entry){.label = steps[i].label, .next = i > 0 ? &copies[i - 1] : NULL};
+        assert_true(timeline_list_points(&timeline));
+        assert_string_equal(timeline.former, "shop");
+        assert_int_equal(timeline_has_former_data(&timeline), steps[i].has_data);
+        timeline_free(&timeline);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -222,6 +249,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_recorded_release_overrules_the_history, set_up,
                                         tear_down),
+        cmocka_unit_test(test_an_undone_rename_has_not_brought_the_data),
         cmocka_unit_test(test_times),
         cmocka_unit_test(test_a_time_may_have_any_zone),
         cmocka_unit_test(test_a_western_zone_is_no_option),

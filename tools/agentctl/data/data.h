@@ -93,6 +93,7 @@ struct left_folder {
     const char *node;    /* on which it goes on */
     const char *left_on; /* NULL: the Pi that does not answer, which may have a folder */
     const char *by, *of; /* as in struct job_order */
+    const struct listing_item *before; /* its item from before, if .left_on has answered; or NULL */
 };
 
 /* Stores a point that names the folder which the instance goes on without. If that fails, an undo

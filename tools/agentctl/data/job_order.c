@@ -144,16 +144,17 @@ int job_task_decode(json_t *json, struct job_task *task, struct err *err)
                                         "keep",  "restore", "resume", NULL};
     int is_forced = 0, has_succeeded = 0, was_away = 0;
     json_error_t error;
+    json_int_t left_after = -1;
     const char *type;
     unsigned index = 0;
 
     *task = (struct job_task){0};
     if (json_unpack_ex(json, &error, 0,
-                       "{s:s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?b, s?b, s?b}", "type",
+                       "{s:s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?b, s?b, s?b, s?I}", "type",
                        &type, "app", &task->app, "point", &task->point, "part", &task->part, "left",
                        &task->left, "leftOn", &task->left_on, "by", &task->by, "of", &task->of,
                        "restore", &task->resumed, "force", &is_forced, "succeeded", &has_succeeded,
-                       "wasAway", &was_away) != 0)
+                       "wasAway", &was_away, "leftAfter", &left_after) != 0)
         return err_set(err, ERR_INVALID, "the order is not valid: %s", error.text);
     while (types[index] != NULL && strcmp(types[index], type) != 0)
         index++;
@@ -163,5 +164,6 @@ int job_task_decode(json_t *json, struct job_task *task, struct err *err)
     task->is_forced = is_forced;
     task->has_succeeded = has_succeeded;
     task->was_away = was_away;
+    task->left_after_us = left_after;
     return task->type == JOB_RESTORE ? job_order_decode(json, &task->restore, err) : ERR_NONE;
 }

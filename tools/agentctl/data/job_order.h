@@ -51,6 +51,7 @@ struct job_task { /* the order of any job for restore points */
     const char *app;
     struct job_order restore;
     const char *point, *part, *left, *left_on, *by, *of, *resumed;
+    int64_t left_after_us; /* when .left_on had last set a folder aside before; -1: not known */
     bool is_forced, has_succeeded;
     bool was_away; /* an earlier agentd has begun that restore */
 };

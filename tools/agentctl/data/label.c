@@ -108,19 +108,22 @@ static const char *rename_command(const char *by)
 static bool decode_command(json_t *json, struct point_label *label)
 {
     const char *by = NULL, *of = NULL, *file = NULL, *former = NULL, *part = NULL, *node = NULL;
+    const char *restored = NULL;
     json_int_t after = 0;
     int has_replaced = 0;
 
-    if (json_unpack(json, "{s?s, s?s, s?s, s?s, s?s, s?b, s?{s:s, s?I}}", "by", &by, "of", &of,
-                    "file", &file, "former", &former, "part", &part, "hasReplaced", &has_replaced,
-                    "folder", "node", &node, "after", &after) != 0 ||
+    if (json_unpack(json, "{s?s, s?s, s?s, s?s, s?s, s?s, s?b, s?{s:s, s?I}}", "restored",
+                    &restored, "by", &by, "of", &of, "file", &file, "former", &former, "part",
+                    &part, "hasReplaced", &has_replaced, "folder", "node", &node, "after",
+                    &after) != 0 ||
         after == INT64_MAX)
         return false;
     label->has_replaced = has_replaced;
     label->part_after_us = node != NULL ? after : 0;
     return LABEL_COPY(label->by, rename_command(by)) && LABEL_COPY(label->of, of) &&
            LABEL_COPY(label->file, file) && LABEL_COPY(label->former, former) &&
-           LABEL_COPY(label->part, part) && LABEL_COPY(label->part_node, node);
+           LABEL_COPY(label->part, part) && LABEL_COPY(label->part_node, node) &&
+           LABEL_COPY(label->restored, restored);
 }
 
 static bool decode_members(json_t *json, struct point_label *label)
@@ -210,9 +213,10 @@ static json_t *encode_folder(const struct point_label *label)
 
 json_t *label_encode(const struct point_label *label)
 {
-    const char *const texts[][2] = {{"before", label->before}, {"by", label->by},
-                                    {"of", label->of},         {"file", label->file},
-                                    {"former", label->former}, {"part", label->part}};
+    const char *const texts[][2] = {
+        {"before", label->before},    {"by", label->by},         {"of", label->of},
+        {"file", label->file},        {"former", label->former}, {"part", label->part},
+        {"restored", label->restored}};
     json_t *json = json_pack(
         "{s:s, s:I, s:s, s:s*, s:{}, s:{}, s:o*, s:o*, s:o*, s:o*}", "id", label->id, "time",
         (json_int_t)label->time, "reason", point_reason_names[label->reason], "release",
@@ -274,7 +278,9 @@ const struct listing_entry *label_find_files(const struct point_label *label,
     const struct listing_entry *entry = NULL, *copy = NULL;
 
     /* A Pi that returns may set that folder aside. A folder that it has later is another one. */
-    if (files->is_left)
+    if (files->is_left && label->part_node[0] != '\0')
+        entry = label_find_aside(label, item);
+    else if (files->is_left)
         entry = find_aside_since(item, files->node, files->time * RFC3339_SECOND);
     if (entry != NULL)
         return entry;

@@ -59,9 +59,11 @@ struct point_label {
     char of[LABEL_OF_TEXT];         /* what it has gone back to, once it has */
     char file[LABEL_FILE_TEXT];     /* its one path, which is in POINT_FILES */
     char former[NODE_NAME_MAX + 1]; /* the app whose data it has taken over */
+    char restored[LABEL_ID_TEXT];   /* the point of which it has restored all the data */
     char part[INSTANCE_MAX];        /* the one that it has replaced by itself, while the app ran */
     bool has_replaced;              /* that is known to have taken effect */
-    /* folder: Covey 0.7 had such commands for a folder too. None was set aside after that time. */
+    /* folder: if that part is one, its node. Until then, none was set aside there after that time.
+     */
     char part_node[NODE_NAME_MAX + 1];
     int64_t part_after_us;
 };

@@ -197,14 +197,27 @@ static int promote_folder(const struct context *context, const char *name, const
     return 0;
 }
 
+/* The other Pi sets its folder aside, at once or when it returns. */
 static int promote_copy(const struct context *context, const struct answer_pair *pair,
                         const char *node)
 {
+    const char *other = strcmp(pair->primary, node) == 0 ? pair->standby : pair->primary;
+    struct left_folder left = {pair->name, node, .by = "start without the other Pi",
+                               .of = "the folder that was left"};
+    struct listing list = {0};
     struct err err;
+    int rc = client_get_data(context, "/v1/data?all=1", &list, &err);
 
-    return change_primary(context, pair, "/v1/data/promote", node, node, &err) == ERR_NONE
-               ? 0
-               : fail(&err);
+    if (listing_has_name(list.nodes, other) && strcmp(other, node) != 0) {
+        left.left_on = other;
+        left.before = choose_item(&list, pair->name, NULL);
+    }
+    if (rc == ERR_NONE)
+        rc = change_primary(context, pair, "/v1/data/promote", node, node, &err);
+    if (rc == ERR_NONE)
+        data_note_left_folder(context, &left);
+    listing_free(&list);
+    return rc == ERR_NONE ? 0 : fail(&err);
 }
 
 /* Whether the instance of @folder waits for an absent Pi, and is no pair. */

@@ -57,6 +57,24 @@ static int submit(const struct context *context, const struct submission *to,
     return rc;
 }
 
+/* A folder that has got no point beforehand gets one afterwards, which only names it. */
+static int submit_alone(const struct context *context, const struct submission *to,
+                        const struct listing_item *item, struct job_order order, json_t **operation,
+                        struct err *err)
+{
+    bool has_only_standby = item->state != LISTING_IN_USE && item->standby_size.known;
+    const struct left_folder left = {
+        item->name, order.folder.node, has_only_standby ? item->standby : item->node,
+        order.by,   order.of,          item};
+
+    order.is_alone = true;
+    if (submit(context, to, &order, operation, err) != ERR_NONE)
+        return err->code;
+    if (item->state == LISTING_IN_USE || has_only_standby)
+        data_note_left_folder(context, &left);
+    return ERR_NONE;
+}
+
 int data_replace_folder(const struct context *context, const struct listing_item *item,
                         struct job_order order, json_t **operation, struct err *err)
 {
@@ -75,9 +93,10 @@ int data_replace_folder(const struct context *context, const struct listing_item
     if (order.folder.name != NULL &&
         data_find_warning(item->name, is_empty ? "new" : "restore", warning))
         fprintf(stderr, "warning: %s\n", warning);
-    order.is_alone = order.former == NULL && !can_have_point(context, item, to.node);
+    if (order.former == NULL && !can_have_point(context, item, to.node))
+        return submit_alone(context, &to, item, order, operation, err);
     rc = submit(context, &to, &order, operation, err);
-    if ((rc != ERR_NOSPACE && rc != ERR_LIMIT) || order.is_alone || order.former != NULL)
+    if ((rc != ERR_NOSPACE && rc != ERR_LIMIT) || order.former != NULL)
         return rc;
     if (!order.is_forced) {
         if (strstr(err->text, "--force") == NULL)
@@ -86,8 +105,19 @@ int data_replace_folder(const struct context *context, const struct listing_item
         return rc;
     }
     fprintf(stderr, "No point has what this replaces: %s\n", err->text);
-    order.is_alone = true;
-    return submit(context, &to, &order, operation, err);
+    return submit_alone(context, &to, item, order, operation, err);
+}
+
+/* By the clock of that Pi, which may differ from this one's. -1: it is not known. */
+static int64_t find_last_aside(const struct left_folder *left)
+{
+    if (left->before == NULL)
+        return -1;
+    for (const struct listing_entry *other = left->before->others; other != NULL;
+         other = other->next)
+        if (other->kind == LISTING_ASIDE && text_equals(other->node, left->left_on))
+            return other->time_us;
+    return 0;
 }
 
 void data_note_left_folder(const struct context *context, const struct left_folder *left)
@@ -102,8 +132,9 @@ void data_note_left_folder(const struct context *context, const struct left_fold
              strchr(left->name, '.') == NULL ? ".0" : "");
     if (place_job(context, instance, left->node, &to, &ignored) == ERR_NONE)
         (void)points_run_job(&silent, to.app, to.node,
-                             json_pack("{s:s, s:s, s:s*, s:s, s:s}", "type", "keep", "left",
-                                       instance, "leftOn", left->left_on, "by", left->by, "of",
+                             json_pack("{s:s, s:s, s:s*, s:I, s:s, s:s}", "type", "keep", "left",
+                                       instance, "leftOn", left->left_on, "leftAfter",
+                                       (json_int_t)find_last_aside(left), "by", left->by, "of",
                                        left->of),
                              NULL, &ignored);
 }

@@ -124,9 +124,19 @@ static bool is_kept_by_server(const struct timeline *timeline, const struct undo
            !was_last_replaced(timeline, choice->database->name, label->id, true);
 }
 
-struct undo_choice undo_decide(const struct timeline *timeline)
+static void decide_for_pair(const struct listing_item *pair, struct undo_choice *choice)
+{
+    bool is_last = label_find_part(&choice->label, pair->name)->epoch == pair->claim.epoch;
+
+    choice->is_of_pair = true;
+    choice->folder = label_find_files(&choice->label, pair);
+    choice->kind = is_last ? UNDO_PAIR : UNDO_SUPERSEDED;
+}
+
+struct undo_choice undo_decide(const struct timeline *timeline, const struct listing *list)
 {
     struct undo_choice choice = {0};
+    struct listing_item named;
     const struct part *part;
 
     (void)find_last(timeline, NULL, NULL, &choice.label);
@@ -142,8 +152,11 @@ struct undo_choice undo_decide(const struct timeline *timeline)
         choice.time = choice.label.time;
     }
     choice.later = find_later_folder(timeline, &choice.label, choice.time, true);
+    named = listing_find(list, choice.label.part);
     if (choice.time == 0)
         choice.kind = UNDO_NOTHING;
+    else if (named.standby != NULL)
+        decide_for_pair(&named, &choice);
     else if (is_superseded(timeline, &choice))
         choice.kind = UNDO_SUPERSEDED;
     else if (choice.database != NULL && is_kept_by_server(timeline, &choice))

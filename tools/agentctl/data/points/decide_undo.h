@@ -11,6 +11,7 @@ enum undo_kind {
     UNDO_SUPERSEDED, /* the files were moved or replaced since, and no point has that */
     UNDO_POINT,      /* the label's point is restored, or with .database only that part of it */
     UNDO_EXCHANGE,   /* the server of .database has the one from before */
+    UNDO_PAIR,       /* the pair that the label names gets .folder */
 };
 
 struct undo_choice {
@@ -21,9 +22,12 @@ struct undo_choice {
     const struct part *database;
     /* Of the folders that have gone out of use after the label, the one that was changed last. */
     const struct listing_entry *later;
+    bool is_of_pair;
+    const struct listing_entry
+        *folder; /* that the pair had before; NULL: no Pi that answers has it */
 };
 
-/* The parts of @timeline must have their .imported. */
-struct undo_choice undo_decide(const struct timeline *timeline);
+/* The parts of @timeline must have their .imported. Pairs are none of them, and are in @list. */
+struct undo_choice undo_decide(const struct timeline *timeline, const struct listing *list);
 
 #endif

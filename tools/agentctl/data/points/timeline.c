@@ -101,6 +101,26 @@ static void note_rename(struct timeline *timeline)
     }
 }
 
+/* A restore of the point that another restore has stored leads to the data from before that one. */
+bool timeline_has_former_data(const struct timeline *timeline)
+{
+    const char *before = NULL;
+
+    for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++) {
+        const struct point *undone;
+
+        if (p->reason != POINT_RESTORE || !label_is_settled(p->label) ||
+            (before != NULL && strcmp(p->id, before) >= 0))
+            continue;
+        if (text_equals(p->label->former, timeline->former))
+            return true;
+        undone = timeline_find(timeline, p->label->restored);
+        if (undone != NULL && undone->reason == POINT_RESTORE)
+            before = undone->id;
+    }
+    return false;
+}
+
 bool timeline_list_points(struct timeline *timeline)
 {
     size_t room = timeline->stored.copy_count + json_array_size(timeline->snapshots) + 1;

@@ -53,6 +53,9 @@ struct restore_request timeline_request(const struct timeline *timeline, const s
 void timeline_describe(const struct timeline *timeline, const struct point *point,
                        struct restore_plan *plan);
 
+/* Whether the app has the data of .former, or what has come of that. An undo gives it back. */
+bool timeline_has_former_data(const struct timeline *timeline);
+
 /* The release that ran at @point, or NULL. Stored points and copies of files have it on record. */
 const struct answer_release *timeline_release(const struct timeline *timeline,
                                               const struct point *point);

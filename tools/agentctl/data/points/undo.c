@@ -14,6 +14,7 @@ struct undo {
     const char *app;
     bool is_dry, is_forced;
     struct undo_choice choice;
+    struct undo_folder *folder;
 };
 
 /* Only the restore of a point may have changed the code. */
@@ -76,6 +77,22 @@ static int exchange(const struct undo *undo)
     return status;
 }
 
+static int refuse_for_pair(const struct undo_choice *choice)
+{
+    const char *name = choice->label.part,
+               *node = label_find_part(&choice->label, name)->files.node;
+
+    if (choice->folder == NULL)
+        return fail_with(ERR_NOTFOUND,
+                         "the folder that %s had before is not among those that %s has set aside. "
+                         "If that Pi is off, start it. For the others: agentctl data list %s",
+                         name, node, name);
+    return fail_with(ERR_CONFLICT,
+                     "%s has got another folder since its last %s. For the one from before that: "
+                     "agentctl restore %s %s@%s. For the others: agentctl data list %s",
+                     name, choice->what, name, choice->folder->id, node, name);
+}
+
 static int refuse(const struct undo *undo)
 {
     const struct listing_entry *later = undo->choice.later;
@@ -83,10 +100,9 @@ static int refuse(const struct undo *undo)
 
     if (undo->choice.kind == UNDO_NOTHING && later == NULL)
         return fail_with(ERR_NOTFOUND,
-                         "no restore or import of %s is known that has an undo. For its restore "
-                         "points, see: agentctl restore %s --list. For the folders that a restore "
-                         "of a whole server has set aside: agentctl data list %s",
-                         app, app, app);
+                         "no restore or import of %s is known. For its restore points, see: "
+                         "agentctl restore %s --list",
+                         app, app);
     if (id[0] == '\0')
         return fail_with(ERR_NOTFOUND,
                          "no %srestore or import of %s is known. To get the last folder back that "
@@ -111,6 +127,8 @@ static int take_back(const struct undo *undo)
     const struct undo_choice *choice = &undo->choice;
     char time[POINT_TIME_TEXT];
 
+    if (choice->is_of_pair && (choice->kind != UNDO_PAIR || choice->folder == NULL))
+        return refuse_for_pair(choice);
     if (choice->kind == UNDO_NOTHING || choice->kind == UNDO_SUPERSEDED)
         return refuse(undo);
     if (!undo->context->quiet)
@@ -118,16 +136,23 @@ static int take_back(const struct undo *undo)
                 choice->time == IMPORTED_AT_UNKNOWN_TIME ? "a time that Covey 0.5 did not note"
                                                          : point_time_format(choice->time, time),
                 choice->label.of[0] != '\0' ? ", which went to " : "", choice->label.of);
-    return choice->kind == UNDO_EXCHANGE ? exchange(undo) : restore_point(undo);
+    if (choice->kind != UNDO_PAIR)
+        return choice->kind == UNDO_EXCHANGE ? exchange(undo) : restore_point(undo);
+    snprintf(undo->folder->name, sizeof undo->folder->name, "%s", choice->label.part);
+    snprintf(undo->folder->id, sizeof undo->folder->id, "%s@%s", choice->folder->id,
+             choice->folder->node);
+    return 0;
 }
 
-int points_undo(const struct context *context, const char *app, bool is_dry, bool is_forced)
+int points_undo(const struct context *context, const char *app, bool is_dry, bool is_forced,
+                struct undo_folder *folder)
 {
-    struct undo undo = {context, app, is_dry, .is_forced = is_forced};
+    struct undo undo = {context, app, is_dry, is_forced, .folder = folder};
     struct survey survey = {0};
     struct err err;
     int status, rc = survey_read(context, app, &survey, &err);
 
+    *folder = (struct undo_folder){0};
     for (size_t i = 0; i < survey.timeline.part_count && rc == ERR_NONE; i++)
         if (survey_read_import(context, &survey.timeline.parts[i], &err) != ERR_NONE)
             rc = err_wrap(&err,
@@ -135,7 +160,7 @@ int points_undo(const struct context *context, const char *app, bool is_dry, boo
                           "back to: agentctl restore %s --list. The cause",
                           app);
     if (rc == ERR_NONE)
-        undo.choice = undo_decide(&survey.timeline);
+        undo.choice = undo_decide(&survey.timeline, &survey.list);
     status = rc == ERR_NONE ? take_back(&undo) : fail(&err);
     survey_free(&survey);
     return status;

@@ -6,8 +6,13 @@
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/data/label.h"
 
+struct undo_folder { /* .name is "" unless the caller is to restore that folder of a pair */
+    char name[INSTANCE_MAX], id[LABEL_ID_TEXT + NODE_NAME_MAX + 1];
+};
+
 /* undo.c: takes back the newest restore, import or undo. Returns the exit status. */
-int points_undo(const struct context *context, const char *app, bool is_dry, bool is_forced);
+int points_undo(const struct context *context, const char *app, bool is_dry, bool is_forced,
+                struct undo_folder *folder);
 
 /* ---- undo_point.c: for a command that has the server exchange a database, while the app runs ----
  */

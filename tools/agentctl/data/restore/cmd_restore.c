@@ -149,6 +149,20 @@ static int read_and_run(const struct context *context, const struct order *order
     return status;
 }
 
+/* No point has the data of a pair, so its undo is the restore of the folder that it had before. */
+static int undo(const struct context *context, const struct order *order)
+{
+    struct undo_folder folder;
+    const struct order back = {.kind = ORDER_ID,
+                               .name = folder.name,
+                               .id = folder.id,
+                               .is_dry = order->is_dry,
+                               .is_forced = order->is_forced};
+    int status = points_undo(context, order->name, order->is_dry, order->is_forced, &folder);
+
+    return folder.name[0] != '\0' ? read_and_run(context, &back) : status;
+}
+
 /* ---- the command ---- */
 
 static int read_order(const struct context *context, struct order *order, struct err *err)
@@ -185,7 +199,7 @@ static int cmd_restore(const struct context *context, int argc, char **argv)
     case ORDER_SNAPSHOT:
         return restore_snapshot(context, &order, order.name);
     case ORDER_UNDO:
-        return points_undo(context, order.name, order.is_dry, order.is_forced);
+        return undo(context, &order);
     case ORDER_ACCEPT_LOSS:
         if (!order.is_for_all)
             return data_promote(context, order.name, order.node, order.is_dry);

@@ -147,7 +147,7 @@ void folder_note_for_undo(const struct restore_call *call, const struct folder_p
     if (is_left_behind)
         data_note_left_folder(
             call->context,
-            &(struct left_folder){item->name, plan->node, item->node, "restore", plan->of});
+            &(struct left_folder){item->name, plan->node, item->node, "restore", .of = plan->of});
 }
 
 /* ---- output ---- */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/points.h"
+#include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/data/points/points.h"
@@ -15,6 +16,8 @@ struct renaming {
     const char *former;
     struct catalog catalog;
     char entries[ENTRIES_MAX]; /* in which the former name has a database, with commas between */
+    char aside[SOURCE_COMMAND_TEXT]; /* the id of the folder that an undone rename has taken, or ""
+                                      */
 };
 
 /* A link is a commit, which only agentctl add knows how to make. */
@@ -66,17 +69,36 @@ static int find_databases(struct renaming *renaming)
     return status;
 }
 
+/* The first rename has set the folder of the former name aside. Its copies are older. */
+static void find_aside(struct renaming *renaming, const struct timeline *timeline)
+{
+    const struct listing_item *item = choose_item(&renaming->call->list, renaming->former, NULL);
+    const struct listing_entry *newest = item != NULL ? item->others : NULL;
+    int64_t first = timeline->renamed;
+
+    for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++)
+        if (p->label != NULL && strcmp(p->label->former, renaming->former) == 0)
+            first = p->time;
+    if (newest != NULL && newest->kind == LISTING_ASIDE &&
+        newest->time_us / RFC3339_SECOND >= first)
+        snprintf(renaming->aside, sizeof renaming->aside, "%s/%s@%s", item->name, newest->id,
+                 newest->node);
+}
+
 /* The databases of the former name stay as they were, so a second time would take the app back. */
-static int check_first_time(const struct renaming *renaming, struct err *err)
+static int check_earlier_rename(struct renaming *renaming, struct err *err)
 {
     const struct restore_call *call = renaming->call;
     struct survey survey = {0};
     int rc = survey_read(call->context, call->order->name, &survey, err);
+    bool was_renamed = rc == ERR_NONE && text_equals(survey.timeline.former, renaming->former);
 
-    if (rc == ERR_NONE && text_equals(survey.timeline.former, renaming->former))
+    if (was_renamed && !timeline_has_former_data(&survey.timeline))
+        find_aside(renaming, &survey.timeline);
+    else if (was_renamed && !call->order->is_confirmed)
         rc = err_set(err, ERR_CONFLICT,
-                     "%s has got the data of %s before, so nothing has changed. If you have undone "
-                     "that, or to replace what it has written since, add --yes",
+                     "%s has got the data of %s before, so nothing has changed. To replace what it "
+                     "has written since, add --yes",
                      call->order->name, renaming->former);
     survey_free(&survey);
     return rc;
@@ -129,8 +151,7 @@ static int take_over(struct renaming *renaming, const struct folder_plan *plan)
     struct err err;
     int status;
 
-    if ((!order->is_confirmed && check_first_time(renaming, &err) != ERR_NONE) ||
-        catalog_load(&renaming->catalog, &err) != ERR_NONE)
+    if (catalog_load(&renaming->catalog, &err) != ERR_NONE)
         return fail(&err);
     status = find_databases(renaming);
     if (status != 0)
@@ -148,6 +169,7 @@ int restore_renamed(const struct restore_call *call, const char *former)
 {
     struct renaming renaming = {.call = call, .former = former};
     const struct listing_item *item = NULL;
+    const char *id = restore_find_id(call);
     struct folder_plan plan;
     struct err err;
     int status;
@@ -155,10 +177,14 @@ int restore_renamed(const struct restore_call *call, const char *former)
     /* A workload that is renamed within its app leaves the databases where they are. */
     if (route_is_app(call->desired, former))
         return restore_folder(call, call->order->name);
+    if (check_earlier_rename(&renaming, &err) != ERR_NONE)
+        return fail(&err);
+    if (renaming.aside[0] != '\0' && text_equals(id, former))
+        id = renaming.aside;
     if (route_has_folder(&call->list, former)) {
         item = choose_item(&call->list, call->order->name, &err);
         if (item == NULL || folder_check_replaceable(call, item, &err) != ERR_NONE ||
-            folder_plan_make(call, item, restore_find_id(call), &plan, &err) != ERR_NONE)
+            folder_plan_make(call, item, id, &plan, &err) != ERR_NONE)
             return fail(&err);
     }
     if (item != NULL && item->standby != NULL) /* a pair is in no point */

@@ -128,6 +128,8 @@ int keep_present(struct job *job, struct job_journal *journal, struct err *err)
     make_label(job, POINT_RESTORE, label);
     (void)LABEL_COPY(label->by, job->task.restore.by);
     (void)LABEL_COPY(label->former, job->task.restore.former);
+    if (job->task.restore.only == NULL && job->task.restore.file == NULL)
+        (void)LABEL_COPY(label->restored, job->task.restore.point);
     rc = job_refresh(job, err);
     job_say("Keeping the present data as the point %s", label->id);
     for (size_t i = 0; i < journal->folder_count && rc == ERR_NONE; i++)
@@ -326,30 +328,46 @@ static int settle_point(const struct job *job, struct err *err)
     return make_relabel(job, &label, err);
 }
 
-/* ---- the job for a folder that is left on another Pi ---- */
+/* ---- the job for a folder that has gone out of use without a point ---- */
 
 static int note_left_folder(const struct job *job, struct err *err)
 {
-    const struct part *part = restore_find_part(job, job->task.left, err);
+    const struct listing_item item = listing_find(&job->survey.list, job->task.left);
     const struct listing_entry *silent = job->survey.list.problems;
     const char *node = job->task.left_on;
     struct label_files *files;
+    struct label_part *part;
     struct point_label label;
 
-    if (part == NULL)
+    if (item.standby == NULL && restore_find_part(job, job->task.left, err) == NULL)
         return ERR_CONFLICT;
     if (node == NULL && silent == NULL)
         return ERR_NONE;
     make_label(job, POINT_RESTORE, &label);
     note_epochs(job, &label);
     node = node != NULL ? node : silent->node;
-    files = &label_add_part(&label, part->name)->files;
+    part = label_add_part(&label, item.name);
+    part->has_epoch = true; /* a pair is no part of the app's points, so note_epochs lacks it */
+    part->epoch = item.claim.epoch;
+    files = &part->files;
     *files = (struct label_files){.exists = true, .time = label.time, .is_left = true};
     (void)LABEL_COPY(files->node, node);
     snprintf(files->id, sizeof files->id, LISTING_FOLDER_ON "%s", node);
     (void)LABEL_COPY(label.by, job->task.by);
     (void)LABEL_COPY(label.of, job->task.of);
-    return make_store(job, &label, err);
+    if (item.standby != NULL || job->task.left_after_us >= 0)
+        (void)LABEL_COPY(label.part, item.name);
+    if (job->task.left_after_us >= 0) {
+        (void)LABEL_COPY(label.part_node, node);
+        label.part_after_us = job->task.left_after_us;
+    }
+    if (make_store(job, &label, err) != ERR_NONE)
+        return err->code;
+    /* A pair goes on without this Pi, and an undo must not then take an earlier point for the last.
+     */
+    if (item.standby != NULL)
+        (void)make_store_elsewhere(job, &label);
+    return ERR_NONE;
 }
 
 int keep_job_run(struct job *job, struct err *err)
