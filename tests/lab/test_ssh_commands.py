@@ -251,6 +251,14 @@ class SshCommands(AppTest):
         self.assertIn("| no luck", self.push("loud", {"Procfile": procfile}, succeeds=False))
         self.shell("destroy", "loud", "--yes")
 
+    def test_a_programs_words_in_a_reason_are_not_reworded(self) -> None:
+        procfile = "release: echo 'first run agentctl apps'; false\nweb: sleep 1d\n"
+        self.addCleanup(self.shell, "destroy", "wordy", "--yes")
+        said = self.push("wordy", {"Procfile": procfile}, succeeds=False)
+        for text in (said, self.shell("status", check=False).stdout):
+            self.assertRegex(text, r"(?m)^[^|]*first run agentctl apps")
+            self.assertNotRegex(text, "first run ssh|\u206a")
+
     def ask_as_member(self, pi: flock.Pi) -> list[str]:
         """The HTTP statuses of guarded requests, for a user of the socket's group."""
         path = pi.run / "agent.sock"
