@@ -42,6 +42,7 @@ class Queues(LinkTest):
                               ("restore one --undo", "3"), (f"restore redis-one {backup}", "2")):
             self.shell(*words.split())
             self.assertEqual(self.redis("one", "get visits"), visits, words)
+        self.refused("restore redis-one --undo", "restore", "one", "--undo")
         self.assertRegex(self.db("list").stdout, r"two +redis .*B +REDIS_URL")
         self.assertRegex(self.shell("add").stdout, "redis-two +added")
         self.assertIn("nothing was changed", self.shell("add", "redis-two", "--update").stderr)

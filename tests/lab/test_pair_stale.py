@@ -22,7 +22,7 @@ class Stale(PairTest):
                                pi.headline)
             self.assertEqual(aside[0].read_text().split(), self.acknowledged)
         self.paired()
-        self.assertIn("Taking back the empty start", self.must("restore", "ledger", "--undo").stderr)
+        self.assertIn("back the empty start", self.must("restore", "ledger", "--undo").stderr)
         self.paired()
         self.write()
         self.must("restore", "ledger", "--undo")

@@ -119,12 +119,27 @@ static void test_a_pair_gets_the_folder_that_was_set_aside(void **state)
     assert_int_equal(undo_decide(&timeline, &list).kind, UNDO_SUPERSEDED);
 }
 
+static void test_a_later_restore_of_the_server_is_not_passed_over(void **state)
+{
+    const struct tree_node spec = {0};
+    const struct part database = {"postgres", .link.spec = &spec};
+    const struct undo_choice earlier = {.time = 50}, later = {.time = 150};
+    struct undo_choice choice = {UNDO_POINT, .time = 100};
+
+    (void)state;
+    assert_false(undo_passes_over(&choice, &database, &later)); /* it has only files */
+    label_add_part(&choice.label, "postgres")->dumped = 100;
+    assert_true(undo_passes_over(&choice, &database, &later));
+    assert_false(undo_passes_over(&choice, &database, &earlier));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_last_command_is_taken_back),
         cmocka_unit_test(test_a_refusal_names_the_folder_with_the_newest_data),
         cmocka_unit_test(test_a_pair_gets_the_folder_that_was_set_aside),
+        cmocka_unit_test(test_a_later_restore_of_the_server_is_not_passed_over),
         cmocka_unit_test(test_nothing_later_is_passed_over)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -294,7 +294,8 @@ int restic_find_path(const struct offsite *offsite, const char *path,
 
     restic_put_pattern(&pattern, path);
     args[text_list_count(args)] = pattern.data;
-    rc = restic_read_objects(offsite, pattern.failed ? NULL : args, visit, context, err);
+    rc = pattern.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                        : restic_read_objects(offsite, args, visit, context, err);
     text_free(&pattern);
     return rc;
 }

@@ -167,3 +167,13 @@ struct undo_choice undo_decide(const struct timeline *timeline, const struct lis
     assert(choice.kind != UNDO_SUPERSEDED || choice.label.id[0] != '\0' || choice.later != NULL);
     return choice;
 }
+
+bool undo_passes_over(const struct undo_choice *choice, const struct part *part,
+                      const struct undo_choice *of_server)
+{
+    bool has_database =
+        choice->database == part || label_find_part(&choice->label, part->name)->dumped != 0;
+
+    assert(!part_is_folder(part));
+    return (has_database || choice->kind == UNDO_NOTHING) && of_server->time > choice->time;
+}

@@ -30,4 +30,9 @@ struct undo_choice {
 /* The parts of @timeline must have their .imported. Pairs are none of them, and are in @list. */
 struct undo_choice undo_decide(const struct timeline *timeline, const struct listing *list);
 
+/* Whether @choice would replace the database @part, or finds nothing, although the last restore of
+ * that database's whole server, @of_server, was later. */
+bool undo_passes_over(const struct undo_choice *choice, const struct part *part,
+                      const struct undo_choice *of_server);
+
 #endif

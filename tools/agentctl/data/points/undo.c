@@ -144,6 +144,28 @@ static int take_back(const struct undo *undo)
     return 0;
 }
 
+/* The restore of a whole server is among the points of that server's app. Errors: ERR_CONFLICT. */
+static int check_server(const struct undo *undo, const struct survey *own, const struct part *part,
+                        struct err *err)
+{
+    const struct desired_workload *server = desired_workload(own->desired, part->link.server);
+    struct undo_choice last = {0};
+    struct survey survey = {0};
+    char time[POINT_TIME_TEXT];
+
+    if (server != NULL && survey_read(undo->context, server->app, &survey, err) == ERR_NONE)
+        last = undo_decide(&survey.timeline, &survey.list);
+    survey_free(&survey);
+    if (server == NULL || !undo_passes_over(&undo->choice, part, &last))
+        return ERR_NONE;
+    return err_set(
+        err, ERR_CONFLICT,
+        "the last restore that has replaced data of %s was that of all of %s, at %s. To take that "
+        "back: agentctl restore %s --undo. For %s alone, name a point: agentctl restore %s --list",
+        undo->app, server->app, point_time_format(last.time, time), server->app, undo->app,
+        undo->app);
+}
+
 int points_undo(const struct context *context, const char *app, bool is_dry, bool is_forced,
                 struct undo_folder *folder)
 {
@@ -161,6 +183,9 @@ int points_undo(const struct context *context, const char *app, bool is_dry, boo
                           app);
     if (rc == ERR_NONE)
         undo.choice = undo_decide(&survey.timeline, &survey.list);
+    for (size_t i = 0; i < survey.timeline.part_count && rc == ERR_NONE; i++)
+        if (!part_is_folder(&survey.timeline.parts[i]))
+            rc = check_server(&undo, &survey, &survey.timeline.parts[i], &err);
     status = rc == ERR_NONE ? take_back(&undo) : fail(&err);
     survey_free(&survey);
     return status;
