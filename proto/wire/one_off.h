@@ -19,6 +19,11 @@
  * runs on the client's own node, it gets that file instead of the stream, which saves most of the
  * processor time. For an input, the answers then have readsFile.
  *
+ * Any client may name one stream in sequence 0 as direct, 0 or 1. Its own node then answers with
+ * the path of a fifo. If the client has opened that for reading and writing, its requests have
+ * hasFifo, and the bytes of that stream pass only there. It closes the fifo before it sends close.
+ * If agentd dies, the command may take the input so far for all of it.
+ *
  * An operation is a command that needs its client only for its input. Sequence 0 then has
  * operation, its name for the events. Once its input is closed, neither silence nor stop ends it,
  * but only stop with cancel. The answer to sequence 0 has hasOperations, which Covey 0.7

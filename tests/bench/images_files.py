@@ -73,5 +73,3 @@ class FilesBench(ImageTest):
             report.add(f"put, {title}", put, "s", peer=unpacked)
             got = time_command(*files, "get", f"/{name}", writes=fetched)
             report.add(f"get, {title}", got, "s", peer=packed)
-            print(f"{title}: put {put:.2f} s, tar {unpacked:.2f} s; get {got:.2f} s, tar "
-                  f"{packed:.2f} s", flush=True)

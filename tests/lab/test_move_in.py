@@ -151,6 +151,16 @@ class MoveIn(ImageTest):
             self.assertIn(remedy, self.piped("files wiki put /refused/", layer.archive).stderr)
         self.assertEqual(self.sh("wiki", "ls -a / | grep 'refused\\|covey'; true"), "")
 
+    def test_2_a_large_archive_passes_either_pi(self) -> None:
+        data = os.urandom(3 << 20)
+        archive = Layer().add("large", data).archive
+        for pi in ("pi1", "pi2"):
+            cut = self.piped(f"files wiki put /{pi}/", archive[:512 + len(data)], pi)
+            self.assertIn(b"cut off", cut.stderr)
+            self.assertEqual(self.piped(f"files wiki put /{pi}/", archive, pi).stderr, b"")
+            self.assertTrue(self.piped(f"files wiki get /{pi}/large", pi=pi).stdout == data)
+        eventually(lambda: not list(self.flock.run_folder.glob("*/one-off-*")), "a fifo is left")
+
     def test_3_run_is_in_the_running_container(self) -> None:
         data = os.urandom(1 << 20)
         for pi in ("pi1", "pi2"):

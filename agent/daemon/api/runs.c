@@ -88,6 +88,7 @@ json_t *api_answer_one_off(struct api *api, const json_t *arguments, struct err 
     json_t *request = json_copy((json_t *)arguments), *answer;
 
     drop_files(request);
+    json_object_del(request, "uid");
     answer = one_offs_exchange(&api->executor->one_offs, request, is_from_peer);
     json_decref(request);
     if (answer == NULL)
@@ -119,6 +120,7 @@ void api_post_one_off(struct api *api, struct http_request *request)
         return;
     if (request->uid != 0)
         drop_files(api->body);
+    json_object_set_new(api->body, "uid", json_integer(request->uid)); /* the owner of a fifo */
     if (node == NULL)
         api_reply_json(request, one_offs_exchange(&api->executor->one_offs, api->body, false));
     else

@@ -6,11 +6,14 @@
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "proto/base/encoding.h"
 #include "proto/wire/one_off.h"
+
+#define FIFO_BYTES (1 << 20) /* the most that Linux allows by default */
 
 struct chunk {
     char bytes[ONE_OFF_CHUNK];
@@ -84,6 +87,29 @@ int pipes_open_terminal(struct pipes *own, struct pipes *command, const json_t *
     if (own->fd[STDOUT_FILENO] < 0)
         return err_errno(err, ERR_IO, errno, "create a terminal for the command");
     take_size(master, request);
+    return ERR_NONE;
+}
+
+int pipes_make_fifo(const char *path, uid_t owner, struct err *err)
+{
+    (void)unlink(path); /* of an earlier agent */
+    if (mkfifo(path, 0600) != 0 || lchown(path, owner, (gid_t)-1) != 0)
+        return err_errno(err, ERR_IO, errno, "create %s", path);
+    return ERR_NONE;
+}
+
+int pipes_open_fifo(struct pipes *own, struct pipes *command, const char *path, int stream,
+                    struct err *err)
+{
+    const int flags = O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC;
+    bool is_input = stream == STDIN_FILENO;
+    int fd = command->fd[stream] = open(path, (is_input ? O_RDONLY : O_WRONLY) | flags);
+
+    if (fd >= 0 && is_input)
+        own->fd[stream] = open(path, O_WRONLY | flags);
+    if (fd < 0 || (is_input && own->fd[stream] < 0) || fcntl(fd, F_SETFL, 0) != 0)
+        return err_errno(err, ERR_IO, errno, "open %s", path);
+    (void)fcntl(fd, F_SETPIPE_SZ, FIFO_BYTES);
     return ERR_NONE;
 }
 

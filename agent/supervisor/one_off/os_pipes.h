@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "proto/base/err.h"
 
@@ -22,6 +23,14 @@ int pipes_open_guarded_input(struct pipes *own, struct pipes *command, struct er
 /* Opens all streams as one pseudo-terminal, with the size in @request. Errors: ERR_IO. */
 int pipes_open_terminal(struct pipes *own, struct pipes *command, const json_t *request,
                         struct err *err);
+
+/* Makes the fifo @path for the user @owner. Errors: ERR_IO. */
+int pipes_make_fifo(const char *path, uid_t owner, struct err *err);
+
+/* Opens only the command's @stream, as that fifo, which the client has open. An input ends when
+ * both the client and this process have closed it. Errors: ERR_IO. */
+int pipes_open_fifo(struct pipes *own, struct pipes *command, const char *path, int stream,
+                    struct err *err);
 
 /* Opens the streams that @command lacks. Close both after a failure too. Errors: ERR_IO. */
 int pipes_open(struct pipes *own, struct pipes *command, struct err *err);

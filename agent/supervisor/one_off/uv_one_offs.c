@@ -36,6 +36,9 @@ static void on_closed(uv_handle_t *timer)
     struct one_off_session *session = timer->data;
 
     pipes_close(&session->streams);
+    if (session->fifo != NULL)
+        (void)unlink(session->fifo);
+    free(session->fifo);
     desired_free(session->head);
     json_decref(session->order);
     json_decref(session->answer);
@@ -120,6 +123,22 @@ bool one_offs_have_operation(const struct one_offs *all)
     return false;
 }
 
+/* Without one, the exchanges carry that stream too. */
+static void offer_fifo(struct one_off_session *session)
+{
+    const json_t *owner = json_object_get(session->order, "uid");
+    char path[PATH_MAX];
+
+    if (owner == NULL || json_object_get(session->order, "direct") == NULL ||
+        os_path_format(path, NULL, "%s/one-off-%" JSON_INTEGER_FORMAT,
+                       session->all->self->config->run_dir, session->id) != ERR_NONE)
+        return;
+    session->fifo = strdup(path);
+    if (session->fifo != NULL &&
+        pipes_make_fifo(path, (uid_t)json_integer_value(owner), NULL) == ERR_NONE)
+        json_object_set_new(session->answer, "fifo", json_string(path));
+}
+
 static struct one_off_session *open_session(struct one_offs *all, const json_t *request,
                                             json_int_t id, struct err *err)
 {
@@ -146,6 +165,7 @@ static struct one_off_session *open_session(struct one_offs *all, const json_t *
     session->answer = json_pack("{s:s, s:b, s:b}", "state", "starting", "hasOperations", true,
                                 "hasTerminals", true);
     session->operation = json_string_value(json_object_get(request, "operation"));
+    offer_fifo(session);
     uv_timer_init(all->self->loop, &session->timer);
     session->timer.data = session;
     uv_timer_start(&session->timer, check_session, CHECK_MS, CHECK_MS);
@@ -191,6 +211,7 @@ static json_t *advance_session(struct one_off_session *session, const json_t *re
     json_t *answer;
     int rc;
 
+    session->has_fifo = session->fifo != NULL && json_is_true(json_object_get(request, "hasFifo"));
     if (may_start && one_off_start(session, &session->failure) != ERR_NONE)
         end_session(session);
     if (session->state == ONE_OFF_LOADING)

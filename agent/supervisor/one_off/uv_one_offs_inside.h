@@ -32,6 +32,8 @@ struct one_off_session {
     bool is_stopping;
     bool reads_file; /* the order's inputFile */
     bool is_new;     /* it was to enter a container that does not run */
+    char *fifo;      /* the path that the client was offered, or NULL */
+    bool has_fifo;   /* it has opened that */
     mono_t expires;
     uv_timer_t timer;
 };

@@ -164,13 +164,19 @@ static int open_streams(struct one_off_session *session, struct pipes *command, 
 
     if (read_order(session, "terminal") != NULL)
         return pipes_open_terminal(&session->streams, command, session->order, err);
-    if (session->operation != NULL) {
+    if (session->has_fifo) {
+        bool is_input = json_integer_value(json_object_get(session->order, "direct")) == 0;
+
+        rc = pipes_open_fifo(&session->streams, command, session->fifo,
+                             is_input ? STDIN_FILENO : STDOUT_FILENO, err);
+        (void)unlink(session->fifo); /* the shim gives it to the app's user */
+    } else if (session->operation != NULL) {
         rc = pipes_open_guarded_input(&session->streams, command, err);
     } else {
         rc = open_named_file(session, "inputFile", O_RDONLY, &command->fd[STDIN_FILENO], err);
         session->reads_file = command->fd[STDIN_FILENO] >= 0;
     }
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && !session->has_fifo)
         rc = open_named_file(session, "outputFile", O_WRONLY, &command->fd[STDOUT_FILENO], err);
     return rc == ERR_NONE ? pipes_open(&session->streams, command, err) : rc;
 }

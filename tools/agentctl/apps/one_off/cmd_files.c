@@ -47,6 +47,7 @@ static int run_transfer(const struct context *context, const char *app, const ch
                                     .input = is_put ? STDIN_FILENO : -1,
                                     .output = STDOUT_FILENO,
                                     .operation = is_put ? operation : NULL,
+                                    .is_direct = !is_put || text_ends_with(path, "/"),
                                     .is_beside_image = true};
     struct err err;
     int status = 0;

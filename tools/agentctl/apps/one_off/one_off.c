@@ -2,6 +2,7 @@
 #include "tools/agentctl/apps/one_off/one_off.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -21,11 +22,13 @@
 
 #define PAUSE_MAX_MS 200 /* between exchanges that move nothing */
 #define TERMINAL_PAUSE_MAX_MS 50
+#define LARGE_BYTES (16 << 20) /* a direct stream of that size is worth beginning again */
 #define RETRY_MS 500
 #define HANGUP_MS 1000 /* the longest that sshd takes from closing one pipe to closing the next */
 #define NODES_ASKED_MAX 3 /* the data may move while its node is looked for */
 
 enum { INPUT, OUTPUT, ERRORS, STREAMS };
+enum { SIGNALS = STREAMS, FIFO, WATCHED };
 
 struct stream {
     int fd; /* -1: the input has ended */
@@ -39,7 +42,10 @@ struct client {
     char node[NODE_NAME_MAX + 1]; /* "": that of the agent */
     json_int_t id, sequence;
     int signals;
-    bool is_raw; /* the terminal, which had .modes before */
+    int fifo;         /* for the direct stream; -1: it has none, or that input has ended */
+    bool has_fifo;    /* or has had one */
+    uint64_t relayed; /* bytes of that stream that went through another node instead */
+    bool is_raw;      /* the terminal, which had .modes before */
     struct termios modes;
     struct stream streams[STREAMS];
     char text[BASE64_TEXT(ONE_OFF_CHUNK)];
@@ -101,29 +107,92 @@ static int confirm_end_of_input(const struct client *c, struct err *err)
     return ERR_NONE;
 }
 
+static bool sends_directly(const struct client *c)
+{
+    return c->has_fifo && c->command->input >= 0;
+}
+
+static void close_fifo(struct client *c)
+{
+    if (c->fifo >= 0)
+        close(c->fifo);
+    c->fifo = -1;
+}
+
+static struct pollfd watch_fifo(const struct client *c)
+{
+    if (sends_directly(c))
+        return (struct pollfd){c->streams[INPUT].size > 0 ? c->fifo : -1, .events = POLLOUT};
+    return (struct pollfd){c->streams[OUTPUT].size == 0 ? c->fifo : -1, .events = POLLIN};
+}
+
+static int serve_fifo(struct client *c, struct err *err)
+{
+    struct stream *input = &c->streams[INPUT], *output = &c->streams[OUTPUT];
+    ssize_t n = sends_directly(c) ? write(c->fifo, input->bytes, input->size)
+                                  : read(c->fifo, output->bytes, sizeof output->bytes);
+
+    if (n < 0)
+        return errno == EAGAIN ? ERR_NONE : err_errno(err, ERR_IO, errno, "use the command's fifo");
+    if (sends_directly(c))
+        consume(input, (size_t)n);
+    else
+        output->size = (size_t)n;
+    return ERR_NONE;
+}
+
 /* Waits at most @pause_ms. The outputs come last: a lost connection ends the input too, and the
  * command must not take that for the end of its file. */
 static int serve_streams(struct client *c, int pause_ms, struct err *err)
 {
     struct stream *s = c->streams;
-    struct pollfd fds[STREAMS + 1] = {
+    struct pollfd fds[WATCHED] = {
         [INPUT] = {.fd = s[INPUT].size == 0 ? s[INPUT].fd : -1, .events = POLLIN},
         [OUTPUT] = {.fd = s[OUTPUT].size > 0 ? s[OUTPUT].fd : -1, .events = POLLOUT},
         [ERRORS] = {.fd = s[ERRORS].size > 0 ? s[ERRORS].fd : -1, .events = POLLOUT},
-        [STREAMS] = {.fd = c->signals, .events = POLLIN}};
+        [SIGNALS] = {.fd = c->signals, .events = POLLIN},
+        [FIFO] = watch_fifo(c)};
     int rc = ERR_NONE;
 
-    if (poll(fds, STREAMS + 1, pause_ms) < 0 && errno != EINTR)
+    if (poll(fds, WATCHED, pause_ms) < 0 && errno != EINTR)
         return err_errno(err, ERR_IO, errno, "wait for the command");
-    if (fds[STREAMS].revents != 0)
+    if (fds[SIGNALS].revents != 0)
         return err_set(err, ERR_CONFLICT, "the command was interrupted");
     if (fds[INPUT].revents != 0) {
         rc = read_input(&s[INPUT], err);
         if (s[INPUT].fd < 0)
             rc = confirm_end_of_input(c, err);
     }
+    if (rc == ERR_NONE && fds[FIFO].revents != 0)
+        rc = serve_fifo(c, err);
+    if (sends_directly(c) && s[INPUT].fd < 0)
+        close_fifo(c);
     for (int i = OUTPUT; i <= ERRORS && rc == ERR_NONE; i++)
         rc = write_output(&s[i], err);
+    return rc;
+}
+
+/* The bytes of a direct stream need no exchange, so they do not end the pause. */
+static int serve_until_exchange(struct client *c, int pause_ms, struct err *err)
+{
+    mono_t end = mono_add(os_clock_now(), pause_ms);
+    int rc;
+
+    do {
+        rc = serve_streams(c, pause_ms, err);
+        pause_ms = (int)mono_diff(end, os_clock_now());
+    } while (rc == ERR_NONE && c->fifo >= 0 && pause_ms > 0);
+    return rc;
+}
+
+/* The agent does not know whether the command's last output is still in the fifo. */
+static int drain_fifo(struct client *c, struct err *err)
+{
+    struct pollfd unread = {.fd = sends_directly(c) ? -1 : c->fifo, .events = POLLIN};
+    int rc = ERR_NONE;
+
+    while (rc == ERR_NONE && (c->streams[OUTPUT].size > 0 || poll(&unread, 1, 0) != 0))
+        rc = serve_streams(c, -1, err);
     return rc;
 }
 
@@ -165,6 +234,8 @@ static int exchange(struct client *c, json_t *request, int64_t patience_ms, json
     json_object_set_new(request, "sequence", json_integer(c->sequence++));
     if (c->node[0] != '\0')
         json_object_set_new(request, "node", json_string(c->node));
+    if (c->has_fifo)
+        json_object_set_new(request, "hasFifo", json_true());
     add_size(c, request);
     do {
         rc = client_request(c->context, "POST", "/v1/one-off", request, answer, NULL, err);
@@ -180,12 +251,24 @@ static bool take_output(struct stream *output, const char *text)
                                             sizeof output->bytes, &output->size);
 }
 
+static void count_relayed(struct client *c, size_t size)
+{
+    bool was_small = c->relayed < LARGE_BYTES;
+
+    if (!c->command->is_direct || c->node[0] == '\0')
+        return;
+    c->relayed += size;
+    if (was_small && c->relayed >= LARGE_BYTES && !c->context->quiet)
+        fprintf(stderr, "This goes on, but is many times faster on %s, which has the data of %s.\n",
+                c->node, c->command->workload);
+}
+
 static int exchange_streams(struct client *c, json_t **answer, struct err *err)
 {
     struct stream *s = c->streams;
     long long written;
 
-    base64_encode(BASE64_STANDARD, s[INPUT].bytes, s[INPUT].size, c->text);
+    base64_encode(BASE64_STANDARD, s[INPUT].bytes, sends_directly(c) ? 0 : s[INPUT].size, c->text);
     if (exchange(c,
                  json_pack("{s:s, s:b, s:b}", "stdin", c->text, "close", s[INPUT].fd < 0, "read",
                            s[OUTPUT].size + s[ERRORS].size == 0),
@@ -197,6 +280,7 @@ static int exchange_streams(struct client *c, json_t **answer, struct err *err)
         !take_output(&s[ERRORS], member_string(*answer, "stderr")))
         return err_set(err, ERR_IO, "the agent's answer about the command is not valid");
     consume(&s[INPUT], (size_t)written);
+    count_relayed(c, (size_t)written + strlen(member_string(*answer, "stdout")) / 4 * 3);
     if (member_true(*answer, "isNew") && !c->context->quiet)
         fprintf(stderr,
                 "%s does not run, so the command gets a new container with its files and "
@@ -259,19 +343,31 @@ static int run_on_node(struct client *c, const json_t *order, json_t **answer, s
         return err_errno(err, ERR_IO, errno, "get a random number");
     c->id = (json_int_t)(id >> 1);
     c->sequence = 0;
+    c->has_fifo = false;
     rc = exchange(c, json_deep_copy(order), 0, answer, err);
     if (rc != ERR_NONE)
         return err_wrap(err, "the command was not started");
     rc = check_node(c, *answer, err);
+    if (c->node[0] == '\0') /* another node must not choose a file of this one */
+        c->fifo =
+            open(member_string(*answer, "fifo"), O_RDWR | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+    c->has_fifo = c->fifo >= 0;
     while (rc == ERR_NONE &&
            (member_is(*answer, "state", "starting") || member_is(*answer, "state", "running"))) {
+        bool is_running = member_is(*answer, "state", "running");
+
         pause_ms = choose_pause(c, *answer, pause_ms);
         json_decref(*answer);
         *answer = NULL;
-        rc = serve_streams(c, pause_ms, err);
+        /* Until it is certain that this node runs the command, no byte may enter the fifo. */
+        if (is_running || !c->has_fifo)
+            rc = serve_until_exchange(c, pause_ms, err);
         if (rc == ERR_NONE)
             rc = exchange_streams(c, answer, err);
     }
+    if (rc == ERR_NONE && c->has_fifo)
+        rc = drain_fifo(c, err);
+    close_fifo(c);
     (void)exchange(c, json_pack("{s:b, s:b}", "stop", true, "cancel", is_cancelled()), 0, NULL,
                    &ignored);
     restore_terminal(c);
@@ -361,6 +457,8 @@ static int make_order(const struct one_off *command, json_t **order, struct err 
                        command->enters, "user", command->user, "terminal", name_terminal(command));
     if (!is_text || *order == NULL)
         return err_set(err, ERR_INVALID, "the command must be UTF-8");
+    if (command->is_direct)
+        json_object_set_new(*order, "direct", json_integer(command->input >= 0 ? INPUT : OUTPUT));
     if (command->file != NULL) /* if this fails, the streams carry it */
         json_object_set_new(*order, command->input >= 0 ? "inputFile" : "outputFile",
                             json_string(command->file));
@@ -382,6 +480,7 @@ int one_off_run(const struct context *context, const struct one_off *command, in
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     c->context = context;
     c->command = command;
+    c->fifo = -1;
     c->streams[INPUT].fd = command->input;
     c->streams[OUTPUT].fd = command->output;
     c->streams[ERRORS].fd = command->errors != NULL ? *command->errors : STDERR_FILENO;

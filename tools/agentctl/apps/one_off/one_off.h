@@ -16,7 +16,10 @@ struct one_off {
     bool is_beside_image; /* it is a program of the Pi, even if the workload has an image */
     bool enters;          /* it runs inside the workload's container, if that runs */
     const char *user;     /* of an image, in place of the workload's; or NULL */
-    bool has_terminal;    /* .input and .output are one, and the command gets one too */
+    /* .input, or without one .output, may bypass the agent, which is many times faster. The command
+     * must know by itself whether such an input is whole. */
+    bool is_direct;
+    bool has_terminal; /* .input and .output are one, and the command gets one too */
 };
 
 /* Returns when the command has ended and its output is written. *@status is then its exit status,
