@@ -17,7 +17,7 @@ from policy_lab import INTERNET, LAN, PI1, PI2, program
 
 COMPOSE = """
 services:
-  front: {{image: "{web}", ports: ["8080:80"], environment: {{PEER: "${{PEER:-}}"}}}}
+  front: {{image: "{web}", ports: ["80:80"], environment: {{PEER: "${{PEER:-}}"}}}}
   inner: {{image: "{web}", networks: {{default: {{aliases: [second.example]}}}}}}
   filter:
     image: {dnsmasq}
