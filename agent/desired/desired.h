@@ -168,7 +168,7 @@ struct desired_content {
     const char *text;           /* may hold references: reference.h */
     uint32_t mode;              /* permissions, such as 0440 */
     enum desired_change change; /* what happens to the process when the rendered file differs */
-    bool references;
+    bool references, quotes_secrets;
     bool placeholders; /* .text has some: placeholder.h */
     const char *bytes; /* the content of a binary file, whose .text is only its digest; else NULL */
     size_t size;       /* of .bytes */

@@ -81,7 +81,7 @@ struct kind_env_from {
 
 struct kind_file {
     const char *path, *content, *source, *mode;
-    bool template;
+    bool template, quotes_secrets;
     uint32_t change; /* enum desired_change */
 };
 

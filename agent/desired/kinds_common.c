@@ -126,6 +126,11 @@ static const struct schema_field file_fields[] = {
      .normal = DESIRED_CHANGE_RESTART,
      .offset = offsetof(struct kind_file, change),
      .help = "what happens to the program when the file changes; Hook: preReload applies it"},
+    {.name = "quoteSecrets",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_file, quotes_secrets),
+     .help = "a secret in single quotes gets double ones if it has an apostrophe, as a .env needs"},
     {.name = NULL},
 };
 
@@ -138,18 +143,25 @@ static const char *const signals[] = {"SIGHUP", "SIGUSR1",  "SIGUSR2", "SIGTERM"
                                       "SIGINT", "SIGWINCH", NULL};
 const int kind_signals[] = {SIGHUP, SIGUSR1, SIGUSR2, SIGTERM, SIGINT, SIGWINCH};
 
+static unsigned word_since(const char *word)
+{
+    return text_starts_with(word, IMAGE_VARIABLE_WORDS) ? SCHEMA_0_8 : 0;
+}
+
 static const struct schema_field process_fields[] = {
     {.name = "command",
      .type = SCHEMA_TEXTS,
      .optional_since = SCHEMA_0_7,
      .low = 1,
      .high = DESIRED_ARGS_MAX,
+     .value_since = word_since,
      .offset = offsetof(struct kind_workload, command),
      .help = "the program, looked up in PATH, and its first arguments; required, unless an image's "
              "entrypoint is to run"},
     {.name = "args",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_ARGS_MAX,
+     .value_since = word_since,
      .offset = offsetof(struct kind_workload, args),
      .help = "additional arguments"},
     {.name = "env",

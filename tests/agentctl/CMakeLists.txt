@@ -55,10 +55,12 @@ set_tests_properties(unit.agentctl_languages PROPERTIES LABELS unit TIMEOUT ${CO
 
 add_executable(test_plan_compose plan_compose.c ../lib/compose_fixture.c)
 target_link_libraries(test_plan_compose PRIVATE covey_agentctl)
-foreach(name compose compose_data compose_grants compose_keys compose_pages compose_protections)
+foreach(name compose compose_data compose_grants compose_keys compose_pages compose_protections
+    compose_random compose_variables)
   add_test(NAME unit.agentctl_${name}
     COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py $<TARGET_FILE:test_plan_compose>)
   set_tests_properties(unit.agentctl_${name} PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
 endforeach()
+set_tests_properties(unit.agentctl_compose_random PROPERTIES SKIP_RETURN_CODE 77)
 
 covey_schedule()

@@ -61,7 +61,7 @@ def summarize_theirs(service):
     return {"env": {name: plain(value) for name, value in service.get("environment", {}).items()
                     if value is not None},
             "words": [plain(word) for word in words],
-            "paths": {path.rstrip("/") for path in paths} - {"/etc/localtime", "/etc/timezone"},
+            "paths": {path.rstrip("/") for path in paths} - {"/etc/timezone"},
             "user": service.get("user", "")}
 
 
@@ -142,7 +142,7 @@ class Variables(Case):
     def test_a_secret_stays_out_of_the_command(self):
         spec = self.plan_one("command: serve --pass=$P\n    healthcheck: {test: ping $P}",
                              variables={"P": SEALED})
-        self.assertEqual(spec["args"], ["serve", "(variable COVEY_WORD_0)"])
+        self.assertEqual(spec["args"], ["serve", "(words COVEY_WORD_0)"])
         self.assertEqual(spec["readinessProbe"]["exec"]["command"][2], "(variable COVEY_WORD_1)")
         self.assertEqual(list(read_variables(spec).values()),
                          [f"--pass={SEALED}", f"ping {SEALED}"])

@@ -99,6 +99,58 @@ class Keys(Case):
                 self.assertEqual(self.answer["manifest"], previous)
 
 
+class Process(Case):
+    FIELDS = {"init: true": {"init": True}, "tty: 'True'": {"terminal": True},
+              "stdin_open: true": {"openInput": True}, "domainname: a.lan": {"domain": "a.lan"},
+              "group_add: [audio, 20, audio]": {"groups": ["audio", "20"]},
+              "umask: 027": {"umask": "0027"}, "umask: '77'": {"umask": "0077"},
+              "command: []": {"imageCommand": "entrypoint"},
+              "entrypoint: ''": {"imageCommand": "cmd"},
+              "volumes: ['/etc/localtime:/t']": {"mounts": [{"type": "host", "path": "/t",
+                                                             "source": "etc/localtime"}]},
+              "shm_size: 1m": {"mounts": [{"type": "tmpfs", "path": "/dev/shm",
+                                           "options": "size=1048576"}]}}
+
+    def test_a_push_gives_each_field_and_a_command_restarts_nothing(self):
+        bare = self.plan_one("init: false")
+        old = self.answer["manifest"]
+        for keys, fields in self.FIELDS.items():
+            with self.subTest(keys):
+                self.assertEqual(self.plan_one(keys, previous=old, command=True), bare)
+                pushed = self.plan_one(keys, previous=old)
+                self.assertEqual(pushed["container"], bare["container"] | fields)
+                self.assertEqual(
+                    self.plan_one(keys, previous=self.answer["manifest"], command=True), pushed)
+
+    def test_restart(self):
+        for keys, policy in (("restart: 'no'", "Never"), ("restart: on-failure", "OnFailure"),
+                             ("restart: always", None), ("", None),
+                             ("deploy: {restart_policy: {condition: none}}", "Never")):
+            self.assertEqual(self.plan_one(f"ports: [80]\n    {keys}").get("restartPolicy"), policy)
+        self.assertIn("does not count", self.refuse(one("restart: on-failure:3")))
+
+    def test_a_service_restarts_with_the_one_that_it_names(self):
+        def find_revision(flag, user):
+            keys = f"depends_on: {{b: {{condition: service_started, restart: {flag}}}}}"
+            specs = self.plan(one(keys, f"  b: {{image: x, user: {user}}}"))
+            return specs["a"]["container"].get("revision")
+
+        self.assertNotEqual(find_revision("true", "one"), find_revision("true", "two"))
+        self.assertEqual(find_revision("false", "one"), find_revision("false", "two"))
+
+    def test_a_service_waits_for_those_that_it_links_to(self):
+        specs = self.plan(one("links: ['b:x']", "  b: {image: x, links: [c]}\n"
+                                                "  c: {image: x, links: [a]}"), source="{}")
+        self.assertEqual([spec.get("dependsOn") for spec in specs.values()],
+                         [["app-b"], ["app-c"], None])
+
+    def test_the_default_memory_limit_is_named(self):
+        self.plan(one("mem_limit: 1g", "  b: {image: x, shm_size: 2g}\n  c: {image: x}"),
+                  source="workloads: {app-c: {resources: {limits: {memory: 2Gi}}}}")
+        self.assertRegex(self.answer["notes"], "(?s)b: shm_size: warning: .*app-b.*=3072Mi.*"
+                                               "limit of 1024Mi: b\\. .*app-b.*memory=2048Mi")
+
+
 class Without(Case):
     EXTRAS = ("cap_add: [NET_ADMIN, cap_sys_time]\n    devices: [/dev/dri]\n"
               "    volumes: ['/run/udev:/u:ro', '/var/run/docker.sock:/s', "

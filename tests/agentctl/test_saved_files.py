@@ -184,17 +184,23 @@ class Seal(unittest.TestCase):
             "a=1\nv=2\rw=3": "2", "a=1\nv='='": "=", "v==": "=", "v=ab\nempty=": "ab",
             r"v=C:\new": r"C:\new", 'v="one\n# two\n"\nw=3': "one\n# two\n",
             'w=1\nv="$w ${w}x ${w:-d} ${u:-d} ${u-}"': "1 1x 1 d ", "w=\nv=${w-a}${w:-b}": "b",
+            "w=1\nv=${w:+a}${u+b}${w:?c}${u:-$w}": "a11",
         }.items():
             self.assertEqual(self.env_file(text + "\n"), (value.encode(), ""), text)
 
     def test_a_doubtful_value_gets_a_warning_that_does_not_show_it(self):
         for text, value in {"v=pa$word": "pa$word", 'v="${word}"': "${word}", "v=word$$": "word$",
                             "v= # word": "# word", "v=ab\nXword=": "ab",
-                            "v=ab\nQQ==": "ab"}.items():
+                            "v=ab\nQQ==": "ab", "v=${word:?}": "${word:?}"}.items():
             sealed, errors = self.env_file("# first\n" + text)
             self.assertEqual(sealed, value.encode())
             self.assertIn("warning: standard input:2: the value of v", errors)
             self.assertNotIn("word", errors)
+
+    def test_a_name_without_a_value_is_left_out(self):
+        sealed, errors = self.env_file("LOG_LEVEL\nv=1")
+        self.assertEqual(sealed, b"1")
+        self.assertIn(":1: the value of LOG_LEVEL is missing", errors)
 
     def test_a_broken_env_file_is_refused_with_its_line(self):
         doubling = "a=word\n" + "a=$a$a\n" * 20

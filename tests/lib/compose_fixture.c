@@ -160,6 +160,7 @@ json_t *compose_fixture_plan(const json_t *request)
              ? compose_plan_dockerfile(&input, &output, &err)
              : compose_plan(&input, &output, &err);
     text_put(&output.notes, "%s", output.warnings.size > 0 ? output.warnings.data : "");
+    text_append(&output.notes, output.env_file_notes.data, output.env_file_notes.size);
     json_object_set_new(answer, "unused",
                         json_string(output.unused.size > 0 ? output.unused.data : ""));
     json_object_set_new(answer, "openings",

@@ -17,6 +17,8 @@
 const char *const container_mount_types[] = {"volume", "project", "file",  "tmpfs", "image",
                                              "folder", "host",    "layer", NULL};
 
+static const char *const image_commands[] = {"whole", "entrypoint", "cmd", NULL};
+
 static bool is_name(const char *text)
 {
     size_t length = strlen(text);
@@ -50,6 +52,17 @@ static bool is_hosts_entry(const char *text)
            is_name(text + address + 1);
 }
 
+static bool is_umask(const char *text)
+{
+    return text[0] == '0' && strlen(text) == strlen("0022") &&
+           text[strspn(text, "01234567")] == '\0';
+}
+
+static const struct schema_format format_umask = {
+    .expected = "a zero and three octal digits, such as 0027",
+    .pattern = "^0[0-7]{3}$",
+    .check = is_umask,
+};
 const struct schema_format format_container_name = {
     .expected = "at most 63 letters, digits, '-', '.' and '_', such as db",
     .pattern = "^[A-Za-z0-9_-][A-Za-z0-9_.-]{0,62}$",
@@ -333,6 +346,48 @@ static const struct schema_field container_fields[] = {
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_container, grants),
      .help = "what it gets of the grants of its data folder's owner; a path needs a mount instead"},
+    {.name = "init",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, has_init),
+     .help = "its first process is Debian's tini, which passes signals on and collects orphans"},
+    {.name = "terminal",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, has_terminal),
+     .help = "its program has a terminal, whose output is its log"},
+    {.name = "openInput",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, has_open_input),
+     .help = "the input of its program is empty, but never ends"},
+    {.name = "groups",
+     .type = SCHEMA_TEXTS,
+     .high = CONTAINER_GROUPS_MAX,
+     .format = &format_container_name,
+     .unordered = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, groups),
+     .help = "further groups of its user: names in the image, or numbers"},
+    {.name = "domain",
+     .type = SCHEMA_TEXT,
+     .format = &format_container_name,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, domain),
+     .help = "the domain of its host name"},
+    {.name = "umask",
+     .type = SCHEMA_TEXT,
+     .format = &format_umask,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, umask),
+     .help = "the permissions that its new files lack; default: 0022"},
+    {.name = "imageCommand",
+     .type = SCHEMA_CHOICE,
+     .choices = image_commands,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_container, image_command),
+     .help = "the parts of the image's command that count; an image without an entrypoint keeps "
+             "its cmd"},
     {.name = NULL},
 };
 

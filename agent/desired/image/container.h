@@ -45,6 +45,15 @@ struct kind_mount {
 /* The folder of the data folder that has the sources of @type, or NULL if they are elsewhere. */
 const char *container_mount_folder(uint32_t type);
 
+/* The parts of the image's command that run, where the workload has none of its own. */
+enum container_image_command {
+    IMAGE_COMMAND_WHOLE,
+    IMAGE_COMMAND_ENTRYPOINT,
+    IMAGE_COMMAND_CMD,
+};
+
+#define CONTAINER_GROUPS_MAX 16
+
 struct kind_container {
     const char *name, *hostname, *source, *revision;
     const char *const *aliases, *const *hosts;
@@ -57,6 +66,10 @@ struct kind_container {
     const char *const *networks, *const *external_networks, *const *sysctls, *const *grants;
     bool is_internal;
     const char *const *name_servers, *const *search_domains, *const *resolver_options;
+    bool has_init, has_terminal, has_open_input;
+    const char *const *groups;
+    const char *domain, *umask;
+    uint32_t image_command; /* enum container_image_command */
 };
 
 extern const struct schema_table kind_container_table;

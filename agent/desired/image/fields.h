@@ -12,6 +12,8 @@
 /* A word of an image's command or health check that stands for the value of a variable: this, the
  * variable's name, and ")". So a secret stays out of the command lines of Covey's own processes. */
 #define IMAGE_VARIABLE_WORD "(variable "
+/* The same for all words of that value (words.h). It is only for the command. */
+#define IMAGE_VARIABLE_WORDS "(words "
 
 extern const struct schema_format format_image, format_image_user, format_image_variable,
     format_volume, format_published_port;

@@ -8,6 +8,7 @@
 
 #define GRANTS_MAX 16 /* entries of either list */
 #define GRANT_TUN_DEVICE "/dev/net/tun"
+#define GRANT_FREE_PATH "/etc/localtime" /* the Pi's time zone, which needs no grant */
 
 enum grant { /* bits */
              GRANT_NET_ADMIN = 1 << 0,

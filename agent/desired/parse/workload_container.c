@@ -38,6 +38,7 @@ static const char *find_objection(const struct object *object, const struct kind
 int workload_read_container(const struct object *object, const struct kind_workload *spec,
                             struct workload_item *item)
 {
+    static const char *const of_init[] = {"tini", NULL};
     const struct kind_mount *mounts = spec->container->mounts.items;
     bool has_pushed_files = false;
 
@@ -55,6 +56,8 @@ int workload_read_container(const struct object *object, const struct kind_workl
             return object_error(object, path, "%s", objection);
         has_pushed_files |= mounts[i].revision != NULL;
     }
+    if (spec->container->has_init)
+        item->workload.packages = of_init;
     if (!has_pushed_files)
         return 0;
     return workload_read_copy(object, FIELD ".source", spec->container->source,

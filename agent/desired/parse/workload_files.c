@@ -117,6 +117,7 @@ static int read_content(const struct entry *entry, const char *path,
     *content = (struct desired_content){.path = path,
                                         .text = written->content,
                                         .mode = 0440,
+                                        .quotes_secrets = written->quotes_secrets,
                                         .change = (enum desired_change)written->change};
     if (written->mode != NULL)
         content->mode = (uint32_t)schema_value(&format_mode, written->mode);

@@ -38,7 +38,8 @@ static int check_container(struct build *build, const struct desired_workload *w
         if (mounts[i].type != CONTAINER_MOUNT_HOST)
             continue;
         snprintf(path, sizeof path, "/%s", mounts[i].source);
-        rc = check_granted(build, w, path);
+        if (strcmp(path, GRANT_FREE_PATH) != 0)
+            rc = check_granted(build, w, path);
     }
     return rc;
 }

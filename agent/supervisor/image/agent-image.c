@@ -26,6 +26,7 @@
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
     "      [--root-mode read-only] [--drop-capabilities HEX] [--ulimits LIST]\n"                   \
     "      [--add-capabilities HEX] [--resolver LINES] [--name-servers pi]\n"                      \
+    "      [--modes WORDS] [--groups LINES] [--domain NAME] [--umask OCTAL]\n"                     \
     "      [--write-resolver FILE | --share-resolver FILE] [--stop-signal image] -- COMMAND...\n"  \
     "  enter --pid PID [--user USER] [--kind one-off] -- COMMAND...\n"                             \
     "  network FOLDER ADDRESS HOSTS LINKS ROLES LOCALHOST SYSCTLS GROUPS [SERVERS]\n"              \
@@ -147,6 +148,11 @@ static const char **find_command(char **arguments)
     return NULL;
 }
 
+static bool has_mode(const char *modes, const char *word)
+{
+    return modes != NULL && strstr(modes, word) != NULL;
+}
+
 static int print_usage(void)
 {
     fputs(USAGE, stderr);
@@ -159,6 +165,7 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
     const char *dropped = find_option(arguments, "--drop-capabilities");
     const char *added = find_option(arguments, "--add-capabilities");
     const char *written = find_option(arguments, "--write-resolver");
+    const char *modes = find_option(arguments, "--modes");
     const struct container_order order = {
         .root = find_option(arguments, "--root"),
         .details = find_option(arguments, "--details"),
@@ -183,6 +190,14 @@ static int run_or_enter(const char *verb, char **arguments, const char **command
         .has_read_only_root = find_option(arguments, "--root-mode") != NULL,
         .dropped_capabilities = dropped != NULL ? strtoull(dropped, NULL, 16) : 0,
         .added_capabilities = added != NULL ? strtoull(added, NULL, 16) : 0,
+        .groups = find_option(arguments, "--groups"),
+        .has_open_input = has_mode(modes, IMAGE_MODE_OPEN_INPUT),
+        .process = {.has_init = has_mode(modes, IMAGE_MODE_INIT),
+                    .has_terminal = has_mode(modes, IMAGE_MODE_TERMINAL),
+                    .drops_cmd = has_mode(modes, IMAGE_MODE_ONLY_ENTRYPOINT),
+                    .drops_entrypoint = has_mode(modes, IMAGE_MODE_ONLY_CMD),
+                    .domain = find_option(arguments, "--domain"),
+                    .umask = find_option(arguments, "--umask")},
         .ulimits = find_option(arguments, "--ulimits")};
     const struct container_visit visit = {.runner = pid != NULL ? (pid_t)strtol(pid, NULL, 10) : 0,
                                           .command = command,

@@ -7,12 +7,15 @@
 #include "agent/desired/hardware/device.h"
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/fields.h"
+#include "agent/desired/image/words.h"
 #include "agent/supervisor/image/distribution.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "proto/base/text.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+#define INIT_PROGRAM "/usr/bin/tini-static" /* Docker's init is the same program */
+#define INIT_INSIDE "/dev/init"
 #define LINE_MAX_BYTES 1024
 #define FIELDS_MAX 7 /* of a line of /etc/passwd */
 #define FIRST_REAL_TIME_SIGNAL 34
@@ -172,17 +175,38 @@ int bundle_find_user(const char *wanted, const char *passwd, const char *group,
     return ERR_NONE;
 }
 
+int bundle_add_groups(const char *wanted, const char *group, struct bundle_user *user,
+                      struct err *err)
+{
+    char name[LINE_MAX_BYTES];
+    struct entry entry;
+
+    while (text_next_line(&wanted, name, sizeof name)) {
+        const char *number = find_entry(group, name, &entry) ? entry.fields[ID] : name;
+
+        if (user->group_count == BUNDLE_GROUPS_MAX)
+            return err_set(err, ERR_INVALID, "its user is in more than %d groups",
+                           BUNDLE_GROUPS_MAX);
+        if (!parse_id(number, &user->groups[user->group_count++]))
+            return err_set(err, ERR_INVALID,
+                           "the image has no group %.40s with an id below 65536. Change group_add",
+                           name);
+    }
+    return ERR_NONE;
+}
+
 /* ---- the process ---- */
 
-const char *bundle_fill_word(const json_t *variables, const char *word)
+/* The value of the variable that @word names after @start, or else @word. */
+static const char *find_value(const json_t *variables, const char *word, const char *start)
 {
     const json_t *variable;
     const char *name;
     size_t i, length;
 
-    if (!text_starts_with(word, IMAGE_VARIABLE_WORD) || !text_ends_with(word, ")"))
+    if (!text_starts_with(word, start) || !text_ends_with(word, ")"))
         return word;
-    name = word + strlen(IMAGE_VARIABLE_WORD);
+    name = word + strlen(start);
     length = strlen(name) - 1;
     json_array_foreach(variables, i, variable)
     {
@@ -194,21 +218,48 @@ const char *bundle_fill_word(const json_t *variables, const char *word)
     return word;
 }
 
-/* As in Kubernetes: a command replaces the entrypoint, and arguments replace the image's. */
+const char *bundle_fill_word(const json_t *variables, const char *word)
+{
+    return find_value(variables, word, IMAGE_VARIABLE_WORD);
+}
+
+/* False: Docker would refuse the value, or cut the command short there. */
+static bool add_word(json_t *arguments, const json_t *variables, const char *word)
+{
+    const char *rest = find_value(variables, word, IMAGE_VARIABLE_WORDS);
+    struct text part = {0};
+    enum words_result result;
+
+    if (rest == word) {
+        (void)json_array_append_new(arguments,
+                                    json_string_nocheck(bundle_fill_word(variables, word)));
+        return true;
+    }
+    while ((result = words_next(&rest, &part)) == WORDS_NEXT)
+        (void)json_array_append_new(arguments, json_string_nocheck(part.data));
+    text_free(&part);
+    return result == WORDS_END && *rest == '\0';
+}
+
+/* As in Kubernetes: a command replaces the entrypoint, and arguments replace the image's.
+ * NULL: as for add_word. */
 static json_t *make_arguments(const struct bundle_order *order, const json_t *variables)
 {
     const char *const *word = order->command;
     json_t *arguments = json_array();
 
     if (strcmp(*word, IMAGE_ENTRYPOINT) == 0) {
-        (void)json_array_extend(arguments, json_object_get(order->config, "Entrypoint"));
-        if (*++word == NULL)
+        if (!order->process.drops_entrypoint)
+            (void)json_array_extend(arguments, json_object_get(order->config, "Entrypoint"));
+        if (*++word == NULL && (!order->process.drops_cmd || json_array_size(arguments) == 0))
             (void)json_array_extend(arguments, json_object_get(order->config, "Cmd"));
     }
-    for (; *word != NULL; word++)
-        (void)json_array_append_new(arguments,
-                                    json_string_nocheck(bundle_fill_word(variables, *word)));
-    return arguments;
+    while (*word != NULL && add_word(arguments, variables, *word))
+        word++;
+    if (*word == NULL)
+        return arguments;
+    json_decref(arguments);
+    return NULL;
 }
 
 /* @variables has each whole "NAME=VALUE" under its name, so that a later one wins. */
@@ -233,6 +284,8 @@ static json_t *make_environment(const struct bundle_order *order)
     set_variable(variables, line);
     snprintf(line, sizeof line, "HOSTNAME=%s", order->hostname);
     set_variable(variables, line);
+    if (order->process.has_terminal)
+        set_variable(variables, "TERM=xterm");
     json_array_foreach(json_object_get(order->config, "Env"), i, item)
         set_variable(variables, json_string_value(item));
     for (const char *const *variable = order->env; *variable != NULL; variable++)
@@ -270,14 +323,16 @@ static json_t *make_ulimits(const struct bundle_order *order)
 static json_t *make_user(const struct bundle_order *order)
 {
     const struct bundle_user *user = order->user;
+    const char *umask = order->process.umask;
     json_t *groups = json_pack("[I]", (json_int_t)user->gid);
 
     for (size_t i = 0; i < user->group_count; i++)
         (void)json_array_append_new(groups, json_integer(user->groups[i]));
     if (order->files != NULL) /* they belong to root and its group */
         (void)json_array_append_new(groups, json_integer(0));
-    return json_pack("{s:I, s:I, s:o}", "uid", (json_int_t)user->uid, "gid", (json_int_t)user->gid,
-                     "additionalGids", groups);
+    return json_pack("{s:I, s:I, s:o, s:o*}", "uid", (json_int_t)user->uid, "gid",
+                     (json_int_t)user->gid, "additionalGids", groups, "umask",
+                     umask != NULL ? json_integer(strtol(umask, NULL, 8)) : NULL);
 }
 
 /* ---- the file systems ---- */
@@ -346,6 +401,8 @@ static json_t *make_mounts(const struct bundle_order *order)
     add_mount(mounts, "/etc/hostname", "bind", BUNDLE_FOLDER "/hostname", of_names);
     add_mount(mounts, "/etc/resolv.conf", "bind",
               order->resolver != NULL ? order->resolver : BUNDLE_RESOLVER, of_names);
+    if (order->process.has_init)
+        add_mount(mounts, INIT_INSIDE, "bind", INIT_PROGRAM, "bind,ro");
     if (order->devices != NULL)
         add_devices(mounts, order->devices);
     if (order->mounts != NULL)
@@ -374,19 +431,30 @@ int bundle_make(const struct bundle_order *order, json_t **bundle, struct err *e
     json_t *variables = make_environment(order);
     json_t *arguments = make_arguments(order, variables), *process;
 
-    if (arguments != NULL && json_array_size(arguments) == 0) {
+    if (json_array_size(arguments) == 0) {
+        const char *why =
+            arguments != NULL
+                ? "the image has no command: give it the setting command"
+                : "a sealed variable in its command has a quote without an end, or one "
+                  "of ;&|<>. Put that variable in double quotes in the Compose file";
+
         json_decref(arguments);
         json_decref(variables);
-        return err_set(err, ERR_INVALID, "the image has no command: give it the setting command");
+        return err_set(err, ERR_INVALID, "%s", why);
     }
-    process = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:b}", "args", arguments, "env", variables,
-                        "cwd", json_sprintf("%s%s", cwd[0] == '/' ? "" : "/", cwd), "user",
-                        make_user(order), "capabilities", make_capabilities(order), "rlimits",
-                        make_ulimits(order), "noNewPrivileges", true);
-    *bundle =
-        json_pack("{s:s, s:{s:s, s:b}, s:s, s:o, s:o, s:o, s:{s:s*}}", "ociVersion", "1.0.2",
-                  "root", "path", order->root, "readonly", order->has_read_only_root, "hostname",
-                  order->hostname, "process", process, "mounts", make_mounts(order), "linux",
-                  make_linux(order), "annotations", BUNDLE_FILTER, order->filter);
+    if (order->process.has_init) {
+        (void)json_array_insert_new(arguments, 0, json_string(INIT_INSIDE));
+        (void)json_array_insert_new(arguments, 1, json_string("--"));
+    }
+    process = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b}", "args", arguments, "env",
+                        variables, "cwd", json_sprintf("%s%s", cwd[0] == '/' ? "" : "/", cwd),
+                        "user", make_user(order), "capabilities", make_capabilities(order),
+                        "rlimits", make_ulimits(order), "noNewPrivileges", true, "terminal",
+                        order->process.has_terminal);
+    *bundle = json_pack("{s:s, s:{s:s, s:b}, s:s, s:s*, s:o, s:o, s:o, s:{s:s*}}", "ociVersion",
+                        "1.0.2", "root", "path", order->root, "readonly", order->has_read_only_root,
+                        "hostname", order->hostname, "domainname", order->process.domain, "process",
+                        process, "mounts", make_mounts(order), "linux", make_linux(order),
+                        "annotations", BUNDLE_FILTER, order->filter);
     return *bundle != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 }

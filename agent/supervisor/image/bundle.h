@@ -31,8 +31,18 @@ struct bundle_user {
 int bundle_find_user(const char *wanted, const char *passwd, const char *group,
                      struct bundle_user *user, struct err *err);
 
+/* Gives @user the groups that the lines @wanted name or number. Errors: ERR_INVALID. */
+int bundle_add_groups(const char *wanted, const char *group, struct bundle_user *user,
+                      struct err *err);
+
 /* The number of a StopSignal such as "SIGQUIT", "SIGRTMIN+3" or "3"; 0: it is none. */
 int bundle_parse_signal(const char *text);
+
+struct bundle_process {
+    bool has_init, has_terminal;
+    bool drops_entrypoint, drops_cmd; /* those of the image */
+    const char *domain, *umask;       /* each may be NULL; the second is octal */
+};
 
 struct bundle_order {
     const json_t *config;       /* the member "config" of the image's configuration */
@@ -48,6 +58,7 @@ struct bundle_order {
     const char *resolver; /* the path of its resolv.conf; NULL: BUNDLE_RESOLVER */
     struct ulimit ulimits[ULIMITS_MAX];
     size_t ulimit_count;
+    struct bundle_process process;
 };
 
 /* The value for which @word stands (IMAGE_VARIABLE_WORD) among the "NAME=VALUE" of @variables, or

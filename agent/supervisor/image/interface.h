@@ -22,6 +22,14 @@
 #define IMAGE_ROLE_AWAITS " awaits"
 #define IMAGE_ROLE_CONFINED " confined"
 
+/* The words in the option --modes of "run", each for a field of the container. */
+#define IMAGE_MODE_INIT " init"
+#define IMAGE_MODE_TERMINAL " terminal"
+#define IMAGE_MODE_OPEN_INPUT " open-input"
+#define IMAGE_MODE_ONLY_ENTRYPOINT " only-entrypoint"
+#define IMAGE_MODE_ONLY_CMD " only-cmd"
+#define IMAGE_MODES_MAX 64 /* bytes of them all */
+
 #define IMAGE_CONTEXT "context"           /* the sources, in the working directory of a build */
 #define IMAGE_BUILD_ACCOUNT "covey-build" /* in a build's /etc/passwd; its home is the cache */
 

@@ -36,6 +36,17 @@ int accounts_find_user(int root, const char *wanted, struct bundle_user *user, s
     return rc;
 }
 
+int accounts_add_groups(int root, const char *wanted, struct bundle_user *user, struct err *err)
+{
+    struct text group = {0};
+    int rc;
+
+    read_accounts(root, "etc/group", &group);
+    rc = bundle_add_groups(wanted, group.size > 0 ? group.data : "", user, err);
+    text_free(&group);
+    return rc;
+}
+
 int accounts_write_users(int root, const char *wanted, struct err *err)
 {
     struct text passwd = {0}, users = {0};

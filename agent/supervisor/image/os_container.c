@@ -22,6 +22,7 @@
 #include "agent/supervisor/image/os_accounts.h"
 #include "agent/supervisor/image/os_console.h"
 #include "agent/supervisor/image/os_mounts.h"
+#include "agent/supervisor/image/os_streams.h"
 #include "agent/supervisor/overlay/os_layer.h"
 #include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_child.h"
@@ -246,6 +247,7 @@ static int write_bundle(const struct container_order *order, const json_t *confi
     wishes.has_read_only_root = order->has_read_only_root;
     wishes.dropped_capabilities = order->dropped_capabilities;
     wishes.added_capabilities = order->added_capabilities;
+    wishes.process = order->process;
     wishes.resolver = order->shared_resolver;
     if (rc == ERR_NONE)
         rc = read_ulimits(order->ulimits, &wishes, err);
@@ -305,6 +307,8 @@ static int prepare(const struct container_order *order, int *stop_signal, struct
             root, order->user != NULL ? order->user : distribution_text(config, "User"), &user,
             err);
     add_device_groups(&user);
+    if (rc == ERR_NONE && order->groups != NULL)
+        rc = accounts_add_groups(root, order->groups, &user, err);
     if (rc == ERR_NONE)
         rc = make_volumes(root, order->volumes, &user, err);
     if (rc == ERR_NONE)
@@ -332,14 +336,16 @@ __attribute__((noreturn)) static void exit_with_error(const char *what)
 }
 
 /* crun leaves when the image has started, because it would cost more memory than all else here.
- * Returns the image's first process. With a terminal, crun stays to serve that, and is returned. */
-static pid_t start_image(bool has_terminal)
+ * Returns the image's first process. With a user's terminal, crun stays to serve that, and is
+ * returned. */
+static pid_t start_image(const struct container_order *order)
 {
+    const char *console = order->process.has_terminal ? "--console-socket=" STREAMS_CONSOLE : "--";
     /* clang-format off */
     const char *const argv[] = {
         "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run", "--no-new-keyring",
         "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE,
-        has_terminal ? "image" : "--detach", has_terminal ? NULL : "image", NULL};
+        order->has_terminal ? "image" : "--detach", order->has_terminal ? NULL : console, "image", NULL};
     /* clang-format on */
     pid_t crun = fork();
     char first[32];
@@ -351,7 +357,7 @@ static pid_t start_image(bool has_terminal)
         if (sigprocmask(SIG_SETMASK, &none, NULL) == 0 && setenv("PATH", CHILD_PATH, 1) == 0)
             execvp(argv[0], (char *const *)argv);
     }
-    if (crun > 0 && has_terminal)
+    if (crun > 0 && order->has_terminal)
         return crun;
     if (crun <= 0 || waitpid(crun, &status, 0) != crun)
         exit_with_error("start crun");
@@ -390,15 +396,26 @@ static int await_end(pid_t child, const sigset_t *signals, int stop_signal)
 /* This is the first process of a PID namespace around the image's. The kernel kills it with its
  * parent, and all the others with it, whichever user they have become. */
 __attribute__((noreturn)) static void guard_image(int parent, const sigset_t *signals,
-                                                  bool has_terminal)
+                                                  const struct container_order *order)
 {
     struct pollfd has_parent_ended = {.fd = parent, .events = POLLIN};
+    bool has_terminal = order->process.has_terminal;
+    pid_t first, copier = 0;
+    int console = -1, status;
 
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || poll(&has_parent_ended, 1, 0) != 0)
         _exit(CONTAINER_NOT_STARTED);
     if (mount("proc", "/proc", "proc", INERT, NULL) != 0)
         exit_with_error("mount /proc");
-    _exit(await_end(start_image(has_terminal), signals, SIGTERM));
+    if (has_terminal && (console = streams_listen()) < 0)
+        exit_with_error("prepare the image's terminal");
+    first = start_image(order);
+    if (has_terminal && (copier = streams_copy_terminal(console)) < 0)
+        exit_with_error("read the image's terminal");
+    status = await_end(first, signals, SIGTERM);
+    if (has_terminal) /* the last lines often say why it has ended */
+        (void)waitpid(copier, NULL, 0);
+    _exit(status);
 }
 
 /* crun refuses a machine with both versions of cgroups, and programs look here for their limits. */
@@ -428,6 +445,8 @@ int container_run(const struct container_order *order, int *status, struct err *
         return rc;
     if (stop_signal == 0 || !order->has_image_stop_signal)
         stop_signal = SIGTERM;
+    if (order->has_open_input && !streams_keep_input_open())
+        return err_errno(err, ERR_IO, errno, "open the image's input");
     container_open_streams_to_all();
     (void)malloc_trim(0); /* this process lasts as long as the image runs */
     sigfillset(&all);
@@ -436,7 +455,7 @@ int container_run(const struct container_order *order, int *status, struct err *
         return err_errno(err, ERR_IO, errno, "start the image");
     if (guard == 0) {
         close(alive[1]);
-        guard_image(alive[0], &all, order->has_terminal);
+        guard_image(alive[0], &all, order);
     }
     close(alive[0]);
     *status = await_end(guard, &all, stop_signal);

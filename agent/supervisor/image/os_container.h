@@ -33,6 +33,9 @@ struct container_order { /* strings are borrowed */
     bool has_terminal;                                 /* its standard streams are one */
     uint64_t dropped_capabilities, added_capabilities; /* bit n is number n */
     const char *ulimits; /* for ulimit_parse, with commas between them; or NULL */
+    const char *groups;  /* further ones of its user, one on each line; or NULL */
+    bool has_open_input;
+    struct bundle_process process;
 };
 
 /* Returns when the image's first process has ended, and sets *@status as a shell would. Signals are

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/image/words.h"
 #include "agent/desired/reference.h"
 #include "agent/supervisor/process/os_files.h"
 #include "proto/keys/seal.h"
@@ -76,16 +77,35 @@ static int append(char **text, size_t *used, size_t *room, const char *more, siz
     return ERR_NONE;
 }
 
-int instance_secret_text(const struct keys_identity *identity, const struct desired *desired,
-                         const char *text, char **filled, struct err *err)
+/* The room is reserved, so that no copy of the secret is left behind. */
+static int append_quoted(char **text, size_t *used, size_t *room, const char *value,
+                         struct err *err)
 {
-    size_t used = 0, room = 0, from = 0, copied = 0, len;
+    struct text quoted = {0};
+    int rc;
+
+    if (!text_reserve(&quoted, 2 * strlen(value) + sizeof "''"))
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    words_quote(value, &quoted);
+    rc = append(text, used, room, quoted.data, quoted.size, err);
+    keys_wipe(quoted.data, quoted.size);
+    text_free(&quoted);
+    return rc;
+}
+
+static int fill(const struct keys_identity *identity, const struct desired *desired,
+                const char *text, bool quotes_secrets, char **filled, struct err *err)
+{
+    size_t used = 0, room = 0, from = 0, copied = 0, len = 0;
     struct reference r;
     char *value = NULL;
     int rc = ERR_NONE;
 
     *filled = NULL;
     while (rc == ERR_NONE && reference_next(text, from, &r, NULL) == 1) {
+        bool is_quoted =
+            quotes_secrets && r.begin > copied && text[r.begin - 1] == '\'' && text[r.end] == '\'';
+
         from = r.end;
         if (r.kind != REFERENCE_SECRET)
             continue;
@@ -97,10 +117,13 @@ int instance_secret_text(const struct keys_identity *identity, const struct desi
         }
         rc = open_value(identity, desired, &r, value, &len, err);
         if (rc == ERR_NONE)
-            rc = append(filled, &used, &room, text + copied, r.begin - copied, err);
-        if (rc == ERR_NONE)
-            rc = append(filled, &used, &room, value, len, err);
-        copied = r.end;
+            rc = append(filled, &used, &room, text + copied, r.begin - is_quoted - copied, err);
+        if (rc == ERR_NONE) {
+            value[len] = '\0';
+            rc = is_quoted ? append_quoted(filled, &used, &room, value, err)
+                           : append(filled, &used, &room, value, len, err);
+        }
+        copied = r.end + is_quoted;
     }
     if (rc == ERR_NONE && *filled != NULL)
         rc = append(filled, &used, &room, text + copied, strlen(text + copied), err);
@@ -112,6 +135,12 @@ int instance_secret_text(const struct keys_identity *identity, const struct desi
         *filled = NULL;
     }
     return rc;
+}
+
+int instance_secret_text(const struct keys_identity *identity, const struct desired *desired,
+                         const char *text, char **filled, struct err *err)
+{
+    return fill(identity, desired, text, false, filled, err);
 }
 
 void instance_secret_free(char *filled)
@@ -147,7 +176,7 @@ int instance_secret_files(const struct keys_identity *identity, const struct des
         char *filled = NULL;
         if (!files[i].references) /* also what a template would fill in, and this is none */
             continue;
-        rc = instance_secret_text(identity, desired, files[i].text, &filled, err);
+        rc = fill(identity, desired, files[i].text, files[i].quotes_secrets, &filled, err);
         if (rc != ERR_NONE || filled == NULL)
             continue;
         rc = os_files_in_memory(run_dir, err);

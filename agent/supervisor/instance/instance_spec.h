@@ -8,6 +8,7 @@
 #include "agent/desired/hardware/storage.h"
 #include "agent/desired/image/container.h"
 #include "agent/desired/image/restrictions.h"
+#include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/instance/uv_instances.h"
 #include "agent/supervisor/process/os_cgroup.h"
 #include "agent/supervisor/process/os_files.h"
@@ -39,6 +40,7 @@ struct instance_image { /* the texts that the shim of an image borrows */
     char networks[INSTANCE_PATH_MAX], note[CONTAINER_NOTE_MAX];
     char address[ADDR_TEXT], localhost[ADDR_TEXT];
     char added[sizeof "ffffffffffffffff"], resolver_file[INSTANCE_PATH_MAX], bus[INSTANCE_PATH_MAX];
+    char modes[IMAGE_MODES_MAX], added_groups[CONTAINER_GROUPS_MAX * (CONTAINER_NAME_MAX + 1)];
     struct text role, groups, volumes, hosts, links, sysctls, servers, resolver, mounts, devices;
 };
 

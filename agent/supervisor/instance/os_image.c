@@ -187,6 +187,35 @@ static void add_restrictions(const struct kind_container *container, struct inst
     add_option(&spec->shim, "--ulimits", image->ulimits[0] != '\0' ? image->ulimits : NULL);
 }
 
+/* A command that a user runs has that user's streams. */
+static void add_process(const struct kind_container *container, struct instance_spec *spec)
+{
+    struct instance_image *image = &spec->image;
+    bool has_own_streams = !spec->shim.is_attached;
+
+    snprintf(image->modes, sizeof image->modes, "%s%s%s%s%s",
+             container->has_init ? IMAGE_MODE_INIT : "",
+             container->has_terminal && has_own_streams ? IMAGE_MODE_TERMINAL : "",
+             container->has_open_input && has_own_streams ? IMAGE_MODE_OPEN_INPUT : "",
+             container->image_command == IMAGE_COMMAND_ENTRYPOINT ? IMAGE_MODE_ONLY_ENTRYPOINT : "",
+             container->image_command == IMAGE_COMMAND_CMD ? IMAGE_MODE_ONLY_CMD : "");
+    for (size_t i = 0; i < text_list_count(container->groups); i++)
+        text_join(image->added_groups, sizeof image->added_groups, "\n", "%s",
+                  container->groups[i]);
+    add_option(&spec->shim, "--modes", image->modes[0] != '\0' ? image->modes : NULL);
+    add_option(&spec->shim, "--groups",
+               image->added_groups[0] != '\0' ? image->added_groups : NULL);
+    add_option(&spec->shim, "--domain", container->domain);
+    add_option(&spec->shim, "--umask", container->umask);
+}
+
+static void end_runner(const struct desired_workload *w, struct instance_spec *spec)
+{
+    if (w->spec->container != NULL)
+        add_process(w->spec->container, spec);
+    spec->shim.runner[text_list_count(spec->shim.runner)] = "--";
+}
+
 static void add_capabilities(unsigned grants, struct instance_spec *spec)
 {
     unsigned added = ((grants & GRANT_NET_ADMIN) != 0 ? 1U << CAP_NET_ADMIN : 0) |
@@ -326,6 +355,8 @@ static void list_hosts(const struct desired_workload *w, uint32_t address, struc
             own = (w->grants & GRANT_HOST_NETWORK) != 0 ? INADDR_LOOPBACK
                                                         : container_find_gateway(address);
         text_put(hosts, "%s", container_format_address(own, ip));
+        if (member == w->container && member->spec->domain != NULL) /* for hostname -f */
+            text_put(hosts, " %s.%s", name_host(w), member->spec->domain);
         if (member->spec->hostname != NULL)
             text_put(hosts, " %s", member->spec->hostname);
         text_put(hosts, " %s", member->spec->name);
@@ -458,7 +489,7 @@ int os_image_add_host_network(const struct effect_start *effect, uint32_t range,
     add_option(shim, "--hosts", image->hosts.data);
     add_option(shim, "--resolver", image->resolver.data);
     add_option(shim, "--name-servers", "pi");
-    shim->runner[text_list_count(shim->runner)] = "--";
+    end_runner(effect->workload, spec);
     return ERR_NONE;
 }
 
@@ -484,7 +515,7 @@ int os_image_add_network(const struct instance_keeper *keeper, const struct effe
         return err->code;
     add_option(shim, "--hosts", image->hosts.data);
     add_option(shim, "--resolver", image->resolver.data);
-    shim->runner[text_list_count(shim->runner)] = "--";
+    end_runner(effect->workload, spec);
     shim->sandbox.own_sysfs = true;
     *word++ = keeper->config.image_program;
     *word++ = "network";

@@ -52,7 +52,7 @@
 #define SHIM_FOLDERS_MAX 8           /* host folders */
 #define SHIM_ON_DISK_MAX 2           /* folders of its own that are on a disk */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
-#define SHIM_RUNNER_MAX 52           /* words before the command of an image */
+#define SHIM_RUNNER_MAX 64           /* words before the command of an image */
 #define SHIM_NETWORK_ARGS_MAX 16     /* words of the program that holds a network */
 #define SHIM_NETWORK_NOTE_MAX 160    /* bytes, terminating zero included */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */

@@ -234,8 +234,9 @@ static void read_documents(struct reading *r, struct lines *lines, struct instru
             **end = marker;
             end = &(*end)->next;
         } else if (strchr(BLANKS, strstr(at, "<<")[2]) == NULL) { /* and not $((1 << 2)) */
-            reading_refuse(r, "its here-document has no end. Add a line with only %.40s, and no blanks",
-                           marker.name);
+            reading_refuse(
+                r, "its here-document has no end. Add a line with only %.40s, and no blanks",
+                marker.name);
             instruction->is_refused = true;
             lines->rest += strlen(lines->rest);
         }

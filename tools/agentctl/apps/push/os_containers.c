@@ -367,6 +367,8 @@ static int plan_compose(const struct container_push *push, struct compose_input 
         return rc;
     memcpy(env_file, output->env_file, DESIRED_PATH_MAX);
     rc = import_env_file(push, input, output, changes, err);
+    if (!push->import->is_repeated)
+        print_prefixed(VERDICT_PREFIX, output->env_file_notes.data);
     compose_output_free(output);
     input->reads_env_file = false;
     return rc == ERR_NONE ? compose_plan(input, output, err) : rc;

@@ -72,6 +72,7 @@ struct compose_output {
     json_t *clear, *private;
     json_t *in_manifest;             /* the set of all variables that must not be sealed */
     char env_file[DESIRED_PATH_MAX]; /* the path of that file; "": the app does not use it */
+    struct text env_file_notes;      /* lines about that file, which a later plan does not have */
 };
 
 /* The path of the app's Compose file, or of its Dockerfile. False: it has none. */

@@ -18,6 +18,7 @@ void compose_begin(struct compose *c, const struct compose_input *input,
                           output,
                           .file = "",
                           .folder = "",
+                          .scopes = json_array(),
                           .used = json_object(),
                           .unset = json_object(),
                           .needed_in_clear = json_object(),
@@ -38,6 +39,8 @@ void compose_end(struct compose *c)
         json_decref(c->services[i].config);
     }
     json_decref(c->pushed);
+    json_decref(c->built_in);
+    json_decref(c->scopes);
     json_decref(c->used);
     json_decref(c->unset);
     json_decref(c->needed_in_clear);
@@ -64,6 +67,7 @@ void compose_output_free(struct compose_output *output)
     text_free(&output->openings);
     text_free(&output->password_reason);
     text_free(&output->unused);
+    text_free(&output->env_file_notes);
     json_decref(output->clear);
     json_decref(output->private);
     json_decref(output->in_manifest);

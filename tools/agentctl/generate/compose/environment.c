@@ -1,6 +1,7 @@
 /* A service's variables, and what the app's config must have for them. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "agent/desired/reference.h"
 #include "tools/agentctl/generate/compose/inside.h"
@@ -11,15 +12,6 @@
 #define SAFE_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:@,+-"
 
 /* ---- one service ---- */
-
-/* The app's config takes the place of .env, and of any such file that Git does not have. */
-static void take_config(struct compose *c, json_t *values)
-{
-    json_t *all = interpolate_list_all(c);
-
-    (void)json_object_update(values, all);
-    json_decref(all);
-}
 
 /* The file's own values win over those of the config, which then reach no service. */
 static void note_used(struct compose *c, json_t *values)
@@ -32,57 +24,6 @@ static void note_used(struct compose *c, json_t *values)
         if (text_equals(interpolate_find(c, name), json_string_value(value)))
             (void)json_object_set_new(c->used, name, json_true());
     }
-}
-
-/* The file may name the app's variables. Its own are those that parsing replaces or adds. */
-static void take_file(struct compose *c, const struct entry *item, const char *path, json_t *values)
-{
-    const char *text = c->input->read(c->input->context, path), *name;
-    json_t *before = interpolate_list_all(c), *after, *value;
-    struct text warnings = {0};
-    struct err err;
-
-    (void)json_object_update_missing(before, values);
-    after = json_copy(before);
-    if (text == NULL)
-        compose_refuse(c, item, "%.200s cannot be read", path);
-    else if (!env_file_is_empty(text) &&
-             env_file_parse(path, text, after, &warnings, &err) != ERR_NONE)
-        compose_refuse(c, NULL, "%s", err.text);
-    json_object_foreach(after, name, value)
-    {
-        if (value != json_object_get(before, name))
-            (void)json_object_set(values, name, value);
-        if (text != NULL && (strstr(text, compose_format(c, "${%s", name)) != NULL ||
-                             strstr(text, compose_format(c, "$%s", name)) != NULL))
-            (void)json_object_set_new(c->used, name, json_true());
-    }
-    text_free(&warnings);
-    json_decref(before);
-    json_decref(after);
-}
-
-static void read_env_file(struct compose *c, const struct entry *item, json_t *values)
-{
-    bool is_long = item->kind == TREE_MAP;
-    const struct entry *required = entry_get(item, "required");
-    const char *written = entry_clear_text(c, is_long ? entry_get(item, "path") : item);
-    const char *path = written != NULL ? path_resolve(c, item->folder, written) : NULL;
-    bool is_own = path != NULL && text_equals(path_below(path, c->folder), ".env");
-
-    if (written == NULL)
-        return;
-    if (path != NULL && !is_own && path_is_file(c->input, path)) {
-        take_file(c, item, path, values);
-        return;
-    }
-    take_config(c, values);
-    if ((required == NULL || entry_is_true(required)) && !(is_own && path_is_file(c->input, path)))
-        c->missing_env = path != NULL ? path : written;
-    if (!is_own)
-        compose_note(c, item,
-                     "the push has no %.100s, so it gets all variables of the app's config",
-                     written);
 }
 
 static void add_variable(struct compose *c, const char *name, const char *value)
@@ -115,27 +56,62 @@ static void drop_empty(struct compose *c, json_t *values)
                  "it gets no empty variables, because the limit for all is %d", DESIRED_ENV_MAX);
 }
 
+const char *environment_read_value(struct compose *c, const struct entry *pair)
+{
+    const char *text = entry_text(c, pair), *converted;
+
+    if (pair->kind == TREE_SCALAR && pair->text == NULL)
+        return interpolate_pass_on(c, pair);
+    if (text == NULL || !pair->is_plain)
+        return text;
+    converted = value_convert_plain(c, text);
+    if (text_equals(converted, text) ||
+        earlier_keeps(c, pair,
+                      compose_format(c, "%.60s keeps its value as it is written", pair->key),
+                      "Put the value that you want in quotes"))
+        return text;
+    if (strcasecmp(converted, text) != 0)
+        compose_note(
+            c, pair,
+            "warning: YAML takes this for a number or a date, so the service gets %.40s, as "
+            "with Docker. To keep it as it is written, put it in quotes",
+            converted);
+    return converted;
+}
+
+/* A name without any value removes what an env_file has said. */
+static void remove_unset(struct compose *c, const json_t *own, json_t *values)
+{
+    for (const struct entry *pair = entry_first(entry_get(c->current->entry, "environment"));
+         pair != NULL && pair->key != NULL; pair = pair->next) {
+        bool is_removed =
+            json_object_get(own, pair->key) == NULL && json_object_get(values, pair->key) != NULL;
+
+        if (is_removed &&
+            !earlier_keeps(c, pair,
+                           compose_format(c, "%.60s has the value of the env_file", pair->key),
+                           "Remove this line"))
+            (void)json_object_del(values, pair->key);
+    }
+}
+
 void environment_read(struct compose *c)
 {
     const struct entry *service = c->current->entry;
-    json_t *values = json_object(), *value;
+    json_t *own = json_object(), *values = json_object(), *value;
     const char *name;
 
-    for (const struct entry *item = entry_first(entry_get(service, "env_file")); item != NULL;
-         item = item->next)
-        read_env_file(c, item, values);
     for (const struct entry *pair = entry_first(entry_get(service, "environment"));
          pair != NULL && pair->key != NULL; pair = pair->next) {
-        /* A name without a value passes the app's variable on, if there is one. */
-        const char *text = entry_text(c, pair);
+        const char *text = environment_read_value(c, pair);
 
-        if (pair->text == NULL) {
-            text = interpolate_find(c, pair->key);
-            (void)json_object_set_new(c->used, pair->key, json_true());
-        }
         if (text != NULL)
-            (void)json_object_set_new(values, pair->key, json_string_nocheck(text));
+            (void)json_object_set_new(own, pair->key, json_string_nocheck(text));
     }
+    env_files_read_service(c, own, values);
+    remove_unset(c, own, values);
+    (void)json_object_update(values, own);
+    json_decref(own);
     if (entry_get(service, "env_file") != NULL)
         note_used(c, values);
     if (json_object_size(values) > DESIRED_ENV_MAX)
@@ -147,7 +123,7 @@ void environment_read(struct compose *c)
     json_decref(values);
 }
 
-json_t *environment_make_word(struct compose *c, const char *word)
+json_t *environment_make_word(struct compose *c, const char *word, bool is_split)
 {
     struct reference reference;
     const char *name;
@@ -157,7 +133,7 @@ json_t *environment_make_word(struct compose *c, const char *word)
     name = compose_format(c, WORD_VARIABLE "%zu",
                           json_array_size(json_object_get(c->current->spec, "env")));
     add_variable(c, name, word);
-    return json_sprintf(IMAGE_VARIABLE_WORD "%s)", name);
+    return json_sprintf("%s%s)", is_split ? IMAGE_VARIABLE_WORDS : IMAGE_VARIABLE_WORD, name);
 }
 
 /* ---- the whole app ---- */
@@ -286,6 +262,16 @@ void environment_report(struct compose *c)
             json_object_get(output->clear, name) == NULL)
             (void)json_object_set(output->private, name, value);
     }
+    if (output->env_file[0] != '\0' && c->builds_with_env != NULL)
+        text_put(&output->env_file_notes,
+                 "warning: unlike with Docker, the build of %s does not get %s. Pass what it needs "
+                 "in build.args, or commit that under another name. If it needs nothing, add .env "
+                 "to .dockerignore\n",
+                 c->builds_with_env, output->env_file);
+    if (json_object_get(c->used, COMPOSE_NAME_VARIABLE) != NULL &&
+        interpolate_find(c, COMPOSE_NAME_VARIABLE) == NULL)
+        (void)earlier_keeps(c, NULL, COMPOSE_NAME_VARIABLE " has no value",
+                            "To give it one, set it in the app's config");
     json_object_foreach(c->input->variables, name, value)
     {
         if (json_object_get(c->used, name) == NULL)

@@ -14,6 +14,8 @@
 #define COMPOSE_TEXT_MAX 262144   /* bytes of one value, with its variables filled in */
 #define COMPOSE_FAULTS_MAX 20     /* that one push prints */
 #define COMPOSE_PORTS_MAX 64      /* that are read of one service */
+#define COMPOSE_NAME_VARIABLE "COMPOSE_PROJECT_NAME"
+#define COMPOSE_PWD "/covey/project" /* the value of $PWD: in a path, the Compose file's folder */
 #define COMPOSE_NO_PRIVILEGES "a container has no privileges on the Pi"
 
 /* A value of a Compose file, without aliases and with its variables filled in. */
@@ -25,9 +27,11 @@ struct entry {
     const char *file;
     int line;
     const char *folder;    /* of the app, at which its relative paths begin; "": the top */
+    const json_t *scope;   /* the variables of an included file's own .env, or NULL */
     const char *variables; /* those that it names, each after a space; or NULL */
     const char *unset;     /* likewise, those of them that have neither a value nor a default */
     const char *fault;     /* why its variables cannot be filled in, or NULL */
+    bool is_plain;         /* it has no quotes and no variables, so YAML may take it for a number */
     bool lacks_required;   /* that is because a ${NAME:?} has no value */
     struct entry *first, *next;
 };
@@ -92,6 +96,9 @@ struct compose {
     struct entry *top;
     const struct tree_document *deployed; /* input->previous, once it has been parsed */
     json_t *pushed;                       /* the variables of the pushed .env; or NULL */
+    json_t *built_in;                     /* PWD and the project's name */
+    const char *name_variables;           /* those in that name, as in an entry; or NULL */
+    json_t *scopes;                       /* the list that keeps those of the entries */
     json_t *used, *unset;                 /* sets of variables */
     json_t *needed_in_clear;              /* those that a manifest must have in clear, but cannot */
     json_t *passed_over;                  /* the set of keys that have no effect here */
@@ -105,9 +112,10 @@ struct compose {
     struct text allowance; /* comments of the manifest, which allowance.c reads again */
     struct text faults;    /* lines */
     size_t fault_count;
-    struct text to_skip;     /* the services that cannot run here, with commas between them */
-    const char *missing_env; /* a required env_file that is not in the push, or NULL */
-    bool lacks_required;     /* as one of the entries that were read */
+    struct text to_skip;         /* the services that cannot run here, with commas between them */
+    const char *builds_with_env; /* a service whose build may copy the pushed .env, or NULL */
+    const char *missing_env;     /* a required env_file that is not in the push, or NULL */
+    bool lacks_required;         /* as one of the entries that were read */
 
     struct service services[CONTAINERS_MAX];
     size_t service_count;
@@ -116,7 +124,8 @@ struct compose {
     struct text routes;      /* the documents for the further pages */
     bool has_password;
     bool has_skipped;
-    bool has_lost_login; /* a skipped service has checked the visitors */
+    bool keeps_earlier_values; /* earlier.c has said so in this conversion */
+    bool has_lost_login;       /* a skipped service has checked the visitors */
     bool asks_registries;
 };
 
@@ -190,6 +199,7 @@ uint64_t path_hash(const struct compose *c, const char *path);
 void load_project(struct compose *c); /* sets .file, .folder, .pushed and .top */
 /* Gives the keys of @service that have a short and a long form the long one. */
 void merge_normalize(struct compose *c, struct entry *service);
+void merge_put(struct entry *map, struct entry *child); /* it replaces one with the same key */
 /* Changes the map @base by @change, as a later file changes an earlier one. */
 void merge_entries(struct compose *c, struct entry *base, const struct entry *change);
 
@@ -197,11 +207,39 @@ void merge_entries(struct compose *c, struct entry *base, const struct entry *ch
 
 const char *interpolate_find(const struct compose *c, const char *name); /* NULL: it is not set */
 json_t *interpolate_list_all(const struct compose *c);                   /* a new object */
+/* The value for @pair, which has only a name; or NULL. */
+const char *interpolate_pass_on(struct compose *c, const struct entry *pair);
+/* A variable that Compose reads itself, such as COMPOSE_FILE. NULL: it is empty, or sealed. */
+const char *interpolate_read_option(struct compose *c, const char *name);
 void interpolate_entry(struct compose *c, struct entry *scalar);
+
+/* ---- env_files.c ---- */
+
+void env_files_read_pushed(struct compose *c); /* sets .pushed and .built_in */
+/* The variables for the files that the @item of "include" names, whose project is in @folder. */
+const json_t *env_files_read_included(struct compose *c, const struct entry *item,
+                                      const char *folder);
+/* Adds those of c->current to @values. @own has the variables of its "environment". */
+void env_files_read_service(struct compose *c, json_t *own, json_t *values);
+/* The app's config as the text of a .env. */
+const char *env_files_write(struct compose *c);
+/* For source.c, where @dockerfile is built from @context. */
+void env_files_check_build(struct compose *c, const char *context, const char *dockerfile);
+
+/* ---- earlier.c ---- */
+
+/* Whether the app has run with the values that Covey 0.7 gives, and has not been rid of them. */
+bool earlier_applies(const struct compose *c);
+/* The same; and if so, warns that it keeps the value at @entry, which may be NULL. */
+bool earlier_keeps(struct compose *c, const struct entry *entry, const char *what,
+                   const char *remedy);
+void earlier_put_comment(const struct compose *c, struct text *manifest);
 
 /* ---- values.c ---- */
 
-/* Splits @line as a shell would, but expands nothing. NULL: a quotation has no end. */
+/* The text that Compose makes of a scalar without quotes: 8 for 010, and true for True. */
+const char *value_convert_plain(struct compose *c, const char *text);
+/* Splits @line as Covey 0.7 has; words.h has the rules of Compose. NULL: a quotation has no end. */
 json_t *value_split_words(const char *line);
 bool value_parse_duration(const char *text, int64_t *nanoseconds);
 bool value_parse_bytes(const char *text, uint64_t *bytes);
@@ -328,8 +366,11 @@ bool host_folders_grant(struct compose *c, const struct entry *entry, const char
 void host_folders_refuse(struct compose *c, const struct entry *entry, const char *source,
                          const char *why);
 void environment_read(struct compose *c);
-/* @word, or if it has a reference, a word that stands for a new variable with that value. */
-json_t *environment_make_word(struct compose *c, const char *word);
+/* The value of an entry of "environment" or "args", or NULL. */
+const char *environment_read_value(struct compose *c, const struct entry *pair);
+/* @word, or if it has a reference, a word that stands for a new variable with that value. With
+ * @is_split, that stands for all the words of the value. */
+json_t *environment_make_word(struct compose *c, const char *word, bool is_split);
 void mounts_read(struct compose *c);
 bool mounts_looks_like_file(const char *path);
 /* For mounts.c: the volume @key, which @mount names. False: it has been refused. */
@@ -363,9 +404,17 @@ void source_read_build(struct compose *c);
 json_t *source_begin_build(struct compose *c, const char *context, const char *dockerfile);
 void source_read_image(struct compose *c); /* after the builds of all services */
 
+void runtime_read(struct compose *c); /* after its mounts, and after the workloads have names */
+/* Whether the container's @field is to be set for @entry now, as protections_may_add decides. */
+bool runtime_may_set(struct compose *c, const struct entry *entry, const char *field);
+bool runtime_may_mount(struct compose *c, const struct entry *entry, const char *path); /* alike */
+void runtime_set(struct compose *c, const char *field, json_t *value); /* releases @value */
+void restart_read(struct compose *c);                                  /* for order.c */
+
 void publish_ports(struct compose *c); /* after its health check */
 void external_read(struct compose *c); /* after that */
 void order_read(struct compose *c);    /* sets .is_needed and .runs_once of the others */
+void order_imply(struct compose *c);   /* after that: adds to depends_on what it names elsewhere */
 void order_write(struct compose *c);   /* after the workloads have their names */
 
 /* ---- across the services ---- */
@@ -386,7 +435,9 @@ bool ports_has_udp(const struct service *s, uint16_t number);
 void ports_choose_web(struct compose *c);
 bool ports_serve_pages(struct compose *c); /* a service other than a developer's tool does */
 void compare_with_previous(struct compose *c);
-void cut_off_check(struct compose *c); /* after the mounts and the images */
+void cut_off_check(struct compose *c);        /* after the mounts and the images */
+void restart_tie_services(struct compose *c); /* after all else has changed their specs */
+void runtime_report_memory(struct compose *c);
 void devices_report(struct compose *c);
 void host_folders_report(struct compose *c);
 void environment_report(struct compose *c);

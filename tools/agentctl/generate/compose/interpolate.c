@@ -1,118 +1,8 @@
-/* $NAME and ${NAME}, with the operators of the Compose specification. */
+/* The variables that a Compose file can name, and the values that it fills with them. */
 #include <string.h>
 
 #include "tools/agentctl/generate/compose/inside.h"
-
-#define DIGITS "0123456789"
-#define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_" DIGITS
-#define NESTING_MAX 16
-
-struct filling {
-    const json_t *variables, *fallbacks; /* the second may be NULL */
-    struct text *out;
-    struct text named, unset, fault; /* as in an entry */
-    bool lacks_required;
-};
-
-static void fill(struct filling *f, const char *text, const char *end, int depth);
-
-static const char *look_up(const struct filling *f, const char *name, size_t length)
-{
-    const json_t *value = json_object_getn(f->variables, name, length);
-
-    return json_string_value(value != NULL ? value : json_object_getn(f->fallbacks, name, length));
-}
-
-static size_t measure_name(const char *text)
-{
-    return strspn(text, DIGITS) > 0 ? 0 : strspn(text, NAME_BYTES);
-}
-
-/* The brace that closes the one at @open; NULL: there is none before @end. */
-static const char *find_closing(const char *open, const char *end)
-{
-    int depth = 0;
-
-    for (const char *at = open; at < end; at++) {
-        depth += *at == '{' ? 1 : *at == '}' ? -1 : 0;
-        if (depth == 0)
-            return at;
-    }
-    return NULL;
-}
-
-static void fill_plain(struct filling *f, const char *name, size_t length)
-{
-    const char *value = look_up(f, name, length);
-
-    text_put(&f->named, " %.*s", (int)length, name);
-    if (value != NULL)
-        text_put(f->out, "%s", value);
-    else
-        text_put(&f->unset, " %.*s", (int)length, name);
-}
-
-/* @name is followed by an operator such as ":-", and its word ends at @close. */
-/* NOLINTNEXTLINE(misc-no-recursion): NESTING_MAX bounds it */
-static void fill_with_operator(struct filling *f, const char *name, size_t length,
-                               const char *close, int depth)
-{
-    const char *value = look_up(f, name, length);
-    bool has_colon = name[length] == ':';
-    const char *sign = name + length + has_colon;
-    bool is_set = value != NULL && !(has_colon && value[0] == '\0');
-
-    text_put(&f->named, " %.*s", (int)length, name);
-    f->lacks_required |= *sign == '?' && !is_set;
-    if (sign == close || strchr("-+?", *sign) == NULL)
-        text_put(&f->fault, "${%.*s} is not valid. For a $ that stays, write $$",
-                 (int)(close - name), name);
-    else if (*sign == '+' ? is_set : *sign == '-' && !is_set)
-        fill(f, sign + 1, close, depth + 1);
-    else if (*sign != '+' && is_set)
-        text_put(f->out, "%s", value);
-    else if (*sign == '?')
-        text_put(&f->fault, "the variable %.*s needs a value%s%.*s", (int)length, name,
-                 sign + 1 < close ? ": " : "", (int)(close - sign - 1), sign + 1);
-}
-
-/* Returns the end of what the "${" at @at begins. */
-/* NOLINTNEXTLINE(misc-no-recursion): NESTING_MAX bounds it */
-static const char *fill_braces(struct filling *f, const char *at, const char *end, int depth)
-{
-    const char *close = find_closing(at + 1, end), *name = at + strlen("${");
-    size_t length = measure_name(name);
-
-    if (close == NULL || length == 0 || depth > NESTING_MAX) {
-        text_put(&f->fault, "\"%.20s\" is no valid variable. For a $ that stays, write $$", at);
-        return end;
-    }
-    if (name + length == close)
-        fill_plain(f, name, length);
-    else
-        fill_with_operator(f, name, length, close, depth);
-    return close + 1;
-}
-
-/* NOLINTNEXTLINE(misc-no-recursion): NESTING_MAX bounds it */
-static void fill(struct filling *f, const char *text, const char *end, int depth)
-{
-    while (text < end && f->fault.size == 0) {
-        size_t name = text[0] == '$' ? measure_name(text + 1) : 0;
-
-        if (f->out->size > COMPOSE_TEXT_MAX) {
-            text_put(&f->fault, "it has more than %d bytes", COMPOSE_TEXT_MAX);
-        } else if (name > 0) {
-            fill_plain(f, text + 1, name);
-            text += 1 + name;
-        } else if (text[0] == '$' && text[1] == '{') {
-            text = fill_braces(f, text, end, depth);
-        } else {
-            (void)text_append(f->out, text, 1);
-            text += text[0] == '$' && text[1] == '$' ? 2 : 1;
-        }
-    }
-}
+#include "tools/agentctl/repository/files/substitution.h"
 
 /* Frees @text. NULL: it was empty. */
 static const char *keep(struct compose *c, struct text *text)
@@ -124,11 +14,26 @@ static const char *keep(struct compose *c, struct text *text)
     return kept;
 }
 
+/* @scope has the variables of an included file's own .env, or is NULL. */
+static struct substitution begin(const struct compose *c, const json_t *scope)
+{
+    return (struct substitution){{c->input->variables, c->pushed, c->built_in, scope},
+                                 .max = COMPOSE_TEXT_MAX};
+}
+
 const char *interpolate_find(const struct compose *c, const char *name)
 {
-    const struct filling f = {c->input->variables, c->pushed, .out = NULL};
+    const struct substitution f = begin(c, NULL);
 
-    return look_up(&f, name, strlen(name));
+    return substitution_find(&f, name, strlen(name));
+}
+
+const char *interpolate_pass_on(struct compose *c, const struct entry *pair)
+{
+    const struct substitution f = begin(c, pair->scope);
+
+    (void)json_object_set_new(c->used, pair->key, json_true());
+    return substitution_find(&f, pair->key, strlen(pair->key));
 }
 
 json_t *interpolate_list_all(const struct compose *c)
@@ -141,12 +46,15 @@ json_t *interpolate_list_all(const struct compose *c)
 
 void interpolate_entry(struct compose *c, struct entry *scalar)
 {
+    struct substitution f = begin(c, scalar->scope);
     struct text out = {0};
-    struct filling f = {c->input->variables, c->pushed, .out = &out};
 
     if (scalar->text == NULL || strchr(scalar->text, '$') == NULL)
         return;
-    fill(&f, scalar->text, scalar->text + strlen(scalar->text), 0);
+    f.out = &out;
+    substitution_fill(&f, scalar->text, strlen(scalar->text));
+    if (c->name_variables != NULL && compose_list_has(f.named.data, COMPOSE_NAME_VARIABLE))
+        text_put(&f.named, "%s", c->name_variables);
     c->values += out.size / sizeof *scalar; /* so that the limit bounds the memory */
     scalar->text = keep(c, &out);
     if (scalar->text == NULL)
@@ -155,4 +63,15 @@ void interpolate_entry(struct compose *c, struct entry *scalar)
     scalar->unset = keep(c, &f.unset);
     scalar->fault = keep(c, &f.fault);
     scalar->lacks_required = f.lacks_required;
+}
+
+const char *interpolate_read_option(struct compose *c, const char *name)
+{
+    struct entry option = {TREE_SCALAR, .text = compose_format(c, "${%s:-}", name), .file = ".env",
+                           .line = 1};
+    const char *text;
+
+    interpolate_entry(c, &option);
+    text = entry_clear_text(c, &option);
+    return text != NULL && text[0] != '\0' ? text : NULL;
 }

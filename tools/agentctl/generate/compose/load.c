@@ -1,9 +1,9 @@
 /* Reads the Compose files into one tree: aliases, variables, include, extends and overrides. */
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "tools/agentctl/generate/compose/inside.h"
-#include "tools/agentctl/repository/files/env_file.h"
 
 #define MERGE_KEY "<<"
 #define EXTENDS_MAX 16 /* services in a chain */
@@ -17,6 +17,7 @@ struct anchor {
 struct reader { /* of one file */
     struct compose *c;
     const char *file, *folder;
+    const json_t *scope;
     const struct anchor *anchors; /* the newest first */
 };
 
@@ -115,7 +116,10 @@ static struct entry *convert(struct reader *r, const struct tree_node *node, siz
     const struct entry origin = {.file = r->file,
                                  .line = node->key != NULL ? node->key_line : node->line,
                                  .folder = r->folder,
-                                 .tag = node->tag};
+                                 .scope = r->scope,
+                                 .tag = node->tag,
+                                 .is_plain = node->kind == TREE_SCALAR && node->plain &&
+                                             node->tag == NULL && strchr(node->text, '$') == NULL};
     bool has_text = node->kind == TREE_SCALAR && !tree_is_null(node);
     struct entry *entry =
         entry_new(r->c, &origin, node->kind == TREE_ALIAS ? TREE_SCALAR : node->kind, node->key,
@@ -138,10 +142,10 @@ static struct entry *convert(struct reader *r, const struct tree_node *node, siz
 
 /* @asker is the entry that names @path, or NULL. Returns NULL after a fault. */
 static struct entry *read_file(struct compose *c, const struct entry *asker, const char *path,
-                               const char *folder)
+                               const char *folder, const json_t *scope)
 {
     const char *text = path != NULL ? c->input->read(c->input->context, path) : NULL;
-    struct reader reader = {c, path, folder, .anchors = NULL};
+    struct reader reader = {c, path, folder, scope, .anchors = NULL};
     const struct tree_document *document = NULL;
     struct entry *top;
     struct err err;
@@ -174,13 +178,24 @@ static struct entry *read_file(struct compose *c, const struct entry *asker, con
 
 /* ---- several files ---- */
 
-static struct entry *read_named(struct compose *c, const struct entry *name)
+/* The folder of the file that the entry @name names; "" if it is outside the app. */
+static const char *find_folder(struct compose *c, const struct entry *name)
 {
     const char *written = entry_clear_text(c, name);
-    const char *path = written != NULL ? path_resolve(c, name->folder, written) : NULL;
+    const char *path =
+        name != NULL && written != NULL ? path_resolve(c, name->folder, written) : NULL;
 
-    return written != NULL ? read_file(c, name, path, path != NULL ? path_folder(c, path) : "")
-                           : NULL;
+    return path != NULL ? path_folder(c, path) : "";
+}
+
+static struct entry *read_named(struct compose *c, const struct entry *name, const char *folder,
+                                const json_t *scope)
+{
+    const char *written = entry_clear_text(c, name);
+
+    return written != NULL
+               ? read_file(c, name, path_resolve(c, name->folder, written), folder, scope)
+               : NULL;
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): EXTENDS_MAX bounds it */
@@ -190,7 +205,9 @@ static void extend(struct compose *c, const struct entry *top, struct entry *ser
     const struct entry *file = entry_get(extends, "file");
     const char *name = entry_clear_text(c, entry_get(extends, "service"));
 
-    if (extends == NULL || (file != NULL && (top = read_named(c, file)) == NULL))
+    if (file != NULL)
+        top = read_named(c, file, find_folder(c, file), file->scope);
+    if (extends == NULL || top == NULL)
         return;
     keys_check_extends(c, extends);
     base = entry_get(entry_get(top, "services"), name != NULL ? name : "");
@@ -232,11 +249,24 @@ static struct entry *read_included(struct compose *c, const struct entry *item)
 {
     const struct entry *paths = item->kind == TREE_MAP ? entry_get(item, "path") : item;
     bool is_list = paths != NULL && paths->kind == TREE_LIST;
+    const struct entry *first = is_list ? paths->first : paths;
+    const char *chosen = entry_clear_text(c, entry_get(item, "project_directory"));
+    const char *folder =
+        chosen != NULL ? path_resolve(c, item->folder, chosen) : find_folder(c, first);
     struct entry *all = NULL;
+    const json_t *scope;
 
-    for (const struct entry *path = is_list ? paths->first : paths; path != NULL;
-         path = is_list ? path->next : NULL) {
-        struct entry *next = complete_file(c, read_named(c, path));
+    if (folder == NULL) {
+        compose_refuse(c, item, "its project_directory is outside the app");
+        return NULL;
+    }
+    scope = env_files_read_included(c, item, folder);
+    for (const struct entry *path = first; path != NULL; path = is_list ? path->next : NULL) {
+        const char *own = chosen == NULL ? find_folder(c, path) : folder;
+        bool keeps_own = strcmp(own, folder) != 0 &&
+                         earlier_keeps(c, path, "the paths in this file begin at its own folder",
+                                       "Move it beside the first file of this entry");
+        struct entry *next = complete_file(c, read_named(c, path, keeps_own ? own : folder, scope));
 
         if (all != NULL && next != NULL)
             merge_entries(c, all, next);
@@ -245,16 +275,27 @@ static struct entry *read_included(struct compose *c, const struct entry *item)
     return all;
 }
 
-/* The paths of a later file begin where those of the first do. */
-static void add_override(struct compose *c, const char *path)
-{
-    const struct entry *next = complete_file(c, read_file(c, NULL, path, c->folder));
+/* ---- the files of the project ---- */
 
-    if (c->top != NULL && next != NULL)
-        merge_entries(c, c->top, next);
+/* The paths in @list, between its @separators, as a list. Those in it begin at @folder. */
+static struct entry *split_paths(struct compose *c, const char *list, const char *separators,
+                                 const char *folder)
+{
+    const struct entry origin = {.file = c->file, .line = 1};
+    struct entry *paths = entry_new(c, &origin, TREE_LIST, NULL, NULL);
+
+    for (size_t length; *list != '\0' && may_go_on(c); list += length + (list[length] != '\0')) {
+        const char *written =
+            compose_format(c, "%.*s", (int)(length = strcspn(list, separators)), list);
+        const char *path = path_resolve(c, folder, written);
+
+        entry_append(paths,
+                     entry_new(c, &origin, TREE_SCALAR, NULL, path != NULL ? path : written));
+    }
+    return paths;
 }
 
-static void add_usual_override(struct compose *c)
+static void add_usual_override(struct compose *c, struct entry *paths)
 {
     static const char *const names[] = {"compose.override.yml", "compose.override.yaml",
                                         "docker-compose.override.yml",
@@ -269,7 +310,7 @@ static void add_usual_override(struct compose *c)
                      "%s counts too, as with Docker. If it is for development, this leaves it out, "
                      "with whatever it restricts: %s",
                      path, compose_suggest(c, compose_format(c, "source.composeFile=%s", c->file)));
-        add_override(c, path);
+        entry_append(paths, entry_new(c, paths, TREE_SCALAR, NULL, path));
         return;
     }
 }
@@ -294,29 +335,72 @@ static void mention_production_file(struct compose *c)
     }
 }
 
-static void read_pushed_variables(struct compose *c)
+/* Windows has semicolons between the paths of COMPOSE_FILE. */
+static const struct entry *list_files(struct compose *c)
 {
-    const char *path = path_resolve(c, c->folder, ".env");
-    const char *text = path != NULL && path_is_file(c->input, path) && c->input->reads_env_file
-                           ? c->input->read(c->input->context, path)
-                           : NULL;
-    struct text warnings = {0};
-    struct err err;
+    const char *chosen = compose_read_setting(c->input, "composeFile"), *listed = NULL, *separator;
+    bool has_variable = interpolate_find(c, "COMPOSE_FILE") != NULL;
+    struct entry *paths;
 
-    if (text == NULL)
+    if (chosen != NULL)
+        return split_paths(c, chosen, ",", "");
+    if (has_variable && !earlier_keeps(c, NULL, "COMPOSE_FILE has no effect",
+                                       "To choose the files, set source.composeFile"))
+        listed = interpolate_read_option(c, "COMPOSE_FILE");
+    if (listed != NULL) {
+        separator = interpolate_read_option(c, "COMPOSE_PATH_SEPARATOR");
+        compose_note(c, NULL, "COMPOSE_FILE chooses the files %.200s", listed);
+        return split_paths(c, listed, separator != NULL ? separator : ":;", c->folder);
+    }
+    paths = split_paths(c, c->file, "", "");
+    add_usual_override(c, paths);
+    mention_production_file(c);
+    return paths;
+}
+
+/* Compose keeps only these bytes of a name, and no _ or - at its start. */
+static const char *normalize_name(struct compose *c, const char *name)
+{
+    struct text kept = {0};
+    const char *normal;
+
+    for (; *name != '\0'; name++)
+        if (isalnum((unsigned char)*name) || (kept.size > 0 && strchr("_-", *name) != NULL))
+            text_put(&kept, "%c", tolower((unsigned char)*name));
+    normal = compose_format(c, "%s", kept.size > 0 ? kept.data : c->input->app);
+    text_free(&kept);
+    return normal;
+}
+
+/* Every line can name the project, so the last "name" is found before any other line is read. */
+static void name_project(struct compose *c, const struct entry *paths)
+{
+    struct entry name = {TREE_SCALAR, .text = ""};
+
+    if (earlier_applies(c) || interpolate_find(c, COMPOSE_NAME_VARIABLE) != NULL)
         return;
-    c->pushed = json_object();
-    if (!env_file_is_empty(text) &&
-        env_file_parse(path, text, c->pushed, &warnings, &err) != ERR_NONE)
-        compose_refuse(c, NULL, "%s", err.text);
-    text_put(&c->output->notes, "%s", warnings.size > 0 ? warnings.data : "");
-    text_free(&warnings);
+    for (const struct entry *path = paths->first; path != NULL; path = path->next) {
+        const char *text = c->input->read(c->input->context, path->text);
+        const struct tree_document *document = NULL;
+
+        if (text != NULL && strstr(text, "name") != NULL &&
+            tree_parse(&c->arena, path->text, text, strlen(text), &document, NULL) == ERR_NONE &&
+            document != NULL && tree_text(document->root, "name")[0] != '\0')
+            name.text = tree_text(document->root, "name");
+    }
+    interpolate_entry(c, &name);
+    c->name_variables = name.variables;
+    if (strstr(name.text, "${") == NULL) /* else it is sealed */
+        name.text = normalize_name(c, name.text);
+    c->lacks_memory |= json_object_set_new(c->built_in, COMPOSE_NAME_VARIABLE,
+                                           json_string_nocheck(name.text)) != 0;
 }
 
 void load_project(struct compose *c)
 {
-    const char *chosen = compose_read_setting(c->input, "composeFile");
     char first[DESIRED_PATH_MAX];
+    const struct entry *paths;
+    const char *folder;
 
     if (!compose_find_file(c->input, first)) {
         compose_refuse(c, NULL,
@@ -327,15 +411,20 @@ void load_project(struct compose *c)
     }
     c->file = compose_format(c, "%s", first);
     c->folder = path_folder(c, c->file);
-    read_pushed_variables(c);
-    c->top = complete_file(c, read_file(c, NULL, c->file, c->folder));
-    if (chosen == NULL) {
-        add_usual_override(c);
-        mention_production_file(c);
+    env_files_read_pushed(c);
+    paths = list_files(c);
+    if (paths->first == NULL)
+        return;
+    name_project(c, paths);
+    /* The paths in a later file begin where those of the first do. */
+    folder = path_folder(c, paths->first->text);
+    for (const struct entry *path = paths->first; path != NULL; path = path->next) {
+        struct entry *next = complete_file(c, read_file(c, NULL, path->text, folder, NULL));
+
+        if (c->top != NULL && next != NULL)
+            merge_entries(c, c->top, next);
+        c->top = c->top != NULL ? c->top : next;
     }
-    for (const char *comma = chosen != NULL ? strchr(chosen, ',') : NULL; comma != NULL;
-         comma = strchr(comma + 1, ','))
-        add_override(c, compose_format(c, "%.*s", (int)strcspn(comma + 1, ","), comma + 1));
     if (!may_go_on(c) && c->fault_count == 0)
         compose_refuse(c, NULL, "%s is too large with its variables filled in", c->file);
 }

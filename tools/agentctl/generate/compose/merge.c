@@ -14,7 +14,7 @@ static struct entry **find_link(struct entry *map, const char *key)
     return link;
 }
 
-static void put_child(struct entry *map, struct entry *child)
+void merge_put(struct entry *map, struct entry *child)
 {
     struct entry **link = find_link(map, child->key);
 
@@ -37,7 +37,8 @@ static void make_map(struct compose *c, struct entry *list)
             entry_new(c, item, item->kind, compose_format(c, "%.*s", (int)strcspn(text, "="), text),
                       equals != NULL ? equals + 1 : NULL);
 
-        put_child(list, pair);
+        pair->is_plain = false;
+        merge_put(list, pair);
     }
 }
 
@@ -52,6 +53,27 @@ static void wrap_scalar(struct compose *c, struct entry *entry, const char *key)
     entry->text = NULL;
 }
 
+/* Turns a map of names, each with one address or a list of them, into a list of "NAME=ADDRESS". */
+static void list_hosts(struct compose *c, struct entry *map)
+{
+    const struct entry *host = map != NULL && map->kind == TREE_MAP ? map->first : NULL;
+
+    if (host == NULL)
+        return;
+    map->kind = TREE_LIST;
+    map->first = NULL;
+    for (; host != NULL; host = host->next) {
+        bool is_list = host->kind == TREE_LIST;
+
+        for (const struct entry *address = is_list ? host->first : host; address != NULL;
+             address = is_list ? address->next : NULL)
+            entry_append(map,
+                         entry_new(c, address, address->kind, NULL,
+                                   compose_format(c, "%s=%s", host->key,
+                                                  address->text != NULL ? address->text : "")));
+    }
+}
+
 void merge_normalize(struct compose *c, struct entry *service)
 {
     static const char *const maps[] = {"environment", "labels",  "depends_on",
@@ -63,35 +85,44 @@ void merge_normalize(struct compose *c, struct entry *service)
         make_map(c, entry_get(service, *key));
     for (const char *const *key = lists; *key != NULL; key++)
         wrap_scalar(c, entry_get(service, *key), NULL);
+    list_hosts(c, entry_get(service, "extra_hosts"));
     wrap_scalar(c, entry_get(service, "build"), "context");
     wrap_scalar(c, entry_get(service, "extends"), "service");
     make_map(c, entry_get(entry_get(service, "build"), "args"));
 }
 
-/* Of two mounts at one path, and of two equal ports, the readers take the last. */
-static bool is_appended(const struct entry *base, const struct entry *change)
+static bool is_command(const struct entry *entry)
 {
     static const char *const commands[] = {"command", "entrypoint", "test", NULL};
 
-    return base->kind == TREE_LIST && change->kind == TREE_LIST &&
-           !text_list_has(commands, change->key);
+    return text_list_has(commands, entry->key);
 }
 
+/* A key without a value says nothing, unless it is a variable or a command. */
+static bool is_silent(const struct entry *map, const struct entry *change)
+{
+    bool has_variables = text_equals(map->key, "environment") || text_equals(map->key, "args");
+
+    return change->kind == TREE_SCALAR && change->text == NULL && !has_variables &&
+           !is_command(change);
+}
+
+/* Of two mounts at one path, and of two equal ports, the readers take the last. */
 /* NOLINTNEXTLINE(misc-no-recursion): TREE_DEPTH_MAX bounds it */
 void merge_entries(struct compose *c, struct entry *base, const struct entry *change)
 {
     for (const struct entry *next = change->first; next != NULL; next = next->next) {
         struct entry **link = find_link(base, next->key), *old = *link;
         bool is_merged = old != NULL && !text_equals(next->tag, "!override");
-        bool is_null = next->kind == TREE_SCALAR && next->text == NULL;
+        bool are_lists = is_merged && old->kind == TREE_LIST && next->kind == TREE_LIST;
 
         if (text_equals(next->tag, "!reset"))
             *link = old != NULL ? old->next : NULL;
         else if (is_merged && old->kind == TREE_MAP && next->kind == TREE_MAP)
             merge_entries(c, old, next);
-        else if (is_merged && is_appended(old, next))
+        else if (are_lists && !is_command(next))
             entry_append(old, entry_copy(c, next)->first);
-        else if (!is_merged || !is_null || old->kind != TREE_MAP)
-            put_child(base, entry_copy(c, next));
+        else if (!is_merged || !is_silent(base, next))
+            merge_put(base, entry_copy(c, next));
     }
 }

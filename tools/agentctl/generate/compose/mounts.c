@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/settings/patch.h"
 #include "tools/agentctl/generate/compose/mount_list.h"
 
 #define SECRETS_FOLDER "/run/secrets/"
@@ -25,18 +26,21 @@ static void add_written_file(struct compose *c, const struct wish *wish, const c
 /* The app's config takes the place of its .env. */
 static void add_env_file(struct compose *c, const struct wish *wish, const char *path)
 {
-    json_t *all = interpolate_list_all(c), *value;
-    struct text lines = {0};
-    const char *name;
+    const struct tree_node *deployed =
+        patch_first(tree_get(compare_find_deployed(c, c->current), "files"));
+    const char *content = env_files_write(c);
+    json_t *files;
 
-    (void)json_object_update(c->used, all);
-    json_object_foreach(all, name, value)
-        text_put(&lines, "%s='%s'\n", name, json_string_value(value));
     if (!path_is_file(c->input, path))
         c->missing_env = ".env";
-    add_written_file(c, wish, lines.size > 0 ? lines.data : "\n");
-    text_free(&lines);
-    json_decref(all);
+    add_written_file(c, wish, content);
+    files = json_object_get(c->current->spec, "files");
+    while (deployed != NULL && tree_get(deployed, "quoteSecrets") == NULL)
+        deployed = deployed->next;
+    if (strstr(content, "${secret:") != NULL && !c->input->has_0_7 &&
+        protections_may_add(c, wish->entry, deployed != NULL))
+        (void)json_object_set_new(json_array_get(files, json_array_size(files) - 1), "quoteSecrets",
+                                  json_true());
 }
 
 bool mounts_looks_like_file(const char *path)
@@ -114,7 +118,6 @@ static void add_folder(struct compose *c, const struct wish *given, const char *
 
 static void add_host_path(struct compose *c, const struct wish *wish, const char *source)
 {
-    static const char *const clocks[] = {"/etc/localtime", "/etc/timezone", NULL};
     const char *path = path_resolve(c, wish->entry->folder, source);
     const char *in_home =
         text_starts_with(source, "~/") ? path_resolve(c, HOME_FOLDER, source + 2) : NULL;
@@ -127,8 +130,11 @@ static void add_host_path(struct compose *c, const struct wish *wish, const char
         compose_note(c, wish->entry, "%.80s is a folder in the app's data here, which begins empty",
                      source);
         add_project_path(c, wish, in_home);
-    } else if (text_list_has(clocks, source)) {
-        compose_pass_over(c, "the Pi's time zone (set the variable TZ)");
+    } else if (strcmp(source, GRANT_FREE_PATH) == 0) {
+        if (runtime_may_mount(c, wish->entry, wish->path))
+            mount_list_add(c, wish, CONTAINER_MOUNT_HOST, source + 1, 0);
+    } else if (strcmp(source, "/etc/timezone") == 0) {
+        compose_pass_over(c, "/etc/timezone (Debian has replaced it by /etc/localtime)");
     } else if (text_equals(on_pi, "lib/modules") && grants_find_vpn(c, c->current) != NULL) {
         compose_pass_over(c, "/lib/modules (the kernel loads them itself)");
     } else if (strcmp(source, GRANT_TUN_DEVICE) == 0) {

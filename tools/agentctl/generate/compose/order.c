@@ -1,4 +1,4 @@
-/* What the services know of each other: their names, who waits for whom, and who may end. */
+/* What the services know of each other: their names, and who waits for whom. */
 #include <string.h>
 
 #include "tools/agentctl/generate/compose/inside.h"
@@ -31,6 +31,50 @@ static void read_dependency(struct compose *c, const struct entry *dependency)
     } else if (entry_get(entry_get(c->top, "services"), dependency->key) == NULL && !is_optional) {
         compose_refuse(c, dependency, "it depends on this service, which the file lacks");
     }
+}
+
+/* Whether @s is @goal, or waits for it through services that are not yet in @seen. */
+/* NOLINTNEXTLINE(misc-no-recursion): CONTAINERS_MAX bounds it */
+static bool leads_to(struct compose *c, const struct service *s, const struct service *goal,
+                     bool seen[CONTAINERS_MAX])
+{
+    if (s == NULL || s == goal || seen[s - c->services])
+        return s == goal;
+    seen[s - c->services] = true;
+    for (const struct entry *dependency = entry_first(entry_get(s->entry, "depends_on"));
+         dependency != NULL; dependency = dependency->next)
+        if (leads_to(c, compose_find_service(c, dependency->key), goal, seen))
+            return true;
+    return false;
+}
+
+/* Each item of the list @key is "SERVICE[:MORE]". Compose refuses a cycle, but Covey 0.7 has not.
+ */
+static void imply_dependencies(struct compose *c, const char *key)
+{
+    struct entry *service = entry_get(entry_get(c->top, "services"), c->current->name);
+    bool waits = tree_get(compare_find_deployed(c, c->current), "dependsOn") != NULL;
+
+    for (const struct entry *item = entry_first(entry_get(service, key));
+         item != NULL && item->text != NULL; item = item->next) {
+        const struct service *other = compose_find_service(
+            c, compose_format(c, "%.*s", (int)strcspn(item->text, ":"), item->text));
+        struct entry *dependencies = entry_get(service, "depends_on");
+        bool after_it[CONTAINERS_MAX] = {false}, before_it[CONTAINERS_MAX] = {false};
+
+        if (other == NULL || leads_to(c, c->current, other, after_it) ||
+            leads_to(c, other, c->current, before_it) || !protections_may_add(c, item, waits))
+            continue;
+        if (dependencies == NULL)
+            merge_put(service, dependencies = entry_new(c, item, TREE_MAP, "depends_on", NULL));
+        entry_append(dependencies, entry_new(c, item, TREE_SCALAR, other->name, NULL));
+    }
+}
+
+void order_imply(struct compose *c)
+{
+    imply_dependencies(c, "links");
+    imply_dependencies(c, "volumes_from");
 }
 
 void order_read(struct compose *c)
@@ -113,7 +157,7 @@ static void read_aliases(struct compose *c, struct service *s)
     read_links(c, entry_get(s->entry, "external_links"));
 }
 
-/* "NAME:ADDRESS", "NAME=ADDRESS", or an entry of a map. */
+/* "NAME:ADDRESS" or "NAME=ADDRESS" */
 static void read_extra_host(struct compose *c, const struct entry *item, json_t *container)
 {
     const char *text = entry_clear_text(c, item), *address, *line;
@@ -121,8 +165,6 @@ static void read_extra_host(struct compose *c, const struct entry *item, json_t 
 
     if (text == NULL)
         return;
-    if (item->key != NULL)
-        text = compose_format(c, "%s=%s", item->key, text);
     length = strcspn(text, ":=");
     address = text + length + (text[length] != '\0');
     address += strspn(address, "[");
@@ -144,7 +186,10 @@ static void write_names(struct compose *c, struct service *s)
     const char *hostname = entry_clear_text(c, entry);
 
     if (hostname != NULL && hostname[0] != '\0' && !format_container_name.check(hostname))
-        compose_refuse(c, entry, "expected a name of %s", format_container_name.expected);
+        (void)without_ask(
+            c, entry, "hostname",
+            compose_format(c, "expected a name of %s", format_container_name.expected),
+            "its host name is that of the service");
     else if (hostname != NULL && hostname[0] != '\0' && strcmp(hostname, s->name) != 0)
         (void)json_object_set_new(container, "hostname", json_string(hostname));
     read_aliases(c, s);
@@ -153,7 +198,7 @@ static void write_names(struct compose *c, struct service *s)
         read_extra_host(c, item, container);
 }
 
-/* ---- starts and ends ---- */
+/* ---- starts ---- */
 
 /* Covey waits for readiness where Docker would wait only for the start. But a web page may not be
  * ready before the services behind it are, nor a service before those that serve its ports. */
@@ -177,38 +222,9 @@ static void write_dependencies(struct compose *c, struct service *s)
     }
 }
 
-static bool is_named_as_worker(const struct service *s)
-{
-    static const char *const words[] = {"worker", "scheduler", "consumer"};
-
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-        if (strstr(s->name, words[i]) != NULL)
-            return true;
-    return false;
-}
-
-/* A service that fails is always started again, and so is a server. Any other may end when it is
- * done, unless the file says otherwise. A worker that gives up often exits with 0 too. */
-static void write_restart(struct compose *c, const struct service *s)
-{
-    const struct entry *entry = entry_get(s->entry, "restart");
-    const char *policy = entry_clear_text(c, entry);
-    bool must_run = text_equals(policy, "always") || text_equals(policy, "unless-stopped");
-    bool is_server = s->port_count > 0 || json_object_get(s->spec, "readinessProbe") != NULL ||
-                     is_named_as_worker(s);
-
-    if (policy != NULL && !must_run && strcmp(policy, "no") != 0 && policy[0] != '\0' &&
-        !text_starts_with(policy, "on-failure"))
-        compose_refuse(c, entry, "expected \"no\", always, on-failure or unless-stopped");
-    if (s->runs_once || !(must_run || is_server))
-        (void)json_object_set_new(s->spec, "restartPolicy", json_string("OnFailure"));
-    if (s->runs_once)
-        (void)json_object_set_new(compose_object(s->spec, "container"), "runsOnce", json_true());
-}
-
 void order_write(struct compose *c)
 {
     write_names(c, c->current);
     write_dependencies(c, c->current);
-    write_restart(c, c->current);
+    restart_read(c);
 }

@@ -10,8 +10,12 @@
 const char *path_resolve(struct compose *c, const char *folder, const char *path)
 {
     char resolved[DESIRED_PATH_MAX];
-    size_t used = (size_t)snprintf(resolved, sizeof resolved, "%s", folder);
+    bool is_below_pwd = strcmp(path, COMPOSE_PWD) == 0 || path_below(path, COMPOSE_PWD) != NULL;
+    size_t used =
+        (size_t)snprintf(resolved, sizeof resolved, "%s", is_below_pwd ? c->folder : folder);
 
+    if (is_below_pwd)
+        path += strlen(COMPOSE_PWD) + strspn(path + strlen(COMPOSE_PWD), "/");
     if (path[0] == '/' || path[0] == '~' || used >= sizeof resolved)
         return NULL;
     /* A file that was written on Windows may have backslashes. */

@@ -1,6 +1,5 @@
 /* compose_plan: chooses the services that run, and takes each through the steps. */
 #include <ctype.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,13 +15,8 @@ static bool has_active_profile(struct compose *c, const struct entry *service)
 
     if (profile == NULL)
         return true;
-    if (active == NULL) {
-        struct entry variable = *profile;
-
-        variable.text = "${COMPOSE_PROFILES:-}";
-        interpolate_entry(c, &variable);
-        active = entry_clear_text(c, &variable);
-    }
+    if (active == NULL)
+        active = interpolate_read_option(c, "COMPOSE_PROFILES");
     for (; profile != NULL; profile = profile->next)
         if (profile->text != NULL &&
             (compose_list_has(active, profile->text) || compose_list_has(active, "*")))
@@ -115,35 +109,6 @@ static void for_each_service(struct compose *c, void (*step)(struct compose *))
     c->current = NULL;
 }
 
-static uint64_t hash_version(struct compose *c, const struct service *s)
-{
-    const char *source =
-        json_string_value(json_object_get(json_object_get(s->spec, "build"), "source"));
-    char *spec = json_dumps(s->spec, JSON_SORT_KEYS);
-    uint64_t hash = hash64_string(spec != NULL ? spec : "");
-
-    c->lacks_memory |= spec == NULL;
-    free(spec);
-    if (source != NULL)
-        hash += path_hash(c, strchr(source, '/') != NULL ? strchr(source, '/') + 1 : "");
-    return hash;
-}
-
-/* A service without a health check counts as ready once it runs. So the web service starts anew
- * with each change of one: its own check then covers that, and visitors wait instead of getting
- * errors. */
-static void tie_to_web(struct compose *c)
-{
-    uint64_t hash = 0;
-
-    for (const struct service *s = c->services; s < c->services + c->service_count; s++)
-        if (s != c->main && !s->runs_once && json_object_get(s->spec, "readinessProbe") == NULL)
-            hash += hash_version(c, s);
-    if (hash != 0 && c->main->web_port != 0)
-        (void)json_object_set_new(compose_object(c->main->spec, "container"), "revision",
-                                  json_sprintf("%016" PRIx64, hash));
-}
-
 static void mention_own_database(struct compose *c)
 {
     for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
@@ -177,13 +142,16 @@ static void read_services(struct compose *c)
     for_each_service(c, source_read_image);
     ports_choose_web(c);
     name_workloads(c);
+    for_each_service(c, order_imply); /* it must not change which service has the app's name */
+    for_each_service(c, runtime_read);
     for_each_service(c, process_read_health);
     pages_find_password(c);
     for_each_service(c, publish_ports);
     for_each_service(c, external_read);
     for_each_service(c, order_write);
     allowance_apply(c);
-    tie_to_web(c);
+    restart_tie_services(c);
+    runtime_report_memory(c);
     mention_own_database(c);
     compare_with_previous(c);
     if (c->asks_registries) /* else the images and some mounts are unknown */

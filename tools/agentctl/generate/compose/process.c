@@ -2,6 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/image/words.h"
+#include "agent/desired/settings/patch.h"
 #include "agent/desired/yaml/formats.h"
 #include "tools/agentctl/generate/compose/inside.h"
 #include "tools/agentctl/generate/image_config.h"
@@ -21,28 +23,92 @@ static void set(struct compose *c, const char *field, json_t *value)
 
 /* ---- the command ---- */
 
+/* A service that has got a sealed variable as one word keeps that: it may be a password. */
+static bool may_split(struct compose *c)
+{
+    static const char *const fields[] = {"command", "args", NULL};
+    const struct tree_node *deployed = compare_find_deployed(c, c->current);
+    bool has_whole = false;
+
+    for (const char *const *field = fields; *field != NULL; field++) {
+        for (const struct tree_node *word = patch_first(tree_get(deployed, *field));
+             word != NULL && word->text != NULL; word = word->next) {
+            if (text_starts_with(word->text, IMAGE_VARIABLE_WORDS))
+                return true;
+            has_whole |= text_starts_with(word->text, IMAGE_VARIABLE_WORD);
+        }
+    }
+    return !has_whole && !c->input->has_0_7;
+}
+
+/* Covey 0.7 has known neither operators nor \n. Returns false if that makes no difference. */
+static bool add_earlier_words(struct compose *c, const struct entry *entry, json_t *words)
+{
+    json_t *earlier = value_split_words(entry->text), *word;
+    const char *rest = entry->text;
+    struct text next = {0};
+    bool differs = false;
+    size_t i;
+
+    json_array_foreach(earlier, i, word)
+    {
+        differs |= words_next(&rest, &next) != WORDS_NEXT ||
+                   !text_equals(next.data, json_string_value(word));
+    }
+    differs =
+        differs && earlier_keeps(c, entry, "the command keeps its words", "Write it as a list");
+    json_array_foreach(differs ? earlier : NULL, i, word)
+    {
+        (void)json_array_append_new(words,
+                                    environment_make_word(c, json_string_value(word), false));
+    }
+    text_free(&next);
+    json_decref(earlier);
+    return differs;
+}
+
+/* Compose fills the variables in first. So agent-image splits a sealed one without quotes. */
+static void split_line(struct compose *c, const struct entry *entry, json_t *words)
+{
+    const char *rest = entry->text;
+    struct text word = {0};
+    enum words_result result;
+
+    for (const char *start = rest;
+         (result = words_next(&rest, &word)) == WORDS_NEXT && !word.failed; start = rest) {
+        bool is_bare = strcspn(start, "'\"\\") >= (size_t)(rest - start);
+
+        (void)json_array_append_new(words,
+                                    environment_make_word(c, word.data, is_bare && may_split(c)));
+    }
+    if (result == WORDS_UNCLOSED)
+        compose_refuse(c, entry, "a quotation has no end");
+    else if (result == WORDS_END && *rest != '\0')
+        compose_note(c, entry,
+                     "warning: as with Docker, it ends at \"%c\", because no shell reads it. For a "
+                     "shell, write: sh -c \"...\"",
+                     *rest);
+    c->lacks_memory |= word.failed;
+    text_free(&word);
+}
+
 /* A list of words, or a line that is split. NULL: there is none. */
 static json_t *read_words(struct compose *c, const struct entry *entry)
 {
-    const char *line = entry != NULL && entry->kind != TREE_LIST ? entry_text(c, entry) : NULL;
-    json_t *split = line != NULL ? value_split_words(line) : NULL, *words, *word;
-    size_t i;
+    json_t *words;
 
     if (entry == NULL)
         return NULL;
-    if (line != NULL && split == NULL)
-        compose_refuse(c, entry, "a quotation has no end");
     words = json_array();
-    json_array_foreach(split, i, word)
-    {
-        (void)json_array_append_new(words, environment_make_word(c, json_string_value(word)));
-    }
+    if (entry->kind != TREE_LIST && entry_text(c, entry) != NULL &&
+        !add_earlier_words(c, entry, words))
+        split_line(c, entry, words);
     for (const struct entry *item = entry->first; item != NULL; item = item->next) {
         const char *text = entry_text(c, item);
 
-        (void)json_array_append_new(words, environment_make_word(c, text != NULL ? text : ""));
+        (void)json_array_append_new(words,
+                                    environment_make_word(c, text != NULL ? text : "", false));
     }
-    json_decref(split);
     if (json_array_size(words) > DESIRED_ARGS_MAX)
         compose_refuse(c, entry, "it has more than %d words", DESIRED_ARGS_MAX);
     return words;
@@ -53,6 +119,18 @@ static bool is_empty(const json_t *words)
     return json_array_size(words) == 0 || json_string_length(json_array_get(words, 0)) == 0;
 }
 
+/* The service has no words of its own, and an empty entrypoint, an empty command, or neither. */
+static void drop_from_image(struct compose *c, bool drops_entrypoint, bool drops_cmd)
+{
+    const struct entry *entry =
+        entry_get(c->current->entry, drops_entrypoint ? "entrypoint" : "command");
+
+    if (drops_entrypoint && drops_cmd)
+        compose_refuse(c, entry, "an empty one needs a command that is not empty");
+    else if (runtime_may_set(c, entry, "imageCommand"))
+        runtime_set(c, "imageCommand", json_string(drops_entrypoint ? "cmd" : "entrypoint"));
+}
+
 /* An empty entrypoint clears the image's, so the command is then the program. */
 static void read_command(struct compose *c, const struct entry *service)
 {
@@ -60,8 +138,8 @@ static void read_command(struct compose *c, const struct entry *service)
     json_t *command = read_words(c, entry_get(service, "command"));
     bool is_cleared = entrypoint != NULL && is_empty(entrypoint);
 
-    if (is_cleared && is_empty(command))
-        compose_refuse(c, entry_get(service, "entrypoint"), "an empty one needs a command");
+    if (is_empty(entrypoint) && is_empty(command))
+        drop_from_image(c, entrypoint != NULL, command != NULL);
     if (!is_empty(entrypoint))
         set(c, "command", json_incref(entrypoint));
     if (!is_empty(command))
@@ -207,7 +285,7 @@ static json_t *read_test(struct compose *c, const struct entry *test)
 {
     const char *line = test->kind != TREE_LIST ? entry_text(c, test) : NULL;
 
-    return line != NULL ? json_pack("[s, o]", "CMD-SHELL", environment_make_word(c, line))
+    return line != NULL ? json_pack("[s, o]", "CMD-SHELL", environment_make_word(c, line, false))
                         : read_words(c, test);
 }
 

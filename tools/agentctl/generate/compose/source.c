@@ -14,11 +14,8 @@ static json_t *read_arguments(struct compose *c, const struct entry *args, json_
 
     for (const struct entry *pair = entry_first(args); pair != NULL && pair->key != NULL;
          pair = pair->next) {
-        const char *value =
-            pair->text != NULL ? entry_text(c, pair) : interpolate_find(c, pair->key);
+        const char *value = environment_read_value(c, pair);
 
-        if (pair->text == NULL)
-            (void)json_object_set_new(c->used, pair->key, json_true());
         if (value == NULL)
             continue;
         (void)json_object_set_new(values, pair->key, json_string(value));
@@ -50,6 +47,7 @@ static void take_build(struct compose *c, const struct entry *entry, const char 
         target = NULL;
     if (target != NULL)
         (void)json_object_set_new(build, "target", json_string(target));
+    env_files_check_build(c, context, dockerfile);
     c->current->config = dockerfile_read_config(c, dockerfile, target, arguments);
     json_decref(arguments);
 }

@@ -237,7 +237,7 @@ const struct specification_key specification_service[] = {
      .cost = "it computes without a graphics card"},
     {"deploy.resources.reservations.generic_resources", KEY_PASSED_OVER,
      .text = "it is for Swarm, and Compose passes over it too"},
-    {"deploy.restart_policy", KEY_HONOURED, .text = "takes the place of `restart`",
+    {"deploy.restart_policy", KEY_HONOURED, .text = "counts for a service without `restart`",
      .shape = SHAPE_MAP},
     {"deploy.restart_policy.condition", KEY_HONOURED, .text = "as with Docker"},
     {"deploy.restart_policy.max_attempts", KEY_REFUSED,

@@ -77,6 +77,7 @@ static void write_manifest(const struct compose *c, const char *way)
     settings_path(app, settings);
     text_put(&body, MANIFEST_HEADER "%s).\n# Your settings belong in %s.\n", way, settings);
     text_put(&body, "%s", c->allowance.size > 0 ? c->allowance.data : "");
+    earlier_put_comment(c, &body);
     put_workload(c, c->main, &body);
     for (const struct service *s = c->services; s < c->services + c->service_count; s++) {
         if (s == c->main)

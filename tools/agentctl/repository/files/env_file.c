@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/keys/seal.h"
+#include "tools/agentctl/repository/files/substitution.h"
 
 #define BLANKS " \t\v\f\r"
 #define DIGITS "0123456789"
@@ -19,6 +20,8 @@ struct reader {
     const char *counted; /* line numbers are counted up to here */
     int line;            /* where the current variable begins */
     char key[KEY_MAX];
+    bool has_value;                         /* the line has more than its key */
+    const struct env_file_project *project; /* NULL: the values are to be sealed */
     json_t *values;
     struct text *warnings;
     struct err *err;
@@ -39,11 +42,12 @@ static bool find_statement(struct reader *r)
     return *r->at != '\0';
 }
 
-bool env_file_is_empty(const char *text)
+/* Among values that are to be sealed, any other word may be the rest of a secret. */
+static bool is_name_alone(const struct reader *r, const char *key, size_t len)
 {
-    struct reader r = {.at = text, .counted = text};
+    bool looks_like_name = strspn(key, UPPER) > 0 && strspn(key, UPPER "_") == len;
 
-    return !find_statement(&r);
+    return strchr("\n", *r->at) != NULL && (r->project != NULL || looks_like_name);
 }
 
 static int read_key(struct reader *r)
@@ -55,60 +59,18 @@ static int read_key(struct reader *r)
         key += strlen("export") + strspn(key + strlen("export"), BLANKS);
     len = strspn(key, VARIABLE_CHARS ".-");
     r->at = key + len + strspn(key + len, BLANKS);
-    if (len == 0 || len >= sizeof r->key || (*r->at != '=' && *r->at != ':'))
+    r->has_value = *r->at == '=' || *r->at == ':';
+    if (len == 0 || len >= sizeof r->key || !(r->has_value || is_name_alone(r, key, len)))
         return err_set(r->err, ERR_INVALID,
                        "%s:%d: expected KEY=VALUE, with a key of at most %d letters, digits, '_', "
                        "'.' and '-'",
                        r->name, r->line, KEY_MAX - 1);
     snprintf(r->key, sizeof r->key, "%.*s", (int)len, key);
-    r->at++;
+    r->at += r->has_value;
     return ERR_NONE;
 }
 
 /* ---- variables ---- */
-
-/* Appends the value of the $NAME, ${NAME}, ${NAME-default} or ${NAME:-default} at @text, and
- * returns the reference's length. 0: it is none of these, or has no value. */
-static size_t expand_variable(const struct reader *r, const char *text, struct text *out)
-{
-    bool braces = text[1] == '{';
-    const char *name = text + 1 + braces;
-    size_t len = strspn(name, DIGITS) == 0 ? strspn(name, VARIABLE_CHARS) : 0;
-    const char *value = json_string_value(json_object_getn(r->values, name, len));
-    const char *end = name + len;
-    bool colon = end[0] == ':';
-
-    if (braces && len > 0 && end[colon] == '-') {
-        const char *fallback = end + colon + 1;
-
-        end = fallback + strcspn(fallback, "${}");
-        if (*end == '}' && (value == NULL || (colon && value[0] == '\0'))) {
-            text_append(out, fallback, (size_t)(end - fallback));
-            return (size_t)(end + 1 - text);
-        }
-    }
-    if (value == NULL || (braces && *end != '}'))
-        return 0;
-    text_append(out, value, strlen(value));
-    return (size_t)(end + braces - text);
-}
-
-/* Appends what the '$' at @text stands for, and returns how many bytes that has read. */
-static size_t expand_dollar(const struct reader *r, const char *text, struct text *out,
-                            const char **doubt)
-{
-    size_t len = expand_variable(r, text, out);
-
-    if (len > 0)
-        return len;
-    text_append(out, "$", 1);
-    if (text[1] == '$')
-        *doubt = "has $$, which is sealed as one $. To keep both, put the value in single quotes";
-    else if (text[1] == '{' || (strspn(text + 1, VARIABLE_CHARS) > 0 && !strspn(text + 1, DIGITS)))
-        *doubt = "has a $ that names no variable of this file, and is sealed as it is written. If "
-                 "that is right, put the value in single quotes";
-    return text[1] == '$' ? 2 : 1;
-}
 
 /* Appends what the backslash at @text stands for in double quotes, and returns how many bytes that
  * has read. */
@@ -125,24 +87,63 @@ static size_t expand_escape(const char *text, struct text *out)
         text_put(out, "%c", code >= 0x80 ? 0x80 | (code & 0x3f) : code);
         return strlen("\\0123");
     }
+    if (text[1] == '$') /* for the substitution */
+        text_append(out, "$", 1);
     text_append(out, letter != NULL ? &bytes[letter - letters] : text, 1);
     return letter != NULL ? 2 : 1;
 }
 
-static void expand(const struct reader *r, const char *text, bool escapes, struct text *out)
+static void note_named(const struct reader *r, const char *names)
 {
-    const char *doubt = NULL;
+    for (size_t len; r->project != NULL && names != NULL && *names++ == ' '; names += len)
+        (void)json_object_setn_new(r->project->named, names, len = strcspn(names, " "),
+                                   json_true());
+}
 
-    while (*text != '\0' && out->size <= SEAL_VALUE_MAX) {
-        if (*text == '$')
-            text += expand_dollar(r, text, out, &doubt);
-        else if (*text == '\\' && escapes)
-            text += expand_escape(text, out);
+static void warn_of_dollars(const struct reader *r, const char *raw, const struct substitution *f)
+{
+    if (r->project != NULL && f->unset.size > 0)
+        warn(r, "has a $ that names no variable, and so counts as empty, as with Docker. To keep "
+                "it, put the value in single quotes");
+    else if (f->unset.size > 0 || f->fault.size > 0)
+        warn(r, "has a $ that names no variable of this file, and is sealed as it is written, "
+                "although Docker drops it. If that is right, put the value in single quotes");
+    else if (r->project == NULL && strstr(raw, "$$") != NULL)
+        warn(r, "has $$, which is sealed as one $. To keep both, put the value in single quotes");
+}
+
+/* A fault of the substitution would show a part of the value. */
+static int expand(const struct reader *r, const char *raw, bool has_escapes, struct text *out)
+{
+    struct substitution f = {{r->project != NULL ? r->project->variables : NULL, r->values},
+                             .keeps_unknown = r->project == NULL,
+                             .max = SEAL_VALUE_MAX,
+                             .out = out};
+    struct text text = {0};
+    int rc = ERR_NONE;
+
+    for (const char *at = raw; *at != '\0';)
+        if (*at == '\\' && has_escapes)
+            at += expand_escape(at, &text);
         else
-            text_append(out, text++, 1);
+            text_append(&text, at++, 1);
+    if (text.size > 0)
+        substitution_fill(&f, text.data, text.size);
+    out->failed |= text.failed;
+    note_named(r, f.named.data);
+    if (f.fault.size > 0 && out->size <= SEAL_VALUE_MAX && r->project != NULL) {
+        rc = err_set(r->err, ERR_INVALID, "%s:%d: the value of %s %s", r->name, r->line, r->key,
+                     f.lacks_required ? "requires a variable that has no value. Set that one"
+                                      : "has a ${ that is not valid. Put it in single quotes");
+    } else if (f.fault.size > 0 && out->size <= SEAL_VALUE_MAX) {
+        text_truncate(out, 0);
+        text_put(out, "%s", text.data);
     }
-    if (doubt != NULL)
-        warn(r, doubt);
+    if (rc == ERR_NONE)
+        warn_of_dollars(r, raw, &f);
+    substitution_free(&f);
+    text_free(&text);
+    return rc;
 }
 
 /* ---- values ---- */
@@ -247,7 +248,7 @@ static int read_value(struct reader *r)
     if (raw.failed)
         value.failed = true;
     else if (rc == ERR_NONE)
-        expand(r, raw.data, first == '"', &value);
+        rc = expand(r, raw.data, first == '"', &value);
     if (rc == ERR_NONE)
         rc = store_value(r, &value);
     text_free(&raw);
@@ -255,25 +256,58 @@ static int read_value(struct reader *r)
     return rc;
 }
 
-int env_file_parse(const char *name, const char *text, json_t *values, struct text *warnings,
-                   struct err *err)
+static int read_raw_value(struct reader *r)
+{
+    struct text value = {0};
+    size_t len = strcspn(r->at, "\n");
+    int rc;
+
+    text_append(&value, r->at, len);
+    r->at += len;
+    rc = store_value(r, &value);
+    text_free(&value);
+    return rc;
+}
+
+static void pass_on(const struct reader *r)
+{
+    if (r->project == NULL) {
+        warn(r, "is missing, so that variable is left out");
+        return;
+    }
+    (void)json_object_set_new(r->project->named, r->key, json_true());
+    if (json_object_get(r->project->variables, r->key) != NULL)
+        (void)json_object_set(r->values, r->key, json_object_get(r->project->variables, r->key));
+}
+
+int env_file_parse_in_project(const char *name, const char *text,
+                              const struct env_file_project *project, json_t *values,
+                              struct text *warnings, struct err *err)
 {
     struct reader r = {.name = name,
                        .at = text,
                        .counted = text,
                        .line = 1,
+                       .project = project,
                        .values = values,
                        .warnings = warnings,
                        .err = err};
     int rc = ERR_NONE;
 
-    if (!find_statement(&r))
+    if (project == NULL && !find_statement(&r))
         return err_set(err, ERR_INVALID, "%s:%d: the file sets no variable: expected KEY=VALUE",
                        name, r.line);
-    while (rc == ERR_NONE && find_statement(&r)) {
-        rc = read_key(&r);
-        if (rc == ERR_NONE)
-            rc = read_value(&r);
+    while (rc == ERR_NONE && find_statement(&r) && (rc = read_key(&r)) == ERR_NONE) {
+        if (!r.has_value)
+            pass_on(&r);
+        else
+            rc = project != NULL && project->is_raw ? read_raw_value(&r) : read_value(&r);
     }
     return rc;
+}
+
+int env_file_parse(const char *name, const char *text, json_t *values, struct text *warnings,
+                   struct err *err)
+{
+    return env_file_parse_in_project(name, text, NULL, values, warnings, err);
 }
