@@ -83,6 +83,23 @@ services:
                          [None, ["2222:22", "6881:6881", "6881:6881/udp"]])
         self.assertIn("port 8443 of films is closed", self.answer["notes"])
 
+    def test_without_a_password_a_service_has_a_name_beside_its_port(self):
+        specs = self.plan(self.MEDIA)
+        self.assertEqual(list_routes(self.answer),
+                         {"app.local": ("app", "http", None),
+                          "app-films.local": ("app-films", "tcp-7878", "app")})
+        self.assertIn("7878:7878", specs["films"]["publishedPorts"])
+        for request in ({"source": "workloads: {app-films: {publishedPorts: null}}"},
+                        {"opensNoPort": True}):
+            self.plan(self.MEDIA, **request)
+            self.assertEqual(list(list_routes(self.answer)), ["app.local"], request)
+
+    def test_a_name_lets_no_limited_key_choose_another_number(self):
+        self.plan(self.MEDIA)
+        specs = self.plan(self.MEDIA.replace('"7878:7878", "7879:', '"53:'), limited=True,
+                          previous=self.answer["manifest"], opensNoPort=True)
+        self.assertNotIn("53:7878", specs["films"]["publishedPorts"])
+
     def test_an_exempt_port_stays_published_and_a_closed_one_closed(self):
         specs = self.plan(self.MEDIA, source="""
 route: {auth: {secret: app-login}, exemptPorts: [9091]}
@@ -120,7 +137,7 @@ workloads: {app-films: {publishedPorts: null}}""")
         self.plan(self.MEDIA)
         previous, new = self.answer["manifest"], self.PASSWORD
         earlier = new + "\ndeployedRoute: {auth: {secret: s}}"
-        for source, is_command, count in (earlier, True, 1), (earlier, False, 3), (new, True, 3):
+        for source, is_command, count in (earlier, True, 2), (earlier, False, 3), (new, True, 3):
             self.plan(self.MEDIA, source=source, previous=previous, command=is_command)
             self.assertEqual(len(list_routes(self.answer)), count, (source, is_command))
 

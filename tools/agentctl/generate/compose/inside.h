@@ -343,6 +343,8 @@ bool pages_may_publish_web(const struct compose *c, struct image_port port);
 /* Whether that port of c->current would lead around the password, and so must not be published. */
 bool pages_need_cover(struct compose *c, struct image_port port);
 void pages_cover(struct compose *c, struct image_port port);
+/* Gives c->current a name for its published @port, if that is the first that may serve pages. */
+void pages_add_name(struct compose *c, struct image_port port);
 
 /* ---- allowance.c ---- */
 

@@ -126,34 +126,46 @@ static const char *suggest_exemption(struct compose *c, struct image_port port)
     return compose_suggest(c, compose_format(c, "%s%u", setting, (unsigned)port.published));
 }
 
-/* Returns the name of the Workload's port @number, which is added if need be. */
-static const char *declare_port(struct compose *c, struct service *s, uint16_t number)
+static void declare_port(struct compose *c, struct service *s, uint16_t number)
 {
-    const char *name = compose_format(c, "tcp-%u", (unsigned)number);
     json_t *ports = compose_array(s->spec, "ports"), *port;
     size_t i;
 
     json_array_foreach(ports, i, port)
     {
         if (json_integer_value(json_object_get(port, "port")) == number)
-            return name;
+            return;
     }
-    c->lacks_memory |= json_array_append_new(
-                           ports, json_pack("{s:s, s:i}", "name", name, "port", (int)number)) != 0;
-    return name;
+    port = json_pack("{s:s, s:i}", "name", compose_format(c, "tcp-%u", (unsigned)number), "port",
+                     (int)number);
+    c->lacks_memory |= json_array_append_new(ports, port) != 0;
 }
 
-/* Returns its name, which is also that of its host. */
+/* The port must be declared or published. Returns the Route's name, which is also its host's. */
 static const char *add_route(struct compose *c, struct service *s, uint16_t number)
 {
-    const char *port = declare_port(c, s, number), *name = s->workload;
+    const char *name = s->workload;
 
     if (s == c->main || s->has_page)
         name = compose_format(c, "%.*s-%u", ROUTE_STEM_MAX, s->workload, (unsigned)number);
     s->has_page = true;
-    image_put_route(&c->routes, name, s->workload, port);
+    image_put_route(&c->routes, name, s->workload, compose_format(c, "tcp-%u", (unsigned)number));
     text_put(&c->routes, "  accessFrom: %s # the app's password holds here too\n", c->input->app);
     return name;
+}
+
+/* The name opens nothing that the published port has not opened. */
+void pages_add_name(struct compose *c, struct image_port port)
+{
+    struct service *s = c->current;
+    enum image_port_protocol protocol = guess_protocol(s, port);
+    bool may_be_page = protocol == IMAGE_PORT_HTTP || protocol == IMAGE_PORT_UNKNOWN;
+    bool lacks_name = s != c->main && !s->has_page;
+
+    if (may_be_page && lacks_name && port.following == 0 && c->main->web_port != 0 &&
+        !c->input->has_0_7)
+        compose_note(c, NULL, "%s.local leads to port %u of %s", add_route(c, s, port.number),
+                     (unsigned)port.number, s->name);
 }
 
 void pages_cover(struct compose *c, struct image_port port)
@@ -161,12 +173,13 @@ void pages_cover(struct compose *c, struct image_port port)
     struct service *s = c->current;
     bool is_news =
         c->input->occasion == COMPOSE_PUSH || compare_find_page(c, s, port.number) == NULL;
-    /* The proxy speaks plain HTTP to a service. */
-    const char *fate = guess_protocol(s, port) == IMAGE_PORT_HTTPS
-                           ? "is closed, because it would lead around the app's password"
-                           : compose_format(c, "is now %s.local, behind the app's password",
-                                            add_route(c, s, port.number));
+    const char *fate = "is closed, because it would lead around the app's password";
 
+    if (guess_protocol(s, port) != IMAGE_PORT_HTTPS) { /* the proxy speaks plain HTTP to it */
+        declare_port(c, s, port.number);
+        fate = compose_format(c, "is now %s.local, behind the app's password",
+                              add_route(c, s, port.number));
+    }
     if (is_news)
         compose_tell(c, "port %u of %s %s. To open it without that, run: %s",
                      (unsigned)port.published, s->name, fate, suggest_exemption(c, port));

@@ -117,8 +117,9 @@ static void report_objection(struct compose *c, const struct service_port *liste
 static bool decide_port(struct compose *c, const struct service_port *listed)
 {
     const struct service *s = c->current;
-    const struct tree_node *setting =
-        tree_get(tree_get(c->input->workloads, s->workload), "publishedPorts");
+    /* The owner's own list replaces the file's, and what it leaves out stays closed. */
+    bool follows_file =
+        patch_is_empty(tree_get(tree_get(c->input->workloads, s->workload), "publishedPorts"));
     struct image_port port = listed->port;
     const char *objection;
     bool needs_cover = pages_need_cover(c, port);
@@ -133,8 +134,9 @@ static bool decide_port(struct compose *c, const struct service_port *listed)
     objection = find_objection(c, s, port, needs_cover);
     if (objection != NULL)
         report_objection(c, listed, objection);
-    /* The owner's own list replaces the file's, and what it leaves out stays closed. */
-    else if (needs_cover && patch_is_empty(setting) && !is_listed_earlier(s, listed))
+    else if (follows_file && !needs_cover)
+        pages_add_name(c, port);
+    else if (follows_file && !is_listed_earlier(s, listed))
         pages_cover(c, port);
     return objection == NULL && !needs_cover;
 }
