@@ -370,7 +370,7 @@ struct node_event_probe {
     const char *reason;  /* of a failure */
     uint16_t refusal;    /* the HTTP status that keeps its Route's visitors out (a 3xx: a redirect
                           * loop), even if the probe has passed by the address; 0: none */
-    uint16_t other_port; /* the program has opened this one instead of its only port; 0: none */
+    uint16_t other_port; /* the program has opened this one instead of the probed one; 0: none */
     bool is_other_local; /* and only at loopback */
     bool is_idle;        /* it has opened no port, and has computed nothing for a second */
     bool is_redirected;  /* .refusal is that of the page to which the probed one redirects */

@@ -21,6 +21,11 @@ COMPOSE = """
 services:
   hub: {{image: "{image}", command: nc -ll -p 8123 -e /hub, ports: ["8124:8123"], stop_signal: KILL}}
 """
+# Before its setup, AdGuard Home listens only on its second port.
+FILTER = """
+services:
+  dns: {{image: "{image}", command: nc -ll -p 3000 -e /hub, ports: ["81:80", "3000:3000"]}}
+"""
 
 
 class Visitors(ImageTest):
@@ -53,6 +58,12 @@ class Visitors(ImageTest):
         self.assertIn("port 8124 is closed now", done.stdout + done.stderr)
         eventually(lambda: self.visit("https://homeassistant.local/") == "401", self.pi1.headline)
         self.assertEqual(self.visit("http://homeassistant.local:8124/"), "000")
+
+    def test_4_a_wrong_guess_among_several_ports_is_named(self) -> None:
+        image = self.registry.push("setup:1", Image([images.base(), Layer().file("/hub", HUB)]))
+        self.shell("timeout", "20")
+        said = self.push("filter", {"compose.yaml": FILTER.format(image=image)}, succeeds=False)
+        self.assertIn("settings filter set source.web=dns:3000", said)
 
 
 if __name__ == "__main__":

@@ -101,7 +101,7 @@ struct probe_ticket {
     char name[INSTANCE_MAX];
     enum health_probe which;
     uint32_t ticket;
-    bool is_only_port; /* it probes the only port of its program */
+    bool seeks_port;   /* if it fails, the program may have opened another one */
     uint64_t began_ms; /* of the loop's clock */
     struct probe_ticket *next;
 };

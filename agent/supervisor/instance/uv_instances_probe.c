@@ -1,6 +1,7 @@
 /* Probes of instances. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "agent/supervisor/instance/uv_instances_inside.h"
@@ -55,27 +56,29 @@ static void probe_done(void *context, bool success, const char *reason,
     free(ticket);
 }
 
-/* Looks at how much the program of @run computes. If the probe is for its only port, this also
- * looks for a port that it has opened instead. */
-static void examine_program(struct run *run, bool is_only_port, mono_t now)
+/* Looks at how much the program of @run computes. If the probe is for its only port or for an
+ * image's web port, this also looks for a port that it has opened instead. */
+static void examine_program(struct run *run, bool seeks_port, mono_t now)
 {
     uint16_t given = instance_find_inside_port(run, run->known.ports[0].port);
     struct os_listener found = os_port_find_listener(run->pid, run->is_image, given);
     const struct port_search before = run->search;
     bool has_span = !mono_is_zero(before.at) && found.cpu_us >= before.cpu_us;
     uint64_t used_us = found.cpu_us - before.cpu_us, span_ms = (uint64_t)mono_diff(now, before.at);
+    bool is_quiet = !found.is_busy && has_span && used_us < span_ms * IDLE_US_PER_MS;
 
     run->search =
         (struct port_search){.cpu_us = found.cpu_us, .was_busy = found.is_busy, .at = now};
     /* A program that waits for a slow card, or for its turn on a core, uses little time itself. */
     run->search.is_computing =
         has_span && (used_us >= span_ms * COMPUTES_US_PER_MS || (found.is_busy && before.was_busy));
-    if (!is_only_port || found.port == given || os_port_served(run->pid, given))
+    /* A program with several ports opens them one by one, so it must have finished its start. */
+    if (!seeks_port || (run->known.port_count > 1 && !is_quiet) || found.port == given ||
+        os_port_served(run->pid, given))
         return;
     run->search.other_port = found.port;
     run->search.is_other_local = found.is_loopback;
-    run->search.is_idle =
-        found.port == 0 && !found.is_busy && has_span && used_us < span_ms * IDLE_US_PER_MS;
+    run->search.is_idle = found.port == 0 && is_quiet;
 }
 
 static void explain_other_port(const struct run *run, char advice[PROBE_REASON_MAX])
@@ -113,7 +116,7 @@ static void examining_probe_done(void *context, bool success, const char *reason
         run->search = (struct port_search){0};
     } else if (run != NULL && !mono_before(now, run->search_at)) {
         if (!mono_is_zero(run->search_at))
-            examine_program(run, ticket->is_only_port, now);
+            examine_program(run, ticket->seeks_port, now);
         run->search_at = mono_add(now, SEARCH_MS);
     }
     if (run != NULL && run->search.other_port != 0) {
@@ -123,11 +126,14 @@ static void examining_probe_done(void *context, bool success, const char *reason
     probe_done(context, success, reason, refusal);
 }
 
-/* A program with several ports opens them one by one, so a missing one proves nothing. */
-static bool probes_only_port(const struct run *run, const struct effect_probe *effect)
+/* An image's web port is its first, and Covey has only guessed it. */
+static bool seeks_other_port(const struct run *run, const struct effect_probe *effect)
 {
-    return effect->probe->kind != DESIRED_PROBE_EXEC && run != NULL && run->known.port_count == 1 &&
-           run->known.ports[0].port == effect->target.port;
+    if (effect->probe->kind == DESIRED_PROBE_EXEC || run == NULL || run->known.port_count == 0 ||
+        run->known.ports[0].port != effect->target.port)
+        return false;
+    return run->known.port_count == 1 ||
+           (run->is_image && strcmp(run->known.ports[0].name, "http") == 0);
 }
 
 bool instance_find_owner(const struct uv_instances *instances, const char *process,
@@ -212,8 +218,8 @@ void uv_instances_probe(struct uv_instances *instances, const struct effect_prob
     ticket->began_ms = uv_now(instances->loop);
     snprintf(ticket->name, sizeof ticket->name, "%s", effect->instance);
     spec.context = ticket;
-    ticket->is_only_port = probes_only_port(run, effect);
-    if (ticket->is_only_port || (effect->is_on_trial && effect->which <= HEALTH_READINESS))
+    ticket->seeks_port = seeks_other_port(run, effect);
+    if (ticket->seeks_port || (effect->is_on_trial && effect->which <= HEALTH_READINESS))
         spec.done = examining_probe_done;
     if (run != NULL && effect->probe->kind == DESIRED_PROBE_EXEC) {
         uv_instances_placeholders(run, effect->workload, &placeholders);
