@@ -128,7 +128,8 @@ class Variables(Case):
     def test_an_app_that_expects_variables_does_not_start_without_any(self):
         for keys, files in (("env_file: .env", {}),
                             ("environment: [P=$P]", {".env.example": "P=x"}),
-                            ("environment: ['P=${P:?}']", {})):
+                            ("environment: ['P=${P:?}']", {}),
+                            ("environment: [P=$DB_PASSWORD]", {})):
             self.assertIn("config app import",
                           self.refuse(f"services: {{a: {{image: x, {keys}}}}}", files))
         self.plan_one("environment: [P=$P]")
@@ -376,6 +377,18 @@ services:
         for name, main in ("dashboard", "web"), ("nginx", "nginx"):
             specs = self.plan(f"{start}  {name}: {{image: x, ports: ['81:80'], depends_on: [web]}}")
             self.assertEqual(specs[main]["workload"], "app")
+
+    def test_a_page_whose_number_says_nothing(self):
+        def find_page(ports, exposed, **request):
+            image = {"ExposedPorts": {f"{number}/tcp": {} for number in exposed}}
+            spec = self.plan_one(f"ports: {[f'{n}:{n}' for n in ports]}",
+                                 images={"docker.io/library/x:latest": image}, **request)
+            return next((port["port"] for port in spec.get("ports", [])), None)
+
+        self.assertIsNone(find_page([1883, 9001], [1883]))  # Mosquitto
+        self.assertEqual(find_page([8971, 8554], [5000, 8554]), 8971)  # Frigate
+        self.assertEqual(find_page([32400, 8324], [32400, 8324]), 32400)  # Plex
+        self.assertEqual(find_page([8324, 32400], [], previous=self.answer["manifest"]), 32400)
 
     def test_limits_and_the_health_check(self):
         spec = self.plan_one("deploy: {resources: {limits: {memory: 1.5G, cpus: '0.5'}}}\n"

@@ -222,7 +222,9 @@ static void check_config(struct compose *c)
     const char *example = environment_find_example(c, c->folder);
     json_t *examples = read_example(c, example);
     bool has_none = json_object_size(c->input->variables) + json_object_size(c->pushed) == 0;
-    bool expects_some = c->missing_env != NULL || has_any(c->unset, examples) || c->lacks_required;
+    bool lacks_first_secret = c->input->previous == NULL && has_secret_name(c->unset);
+    bool expects_some = c->missing_env != NULL || has_any(c->unset, examples) ||
+                        c->lacks_required || lacks_first_secret;
 
     if (has_none && expects_some)
         compose_refuse(c, NULL,

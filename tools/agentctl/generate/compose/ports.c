@@ -175,8 +175,37 @@ bool ports_has_udp(const struct service *s, uint16_t number)
     return false;
 }
 
+/* Its image exposes only the ports of other protocols, and the file lists one of them. */
+static bool is_other_server(const struct service *s)
+{
+    for (size_t i = 0; image_choose_web_port(s->config) == 0 && i < s->port_count; i++)
+        if (image_exposes(s->config, s->ports[i].port.number))
+            return true;
+    return false;
+}
+
+/* As image_rank_web_port. Where the numbers say nothing, the deployed page stays, and otherwise the
+ * first port of the file wins. */
+static int rank_port(struct compose *c, const struct service *s, struct image_port port)
+{
+    enum { NO_PAGE, POSSIBLE_PAGE, DEPLOYED_PAGE };
+    enum image_port_protocol protocol = image_port_guess(port.number, false);
+    /* Nobody puts a page at the number of SSH or of mail. */
+    bool is_other_outside = port.published < IPPORT_RESERVED &&
+                            image_port_guess(port.published, false) == IMAGE_PORT_OTHER;
+
+    if (ports_has_udp(s, port.number))
+        return NO_PAGE;
+    if (protocol != IMAGE_PORT_UNKNOWN)
+        return image_rank_web_port(port.number);
+    if (text_equals(compare_find_page(c, s, port.number), c->input->app))
+        return DEPLOYED_PAGE;
+    return is_other_outside || is_other_server(s) ? NO_PAGE : POSSIBLE_PAGE;
+}
+
 /* Visitors come to the service that stands in front of the others. */
-static void consider(struct candidate *best, struct service *s, struct image_port port)
+static void consider(struct compose *c, struct candidate *best, struct service *s,
+                     struct image_port port)
 {
     bool has_port_80 = port.published == DESIRED_HTTP_PORT;
     /* A proxy with another number is often a second site, unless it waits for the others. */
@@ -184,12 +213,7 @@ static void consider(struct candidate *best, struct service *s, struct image_por
     /* The weightiest first. */
     const bool merits[] = {is_in_front, !is_developers_tool(s), is_named_for_visitors(s),
                            !s->is_needed, has_port_80};
-    /* Nobody puts a page at the number of SSH or of mail, unless it is plain that it is one. */
-    bool is_other_outside = port.published < IPPORT_RESERVED &&
-                            image_port_guess(port.published, false) == IMAGE_PORT_OTHER &&
-                            image_port_guess(port.number, false) == IMAGE_PORT_UNKNOWN;
-    int rank =
-        ports_has_udp(s, port.number) || is_other_outside ? 0 : image_rank_web_port(port.number);
+    int rank = rank_port(c, s, port);
     long score = 0;
 
     for (size_t i = 0; i < sizeof merits / sizeof merits[0]; i++)
@@ -253,11 +277,11 @@ static struct candidate find_web(struct compose *c)
 
     for (struct service *s = c->services; s < c->services + c->service_count; s++)
         for (size_t i = 0; i < s->port_count; i++)
-            consider(&best, s, as_candidate(&s->ports[i]));
+            consider(c, &best, s, as_candidate(&s->ports[i]));
     has_listed = best.service != NULL && !is_developers_tool(best.service);
     for (struct service *s = c->services; !has_listed && s < c->services + c->service_count; s++)
         if (find_port_for_proxy(c, s) != 0 && !s->runs_once)
-            consider(&best, s, (struct image_port){.number = find_port_for_proxy(c, s)});
+            consider(c, &best, s, (struct image_port){.number = find_port_for_proxy(c, s)});
     return best;
 }
 
@@ -291,7 +315,7 @@ static const char *suggest_web(struct compose *c)
 
     for (struct service *s = c->services; s < c->services + c->service_count; s++)
         if (image_choose_web_port(s->config) != 0 && entry_get(s->entry, "command") == NULL)
-            consider(&best, s, (struct image_port){.number = image_choose_web_port(s->config)});
+            consider(c, &best, s, (struct image_port){.number = image_choose_web_port(s->config)});
     return best.service != NULL
                ? compose_format(c, "source.web=%s:%u", best.service->name, (unsigned)best.port)
                : "source.web=SERVICE:PORT";
