@@ -1,9 +1,9 @@
-#include "agent/desired/image/container.h"
 #include "agent/daemon/api/policy_json.h"
 
 #include <string.h>
 
 #include "agent/daemon/web/status_json.h"
+#include "agent/desired/image/container.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/sys/os_clock.h"
 

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+
 #include "proto/base/list.h"
 
 struct data_hold *hold_find(const struct data_machine *machine, const char *name, bool is_stored)

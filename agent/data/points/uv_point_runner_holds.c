@@ -190,9 +190,9 @@ void point_hold_extend(struct point_runner *runner, const struct data_hold *hold
              "points {\"verb\":\"hold\",\"app\":\"%s\",\"id\":\"%s\",\"owner\":\"%s\","
              "\"restored\":\"%s\"}",
              hold->name, hold->id, owner, hold->restored);
+    /* The peer's record shows the result. */
     for (size_t at = 0; node_next_unheld_peer(runner->self->node, hold->name, &at, &peer);)
-        wire_query(runner->wire, peer, line, wire_ignore_answer,
-                   NULL); /* its record shows the result */
+        wire_query(runner->wire, peer, line, wire_ignore_answer, NULL);
 }
 
 /* ---- the start and the end of agentd ---- */

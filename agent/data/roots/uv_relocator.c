@@ -11,9 +11,9 @@
 #include "agent/desired/hardware/storage.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_data_root.h"
+#include "proto/base/list.h"
 #include "proto/base/shorten.h"
 #include "proto/base/trouble_subjects.h"
-#include "proto/base/list.h"
 
 #define RETRY_MS 60000
 #define STEP_MS 100 /* between checks while one is running */

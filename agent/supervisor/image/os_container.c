@@ -340,18 +340,22 @@ __attribute__((noreturn)) static void exit_with_error(const char *what)
  * returned. */
 static pid_t start_image(const struct container_order *order)
 {
-    const char *console = order->process.has_terminal ? "--console-socket=" STREAMS_CONSOLE : "--";
     /* clang-format off */
-    const char *const argv[] = {
+    const char *argv[] = {
         "crun", "--root", CRUN_STATE, "--cgroup-manager=disabled", "run", "--no-new-keyring",
-        "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE,
-        order->has_terminal ? "image" : "--detach", order->has_terminal ? NULL : console, "image", NULL};
+        "--bundle", BUNDLE_FOLDER, "--pid-file", CONTAINER_PID_FILE, NULL, NULL, NULL, NULL};
     /* clang-format on */
-    pid_t crun = fork();
     char first[32];
     sigset_t none;
+    pid_t crun;
     int status;
 
+    if (!order->has_terminal)
+        argv[text_list_count(argv)] = "--detach";
+    if (order->process.has_terminal)
+        argv[text_list_count(argv)] = "--console-socket=" STREAMS_CONSOLE;
+    argv[text_list_count(argv)] = "image";
+    crun = fork();
     if (crun == 0) {
         sigemptyset(&none);
         if (sigprocmask(SIG_SETMASK, &none, NULL) == 0 && setenv("PATH", CHILD_PATH, 1) == 0)

@@ -102,8 +102,7 @@ static enum wait_state check_primary(struct wait *wait, struct err *err)
 }
 
 /* Sends @path to @asked, which may be "". Then waits until @node serves in a later term than that
- * of
- * @before, and prints that. */
+ * of @before, and prints that. */
 static int change_primary(const struct context *context, const struct answer_pair *before,
                           const char *path, const char *asked, const char *node, struct err *err)
 {

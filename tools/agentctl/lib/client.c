@@ -14,8 +14,8 @@
 #include "proto/base/quote.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/lib/quotes.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define ANSWER_MAX (32 * 1024 * 1024)
 #define HEADER_MAX 24576

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "tools/agentctl/lib/limited_key.h"
-#include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/lib/quotes.h"
+#include "tools/agentctl/lib/suggest.h"
 
 /* "GRANTED SIGNED", as two numbers. Only the wording of messages depends on it. */
 #define RIGHTS_VARIABLE "COVEY_SSH_RIGHTS"

@@ -9,9 +9,7 @@
 #define COMMAND_MAX 512 /* bytes of a suggested command that count */
 #define WORDS_MAX 64
 #define COMMIT_DIGITS_MIN 7
-#define QUOTE_CUT_MIN                                                                              \
-    40 /* bytes by which a quote is recognised whose end a message has cut off                     \
-        */
+#define QUOTE_CUT_MIN 40 /* bytes by which a quote is recognised if its end is cut off */
 
 enum typist {
     TYPIST_NONE,   /* the words are no command, as in "agentctl talks to agentd" */

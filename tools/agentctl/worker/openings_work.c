@@ -11,9 +11,9 @@
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/openings.h"
+#include "tools/agentctl/data/answers.h"
 #include "tools/agentctl/generate/yaml_text.h"
 #include "tools/agentctl/lib/jobs/work.h"
-#include "tools/agentctl/data/answers.h"
 
 #define DETAIL_MAX 150 /* bytes; with them, a sentence about any pushed app fits into a problem */
 

@@ -7,9 +7,8 @@
 
 #include "agent/network/proxy/plan/udp.h"
 
-#define PROXY_PUBLISHED_TABLE                                                                      \
-    "covey_door_published"             /* of the family ip, because inet has no dup                \
-                                        */
+/* It is of the family ip, because inet has no dup. */
+#define PROXY_PUBLISHED_TABLE "covey_door_published"
 #define PROXY_DIRECT_MARK "0x08000000" /* of a packet that keeps its client's address */
 
 /* Adds to the script and the targets of @udp. Clients arrive on @interface. */

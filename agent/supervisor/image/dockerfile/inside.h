@@ -5,9 +5,7 @@
 #include "agent/supervisor/image/dockerfile/plan.h"
 
 #define BLANKS " \t\v\f\r"
-#define WORK_MAX                                                                                   \
-    ((size_t)16 << 20) /* bytes that the variables of one file may make and compare                \
-                        */
+#define WORK_MAX ((size_t)16 << 20) /* bytes that the variables of a file may make and compare */
 
 struct instruction {
     struct instruction *next;

@@ -8,8 +8,7 @@
 #include "agent/desired/image/container.h"
 #include "proto/base/err.h"
 
-#define VIEW_MOUNTS_MAX                                                                            \
-    (2 * CONTAINER_MOUNTS_MAX) /* folders and grants of its settings count too */
+#define VIEW_MOUNTS_MAX (2 * CONTAINER_MOUNTS_MAX) /* its settings add folders and grants */
 
 struct view_mount {
     enum container_mount_type type;

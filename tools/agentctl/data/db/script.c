@@ -5,8 +5,8 @@
 #include "proto/wire/one_off.h"
 #include "proto/wire/points.h"
 #include "tools/agentctl/apps/one_off/one_off.h"
-#include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/data/answers.h"
+#include "tools/agentctl/data/db/db.h"
 
 #define ARGUMENTS_MAX 32
 #define FIXED_WORDS 6

@@ -4,9 +4,9 @@
 
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/apps/change/change.h"
+#include "tools/agentctl/data/answers.h"
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/repository/progress/verdict.h"
-#include "tools/agentctl/data/answers.h"
 
 #define INSTEAD "Remove the link's files in a clone (docs/reference/databases.md), and push that."
 #define SUBJECT_SIZE 192

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "agent/desired/offsite.h"
+#include "tools/agentctl/data/answers.h"
 #include "tools/agentctl/data/offsite/sheet.h"
 #include "tools/agentctl/generate/settings_file.h"
-#include "tools/agentctl/data/answers.h"
 
 #define CLUSTER_FILE "cluster.yaml"
 

@@ -23,8 +23,8 @@ struct undo_choice {
     /* Of the folders that have gone out of use after the label, the one that was changed last. */
     const struct listing_entry *later;
     bool is_of_pair;
-    const struct listing_entry
-        *folder; /* that the pair had before; NULL: no Pi that answers has it */
+    /* The one that the pair had before; NULL: no Pi that answers has it. */
+    const struct listing_entry *folder;
 };
 
 /* The parts of @timeline must have their .imported. Pairs are none of them, and are in @list. */

@@ -16,8 +16,7 @@ struct renaming {
     const char *former;
     struct catalog catalog;
     char entries[ENTRIES_MAX]; /* in which the former name has a database, with commas between */
-    char aside[SOURCE_COMMAND_TEXT]; /* the id of the folder that an undone rename has taken, or ""
-                                      */
+    char aside[SOURCE_COMMAND_TEXT]; /* the folder that an undone rename has taken, or "" */
 };
 
 /* A link is a commit, which only agentctl add knows how to make. */

@@ -102,8 +102,8 @@ static bool is_date(const char *text)
 
 const char *value_convert_plain(struct compose *c, const char *text)
 {
-    static const char *const truths[] = {"True", "TRUE", NULL}, *const falsehoods[] = {
-                                                                    "False", "FALSE", NULL};
+    static const char *const truths[] = {"True", "TRUE", NULL};
+    static const char *const falsehoods[] = {"False", "FALSE", NULL};
     char bare[PLAIN_NUMBER_MAX] = "";
     const char *converted;
     size_t length = 0;
