@@ -223,6 +223,8 @@ struct effect_probe {
     uint32_t ticket; /* comes back in NODE_PROBE */
     int64_t timeout_ms;
     struct addr target; /* HTTP, TCP */
+    const char *port;   /* the name of that port */
+    bool only_connects; /* an HTTP probe sends no request */
     bool is_on_trial;   /* its workload is, so the probe looks more closely */
     enum health_verdict verdict; /* VERDICT */
 };

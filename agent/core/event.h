@@ -362,11 +362,20 @@ struct prerequisite { /* a list of packages, a mount or a device */
     mono_t delayed_at; /* when it last waited for an installation; the node sets it */
 };
 
+/* What an HTTP or TCP probe has met at its port. */
+enum probe_contact {
+    PROBE_NOTHING, /* the connection has failed */
+    PROBE_SILENCE, /* the port is open */
+    PROBE_OTHER_PROTOCOL,
+    PROBE_HTTP,
+};
+
 struct node_event_probe {
     const char *instance;
     enum health_probe which;
     uint32_t ticket;
     bool success;
+    enum probe_contact contact;
     const char *reason;  /* of a failure */
     uint16_t refusal;    /* the HTTP status that keeps its Route's visitors out (a 3xx: a redirect
                           * loop), even if the probe has passed by the address; 0: none */

@@ -8,6 +8,7 @@
 #include "agent/core/flock/waits.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
+#include "agent/core/work/trial/page_search.h"
 #include "agent/desired/image/container.h"
 #include "proto/base/array.h"
 
@@ -169,6 +170,7 @@ static void fill_instances(const struct work *work, const struct desired_workloa
         out->node_name = peer->head.name;
         out->node_alive = flock_present(peer);
         out->outdated = outdated_read(work, peer, out->name);
+        out->has_no_page = w->page != NULL && page_search_found_none(work, peer->id, w->name);
         if (out->value.reason[0] != '\0')
             out->wait = waits_read(work->flock, peer, out->name, out->package_step);
         status->instance_count++;

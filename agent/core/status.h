@@ -167,9 +167,10 @@ struct status_instance {
     node_id node;
     const char *node_name;
     bool node_alive;
-    bool kept;     /* it stays on this node with its data, also during a drain */
-    bool moves;    /* but for this drain, it moves with that data */
-    bool outdated; /* its next version is on its way */
+    bool kept;        /* it stays on this node with its data, also during a drain */
+    bool moves;       /* but for this drain, it moves with that data */
+    bool outdated;    /* its next version is on its way */
+    bool has_no_page; /* although its workload has a Route */
     struct value_instance value;
     enum value_wait wait;
     char package_step[VALUE_STEP_MAX]; /* if it waits for packages */

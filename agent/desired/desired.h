@@ -12,6 +12,7 @@
 
 #include "agent/desired/backup_settings.h"
 #include "agent/desired/hooks.h"
+#include "agent/desired/probe.h"
 #include "agent/desired/yaml/values.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -28,7 +29,6 @@
 #define DESIRED_REPLICAS_MAX 256               /* replicas of one workload */
 #define DESIRED_ARGS_MAX 64
 #define DESIRED_ENV_MAX 128
-#define DESIRED_PORTS_MAX 8 /* = VALUE_PORTS_MAX: all of them fit the instance's record */
 #define DESIRED_LABELS_MAX 16
 #define DESIRED_DEPENDS_MAX 16
 #define DESIRED_HOOK_ARGS_MAX 32
@@ -108,31 +108,6 @@ struct desired_port {
     bool udp;
     enum desired_app_protocol app_protocol;
     struct addr stable; /* what ${service:...} gives (reference.h); family 0: it has none */
-};
-
-enum desired_probe_kind {
-    DESIRED_PROBE_NONE,
-    DESIRED_PROBE_HTTP,
-    DESIRED_PROBE_TCP,
-    DESIRED_PROBE_EXEC
-};
-
-/* The path at which cloudflared tells the host name of a quick tunnel. */
-#define DESIRED_TUNNEL_PATH "/quicktunnel"
-
-struct desired_probe {
-    enum desired_probe_kind kind;
-    const char *path;           /* HTTP: path and query, begins with '/' */
-    const char *port;           /* HTTP, TCP: name of one of the workload's ports */
-    const char *const *command; /* EXEC: NULL-terminated */
-    uint32_t initial_delay_s;   /* 0..3600 */
-    uint32_t period_s;          /* 1..3600 */
-    uint32_t timeout_s;         /* 1..600 */
-    uint32_t success_threshold; /* 1..100 */
-    uint32_t failure_threshold; /* 1..100 */
-    bool client_errors;         /* HTTP: 400 to 499 pass too */
-    const char *origin;         /* HTTP: "https://shop.local", of its port's Route; or NULL */
-    bool hides_client;          /* that Route sends no X-Forwarded-For for a client at home */
 };
 
 /* What happens to the data folder of an instance (docs/design/data.md). */
@@ -233,6 +208,7 @@ struct desired_workload {
     const struct desired_port *ports;
     size_t port_count;
     struct desired_probe startup, readiness, liveness, write;
+    const struct desired_page *page; /* or NULL */
     enum desired_restart restart;
     uint32_t stop_grace_s; /* terminationGracePeriodSeconds, 0..3600 */
     struct desired_map node_selector;
@@ -560,6 +536,12 @@ bool desired_route_has_host(const struct desired_route *route, const char *host)
 
 /* Whether any Route gives @host HTTPS, which then applies to all of its paths. */
 bool desired_host_has_tls(const struct desired *desired, const char *host);
+
+/* The probe whose answer tells what a visitor of @w gets, if it has an origin. */
+static inline const struct desired_probe *desired_visitor_probe(const struct desired_workload *w)
+{
+    return w->page != NULL ? &w->page->probe : &w->readiness;
+}
 
 static inline bool desired_route_has_auth(const struct desired_route *route)
 {

@@ -115,6 +115,12 @@ struct kind_probe {
     struct desired_probe probe; /* its times and thresholds */
 };
 
+struct kind_page {
+    const char *port, *path;
+    const char *const *other_ports;
+    bool is_optional;
+};
+
 struct kind_limits {
     const char *memory, *cpu;
     uint32_t pids, open_files;
@@ -230,6 +236,7 @@ struct kind_workload {
     uint32_t listen;           /* enum desired_listen */
     struct schema_list ports;  /* struct kind_port */
     const struct kind_probe *startup, *readiness, *liveness, *write;
+    const struct kind_page *page;
     const struct kind_strategy *strategy;
     const struct kind_backup *backup;
     const struct kind_data_format *data_format;

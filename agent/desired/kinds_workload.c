@@ -92,6 +92,36 @@ static const struct schema_table tcp_table = {
     .fields = tcp_fields,
 };
 
+static const struct schema_field page_fields[] = {
+    {.name = "port",
+     .type = SCHEMA_TEXT,
+     .format = &format_probe_port,
+     .offset = offsetof(struct kind_page, port),
+     .help = "name or number of the port that its Routes name; default: the workload's only port"},
+    {.name = "path",
+     .type = SCHEMA_TEXT,
+     .format = &format_url_path,
+     .same_as = "/",
+     .offset = offsetof(struct kind_page, path),
+     .help = "path to request, unless the readinessProbe requests one of that port; default: /"},
+    {.name = "otherPorts",
+     .type = SCHEMA_TEXTS,
+     .high = DESIRED_PORTS_MAX - 1,
+     .offset = offsetof(struct kind_page, other_ports),
+     .help = "while that port does not answer HTTP, its Routes lead to the first of these that "
+             "does, unless the internet reaches one of them"},
+    {.name = "optional",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct kind_page, is_optional),
+     .help = "a program whose open ports all speak other protocols is ready without a page"},
+    {.name = NULL},
+};
+
+static const struct schema_table page_table = {
+    .size = sizeof(struct kind_page),
+    .fields = page_fields,
+};
+
 static const struct schema_field exec_fields[] = {
     {.name = "command",
      .type = SCHEMA_TEXTS,
@@ -282,6 +312,13 @@ static const struct schema_field workload_spec_fields[] = {
      .no_restart = true,
      .offset = offsetof(struct kind_workload, readiness),
      .help = "checks whether the instance is ready for requests"},
+    {.name = "page",
+     .type = SCHEMA_OBJECT,
+     .table = &page_table,
+     .no_restart = true,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_workload, page),
+     .help = "the web page that a visitor must get before the readinessProbe counts as passed"},
     {.name = "livenessProbe",
      .type = SCHEMA_OBJECT,
      .table = &probe_table,

@@ -157,6 +157,8 @@ bool desired_speaks_http(const struct desired_workload *workload, const struct d
 {
     if (port->app_protocol != DESIRED_APP_AUTO)
         return port->app_protocol == DESIRED_APP_HTTP;
+    if (workload->page != NULL && strcmp(workload->page->ports[0], port->name) == 0)
+        return false; /* that is only known once the program runs */
     return is_http_probe_of(&workload->startup, port) ||
            is_http_probe_of(&workload->readiness, port) ||
            is_http_probe_of(&workload->liveness, port);

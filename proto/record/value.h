@@ -171,7 +171,7 @@ struct value_instance {
     int64_t since;     /* Unix seconds: since when in this state */
     int32_t exit_code; /* of the last run: 0..255, or 128 + signal; -1: none that counts */
     uint8_t port_count;
-    struct value_port ports[VALUE_PORTS_MAX];
+    struct value_port ports[VALUE_PORTS_MAX]; /* with spec.page, the page's comes first */
     char reason[VALUE_REASON_MAX];
 };
 

@@ -1,5 +1,5 @@
 /* The record "installing-for": the workloads that wait for what its author installs or builds.
- * "starting-slowly" has the same format. */
+ * "starting-slowly" and "without-page" have the same format. */
 #ifndef COVEY_RECORD_VALUE_INSTALLING_H
 #define COVEY_RECORD_VALUE_INSTALLING_H
 

@@ -390,6 +390,22 @@ services:
         self.assertEqual(find_page([32400, 8324], [32400, 8324]), 32400)  # Plex
         self.assertEqual(find_page([8324, 32400], [], previous=self.answer["manifest"]), 32400)
 
+    def test_the_ports_at_which_a_page_is_sought(self):
+        def find(lines, **request):
+            return self.plan_one(lines, **request).get("page")
+
+        self.assertIsNone(find("ports: ['8080:80']"))
+        self.assertEqual(find("ports: ['81:80', '53:53', '3000:3000', '127.0.0.1:9000:9000', 9001]"),
+                         {"port": "http", "otherPorts": ["3000"]})
+        self.assertEqual(find("ports: ['7777:7777']"), {"port": "http", "optional": True})
+        self.assertEqual(find("ports: ['81:80']\n    healthcheck: {test: ok}"), {"port": "http"})
+
+    def test_a_link_can_name_any_service(self):
+        specs = self.plan("services: {web: {image: x, ports: [80], expose: [81]},"
+                          " broker: {image: x, expose: [1883]}}")
+        self.assertEqual([[port["port"] for port in specs[name]["ports"]] for name in specs],
+                         [[80], [1883]])
+
     def test_limits_and_the_health_check(self):
         spec = self.plan_one("deploy: {resources: {limits: {memory: 1.5G, cpus: '0.5'}}}\n"
                              "    healthcheck: {test: [CMD, ok], interval: 1m30s, retries: 5}\n"

@@ -86,7 +86,7 @@ networks: {x: {external: true}, y: {name: other}, z: {}}"""), images=test_compos
         self.assertEqual(specs["a"]["container"]["externalNetworks"], ["x", "other"])
         self.assertEqual({name: [port["name"] for port in spec.get("ports", [])]
                           for name, spec in specs.items()},
-                         {"a": ["http", "udp-5"], "b": ["tcp-5432"], "c": []})
+                         {"a": ["http", "udp-5"], "b": ["tcp-5432"], "c": ["tcp-7"]})
         self.assertNotIn("reach no port", self.answer["notes"])
         self.plan(one("networks: [x]", "networks: {x: {external: true}}"))
         self.assertIn("other apps reach no port of a", self.answer["notes"])

@@ -63,7 +63,8 @@ static void find_probes(const struct node *node, struct log_query *query)
     if (w == NULL)
         return;
     for (size_t i = 0; i < LOG_PROBES_MAX; i++) {
-        const struct desired_probe *probes[] = {&w->startup, &w->readiness, &w->liveness};
+        const struct desired_probe *probes[] = {&w->startup, desired_visitor_probe(w),
+                                                &w->liveness};
 
         if (probes[i]->kind == DESIRED_PROBE_HTTP && probes[i]->path != NULL)
             log_probes_add(&query->probes, probes[i]->path, probes[i]->client_errors);

@@ -11,13 +11,25 @@
 
 /* ---- what a group has changed ---- */
 
+static unsigned count_page_ports(const struct desired_workload *w)
+{
+    return w->page != NULL ? w->page->port_count : 0;
+}
+
+/* These follow from the Routes of a workload, and so are not in its digest. */
+static bool has_same_visitors(const struct desired_workload *a, const struct desired_workload *b)
+{
+    const struct desired_probe *x = desired_visitor_probe(a), *y = desired_visitor_probe(b);
+
+    return x->hides_client == y->hides_client && text_equals(x->origin, y->origin) &&
+           count_page_ports(a) == count_page_ports(b);
+}
+
 bool commits_differs(const struct desired *desired, const struct desired_workload *w)
 {
     const struct desired_workload *other = desired_workload(desired, w->name);
 
-    return other == NULL || other->digest != w->digest ||
-           other->readiness.hides_client != w->readiness.hides_client ||
-           !text_equals(other->readiness.origin, w->readiness.origin);
+    return other == NULL || other->digest != w->digest || !has_same_visitors(other, w);
 }
 
 bool commits_may_go_back(const struct desired *desired)

@@ -184,8 +184,7 @@ static void run_due(struct health *h, mono_t now, struct health_out *out)
             t->regular = mono_add(now, t->policy.period_ms);
         t->timeout = mono_add(now, t->policy.timeout_ms + HEALTH_RESULT_GRACE_MS);
         t->ticket++;
-        out->probe[i] = (struct health_run){
-            .run = true, .ticket = t->ticket, .timeout_ms = t->policy.timeout_ms};
+        out->probe[i] = (struct health_run){.run = true, .ticket = t->ticket};
     }
 }
 

@@ -53,7 +53,6 @@ struct health_policy {
 struct health_run {
     bool run;        /* start this probe now */
     uint32_t ticket; /* hand it back with the result */
-    int64_t timeout_ms;
 };
 
 struct health_out {

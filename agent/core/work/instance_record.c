@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/flock/waits.h"
+#include "agent/core/work/trial/page_search.h"
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/shorten.h"
 
@@ -95,8 +96,9 @@ static int32_t find_exit_code(const struct process *process, uint8_t state)
 static bool changes_endpoints(const struct value_instance *a, const struct value_instance *b)
 {
     bool has_ports = a->port_count > 0 || b->port_count > 0;
+    bool has_same_page = strcmp(a->ports[0].name, b->ports[0].name) == 0;
 
-    return has_ports && (a->state != b->state || a->pid != b->pid);
+    return has_ports && (a->state != b->state || a->pid != b->pid || !has_same_page);
 }
 
 void instance_publish(struct work *work, struct instance *instance)
@@ -117,6 +119,7 @@ void instance_publish(struct work *work, struct instance *instance)
     value.exit_code = find_exit_code(process, value.state);
     value.port_count = process->port_count;
     memcpy(value.ports, process->ports, sizeof value.ports);
+    page_search_order_ports(process, &value);
     format_reason(process, value.reason);
     work->endpoints_number += changes_endpoints(&instance->published, &value);
     if (value.reason[0] == '\0' && !instance->unprovided && trial_is_stalled(work, instance))

@@ -7,6 +7,7 @@
 #include "agent/core/flock/obstacles.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/stop_order.h"
+#include "agent/core/work/trial/page_search.h"
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/trial/writes.h"
@@ -122,7 +123,7 @@ static bool is_same_probe(const struct health_policy *a, const struct health_pol
 }
 
 static struct addr probe_target(const struct work *work, const struct process *process,
-                                const struct desired_probe *probe)
+                                const char *port)
 {
     struct addr target = flock_self(work->flock)->head.addr;
 
@@ -133,10 +134,26 @@ static struct addr probe_target(const struct work *work, const struct process *p
         process->judge->listen == DESIRED_LISTEN_LOCAL)
         target = (struct addr){.family = 4, .ip = {127, 0, 0, 1}};
     target.port = 0;
-    for (uint8_t i = 0; probe->port != NULL && i < process->port_count; i++)
-        if (strcmp(process->ports[i].name, probe->port) == 0)
+    for (uint8_t i = 0; port != NULL && i < process->port_count; i++)
+        if (strcmp(process->ports[i].name, port) == 0)
             target.port = process->ports[i].port;
     return target;
+}
+
+static void request_probe(struct work *work, const struct process *process, enum health_probe which,
+                          uint32_t ticket, struct probe_request request)
+{
+    outbox_add(work->outbox, EFFECT_PROBE)->probe = (struct effect_probe){
+        .instance = process->name,
+        .workload = process->judge,
+        .probe = request.probe,
+        .which = which,
+        .ticket = ticket,
+        .timeout_ms = (int64_t)request.probe->timeout_s * 1000,
+        .target = probe_target(work, process, request.port),
+        .port = request.port,
+        .only_connects = request.only_connects,
+        .is_on_trial = commits_find_trial(work->commits, process->judge) != NULL};
 }
 
 /* Returns whether the verdict has changed. A process without probes needs none. */
@@ -166,21 +183,15 @@ static void run_health_effects(struct work *work, struct process *process,
     probes[HEALTH_LIVENESS] = &w->liveness;
     probes[HEALTH_WRITE] = &w->write;
     for (int i = 0; i < HEALTH_PROBES; i++) {
-        struct effect *effect;
+        struct probe_request request = {.probe = probes[i], .port = probes[i]->port};
+
         if (!out->probe[i].run)
             continue;
-        if (i == HEALTH_READINESS)
+        if (i == HEALTH_READINESS) {
             probes_note_request(process);
-        effect = outbox_add(work->outbox, EFFECT_PROBE);
-        effect->probe =
-            (struct effect_probe){.instance = process->name,
-                                  .workload = w,
-                                  .probe = probes[i],
-                                  .which = (enum health_probe)i,
-                                  .ticket = out->probe[i].ticket,
-                                  .timeout_ms = out->probe[i].timeout_ms,
-                                  .is_on_trial = commits_find_trial(work->commits, w) != NULL,
-                                  .target = probe_target(work, process, probes[i])};
+            request = page_search_begin(work, process);
+        }
+        request_probe(work, process, (enum health_probe)i, out->probe[i].ticket, request);
     }
     if (out->ready_changed && process->machine.policy.probed) {
         struct supervise_event event = {.type = process->health.ready ? SUPERVISE_PROBE_READY
@@ -232,6 +243,9 @@ void process_bind_probes(struct work *work, struct process *process)
         process->shared_folder = kept_shared_folder(w);
     set_probe(&probes[HEALTH_STARTUP], &w->startup);
     set_probe(&probes[HEALTH_READINESS], &w->readiness);
+    if (w->page != NULL) /* a run may ask each of its ports */
+        probes[HEALTH_READINESS].timeout_ms +=
+            (int64_t)w->page->port_count * w->page->probe.timeout_s * 1000;
     set_probe(&probes[HEALTH_LIVENESS], &w->liveness);
     set_probe(&probes[HEALTH_WRITE], &w->write);
     for (int i = 0; i < HEALTH_PROBES; i++)
@@ -279,6 +293,7 @@ static void run_supervise_effect(struct work *work, struct process *process,
         process->probe_port = 0;
         process->lingers = false;
         probes_forget_answer(process);
+        page_search_forget(process);
         health_end(&process->health);
         (void)keep_verdict(work, process);
         process->endpoints = process->rendering.endpoints;
@@ -413,14 +428,12 @@ static void set_public_url(struct work *work, struct process *process, const cha
     process_publish(work, process);
 }
 
-void work_probe(struct work *work, const struct node_event_probe *event)
+static void finish_probe(struct work *work, struct process *process,
+                         const struct node_event_probe *event)
 {
-    struct process *process = process_find(work, event->instance);
     struct health_out out;
     bool passed;
 
-    if (process == NULL)
-        return;
     if (event->which == HEALTH_PROBES) {
         reload_checked(work, process, event);
         return;
@@ -451,6 +464,24 @@ void work_probe(struct work *work, const struct node_event_probe *event)
     }
     if (!passed && !process->health.ready) /* publish why it is not ready */
         process_publish(work, process);
+}
+
+void work_probe(struct work *work, const struct node_event_probe *event)
+{
+    struct process *process = process_find(work, event->instance);
+    struct node_event_probe result = *event;
+    struct probe_request next;
+    bool is_awaited_readiness;
+
+    if (process == NULL)
+        return;
+    is_awaited_readiness = event->which == HEALTH_READINESS &&
+                           process->instance->workload != NULL &&
+                           health_awaits(&process->health, event->which, event->ticket);
+    if (is_awaited_readiness && page_search_take(work, process, &result, &next))
+        request_probe(work, process, event->which, event->ticket, next);
+    else
+        finish_probe(work, process, &result);
 }
 
 /* Whether @process waits only for a tick with room for another start. */

@@ -263,6 +263,8 @@ static json_t *instance(const struct status *status, const struct status_instanc
             json_boolean(i->value.state == VALUE_WAITING || i->wait != VALUE_WAIT_NONE));
     if (item != NULL && i->wait == VALUE_WAIT_PACKAGES)
         json_object_set_new(item, "packageStep", text(i->package_step));
+    if (item != NULL && i->has_no_page)
+        json_object_set_new(item, "noPage", json_true());
     if (item != NULL && i->kept)
         json_object_set_new(item, "kept", json_true());
     return item;

@@ -229,7 +229,9 @@ int ports_finish(struct build *build);  /* after routes, workloads and addresses
 int access_finish(struct build *build); /* after ports */
 int pairs_finish(struct build *build);  /* after routes, workloads and addresses */
 int foreign_finish(struct build *build);
-void probe_origins_finish(struct build *build);    /* after routes and workloads */
+void probe_origins_finish(struct build *build); /* after routes and workloads */
+void probe_set_origin(struct build *build, const char *workload, struct desired_probe *probe);
+void pages_finish(struct build *build);            /* after the probes' origins and the links */
 void stable_addresses_finish(struct build *build); /* likewise */
 
 /* Adds an error to @faults for each limit that @next exceeds by more than @before (may be NULL),

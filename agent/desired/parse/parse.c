@@ -518,6 +518,7 @@ static void read_all(struct build *build, const struct desired_file *all, size_t
     }
     pairs_finish(build);
     links_finish(build);
+    pages_finish(build);
     foreign_finish(build);
     folders_finish(build);
     notes_finish(build);

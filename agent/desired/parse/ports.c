@@ -300,7 +300,7 @@ static const struct desired_route *find_main_route(const struct desired *desired
     return best;
 }
 
-static void set_origin(struct build *build, const char *workload, struct desired_probe *probe)
+void probe_set_origin(struct build *build, const char *workload, struct desired_probe *probe)
 {
     const struct desired_route *route;
     const char *host;
@@ -335,9 +335,9 @@ void probe_origins_finish(struct build *build)
     for (size_t i = 0; i < build->desired->workload_count; i++) {
         struct desired_workload *w = &build->workloads[i];
 
-        set_origin(build, w->name, &w->startup);
-        set_origin(build, w->name, &w->readiness);
-        set_origin(build, w->name, &w->liveness);
+        probe_set_origin(build, w->name, &w->startup);
+        probe_set_origin(build, w->name, &w->readiness);
+        probe_set_origin(build, w->name, &w->liveness);
     }
 }
 

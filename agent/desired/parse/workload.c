@@ -299,7 +299,10 @@ static int read_probes(const struct object *object, const struct kind_workload *
     int readiness = read_probe(object, "readinessProbe", spec->readiness, w, &w->readiness);
     int liveness = read_probe(object, "livenessProbe", spec->liveness, w, &w->liveness);
     int write = read_probe(object, "writeProbe", spec->write, w, &w->write);
+    const char *name;
 
+    if (spec->page != NULL) /* pages_finish reads the rest, once the Routes are known */
+        (void)read_probe_port(object, "spec.page.port", spec->page->port, w, &name);
     return startup != 0 ? startup : readiness != 0 ? readiness : liveness != 0 ? liveness : write;
 }
 

@@ -17,7 +17,7 @@
 #define COMPUTES_US_PER_MS 200 /* and one that uses 20 % does more than answer its probes */
 
 static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason,
-                       struct probe_refusal refusal)
+                       struct probe_details details)
 {
     struct node_event event = {.type = NODE_PROBE};
 
@@ -36,14 +36,15 @@ static void post_probe(const struct probe_ticket *ticket, bool success, const ch
     event.probe.ticket = ticket->ticket;
     event.probe.success = success;
     event.probe.reason = reason;
-    event.probe.refusal = refusal.status;
-    event.probe.is_redirected = refusal.is_redirected;
+    event.probe.contact = details.contact;
+    event.probe.refusal = details.refusal;
+    event.probe.is_redirected = details.is_redirected;
     if (ticket->instances->closed == NULL)
         ticket->instances->post.event(ticket->instances->post.context, &event);
 }
 
 static void probe_done(void *context, bool success, const char *reason,
-                       struct probe_refusal refusal)
+                       struct probe_details details)
 {
     struct probe_ticket *ticket = context;
 
@@ -52,7 +53,7 @@ static void probe_done(void *context, bool success, const char *reason,
             *at = ticket->next;
             break;
         }
-    post_probe(ticket, success, reason, refusal);
+    post_probe(ticket, success, reason, details);
     free(ticket);
 }
 
@@ -105,7 +106,7 @@ static void explain_other_port(const struct run *run, char advice[PROBE_REASON_M
 
 /* A look reads all of /proc, and a program that starts fails many probes in quick succession. */
 static void examining_probe_done(void *context, bool success, const char *reason,
-                                 struct probe_refusal refusal)
+                                 struct probe_details details)
 {
     const struct probe_ticket *ticket = context;
     struct run *run = uv_instances_run(ticket->instances, ticket->name);
@@ -123,7 +124,7 @@ static void examining_probe_done(void *context, bool success, const char *reason
         explain_other_port(run, advice);
         reason = advice;
     }
-    probe_done(context, success, reason, refusal);
+    probe_done(context, success, reason, details);
 }
 
 /* An image's web port is its first, and Covey has only guessed it. */
@@ -176,7 +177,7 @@ static int start_exec(struct uv_instances *instances, struct probe_ticket *ticke
         spec->env = enter.env;
         rc = uv_probe_start(instances->loop, spec, &ticket->probe);
     } else {
-        post_probe(ticket, false, err.text, (struct probe_refusal){0});
+        post_probe(ticket, false, err.text, (struct probe_details){0});
     }
     os_enter_free(&enter);
     return rc;
@@ -184,7 +185,7 @@ static int start_exec(struct uv_instances *instances, struct probe_ticket *ticke
 
 static uint16_t find_inside_port(const struct effect_probe *effect)
 {
-    const char *name = effect->probe->port;
+    const char *name = effect->port;
     const struct desired_port *port = effect->workload != NULL && name != NULL
                                           ? desired_port(effect->workload, name, false)
                                           : NULL;
@@ -200,6 +201,7 @@ void uv_instances_probe(struct uv_instances *instances, const struct effect_prob
                                  .target = effect->target,
                                  .inside = find_inside_port(effect),
                                  .timeout_ms = effect->timeout_ms,
+                                 .only_connects = effect->only_connects,
                                  .follows_redirect = effect->is_on_trial,
                                  .explains = effect->which == HEALTH_WRITE,
                                  .env = env,

@@ -24,6 +24,7 @@ struct uv_probe {
     uv_connect_t connect;
     uv_write_t write;
     enum desired_probe_kind kind;
+    enum probe_contact contact;
     struct addr target;
     uint16_t shown_port;
     char origin[ORIGIN_MAX]; /* of the request under way; "": it names the address */
@@ -37,7 +38,7 @@ struct uv_probe {
     char request[PROBE_REQUEST_MAX];
     char answer[ANSWER_MAX];
     size_t used;
-    void (*report)(void *context, bool success, const char *reason, struct probe_refusal refusal);
+    void (*report)(void *context, bool success, const char *reason, struct probe_details details);
     void *context;
 };
 
@@ -68,7 +69,8 @@ static void finish(struct uv_probe *probe, bool success, const char *reason)
         return;
     probe->done = true;
     probe->report(probe->context, success || is_redirected, is_redirected ? "" : reason,
-                  (struct probe_refusal){is_about_visitors ? probe->refusal : 0, is_redirected});
+                  (struct probe_details){probe->contact, is_about_visitors ? probe->refusal : 0,
+                                         is_redirected});
     /* A child that is being killed keeps the probe until it is reaped. */
     if (probe->job == NULL)
         close_all(probe);
@@ -83,7 +85,12 @@ static void give_up(struct uv_probe *probe, const char *reason)
 
 static void on_timeout(uv_timer_t *timer)
 {
-    give_up(timer->data, "no answer in time");
+    struct uv_probe *probe = timer->data;
+
+    /* A binary protocol may answer without ending a line. */
+    if (probe->contact == PROBE_SILENCE && probe->used > 0 && probe->answer[0] != 'H')
+        probe->contact = PROBE_OTHER_PROTOCOL;
+    give_up(probe, "no answer in time");
 }
 
 void uv_probe_cancel(struct uv_probe *probe)
@@ -138,6 +145,8 @@ static void judge_status(struct uv_probe *probe)
                   answer.status <= (probe->client_errors ? 499 : 399);
     char reason[PROBE_REASON_MAX] = "";
 
+    if (probe->contact != PROBE_HTTP)
+        probe->contact = answer.status != 0 ? PROBE_HTTP : PROBE_OTHER_PROTOCOL;
     if (passes && origin != NULL && probe->redirects < probe->redirects_max &&
         probe_http_find_redirect(origin, probe->answer, probe->path)) {
         probe->redirects++;
@@ -206,6 +215,8 @@ static void on_connect(uv_connect_t *connect, int status)
         finish(probe, false, reason);
         return;
     }
+    if (probe->contact == PROBE_NOTHING)
+        probe->contact = PROBE_SILENCE;
     if (probe->kind == DESIRED_PROBE_TCP) {
         finish(probe, true, "");
         return;
@@ -309,7 +320,7 @@ int uv_probe_start(uv_loop_t *loop, const struct uv_probe_spec *spec, struct uv_
 
     if (probe == NULL)
         return ERR_NOMEM;
-    probe->kind = spec->probe->kind;
+    probe->kind = spec->only_connects ? DESIRED_PROBE_TCP : spec->probe->kind;
     probe->shown_port = spec->inside != 0 ? spec->inside : spec->target.port;
     probe->output = -1;
     probe->report = spec->done;

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/core/event.h"
 #include "agent/desired/desired.h"
 #include "proto/base/id.h"
 
@@ -19,8 +20,9 @@
 struct uv_loop_s;
 struct uv_probe; /* one under way */
 
-struct probe_refusal { /* see struct node_event_probe */
-    uint16_t status;
+struct probe_details { /* see struct node_event_probe */
+    enum probe_contact contact;
+    uint16_t refusal;
     bool is_redirected;
 };
 
@@ -29,12 +31,13 @@ struct uv_probe_spec { /* borrowed for the call */
     struct addr target; /* HTTP, TCP */
     uint16_t inside;    /* the number of that port in an image, for messages; 0: the same */
     int64_t timeout_ms;
+    bool only_connects;      /* an HTTP probe is made as a TCP probe */
     bool follows_redirect;   /* if the probe accepts client errors, as a pushed app's does */
     bool explains;           /* exec: the first line of its output is the reason of a failure */
     const char *const *argv; /* exec: in the place of the probe's command; NULL: that */
     const char *const *env;  /* exec; NULL-terminated */
     /* @reason of a failure or a refusal, else "". */
-    void (*done)(void *context, bool success, const char *reason, struct probe_refusal refusal);
+    void (*done)(void *context, bool success, const char *reason, struct probe_details details);
     void *context; /* freed by the caller in done, if at all */
 };
 

@@ -31,6 +31,10 @@ static struct {
         bool fails, is_computing;
         uint16_t refusal;
     } probes[HEALTH_PROBES];
+    /* If set, web.0 also has the ports "second" and "third", and this answers for readiness. */
+    void (*answer)(struct node_event_probe *event);
+    char port_name[VALUE_PORT_NAME_MAX]; /* of the request to answer; "": it is a command */
+    bool only_connects;
 } seen;
 
 static void step_once(struct node_event event, int64_t ms)
@@ -46,6 +50,11 @@ static void step_once(struct node_event event, int64_t ms)
         seen.asks = seen.asks || e->type == EFFECT_PORT;
         if (e->type == EFFECT_PROBE)
             seen.probes[e->probe.which].ticket = e->probe.ticket;
+        if (e->type == EFFECT_PROBE && e->probe.which == HEALTH_READINESS) {
+            snprintf(seen.port_name, sizeof seen.port_name, "%s",
+                     e->probe.port != NULL ? e->probe.port : "");
+            seen.only_connects = e->probe.only_connects;
+        }
         if (e->type == EFFECT_FILES && e->files.ticket != 0)
             seen.ticket = e->files.ticket;
         else if (e->type == EFFECT_FILES && !e->files.check)
@@ -65,6 +74,8 @@ static void answer_probes(void)
                                              .is_computing = seen.probes[which].is_computing}};
 
         seen.probes[which].ticket = 0;
+        if (event.probe.ticket != 0 && which == HEALTH_READINESS && seen.answer != NULL)
+            seen.answer(&event.probe);
         if (event.probe.ticket != 0)
             step_once(event, 0);
     }
@@ -80,6 +91,11 @@ static void step(struct node_event event, int64_t ms)
                                     .instance = {"web.0", .pid = 9}};
         event.instance.exit.kind = SUPERVISE_EXIT_CODE;
         event.instance.ports[event.instance.port_count++] = (struct value_port){"http", PORT};
+        if (seen.answer != NULL) {
+            event.instance.ports[1] = (struct value_port){"second", PORT + 1};
+            event.instance.ports[2] = (struct value_port){"third", PORT + 2};
+            event.instance.port_count = 3;
+        }
         seen.starts = seen.stops = false;
         step_once(event, 0);
     }

@@ -99,7 +99,6 @@ static void readiness_comes_and_goes_by_its_thresholds(void **state)
     check(&w, "");
     pass(&w, 3000);
     check(&w, "R");
-    assert_int_equal(w.out.probe[HEALTH_READINESS].timeout_ms, 1000);
     result(&w, HEALTH_READINESS, true);
     check(&w, "");
     pass(&w, 10000);

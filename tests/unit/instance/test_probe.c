@@ -25,6 +25,7 @@ struct world {
     uv_loop_t loop;
     unsigned done;
     bool success;
+    enum probe_contact contact;
     char reason[PROBE_REASON_MAX];
     /* a server that answers one connection */
     int listener;
@@ -55,12 +56,13 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void note_done(void *context, bool success, const char *reason, struct probe_refusal refusal)
+static void note_done(void *context, bool success, const char *reason, struct probe_details details)
 {
     struct world *w = context;
 
-    assert_int_equal(refusal.status, 0); /* these probes have no origin */
+    assert_int_equal(details.refusal, 0); /* these probes have no origin */
     w->done++;
+    w->contact = details.contact;
     w->success = success;
     snprintf(w->reason, sizeof w->reason, "%s", reason);
 }
@@ -194,6 +196,7 @@ static void a_bad_status_is_named(void **state)
     probe_http(w, "HTTP/1.1 503 Unavailable\r\n\r\n");
     assert_false(w->success);
     assert_string_equal(w->reason, "HTTP status 503");
+    assert_int_equal(w->contact, PROBE_HTTP);
 }
 
 static void what_is_no_http_is_said_so(void **state)
@@ -202,6 +205,7 @@ static void what_is_no_http_is_said_so(void **state)
 
     probe_http(w, "SSH-2.0-OpenSSH_9.2p1\r\n");
     assert_false(w->success);
+    assert_int_equal(w->contact, PROBE_OTHER_PROTOCOL);
     assert_string_equal(w->reason, "the answer is not HTTP");
 }
 

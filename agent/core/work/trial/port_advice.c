@@ -13,13 +13,16 @@ void port_advice_take_probe(const struct work *work, struct process *process,
                             const struct node_event_probe *event)
 {
     struct missed_port *missed = &process->trial->missed;
+    bool is_open = event->contact == PROBE_SILENCE || event->contact == PROBE_OTHER_PROTOCOL;
+    bool lacks_http = is_open && !event->success && !event->is_computing;
 
     if (event->other_port != missed->other_port || event->is_idle != missed->is_idle ||
-        mono_before(missed->first, process->machine.started_at))
+        lacks_http != missed->lacks_http || mono_before(missed->first, process->machine.started_at))
         missed->first = work->core->now;
     missed->other_port = event->other_port;
     missed->is_other_local = event->is_other_local;
     missed->is_idle = event->is_idle;
+    missed->lacks_http = lacks_http;
     missed->last = work->core->now;
 }
 
@@ -38,6 +41,8 @@ static bool needs_advice(const struct work *work, const struct instance *instanc
     if (!text_equals(w->name, w->app) || result_find_writable(w) == NULL ||
         commits_find_trial(work->commits, w) == NULL)
         return false;
+    if (missed->lacks_http)
+        return w->container != NULL && lasted_ms >= PORT_ADVICE_IDLE_MS;
     return missed->other_port != 0 ? lasted_ms >= PORT_ADVICE_OTHER_MS
                                    : missed->is_idle && lasted_ms >= PORT_ADVICE_IDLE_MS;
 }
@@ -57,10 +62,15 @@ static void describe_image(const char *app, unsigned port, struct problem *probl
 }
 
 /* A Compose file or a Dockerfile. */
-static void describe_pushed_image(const struct desired_workload *w, const char *node, unsigned port,
-                                  struct problem *problem)
+static void describe_pushed_image(const struct desired_workload *w, const char *node,
+                                  const struct missed_port *missed, struct problem *problem)
 {
-    if (port == 0) {
+    unsigned port = missed->other_port;
+
+    if (missed->lacks_http) {
+        problem_describe(problem, "%s does not answer HTTP on its web port", w->app);
+        advice_set(&problem->next, "It may still be starting. If it is no web server, run: {}");
+    } else if (port == 0) {
         problem_describe(problem, "%s has opened no port yet", w->app);
         advice_set(&problem->next, "It may still be starting. If it is no web server, run: {}");
     } else {
@@ -83,7 +93,7 @@ static void describe(const struct work *work, const struct instance *instance,
     unsigned port = missed->other_port;
 
     if (w->image != NULL && (w->container != NULL || w->image->dockerfile != NULL)) {
-        describe_pushed_image(w, node, port, problem);
+        describe_pushed_image(w, node, missed, problem);
     } else if (w->image != NULL) {
         describe_image(app, port, problem);
     } else if (port == 0) {

@@ -34,7 +34,7 @@ static bool is_current(const struct process *process)
 /* A hash of the URL that the readiness probe of @w requests; 0: no Route leads there. */
 static uint64_t identify_url(const struct desired_workload *w)
 {
-    const struct desired_probe *probe = &w->readiness;
+    const struct desired_probe *probe = desired_visitor_probe(w);
 
     if (probe->origin == NULL)
         return 0;
@@ -62,6 +62,11 @@ static bool has_answer(const struct process *process)
            process->trial->visit.url == identify_url(process->judge);
 }
 
+bool probes_has_served_visitor(const struct process *process)
+{
+    return has_answer(process) && process->trial->visit.refusal == 0;
+}
+
 /* An API may always have answered 400 there. Its next version is then no worse. */
 static bool is_refusal_new(const struct process *process)
 {
@@ -80,9 +85,10 @@ static bool has_refusal_lasted(const struct visit *visit)
 
 static void describe_refusal(const struct process *process, struct problem *problem)
 {
-    const struct desired_probe *probe = &process->judge->readiness;
+    const struct desired_probe *probe = desired_visitor_probe(process->judge);
     const char *name = process->judge->name;
     unsigned status = process->trial->visit.refusal;
+    bool has_check = process->judge->page != NULL && process->judge->page->follows_check;
 
     if (status < 400) {
         problem_describe(problem,
@@ -93,6 +99,11 @@ static void describe_refusal(const struct process *process, struct problem *prob
         problem_describe(problem, "%s answers with status 400. Allow its host name", name);
         advice_set(&problem->next, ", or if it refuses X-Forwarded-For: {}");
         advice_add_command(&problem->next, "agentctl settings %s set hideHomeClients=true",
+                           process->judge->app);
+    } else if (has_check) {
+        problem_describe(problem, "%s answers %s with status %u", name, probe->path, status);
+        advice_set(&problem->next, ". If that is no page: {}");
+        advice_add_command(&problem->next, "agentctl settings %s set page.path=/PATH",
                            process->judge->app);
     } else if (status < 500) {
         problem_describe(problem,
@@ -173,7 +184,7 @@ static bool examine_visit(const struct work *work, struct process *process, bool
     if (!has_answer(process)) {
         item->why = WHY_STARTING;
         shorten_format(item->text, sizeof item->text, "%s has not answered %s%s", w->name,
-                       w->readiness.origin, w->readiness.path);
+                       desired_visitor_probe(w)->origin, desired_visitor_probe(w)->path);
         return true;
     }
     item->why =

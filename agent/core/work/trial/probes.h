@@ -19,6 +19,9 @@ void probes_forget_answer(struct process *process); /* when it starts a new run 
 /* Call it when the readiness probe of @process is started. */
 void probes_note_request(struct process *process);
 
+/* Whether the latest request for the host of its Route got an answer that is no refusal. */
+bool probes_has_served_visitor(const struct process *process);
+
 /* Takes note of @event, and returns whether the probe counts as passed. */
 bool probes_judge_result(struct work *work, struct process *process,
                          const struct node_event_probe *event);

@@ -47,10 +47,28 @@ struct request_watch { /* the answers since a new version became ready (requests
 struct missed_port {     /* what a process does instead of opening its only port (port_advice.c) */
     uint16_t other_port; /* these three as in struct node_event_probe */
     bool is_other_local, is_idle;
+    bool lacks_http;    /* the port is open, but does not answer HTTP */
     mono_t first, last; /* of the probes in a row that have found so */
 };
 
+struct page_search {                /* see page_search.h */
+    char port[VALUE_PORT_NAME_MAX]; /* that has the page; "": none has answered HTTP */
+    bool has_no_page;
+    bool has_started;       /* the program has finished its start */
+    mono_t computed_at;     /* when a probe last found it computing */
+    bool awaits_page;       /* the health check has passed, and the page has not */
+    uint8_t foreign;        /* bit i: the page's port i speaks another protocol */
+    int64_t renewed_age_ms; /* of the process, when those bits were last cleared */
+    /* The run in flight: */
+    bool is_checking; /* it asks the health check, */
+    uint8_t index;    /* or else this port of the page */
+    bool has_met_foreign;
+    struct node_event_probe failure; /* at the first port */
+    char reason[VALUE_REASON_MAX];   /* of that */
+};
+
 struct process_trial {
+    struct page_search page;
     struct visit visit;
     struct missed_port missed;
     mono_t asked_at;     /* when serving.c last asked where it listens */
@@ -62,6 +80,7 @@ struct instance_trial {
     struct crash_tally crashes;
     struct restart_tally restarts;
     uint64_t bad_request_url; /* the visit.url that its good version answers with 400; 0: none */
+    char page_port[VALUE_PORT_NAME_MAX]; /* the latest .port of its processes' page_search */
     struct request_watch watch;
     uint64_t slow_trial; /* .number of the group in whose trial it got more time (slow_start.c) */
 };

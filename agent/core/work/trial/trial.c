@@ -8,6 +8,7 @@
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/fit.h"
+#include "agent/core/work/trial/page_search.h"
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/trial/requests.h"
 #include "agent/core/work/trial/serving.h"
@@ -551,6 +552,7 @@ void work_judge(struct work *work)
     if (work->core->desired == NULL || work->shutdown.phase != SHUTDOWN_NONE)
         return;
     slow_start_publish(work);
+    page_search_publish(work);
     for (struct group *g = commits->groups; g != NULL && commits_can_judge(commits); g = g->next)
         if (is_concerned(work, g))
             judge_group(work, g);

@@ -273,7 +273,9 @@ static void serve_http(struct proxy_plan *plan, size_t index)
         if (listener->service != index)
             continue;
         has_listener = true;
-        listener->detect = service->port->app_protocol == DESIRED_APP_AUTO;
+        /* A container's port may have its Route only because of its number. */
+        listener->detect =
+            service->port->app_protocol == DESIRED_APP_AUTO && service->workload->container == NULL;
         if (!listener->detect)
             listener->service = plan->service_count;
     }
@@ -309,6 +311,19 @@ static void add_sign_in(const struct proxy_view *view, const struct desired_forw
     plan->services[service].signs_in = true;
 }
 
+/* The port of @w to which a Route for @name leads; NULL: it has none. */
+static const struct desired_port *
+find_routed_port(const struct proxy_view *view, const struct desired_workload *w, const char *name)
+{
+    bool is_page = w->page != NULL && strcmp(w->page->ports[0], name) == 0;
+
+    for (size_t i = 0; is_page && i < view->replica_count; i++)
+        for (uint8_t k = 0; view->replicas[i].workload == w && k < w->page->port_count; k++)
+            if (strcmp(view->replicas[i].ports[0].name, w->page->ports[k]) == 0)
+                return desired_port(w, w->page->ports[k], false);
+    return desired_port(w, name, false);
+}
+
 /* A restricted Route is listed even without an address, because it also protects its path on other
  * addresses (hosts.c). */
 static void add_names(const struct proxy_view *view, struct proxy_plan *plan)
@@ -316,7 +331,7 @@ static void add_names(const struct proxy_view *view, struct proxy_plan *plan)
     for (size_t i = 0; i < view->desired->route_count; i++) {
         const struct desired_route *route = &view->desired->routes[i];
         const struct desired_workload *w = desired_workload(view->desired, route->workload);
-        const struct desired_port *port = w != NULL ? desired_port(w, route->port, false) : NULL;
+        const struct desired_port *port = w != NULL ? find_routed_port(view, w, route->port) : NULL;
         struct addr vip;
         size_t service;
         if (port == NULL || (!find_vip(view, route->vip, &vip) && !desired_route_restricts(route)))

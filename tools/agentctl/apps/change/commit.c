@@ -148,12 +148,36 @@ static bool is_open_at_home(const struct desired *desired, const char *app)
     return route != NULL && bypass_is_checked(desired, app) && !desired_route_restricts(route);
 }
 
+/* Whether @w runs, and none of its ports has answered HTTP. */
+static bool has_no_page(const struct context *context, const struct desired_workload *w)
+{
+    bool may_lack_it = w != NULL && w->page != NULL && w->page->is_optional;
+    json_t *status = may_lack_it ? client_get(context, "/v1/status", NULL) : NULL;
+    const json_t *item;
+    bool lacks_it = false;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "apps"), i, item)
+    {
+        const json_t *instance = json_array_get(json_object_get(item, "instances"), 0);
+
+        lacks_it |= text_equals(member_string(item, "name"), w->name) &&
+                    json_is_true(json_object_get(instance, "noPage"));
+    }
+    json_decref(status);
+    return lacks_it;
+}
+
 void apps_print_urls(const struct context *context, const struct desired *desired, const char *app,
                      bool explains)
 {
     json_t *network;
     bool has_ca = false;
 
+    if (desired != NULL && has_no_page(context, desired_workload(desired, app))) {
+        fprintf(stderr, VERDICT_PREFIX "%s has no web page: none of its ports answers HTTP\n", app);
+        return;
+    }
     for (size_t i = 0; desired != NULL && i < desired->route_count; i++)
         has_ca = has_ca || (strcmp(desired->routes[i].app, app) == 0 &&
                             desired->routes[i].issuer == DESIRED_ISSUER_CLUSTER);

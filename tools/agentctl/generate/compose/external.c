@@ -1,4 +1,4 @@
-/* Networks that a Compose file shares with other apps, and the ports at which those reach it. */
+/* What other apps reach of a Compose file: the networks that it shares, and its declared ports. */
 #include <string.h>
 
 #include "agent/desired/image/network.h"
@@ -112,6 +112,18 @@ static bool are_due(struct compose *c, const struct service *s)
             tree_get(tree_get(deployed, "container"), "externalNetworks") != NULL);
 }
 
+/* A link needs a declared port. A service that has one gets no more, because a link to it may name
+ * none. A new port restarts a service, which a command must not do. */
+static bool lacks_port_for_links(struct compose *c, const struct service *s)
+{
+    const struct tree_node *deployed = compare_find_deployed(c, s);
+    bool has_own_network = entry_get(s->entry, "network_mode") == NULL;
+    bool is_due = protections_are_due(c) || deployed == NULL || tree_get(deployed, "ports") != NULL;
+
+    return is_due && has_own_network && !s->runs_once && count_ports(s->spec) == 0 &&
+           !c->input->has_0_7;
+}
+
 void external_read(struct compose *c)
 {
     const struct service *s = c->current, *other = networks_find_owner(c, s);
@@ -134,5 +146,7 @@ void external_read(struct compose *c)
                          "under expose",
                          s->name);
     }
+    if (lacks_port_for_links(c, s))
+        declare_ports(c);
     json_decref(names);
 }

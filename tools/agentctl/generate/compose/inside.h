@@ -413,11 +413,12 @@ bool runtime_may_mount(struct compose *c, const struct entry *entry, const char 
 void runtime_set(struct compose *c, const char *field, json_t *value); /* releases @value */
 void restart_read(struct compose *c);                                  /* for order.c */
 
-void publish_ports(struct compose *c); /* after its health check */
-void external_read(struct compose *c); /* after that */
-void order_read(struct compose *c);    /* sets .is_needed and .runs_once of the others */
-void order_imply(struct compose *c);   /* after that: adds to depends_on what it names elsewhere */
-void order_write(struct compose *c);   /* after the workloads have their names */
+void publish_ports(struct compose *c);    /* after its health check */
+void page_probe_write(struct compose *c); /* likewise */
+void external_read(struct compose *c);    /* after that */
+void order_read(struct compose *c);       /* sets .is_needed and .runs_once of the others */
+void order_imply(struct compose *c); /* after that: adds to depends_on what it names elsewhere */
+void order_write(struct compose *c); /* after the workloads have their names */
 
 /* ---- across the services ---- */
 

@@ -145,6 +145,7 @@ static void read_services(struct compose *c)
     for_each_service(c, order_imply); /* it must not change which service has the app's name */
     for_each_service(c, runtime_read);
     for_each_service(c, process_read_health);
+    for_each_service(c, page_probe_write);
     pages_find_password(c);
     for_each_service(c, publish_ports);
     for_each_service(c, external_read);

@@ -105,6 +105,7 @@ static void read_dockerfile(struct compose *c, struct service *s, const char *pa
     choose_port(c, s);
     process_read(c);
     process_read_health(c);
+    page_probe_write(c);
 }
 
 int compose_plan_dockerfile(const struct compose_input *input, struct compose_output *output,
