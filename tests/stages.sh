@@ -6,7 +6,7 @@
 CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build.13,lintian.13,links} lab.previous_release lab.apps)
 # The short lab tests that meet the kernel's interfaces, times and files' sizes. --all has the others.
 CI_ON_32_BITS=(lab.{safe_app,once,vip,privileges,logs,store,released,data_transfer,current_transfer}
-    shim.{life,kill,log,sandbox,hook,overlay})
+    lab.images_word_size shim.{life,kill,log,sandbox,hook,overlay})
 CI_ON_DEBIAN_13=(lab.safe_app lab.once lab.compose.short)
 # Both --ci and --all run these with agentd and agentctl under the sanitizers.
 SANITIZED_JOURNEYS=(lab.safe_app)

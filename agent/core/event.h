@@ -89,6 +89,7 @@ struct node_config { /* NOLINT(clang-analyzer-optin.performance.Padding): there 
     struct value_head head;   /* own name, key, admission, address, version */
     struct value_facts facts; /* labels come from the desired state */
     char architecture[16];    /* Debian's name; "": unknown */
+    bool has_64_bit_kernel;
     struct debian system;
     uint32_t boot;    /* a number that is unique to this start of the agent */
     bool coordinator; /* holds the cluster key: authors the voter set */

@@ -98,6 +98,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
         out->has_proxy = proxy_state(work->flock, peer, &out->proxy_open);
         flock_load_of(work->flock, peer, &out->load);
         flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
+        out->has_64_bit_kernel = flock_has_64_bit_kernel(work->flock, peer);
         out->system = systems_of_node(work->flock, peer->id);
         if (peer->quarantined)
             out->state = STATUS_QUARANTINED;

@@ -64,7 +64,8 @@ struct status_node {
     bool proxy_open;
     struct value_load load;
     uint8_t public_key[32];
-    char architecture[16];      /* "armhf"; "": unknown */
+    char architecture[16]; /* "armhf"; "": unknown */
+    bool has_64_bit_kernel;
     struct value_holdup holdup; /* VALUE_HOLDUP_NONE: there is none, or it does not say */
     struct debian system;
 };

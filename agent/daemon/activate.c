@@ -69,6 +69,7 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
              covey_build_suffix);
     snprintf(config->architecture, sizeof config->architecture, "%s",
              agent->executor.builder.platform.architecture);
+    config->has_64_bit_kernel = agent->executor.builder.platform.has_64_bit_kernel;
     config->system = os_platform_read_system();
     memcpy(config->router, known->router, sizeof config->router);
     value_head_admit(&config->head, &agent->trust.admission);

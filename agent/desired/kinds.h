@@ -224,6 +224,7 @@ struct kind_workload {
     const char *build_from;
     struct schema_list downloads; /* struct kind_download */
     const char *image, *image_from, *image_pull_secret, *image_user;
+    uint32_t image_bits; /* 0: the word size of each node's system */
     const char *const *volumes;
     const char *const *published_ports, *const *grants;
     bool resets_image_files;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/image/word_size.h"
 #include "proto/base/id.h"
 #include "proto/base/text.h"
 
@@ -22,6 +23,12 @@ bool result_is_image(const struct desired_result *result)
     return result->dockerfile != NULL || text_equals(result->format, RESULT_FORMAT_IMAGE);
 }
 
+const char *result_find_architecture(const struct desired_result *result,
+                                     const struct platform *platform)
+{
+    return word_size_find_architecture(platform->architecture, result->bits);
+}
+
 /* A download depends on its own checksum alone, so it outlives a Debian upgrade and a change of
  * its URL or of another architecture's file. */
 void result_format_id(const struct desired_result *result, const struct platform *platform,
@@ -31,13 +38,13 @@ void result_format_id(const struct desired_result *result, const struct platform
 
     if (result->dockerfile != NULL)
         snprintf(id, RESULT_ID_MAX, "%016" PRIx64 "-" RESULT_FORMAT_IMAGE "-%s", result->inputs,
-                 platform->architecture);
+                 result_find_architecture(result, platform));
     else if (result->name == NULL)
         snprintf(id, RESULT_ID_MAX, "%016" PRIx64 "-%s-%s", result->inputs, platform->architecture,
                  platform->release);
     else if (result_is_image(result))
         snprintf(id, RESULT_ID_MAX, "%.32s-" RESULT_FORMAT_IMAGE "-%s", result->files[0].sha256,
-                 platform->architecture);
+                 result_find_architecture(result, platform));
     else
         snprintf(id, RESULT_ID_MAX, "%.16s-%s-%.63s", file != NULL ? file->sha256 : "none",
                  result->format, result->name);

@@ -40,6 +40,7 @@ struct desired_result {
     const char *const *runtime_packages; /* likewise: spec.packages of the workload that has it */
     const struct desired_result *downloads; /* those that its command and environment name */
     size_t download_count;
+    unsigned bits; /* the word size of an image; 0: that of the node's system */
     uint32_t timeout_s;
     uint64_t memory;                      /* bytes; 0: the default */
     const struct kind_writable *writable; /* NULL: it is read-only for every workload */
@@ -49,6 +50,7 @@ struct desired_result {
 struct platform {
     char architecture[16]; /* "armhf" */
     char release[32];      /* "bookworm" */
+    bool has_64_bit_kernel;
 };
 
 /* What @architecture downloads for @result; NULL: the manifest has nothing for it. */
@@ -56,6 +58,10 @@ const struct result_file *result_find_file(const struct desired_result *result,
                                            const char *architecture);
 
 bool result_is_image(const struct desired_result *result);
+
+/* The architecture that @result has on @platform. */
+const char *result_find_architecture(const struct desired_result *result,
+                                     const struct platform *platform);
 
 /* The name of the folder of @result on @platform. */
 void result_format_id(const struct desired_result *result, const struct platform *platform,

@@ -3,6 +3,7 @@
  *   ""                the head: who the author is, where it listens (struct value_head)
  *   "node"            facts about the machine and its labels (struct value_node)
  *   "architecture"    Debian's name for it, as text
+ *   "kernel-64"       its kernel has 64 bits, whichever its system has (no value)
  *   "progress"        the commit that the node applies, and its revisions: value_progress.h
  *   "failure"         why the latest commit that failed did so: value_failure.h
  *   "instance/NAME"   one workload instance that the node runs or wants to (struct value_instance)

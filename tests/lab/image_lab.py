@@ -17,7 +17,7 @@ import card_lab
 import flock
 import test_secret
 from flock import eventually, run
-from debian_images import Image
+from debian_images import Image, base
 from safe_lab import SafeTest
 
 HOST = flock.ADDRESS["ap"]
@@ -32,10 +32,10 @@ FORMATS = {
                                           "distribution.manifest.v2+json",
                                           "distribution.manifest.list.v2+json")]}
 FORMATS["zstd"] = [OCI + "layer.v1.tar+zstd", *FORMATS["oci"][1:]]
-OWN_PLATFORM = {"amd64": {"architecture": "amd64"}, "arm64": {"architecture": "arm64"},
-                "i386": {"architecture": "386"},
-                "armhf": {"architecture": "arm", "variant": "v7"}}[
-    run("dpkg", "--print-architecture").stdout.strip()]
+ARCHITECTURE = run("dpkg", "--print-architecture").stdout.strip()
+PLATFORMS = {"amd64": {"architecture": "amd64"}, "arm64": {"architecture": "arm64"},
+             "i386": {"architecture": "386"}, "armhf": {"architecture": "arm", "variant": "v7"}}
+OWN_PLATFORM = PLATFORMS[ARCHITECTURE]
 SETTINGS = """version: 0.1
 storage: {{filesystem: {{rootdirectory: {folder}/store}}}}
 http: {{addr: "{host}:{port}"}}
@@ -153,6 +153,18 @@ class Registry:
         self.put_manifest(name, tag, index_kind, manifests=[{**manifest, "platform": platform}])
         return f"http://{HOST}:{port}/{tagged}"
 
+    def push_variants(self, tagged: str, variants: dict[str, Image]) -> str:
+        """One index for an image of each of these architectures."""
+        name, tag = tagged.split(":")
+        entries = []
+        for architecture, image in variants.items():
+            self.push(f"{name}:{architecture}", image, PLATFORMS[architecture])
+            index = self.ask("GET", f"/v2/{name}/manifests/{architecture}",
+                             Accept=FORMATS["oci"][3])[1]
+            entries += json.loads(index)["manifests"]
+        self.put_manifest(name, tag, FORMATS["oci"][3], manifests=entries)
+        return f"http://{HOST}:{OPEN}/{tagged}"
+
     # ---- tokens, as Docker Hub and ghcr.io have them ----
 
     def start_with_tokens(self) -> None:
@@ -221,6 +233,12 @@ class ImageTest(SafeTest):
         done = self.shell("image", *words, check=False, **{"input": "", **options})
         self.assertEqual(done.returncode == 0, succeeds, done.stdout + done.stderr)
         return done.stdout + done.stderr
+
+    def push_with_base(self, app: str, files: dict[str, str], **options: object) -> str:
+        """A Dockerfile among the @files can ADD base.tar."""
+        folder = self.commit(app, files)
+        (folder / "base.tar").write_bytes(base().archive)
+        return self.push(app, {}, **options)
 
     def home(self, app: str) -> flock.Pi:
         def find() -> flock.Pi | None:

@@ -11,7 +11,7 @@ import debian_images as images
 import flock
 from debian_images import Layer
 from flock import run
-from image_lab import OCI, OWN_PLATFORM, answer, compute_digest
+from image_lab import ARCHITECTURE, OCI, OWN_PLATFORM, answer, compute_digest
 from test_agent_build import Case
 
 BASE = "FROM scratch AS base\nADD base.tar /\n"
@@ -34,7 +34,8 @@ class Dockerfiles(Case):
                    for word in ("--env", f"IMAGE_ENV_{name}={value}")]
         said = run(*self.before, *self.command(
             "build", self.name, "--repository", self.repository, "--tree", tree, "--app", "app",
-            "--program", flock.programs / "agent-image", "--dockerfile", "Dockerfile", *options))
+            "--program", flock.programs / "agent-image", "--dockerfile", "Dockerfile",
+            "--architecture", ARCHITECTURE, *options))
         return said.stdout.splitlines()[-1]
 
     def make(self, dockerfile, files=None, **arguments):

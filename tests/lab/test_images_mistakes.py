@@ -47,7 +47,7 @@ class Mistakes(ImageTest):
 
     def test_no_variant_for_a_pi(self) -> None:
         name = self.registry.push("notes:other", images.dropping(), {"architecture": "s390x"})
-        self.refused(r"no variant for \w+, which pi\d is; it has linux/s390x", "add", "x", name)
+        self.refused(r"no variant for \w+, which pi\d needs; it has linux/s390x", "add", "x", name)
 
     def test_the_formats_of_docker_and_with_zstd(self) -> None:
         for form in "docker", "zstd":

@@ -26,7 +26,7 @@ static const uint64_t boundaries[] = {4097,       4194305,    4294968,   2147483
 
 static void print_commit(const struct desired_file *files, size_t count)
 {
-    const struct platform platform = {"armhf", "bookworm"};
+    const struct platform platform = {"armhf", .release = "bookworm"};
     struct desired *desired = NULL;
     struct err err;
 

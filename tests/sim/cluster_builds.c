@@ -10,7 +10,7 @@
 #define BLOCKED_CHANCE 0.15
 #define CHECK_MS 1
 
-static const struct platform platform = {"armhf", "bookworm"};
+static const struct platform platform = {"armhf", .release = "bookworm"};
 
 static bool has_result(void *machine, const char *id)
 {

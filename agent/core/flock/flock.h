@@ -134,6 +134,8 @@ bool flock_machine_answers(const struct peer *peer, mono_t now);
 bool flock_has_moved(const struct flock *flock); /* a member's address is new */
 /* Whether this node hears @peer, but is not heard by it. Its records are then out of date. */
 bool flock_unheard_by(const struct peer *peer, mono_t now);
+bool flock_has_64_bit_kernel(const struct flock *flock, const struct peer *peer);
+
 /* Debian's name for the architecture of @peer; "" if it has not published one. */
 void flock_architecture(const struct flock *flock, const struct peer *peer, char *name,
                         size_t size);

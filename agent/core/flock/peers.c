@@ -74,6 +74,13 @@ bool flock_present(const struct peer *peer)
     return peer->state == MEMBER_ALIVE || peer->state == MEMBER_SUSPECT;
 }
 
+bool flock_has_64_bit_kernel(const struct flock *flock, const struct peer *peer)
+{
+    struct record_view view;
+
+    return records_get(flock->records, peer->id, "kernel-64", &view) == ERR_NONE;
+}
+
 void flock_architecture(const struct flock *flock, const struct peer *peer, char *name, size_t size)
 {
     struct record_view view;
@@ -280,6 +287,8 @@ int flock_create(struct flock *flock, const struct core *core, struct outbox *ou
     if (config->architecture[0] != '\0')
         flock_publish(flock, "architecture", (const uint8_t *)config->architecture,
                       strlen(config->architecture));
+    if (config->has_64_bit_kernel)
+        flock_publish(flock, "kernel-64", (const uint8_t[]){1}, 1);
     if (config->system.release != 0)
         flock_publish(flock, DEBIAN_KEY, (const uint8_t *)system,
                       debian_format(config->system, system));

@@ -124,7 +124,7 @@ static json_t *node(const struct status_node *n)
     node_id_format(n->id, id);
     return json_pack(
         "{s:o, s:s, s:b, s:s, s:o, s:o, s:o, s:s, s:o, s:o, s:I, s:I, s:b, s:o, s:I, "
-        "s:b, s:s*, s:o*, s:o*}",
+        "s:b, s:s*, s:o*, s:o*, s:o*}",
         "name", text(n->name), "id", id, "self", (int)n->self, "state",
         status_member_state_name(n->state), "address", address(&n->addr, true), "heardMs",
         optional_int(n->heard_ms, n->heard_ms >= 0), "rttMs",
@@ -134,7 +134,8 @@ static json_t *node(const struct status_node *n)
         (json_int_t)n->facts.memory_mib, "draining", (int)n->facts.draining, "commit",
         node_commit(n), "epoch", (json_int_t)n->keys.epoch, "holder", (int)n->keys.holder,
         "architecture", n->architecture[0] != '\0' ? n->architecture : NULL, "machineAnswers",
-        n->machine_answers ? json_true() : NULL, "debian", status_json_debian(n->system));
+        n->machine_answers ? json_true() : NULL, "debian", status_json_debian(n->system),
+        "has64BitKernel", n->has_64_bit_kernel ? json_true() : NULL);
 }
 
 json_t *status_json_nodes(const struct status *status)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/image/word_size.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/placeholder.h"
@@ -103,6 +104,7 @@ static void put_build(struct text *words, const struct plan *plan,
         put_option(words, "--target", result->target);
     if (result->dockerfile != NULL) {
         put_option(words, "--dockerfile", result->dockerfile);
+        put_option(words, "--architecture", result_find_architecture(result, plan->platform));
         return;
     }
     put_word(words, "--");
@@ -169,12 +171,18 @@ static void describe(struct plan_item *item, const struct plan *plan,
              result->name != NULL ? result->name : needed->workload);
     item->arguments = (struct text){0};
     memset((void *)item->secrets, 0, sizeof item->secrets);
-    if (item->job.kind == JOB_BUILD) {
+    if (result->bits == WORD_SIZE_64 && !plan->platform->has_64_bit_kernel) {
+        shorten_format(item->refusal, sizeof item->refusal,
+                       "%s has 64-bit images, and the kernel of %s has 32 bits. Set arm_64bit=1 in "
+                       "its config.txt and reboot it, or add a nodeSelector",
+                       item->app, plan->node);
+    } else if (item->job.kind == JOB_BUILD) {
         put_basis(&item->arguments, plan, needed);
         put_build(&item->arguments, plan, result);
     } else if (item->is_image) {
         put_option(&item->arguments, "--image", result->files[0].url);
-        put_option(&item->arguments, "--architecture", plan->platform->architecture);
+        put_option(&item->arguments, "--architecture",
+                   result_find_architecture(result, plan->platform));
         for (size_t i = 0; i < result->secret_count; i++)
             put_option(&item->arguments, "--secret", result->secrets[i]);
     } else if (file != NULL) {

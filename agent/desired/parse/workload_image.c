@@ -5,11 +5,13 @@
 
 #include "agent/desired/image/fields.h"
 #include "agent/desired/image/name.h"
+#include "agent/desired/image/word_size.h"
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/results.h"
 
 #define FROM "spec.imageFrom"
+#define BITS "spec.imageBits"
 #define RESULTS_MAX 2 /* the image, and the pushed files of a container */
 #define PUBLISHED "spec.publishedPorts"
 #define NOT_PRIVILEGED "an image has no privileges on the Pi, and sees only its own files"
@@ -43,6 +45,7 @@ static int check_without_image(const struct object *object, const struct kind_wo
     const struct refusal list[] = {
         {spec->image_pull_secret != NULL, "spec.imagePullSecret", why},
         {spec->image_user != NULL, "spec.imageUser", why},
+        {spec->image_bits != 0, BITS, why},
         {spec->published_ports != NULL, PUBLISHED,
          "only a workload with spec.image can have this; for another, set listen: all"},
         {spec->resets_image_files, "spec.resetImageFiles", why},
@@ -74,6 +77,7 @@ static int check_with_image(const struct object *object, const struct desired_wo
     const struct kind_workload *spec = w->spec;
     const struct kind_build *build = spec->build;
     bool is_built = spec->image == NULL && spec->image_from == NULL;
+    uint32_t bits = spec->image_bits;
     const struct refusal list[] = {
         {(build != NULL && !is_built) || spec->build_from != NULL || spec->downloads.count > 0,
          is_built ? "spec.build.dockerfile" : "spec.image",
@@ -84,6 +88,7 @@ static int check_with_image(const struct object *object, const struct desired_wo
          "only spec.image is pulled with a login"},
         {spec->image_from != NULL && (spec->image != NULL || spec->image_pull_secret != NULL), FROM,
          "expected either imageFrom, or image and imagePullSecret"},
+        {bits != 0 && bits != WORD_SIZE_32 && bits != WORD_SIZE_64, BITS, "expected 32 or 64"},
         {w->packages != NULL, "spec.packages",
          "an image does not see the Pi's packages: take an image that has them"},
         {spec->user != NULL, "spec.user",
@@ -288,6 +293,28 @@ static int share_image(struct build *build, struct workload_item *item)
     return 0;
 }
 
+/* The files of a database differ between word sizes, and an app's services may share them. */
+static int share_word_size(struct build *build, const struct desired_workload *chooser)
+{
+    unsigned bits = chooser->spec->image_bits;
+
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
+        struct desired_workload *w = &item->workload;
+
+        if (w->image == NULL || strcmp(w->app, chooser->app) != 0 || w->image->bits == bits)
+            continue;
+        if (w->image->bits != 0)
+            return report_add(&build->report, ERR_INVALID, chooser->file, chooser->line,
+                              BITS ": %s has %u, and another workload of its app has %u. All "
+                                   "images of an app have one word size: set it only once",
+                              chooser->name, bits, w->image->bits);
+        item->results[0].bits = bits;
+        item->results[0].key = hash64_mix(w->image->key, bits);
+        w->generation = hash64_mix(w->generation, bits);
+    }
+    return 0;
+}
+
 int images_finish(struct build *build)
 {
     int rc = 0;
@@ -295,5 +322,8 @@ int images_finish(struct build *build)
     for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
         if (item->workload.spec->image_from != NULL && share_image(build, item) != 0)
             rc = ERR_INVALID;
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+        if (rc == 0 && item->workload.spec->image_bits != 0)
+            rc = share_word_size(build, &item->workload);
     return rc;
 }

@@ -20,7 +20,8 @@
     "  describe IMAGE ARCHITECTURE...   prints its digest and configuration\n"                     \
     "  check IMAGE                      prints the digest that its tag has now\n"                  \
     "  pull IMAGE ARCHITECTURE          unpacks it in the working directory\n"                     \
-    "  build DOCKERFILE TARGET          builds an image in $HOME; TARGET may be empty\n"           \
+    "  build DOCKERFILE TARGET ARCHITECTURE\n"                                                     \
+    "                                   builds an image in $HOME; TARGET may be empty\n"           \
     "  run --root DIR --details DIR --volumes LINES --hostname NAME --hosts LINES\n"               \
     "      --data DIR [--mounts LINES] [--devices LINES] [--pushed DIR]\n"                         \
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
@@ -117,12 +118,12 @@ static int ask_registry(const char *verb, char **arguments)
     return rc;
 }
 
-static int build(const char *dockerfile, const char *target)
+static int build(const char *dockerfile, const char *target, const char *architecture)
 {
     struct err err;
     int status;
 
-    if (dockerfile_build(dockerfile, target, &status, &err) == ERR_NONE)
+    if (dockerfile_build(dockerfile, target, architecture, &status, &err) == ERR_NONE)
         return EXIT_SUCCESS;
     printf(IMAGE_ERROR_PREFIX "%s\n", utf8_repair(err.text));
     return status != 0 ? status : EXIT_FAILURE;
@@ -274,8 +275,8 @@ int main(int argc, char **argv)
     if ((strcmp(argv[1], "describe") == 0 && argc > 3) ||
         (strcmp(argv[1], "check") == 0 && argc == 3) || (strcmp(argv[1], "pull") == 0 && argc == 4))
         return ask_registry(argv[1], argv + 2);
-    if (strcmp(argv[1], "build") == 0 && argc == 4)
-        return build(argv[2], argv[3]);
+    if (strcmp(argv[1], "build") == 0 && argc == 5)
+        return build(argv[2], argv[3], argv[4]);
     if (strcmp(argv[1], "network") == 0 && (argc == 10 || argc == 11))
         return hold_network(argv + 2);
     command = find_command(argv + 2);

@@ -182,10 +182,12 @@ static int build_text(struct dockerfile_input *input, const char *dockerfile, in
     return rc;
 }
 
-int dockerfile_build(const char *dockerfile, const char *target, int *status, struct err *err)
+int dockerfile_build(const char *dockerfile, const char *target, const char *architecture,
+                     int *status, struct err *err)
 {
     int context = open(IMAGE_CONTEXT, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
-    struct dockerfile_input input = {.target = target[0] != '\0' ? target : NULL};
+    struct dockerfile_input input = {.target = target[0] != '\0' ? target : NULL,
+                                     .architecture = architecture};
     struct text plain = {0};
     json_t *arguments;
 

@@ -8,6 +8,7 @@
  * The variables with IMAGE_VARIABLE_PREFIX are its arguments. Leaves in $HOME what a pull would,
  * and the earlier steps for the next build. Sets *@status to buildah's if that has failed, and else
  * to 0. Errors: ERR_INVALID, ERR_IO, ERR_LIMIT, ERR_NOMEM, ERR_NOSPACE. */
-int dockerfile_build(const char *dockerfile, const char *target, int *status, struct err *err);
+int dockerfile_build(const char *dockerfile, const char *target, const char *architecture,
+                     int *status, struct err *err);
 
 #endif

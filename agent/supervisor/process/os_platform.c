@@ -36,9 +36,18 @@ static void read_release(const char *key, char *value, size_t size)
              found);
 }
 
+/* Unlike uname, this file does not depend on the process's personality. */
+static bool has_64_bit_kernel(void)
+{
+    char name[32] = "";
+
+    (void)os_file_read_into(AT_FDCWD, "/proc/sys/kernel/arch", 0, name, sizeof name);
+    return sizeof(void *) == sizeof(uint64_t) || strstr(name, "64") != NULL;
+}
+
 void os_platform_read(struct platform *platform)
 {
-    *platform = (struct platform){ARCHITECTURE, "unknown"};
+    *platform = (struct platform){ARCHITECTURE, "unknown", has_64_bit_kernel()};
     read_release("VERSION_CODENAME", platform->release, sizeof platform->release);
 }
 

@@ -4,7 +4,7 @@
 
 #define NOW ((mono_t){1000000})
 
-static const struct platform platform = {"armhf", "bookworm"};
+static const struct platform platform = {"armhf", .release = "bookworm"};
 static const char *const make[] = {"make", NULL};
 static const struct result_file file = {"arm64", "https://example.org/tool", "ab"};
 static const struct desired_result

@@ -2,7 +2,9 @@
 #include <stdio.h>
 
 #include "agent/desired/image/name.h"
+#include "agent/desired/image/word_size.h"
 #include "agent/desired/results.h"
+#include "proto/base/text.h"
 #include "tests/unit/desired_fixture.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -81,6 +83,45 @@ static void test_only_another_digest_restarts_it_and_its_jobs(void **state)
                 find_generation(WEB("a" TWO) "---\n" JOB "  imageFrom: web\n", "job"));
 }
 
+static void test_one_word_size_holds_for_the_app_on_every_system(void **state)
+{
+    static const struct platform systems[] = {{.architecture = "armhf"}, {.architecture = "arm64"}};
+    static const char narrow[] = WEB("a" ONE) "  imageBits: 32\n---\n" JOB "  image: b" TWO "\n";
+    static const char wide[] = WEB("a" ONE) "  imageBits: 64\n---\n" JOB "  image: b" TWO "\n";
+    struct desired *desired = accepted(FILES(FILE_OF("apps/web/w.yaml", wide)));
+    char id[RESULT_ID_MAX];
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(systems); i++) {
+        result_format_id(desired_workload(desired, "job")->image, &systems[i], id);
+        assert_true(text_ends_with(id, "-image-arm64"));
+    }
+    assert_true(find_generation(narrow, "job") != find_generation(wide, "job"));
+    desired_free(desired);
+}
+
+static void test_the_word_sizes_that_an_app_may_choose(void **state)
+{
+    static const struct {
+        struct word_size_pi pis[2];
+        unsigned when_new, when_it_has_run;
+    } cases[] = {
+        {{{"armhf", true}, {"armhf", true}}, 32 | 64, 32},
+        {{{"armhf", true}, {"armhf", false}}, 32, 32},
+        {{{"armhf", true}, {"arm64", true}}, 32 | 64, 0},
+        {{{"armhf", false}, {"arm64", true}}, 32, 0},
+        {{{"arm64", true}, {"arm64", true}}, 64, 64},
+        {{{"other", true}, {"arm64", true}}, 0, 0},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        assert_int_equal(word_size_list_choices(cases[i].pis, 2, false), cases[i].when_new);
+        assert_int_equal(word_size_list_choices(cases[i].pis, 2, true), cases[i].when_it_has_run);
+    }
+    assert_int_equal(word_size_choose(32 | 64), 64);
+}
+
 static void test_its_ports_take_no_number_of_the_pi(void **state)
 {
     struct desired *desired = accepted(
@@ -101,6 +142,9 @@ static void test_what_an_image_cannot_have(void **state)
         {WEB("a" ONE) "  user: root\n", "", "write imageUser"},
         {WEB("a" ONE) "  securityContext: {capabilities: {add: [NET_ADMIN]}}\n", "",
          "no privileges"},
+        {WEB("a" ONE) "  imageBits: 48\n", "", "expected 32 or 64"},
+        {WEB("a" ONE) "  imageBits: 32\n---\n" JOB "  image: a" ONE "\n  imageBits: 64\n", "",
+         "one word size"},
         {WEB("a" ONE) "  listen: all\n", "", "publishedPort"},
         {WEB("a" ONE) "  volumes: [/run/x]\n", "", "outside /tmp and /run"},
         {WEB("a" ONE) "  imagePullSecret: login\n", "", "login"},
@@ -145,6 +189,8 @@ int main(void)
         cmocka_unit_test(test_other_texts_are_no_names),
         cmocka_unit_test(test_a_login_stays_with_its_registry_and_with_tls),
         cmocka_unit_test(test_only_another_digest_restarts_it_and_its_jobs),
+        cmocka_unit_test(test_one_word_size_holds_for_the_app_on_every_system),
+        cmocka_unit_test(test_the_word_sizes_that_an_app_may_choose),
         cmocka_unit_test(test_its_ports_take_no_number_of_the_pi),
         cmocka_unit_test(test_what_an_image_cannot_have)};
 

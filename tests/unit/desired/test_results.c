@@ -17,8 +17,9 @@
     FILES(FILE_OF(MANIFEST, document), FILE_OF("apps/a//apps/a/src/", tree))
 #define FROM(url, sum) "url: \"https://example.org/" url "\", sha256: \"" sum "\""
 
-static const struct platform pi32 = {"armhf", "bookworm"}, pi64 = {"arm64", "bookworm"},
-                             upgraded = {"armhf", "trixie"};
+static const struct platform pi32 = {"armhf", .release = "bookworm"},
+                             pi64 = {"arm64", .release = "bookworm"},
+                             upgraded = {"armhf", .release = "trixie"};
 
 static void a_source_folder_is_resolved_or_refused(void **state)
 {

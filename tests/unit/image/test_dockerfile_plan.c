@@ -122,7 +122,8 @@ static void test_only_the_needed_stages_count(void **state)
 
     (void)state;
     assert_null(plan.faults);
-    assert_string_equal(pulls.data, "ghcr.io/o/last:1linux/riscv64 docker.io/library/used:latest ");
+    assert_string_equal(pulls.data,
+                        "ghcr.io/o/last:1linux/riscv64 docker.io/library/used:latestlinux/arm64 ");
     assert_ptr_equal(plan.stages->next, plan.result);
     text_free(&pulls);
     dockerfile_plan_free(&plan);

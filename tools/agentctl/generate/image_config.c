@@ -1,9 +1,11 @@
 #include "tools/agentctl/generate/image_config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/desired.h"
 #include "agent/desired/image/fields.h"
+#include "agent/desired/yaml/tree.h"
 
 #define NANOSECONDS 1000000000
 #define STARTUP_TRIES 100
@@ -133,6 +135,33 @@ void image_add_probes(json_t *spec, json_t *probe, const char *web, const char *
 }
 
 /* ---- the manifest ---- */
+
+bool image_read_word_size(const char *manifest, unsigned *bits)
+{
+    const struct tree_document *documents = NULL;
+    struct arena arena = {0};
+    bool has_image = false;
+
+    *bits = 0;
+    if (tree_parse(&arena, "", manifest, strlen(manifest), &documents, NULL) != ERR_NONE)
+        documents = NULL;
+    for (const struct tree_document *d = documents; d != NULL && *bits == 0; d = d->next) {
+        const struct tree_node *spec = tree_get(d->root, "spec");
+
+        has_image = has_image || tree_get(spec, "image") != NULL ||
+                    tree_get(tree_get(spec, "build"), "dockerfile") != NULL;
+        *bits = (unsigned)strtoul(tree_text(spec, "imageBits"), NULL, 10);
+    }
+    arena_free(&arena);
+    return has_image;
+}
+
+void image_put_word_size(struct text *out, unsigned bits)
+{
+    if (bits != 0)
+        text_put(out, "  imageBits: %u # on every Pi, because a database's files depend on it\n",
+                 bits);
+}
 
 void image_put_data_fields(struct text *out, bool has_0_7)
 {

@@ -27,6 +27,10 @@ json_t *image_make_probe(const json_t *check);
 void image_add_probes(json_t *spec, json_t *probe, const char *web, const char *other);
 
 /* Each appends lines of the manifest of @app. */
+/* Sets *@bits to the imageBits of the generated @manifest, or to 0. False: it runs no image. */
+bool image_read_word_size(const char *manifest, unsigned *bits);
+void image_put_word_size(struct text *out, unsigned bits); /* nothing for 0 */
+
 void image_put_data_fields(struct text *out, bool has_0_7); /* as in struct recipe_platform */
 void image_put_route(struct text *out, const char *name, const char *workload, const char *port);
 

@@ -27,6 +27,7 @@
 #include "agent/deploy/builds/helper/os_job.h"
 #include "agent/deploy/builds/helper/os_recent_images.h"
 #include "agent/deploy/builds/helper/os_results.h"
+#include "agent/desired/image/word_size.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/process/os_users.h"
 #include "agent/sys/os_clock.h"
@@ -41,6 +42,7 @@
     "           [--env NAME=VALUE]... [--visible DIR]... [--uses ID]... [LIMIT]...\n"              \
     "           [--app APP] [--cache NAME] [--basis TEXT] [--secret TEXT]... -- COMMAND...\n"      \
     "           in place of the command: --dockerfile PATH [--target STAGE] --program FILE\n"      \
+    "           --architecture NAME\n"                                                             \
     "  download ID --state DIR --run DIR --url URL --sha256 HEX --name FILE\n"                     \
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
     "  pull ID --state DIR --run DIR --image NAME --architecture NAME --program FILE\n"            \
@@ -150,8 +152,9 @@ static bool is_complete(const struct arguments *arguments)
                order->program != NULL;
     if (strcmp(arguments->verb, "build") == 0)
         return order->repository != NULL && order->tree != NULL &&
-               (order->dockerfile != NULL ? order->program != NULL && order->app != NULL
-                                          : order->command != NULL);
+               (order->dockerfile != NULL
+                    ? order->program != NULL && order->app != NULL && order->architecture != NULL
+                    : order->command != NULL);
     return strcmp(arguments->verb, "download") == 0 && order->url != NULL &&
            order->sha256 != NULL && order->name != NULL && strchr(order->name, '/') == NULL;
 }
@@ -351,6 +354,16 @@ static int run_logged(struct job *job, struct err *err)
     return rc;
 }
 
+/* The name of a 64-bit kernel would mislead the scripts of a 32-bit build. */
+static void set_personality(const struct job_order *order)
+{
+    bool has_32_bits = order->architecture != NULL
+                           ? word_size_of(order->architecture) == WORD_SIZE_32
+                           : sizeof(void *) == sizeof(uint32_t);
+
+    (void)personality(has_32_bits ? PER_LINUX32 : PER_LINUX);
+}
+
 static int run_job(const struct job_order *order, struct err *err)
 {
     struct job job = {.order = order,
@@ -367,9 +380,7 @@ static int run_job(const struct job_order *order, struct err *err)
         !results_path(order->state_dir, order->dockerfile != NULL ? RESULTS_LAYERS : "caches",
                       order->cache, job.cache))
         return err_set(err, ERR_IO, "state_dir is too long");
-    /* A 32-bit Raspberry Pi OS has a 64-bit kernel, whose name would mislead build scripts. */
-    if (sizeof(void *) == 4)
-        (void)personality(PER_LINUX32);
+    set_personality(order);
     os_users_name_builder(order->app, order->dockerfile != NULL, user);
     if (order->image != NULL)
         snprintf(user, sizeof user, OS_USERS_PULLER);

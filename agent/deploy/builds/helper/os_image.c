@@ -112,8 +112,9 @@ int job_pull(struct job *job, uint64_t *bytes, struct err *err)
 int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
 {
     const struct job_order *order = job->order;
-    const char *const argv[] = {order->program, "build", order->dockerfile,
-                                order->target != NULL ? order->target : "", NULL};
+    const char *const argv[] = {order->program,      "build",
+                                order->dockerfile,   order->target != NULL ? order->target : "",
+                                order->architecture, NULL};
     char context[PATH_MAX];
     int rc = os_path_format(context, err, "%s/" IMAGE_CONTEXT, job->work);
 

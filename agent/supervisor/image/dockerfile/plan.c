@@ -9,25 +9,22 @@
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-#if defined(__aarch64__)
-#define ARCHITECTURE "arm64"
-#elif defined(__arm__)
-#define ARCHITECTURE "arm"
-#elif defined(__x86_64__)
-#define ARCHITECTURE "amd64"
-#else
-#define ARCHITECTURE "386"
-#endif
-
-#if defined(__arm__)
-#define VARIANT "v7"
-#define PLATFORM "linux/" ARCHITECTURE "/" VARIANT
-#else
-#define VARIANT ""
-#define PLATFORM "linux/" ARCHITECTURE
-#endif
+static const struct oci_platform {
+    const char *debian, *name, *architecture, *variant;
+} platforms[] = {{"arm64", "linux/arm64", "arm64", ""},
+                 {"armhf", "linux/arm/v7", "arm", "v7"},
+                 {"amd64", "linux/amd64", "amd64", ""},
+                 {"i386", "linux/386", "386", ""}};
 
 static struct dockerfile_stage *plan_stage(struct reading *r, struct written_stage *written);
+
+static const struct oci_platform *find_platform(const struct reading *r)
+{
+    for (size_t i = 0; i < sizeof platforms / sizeof platforms[0]; i++)
+        if (text_equals(r->input->architecture, platforms[i].debian))
+            return &platforms[i];
+    return &platforms[0];
+}
 
 static bool is_keyword(const struct instruction *instruction, const char *keyword)
 {
@@ -118,7 +115,7 @@ static const json_t *find_image(struct reading *r, const char *written, const ch
     if (name.digest[0] != '\0') /* buildah takes no tag beside it */
         name.tag[0] = '\0';
     if (input->find_image(input->context, image_name_format(&name, whole),
-                          strcmp(platform, PLATFORM) != 0 ? platform : "", &image,
+                          platform[0] != '\0' ? platform : find_platform(r)->name, &image,
                           &r->failure) != ERR_NONE)
         return NULL;
     return reading_keep(r, image);
@@ -296,11 +293,12 @@ static struct written_stage *list_stages(struct reading *r, const struct instruc
 
 static void set_automatic_arguments(struct reading *r, const char *target)
 {
-    const char *const values[][2] = {{"PLATFORM", PLATFORM},
+    const struct oci_platform *platform = find_platform(r);
+    const char *const values[][2] = {{"PLATFORM", platform->name},
                                      {"OS", "linux"},
                                      {"OSVERSION", ""},
-                                     {"ARCH", ARCHITECTURE},
-                                     {"VARIANT", VARIANT}};
+                                     {"ARCH", platform->architecture},
+                                     {"VARIANT", platform->variant}};
     const char *name;
     json_t *value;
 

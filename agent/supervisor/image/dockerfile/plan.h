@@ -16,12 +16,13 @@
 #define DOCKERFILE_SCRIPTS "/.covey-run" /* where a RUN finds its here-document with a "#!" */
 
 struct dockerfile_input {
-    const char *text;        /* UTF-8, with LF */
-    const char *target;      /* a stage; NULL: the last one */
-    const json_t *arguments; /* the values of its ARGs by name, or NULL */
+    const char *text;         /* UTF-8, with LF */
+    const char *target;       /* a stage; NULL: the last one */
+    const json_t *arguments;  /* the values of its ARGs by name, or NULL */
+    const char *architecture; /* Debian's name; NULL: that of a 64-bit Pi */
 
     void *context;
-    /* Sets *@image to {"id", "config"}, which the caller releases. @platform is "" for the Pi's.
+    /* Sets *@image to {"id", "config"}, which the caller releases. @platform is as "linux/arm64".
      * NULL: the plan only serves to judge a push. It then lacks what the base images have, and the
      * faults that depend on a variable. */
     int (*find_image)(void *context, const char *name, const char *platform, json_t **image,

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "agent/desired/image/fields.h"
+#include "agent/desired/image/word_size.h"
 #include "agent/desired/kinds.h"
+#include "agent/desired/results.h"
 #include "agent/desired/settings/settings.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
@@ -34,6 +36,7 @@ struct request {
     struct desired *desired;                             /* of those files */
     struct image_name name;                              /* once it is described, with its digest */
     json_t *description;                                 /* NULL for IMAGE_SET */
+    unsigned word_sizes;                                 /* that the app may have with this image */
     char login_secret[NODE_NAME_MAX + 1], *sealed_login; /* of --login; or "" and NULL */
     json_t *variables;                                   /* of --env, as they are stored */
     json_t *earlier;                                     /* as in struct removed_app */
@@ -69,6 +72,7 @@ static void take_image(struct request *r)
     if (!image_name_has_same_registry(&release->name, &r->name))
         release->login_secret[0] = '\0'; /* a login must not reach another registry */
     release->name = r->name;
+    release->bits = word_size_choose(r->word_sizes);
     if (r->verb == IMAGE_ADD && !option_given(r->context, "--port"))
         release->web_port = image_choose_web_port(config);
     if (r->verb == IMAGE_ADD && release->web_port != 0)
@@ -261,11 +265,22 @@ static int seal_login(struct request *r, const char *login, struct err *err)
     return rc;
 }
 
+/* The owner's setting comes first. An app that comes back may find the data that it had. */
+static unsigned list_word_sizes(const struct request *r, const struct image_query *query)
+{
+    const struct desired_workload *w = r->verb != IMAGE_ADD ? query->workload : NULL;
+
+    if (w != NULL && w->image != NULL && w->image->bits != 0)
+        return w->image->bits;
+    return image_list_word_sizes(r->context, query,
+                                 read_manifest(w != NULL ? r->before : r->earlier, r->app));
+}
+
 static int describe_image(struct request *r, const char *image, struct err *err)
 {
-    struct image_query query = {&r->name, .desired = r->desired,
-                                .workload = desired_workload(r->desired, r->app),
-                                .node = option_value(r->context, "--node")};
+    struct image_query query = {
+        &r->name, .desired = r->desired, .workload = desired_workload(r->desired, r->app),
+        .node = option_value(r->context, "--node"), .choices = &r->word_sizes};
     char *login = NULL;
     int rc = ERR_NONE;
 
@@ -276,6 +291,7 @@ static int describe_image(struct request *r, const char *image, struct err *err)
     if (rc == ERR_NONE)
         rc = image_read_login(r->context, &login, err);
     query.login = login;
+    r->word_sizes = list_word_sizes(r, &query);
     /* With set, only a new login needs the registry, which must accept it. */
     if (rc == ERR_NONE && (r->verb != IMAGE_SET || login != NULL || query.node != NULL))
         rc = image_describe(r->context, &query, &r->description, err);
@@ -357,10 +373,10 @@ static int change_image(struct request *r, const char *image)
 
     if (rc == ERR_NONE)
         rc = image_read_variables(r->context, r->variables, &err);
-    if (rc == ERR_NONE)
-        rc = describe_image(r, image, &err);
     if (rc == ERR_NONE && r->verb == IMAGE_ADD)
         rc = removed_app_fetch(r->context, r->app, &r->earlier, &err);
+    if (rc == ERR_NONE)
+        rc = describe_image(r, image, &err);
     if (rc == ERR_NONE)
         rc = variable_seal_values(&seal, r->variables, r->files, &err);
     if (rc == ERR_NONE)

@@ -118,6 +118,7 @@ void image_release_write(const struct image_release *release, const char *app, s
              settings, app, image_name_format(&release->name, name));
     if (release->login_secret[0] != '\0')
         text_put(&body, "  imagePullSecret: %s\n", release->login_secret);
+    image_put_word_size(&body, release->bits);
     put_ports(release, &body);
     put_probes(release, &body);
     text_put(&body, "  terminationGracePeriodSeconds: 10 # as with Docker\n");
@@ -158,6 +159,7 @@ static bool read_spec(const struct tree_node *spec, struct image_release *releas
         return false;
     snprintf(release->login_secret, sizeof release->login_secret, "%s",
              tree_text(spec, "imagePullSecret"));
+    release->bits = read_number(spec, "imageBits");
     for (const struct tree_node *item = patch_first(tree_get(spec, "ports"));
          item != NULL && release->port_count < DESIRED_PORTS_MAX; item = item->next) {
         release->ports[release->port_count++] = (struct image_port){

@@ -16,6 +16,7 @@ struct image_release { /* starts as {0} */
     size_t port_count;
     uint16_t web_port;    /* the TCP port behind the app's Route; 0: it has no Route */
     json_t *health_check; /* the image's HEALTHCHECK as a probe, or NULL */
+    unsigned bits;        /* its imageBits */
     bool has_0_7;         /* as in struct recipe_platform */
 };
 

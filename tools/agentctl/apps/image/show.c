@@ -161,7 +161,8 @@ int image_show(const struct context *context, const char *app_or_image)
     struct desired *desired = fetch_desired(context, "/v1/files", NULL, NULL);
     const struct desired_workload *w = desired_workload(desired, app_or_image);
     struct image_name name = {0};
-    struct image_query query = {&name, .desired = desired};
+    unsigned word_sizes;
+    struct image_query query = {&name, .desired = desired, .choices = &word_sizes};
     json_t *description = NULL;
     char *login = NULL;
     struct err err;
@@ -181,6 +182,8 @@ int image_show(const struct context *context, const char *app_or_image)
     if (rc == ERR_NONE)
         rc = image_read_login(context, &login, &err);
     query.login = login;
+    word_sizes =
+        query.workload != NULL ? w->image->bits : image_list_word_sizes(context, &query, "");
     if (rc == ERR_NONE)
         rc = image_describe(context, &query, &description, &err);
     if (rc == ERR_NONE && context->json)

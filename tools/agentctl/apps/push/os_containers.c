@@ -5,13 +5,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/desired/image/word_size.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/settings/settings.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/change/config_import.h"
 #include "tools/agentctl/apps/push/os_page_login.h"
 #include "tools/agentctl/apps/push/pins.h"
+#include "tools/agentctl/apps/push/registry.h"
 #include "tools/agentctl/generate/compose/compose.h"
+#include "tools/agentctl/generate/image_config.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
 #include "tools/agentctl/generate/secret_value.h"
 #include "tools/agentctl/generate/settings_file.h"
@@ -89,6 +92,16 @@ static int describe(void *context, const struct image_name *name, const json_t *
                     struct err *err)
 {
     return pins_describe(&((struct lookup *)context)->pins, name, description, err);
+}
+
+static void note_base(void *context, const struct image_name *name)
+{
+    pins_note_base(&((struct lookup *)context)->pins, name);
+}
+
+static unsigned choose_word_size(void *context)
+{
+    return word_size_choose(((struct lookup *)context)->pins.word_sizes);
 }
 
 /* Whether @w has a number of @port, or with @wholly all of them. */
@@ -403,6 +416,22 @@ static int change_tree(const struct container_push *push, const char *env_file,
                            err);
 }
 
+/* The owner's setting comes first. An app that comes back may find the data that it had. */
+static unsigned list_word_sizes(const struct container_push *push, const struct tree_node *own,
+                                const char *node)
+{
+    unsigned chosen = (unsigned)strtoul(tree_text(own, "imageBits"), NULL, 10);
+    const char *manifest = push->manifest[0] != '\0' ? push->manifest : push->removed_manifest;
+
+    if (chosen == WORD_SIZE_32 || chosen == WORD_SIZE_64)
+        return chosen;
+    if (push->import->context != NULL)
+        return image_list_word_sizes(push->import->context, &(struct image_query){.node = node},
+                                     manifest);
+    (void)image_read_word_size(manifest, &chosen);
+    return chosen;
+}
+
 static int plan_container(struct container_push *push, struct compose_input *input,
                           struct lookup *lookup, struct import_changes *changes, struct err *err)
 {
@@ -414,6 +443,7 @@ static int plan_container(struct container_push *push, struct compose_input *inp
     int rc = pins_open(&lookup->pins, push->repo, push->head, import,
                        tree_text(tree_get(own, "nodeSelector"), "covey.dev/node"), err);
 
+    lookup->pins.word_sizes = list_word_sizes(push, own, lookup->pins.node);
     input->default_memory = find_default_memory(lookup);
     if (rc == ERR_NONE)
         rc = read_history(lookup, changes, input, err);
@@ -472,6 +502,8 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .read = read_text,
         .read_bytes = read_bytes,
         .describe = describe,
+        .note_base = note_base,
+        .choose_word_size = choose_word_size,
         .refuse_port = refuse_port};
     int rc = import_list_files(push->repo, changes->tree, input.listing, err);
 

@@ -15,6 +15,7 @@ struct container_push {
     const struct tree_node *deployed_settings; /* before a command changes them, or NULL */
     const struct recipe_platform *platform;
     const struct recipe_plan *recipe; /* NULL: no recipe can run the app */
+    const char *removed_manifest;     /* the one that it had before its removal, or "" */
 
     /* The results, which the caller frees. */
     enum way way;

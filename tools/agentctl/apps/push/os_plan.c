@@ -356,6 +356,8 @@ static int choose_way(struct planner *p, struct err *err)
                                 p->deployed_settings,
                                 &p->platform,
                                 .recipe = p->next.manifest.size > 0 ? &p->next.plan : NULL};
+    p->container.removed_manifest =
+        member_string(json_object_get(p->comeback.earlier, "files"), p->changes->manifest_path);
     /* Its owner has taken the manifest over, so nothing may refuse the push. */
     if (p->manifest[0] != '\0' && !generated_has_checksum(p->manifest, strlen(p->manifest))) {
         p->container.way = way_of_manifest(p->manifest);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/image/word_size.h"
 #include "tools/agentctl/apps/push/registry.h"
 #include "tools/agentctl/generate/compose/compose.h"
 #include "tools/agentctl/repository/progress/verdict.h"
@@ -25,11 +26,12 @@ int pins_open(struct pins *pins, const struct git_repo *repo, const char *head,
     return rc;
 }
 
-static int ask_registry(const struct pins *pins, const struct image_name *name, json_t **pin,
+static int ask_registry(struct pins *pins, const struct image_name *name, json_t **pin,
                         struct err *err)
 {
     char advice[2 * NODE_NAME_MAX + 128];
-    const struct image_query query = {name, .node = pins->node, .to_choose_node = advice};
+    const struct image_query query = {name, .node = pins->node, .to_choose_node = advice,
+                                      .choices = &pins->word_sizes};
     json_t *description = NULL, *config, *volumes;
     int rc;
 
@@ -79,6 +81,16 @@ int pins_describe(struct pins *pins, const struct image_name *name, const json_t
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     *description = json_object_get(pins->used, key);
     return rc;
+}
+
+void pins_note_base(struct pins *pins, const struct image_name *name)
+{
+    json_t *pin = NULL;
+    struct err err;
+
+    if (pins->word_sizes != word_size_choose(pins->word_sizes))
+        (void)ask_registry(pins, name, &pin, &err);
+    json_decref(pin);
 }
 
 void pins_write(const struct pins *pins, struct text *file)

@@ -13,7 +13,15 @@ struct image_query {
     const struct desired_workload *workload; /* whose login and nodeSelector count; may be NULL */
     const char *node;                        /* the only Pi that it is for, or NULL */
     const char *to_choose_node; /* the advice if only some Pis can run it; NULL: that for --node */
+    /* The word sizes that the app may have (word_size.h). Those that the image lacks are removed.
+     */
+    unsigned *choices;
 };
+
+/* The word sizes from which an app may choose on the Pis of @query. @manifest is the generated one
+ * that it has or had, or "". */
+unsigned image_list_word_sizes(const struct context *context, const struct image_query *query,
+                               const char *manifest);
 
 /* Has the agent ask the registry. *@description has "image" (the pinned name), "config" and
  * "bytes"; the caller releases it, also after an error. Errors: ERR_INVALID (it has no variant for

@@ -54,6 +54,10 @@ struct compose_input {
     /* Sets *@description, which is borrowed, to {"image": the name with its digest, "config"}. */
     int (*describe)(void *context, const struct image_name *name, const json_t **description,
                     struct err *err);
+    /* Gets each base image of a Dockerfile. May be NULL. */
+    void (*note_base)(void *context, const struct image_name *name);
+    /* The app's imageBits, once all its images are known. May be NULL. */
+    unsigned (*choose_word_size)(void *context);
     /* NULL, or else why the port cannot be published. @was_opened: the owner has opened it before.
      */
     const char *(*refuse_port)(void *context, struct image_port port, bool was_opened);

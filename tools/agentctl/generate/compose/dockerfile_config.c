@@ -1,4 +1,6 @@
 /* What a Dockerfile says about the image that it builds. A push must know that before the build. */
+#include <string.h>
+
 #include "agent/supervisor/image/dockerfile/plan.h"
 #include "tools/agentctl/generate/compose/inside.h"
 
@@ -41,6 +43,16 @@ static json_t *describe_result(const struct dockerfile_plan *plan)
     return config;
 }
 
+static void note_bases(const struct compose_input *input, const struct dockerfile_plan *plan)
+{
+    struct image_name name;
+
+    for (const struct dockerfile_stage *s = plan->stages; s != NULL; s = s->next)
+        if (s->parent == NULL && strcmp(s->image, DOCKERFILE_SCRATCH) != 0 &&
+            image_name_parse(s->image, &name, NULL) == ERR_NONE)
+            input->note_base(input->context, &name);
+}
+
 json_t *dockerfile_read_config(struct compose *c, const char *path, const char *target,
                                const json_t *arguments)
 {
@@ -57,6 +69,8 @@ json_t *dockerfile_read_config(struct compose *c, const char *path, const char *
     }
     if (dockerfile_plan(&input, &plan, &err) == ERR_NONE) {
         report_faults(c, path, &plan);
+        if (c->input->note_base != NULL)
+            note_bases(c->input, &plan);
         config = plan.result != NULL ? describe_result(&plan) : NULL;
         c->lacks_memory |= plan.result != NULL && config == NULL;
     } else {

@@ -115,7 +115,7 @@ const struct specification_key specification_service[] = {
     {"pull_refresh_after", KEY_REFUSED, .text = "an image is pinned to its digest",
      .cost = "it gets a newer image only by \"image update\""},
     {"platform", KEY_PASSED_OVER,
-     .text = "each Pi runs the same program for its own processor, or the push fails"},
+     .text = "Covey chooses [one word size](images.md#32-and-64-bits) for the whole app"},
     {"build", KEY_HONOURED,
      .text =
          "[see Builds](compose.md#builds). If the push lacks the Dockerfile, the `image` is pulled",

@@ -60,6 +60,8 @@ static void put_workload(const struct compose *c, const struct service *s, struc
     (void)json_object_update_missing(spec, s->spec);
     text_put(body, HEAD "Workload\nmetadata: {name: %s}\nspec:\n", s->workload);
     yaml_put_members(body, 2, spec);
+    if (s == c->main && c->input->choose_word_size != NULL)
+        image_put_word_size(body, c->input->choose_word_size(c->input->context));
     if (s == c->main)
         image_put_data_fields(body, c->input->has_0_7);
     else
