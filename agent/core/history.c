@@ -285,17 +285,48 @@ void history_record(struct history *history, const struct status *status)
     }
 }
 
+static void fill_series(struct history *history, struct history_series *own,
+                        const struct history *seen, const struct history_series *other)
+{
+    for (int64_t slot = history->slot; slot > history->slot - HISTORY_SLOTS && slot >= 0; slot--) {
+        uint16_t *value = &own->values[get_slot_index(slot)];
+        bool has_slot = slot <= seen->slot && slot > seen->slot - HISTORY_SLOTS;
+        uint16_t theirs = has_slot ? other->values[get_slot_index(slot)] : HISTORY_NONE;
+
+        if (history_availability(theirs).samples > history_availability(*value).samples)
+            *value = theirs;
+    }
+    /* An outage since the peer's last sample is not in its values yet. */
+    own->was_down = own->was_down || other->previous == DOWN;
+}
+
+void history_fill_availability(struct history *history, const struct history *seen)
+{
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct history_series *other = &seen->series[i];
+        struct history_series *own = NULL;
+
+        if (other->metric == HISTORY_AVAILABILITY)
+            own = find_or_add_series(history, HISTORY_AVAILABILITY, other->subject);
+        if (own != NULL)
+            fill_series(history, own, seen, other);
+    }
+}
+
 /* ---- the file: one line per series, values in hexadecimal, newest slot last ---- */
 
-char *history_encode(const struct history *history)
+static char *encode(const struct history *history, bool is_for_peer)
 {
     struct text text = {0};
 
     text_put(&text, TITLE "%" PRId64 "\n", history->slot);
     for (size_t i = 0; i < history->count; i++) {
         const struct history_series *series = &history->series[i];
-        text_put(&text, "%u %s %" PRIx64, (unsigned)series->metric, series->subject,
-                 series->previous);
+        uint64_t previous = is_for_peer && series->was_down ? DOWN : series->previous;
+
+        if (is_for_peer && series->metric != HISTORY_AVAILABILITY)
+            continue;
+        text_put(&text, "%u %s %" PRIx64, (unsigned)series->metric, series->subject, previous);
         for (size_t age = HISTORY_SLOTS; age-- > 0;) {
             uint16_t value = history_value(history, series, age);
             text_put(&text, value == HISTORY_NONE ? " -" : " %x", (unsigned)value);
@@ -303,6 +334,16 @@ char *history_encode(const struct history *history)
         text_put(&text, "\n");
     }
     return text_take(&text);
+}
+
+char *history_encode(const struct history *history)
+{
+    return encode(history, false);
+}
+
+char *history_encode_availability(const struct history *history)
+{
+    return encode(history, true);
 }
 
 static bool read_number(const char **text, uint64_t max, uint64_t *value)

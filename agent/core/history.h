@@ -66,8 +66,12 @@ struct availability { /* numbers of samples */
 /* Unpacks a value of HISTORY_AVAILABILITY. */
 struct availability history_availability(uint16_t value);
 
+/* Takes each slot of availability in which @seen, the history of a peer, has more samples. */
+void history_fill_availability(struct history *history, const struct history *seen);
+
 /* Returns the history as text for a file. The caller frees it. NULL: out of memory. */
 char *history_encode(const struct history *history);
+char *history_encode_availability(const struct history *history); /* only those series */
 /* Parses the text of history_encode. Errors: ERR_CORRUPT, which leaves @history empty. */
 int history_decode(struct history *history, const char *text);
 void history_free(struct history *history);

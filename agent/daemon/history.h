@@ -17,6 +17,8 @@ struct history_recorder {
     uv_timer_t timer;
     double busy_s, all_s; /* CPU times at the last sample */
     unsigned samples;
+    bool is_filled;      /* a peer has told what it saw while this agent was not running */
+    unsigned fill_tries; /* the peers take turns */
 };
 
 void history_recorder_open(struct history_recorder *recorder); /* loads the saved history */

@@ -68,6 +68,7 @@ static void watch_status(struct agent *agent)
     alerts_update(&agent->api.alerts, status, os_clock_now());
     if (agent->recorder.samples > 0) /* before that, the peers may not have been heard yet */
         history_watch(&agent->recorder.history, status);
+    api_fill_history(&agent->api, status);
     status_free(status);
 }
 

@@ -5,6 +5,7 @@
 The tests run in the order of their names. COVEY_PICTURES names a folder for screenshots."""
 
 import os
+import re
 import shlex
 import sys
 from pathlib import Path
@@ -138,11 +139,23 @@ class AppView(PointsTest):
         home = next(pi for pi in self.flock.pis if pi.name == node)
         page = self.visit(self.url(pi=self.flock.other(home)))
         self.await_text(page, "failure", "For a reboot it moves")
+        survivor = self.flock.other(home)
+        self.assertIn("</svg>in use", self.fetch(self.url("data", survivor)))
         self.flock.power_off(home)
         self.await_text(page, "points", f"may be incomplete: {node} does not answer")
         self.await_text(page, "failure", f"{node} does not respond")
+        self.assertRegex(self.fetch(self.url("data", survivor)),
+                         rf"data-shop.0-{node}.*</svg>waiting")
+        key = self.shell("page", pi=survivor.name).stdout.strip().partition("?")[2]
+        log = self.fetch(self.url(f"log?name=shop-nightly&follow=1&{key}", survivor))
+        self.assertIn(f"{node} is off", log)
         self.run_command(page, "failure", "restore shop")
         self.assertEqual(self.inside("shop", "cat ~/note"), "a")
+
+        self.flock.power_on(home)
+        below_100 = r"app-shop.*?</svg>\d?\d\.\d % up"
+        flock.eventually(lambda: re.search(below_100, self.fetch(self.url("", home))),
+                         "the Pi that was off has not learned of the outage")
 
 
 if __name__ == "__main__":

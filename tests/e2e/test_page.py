@@ -294,6 +294,14 @@ class PageTest(unittest.TestCase):
                 self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), width,
                                      f"{shown} at {width}")
 
+    def test_a_reason_leaves_the_table_its_width(self):
+        page = self.page("unplaced")
+        page.open(self.server.url + "apps")
+        self.assertIn("not placed", self.text(page, ".apps"))
+        widths = page.evaluate(
+            "[...document.querySelectorAll('.app table')].map((t) => t.offsetWidth)")
+        self.assertGreater(min(widths), 800)
+
     def test_tables_stay_tables_on_a_phone(self):
         page = self.page(width=320)
         names = set()

@@ -262,6 +262,12 @@ static void crowd(struct status_fixture *f)
     snprintf(f->status.headline, sizeof f->status.headline, "pi06 is dead: it answers nobody");
 }
 
+static void unplaced(struct status_fixture *f)
+{
+    degraded(f);
+    f->apps[1].pending = "its data is on pi2, which does not respond";
+}
+
 #define EVIL "</p></script><script>document.title='pwned'</script><img src=x onerror=alert(1)>\"'&"
 
 static void hostile(struct status_fixture *f)
@@ -333,8 +339,9 @@ bool status_fixture(const char *name, struct status_fixture *fixture)
     static const struct {
         const char *name;
         void (*make)(struct status_fixture *fixture);
-    } all[] = {{"healthy", healthy}, {"degraded", degraded}, {"empty", empty},
-               {"outside", outside}, {"crowd", crowd},       {"hostile", hostile}};
+    } all[] = {{"healthy", healthy},  {"degraded", degraded}, {"empty", empty},
+               {"outside", outside},  {"crowd", crowd},       {"hostile", hostile},
+               {"unplaced", unplaced}};
 
     memset(fixture, 0, sizeof *fixture);
     fixture->status = (struct status){.now = NOW,

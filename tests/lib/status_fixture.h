@@ -24,8 +24,8 @@ struct status_fixture {
 };
 
 /* @name: "healthy" (two Pis with the example workloads), "degraded" (one of them is dead and took
- * work with it), "empty" (one node, nothing pushed), "outside", "crowd" (20 nodes), "hostile"
- * (every text tries to be markup). False: there is none of that name. */
+ * work with it), "empty" (one node, nothing pushed), "outside", "crowd" (20 nodes), "unplaced",
+ * "hostile" (every text tries to be markup). False: there is none of that name. */
 bool status_fixture(const char *name, struct status_fixture *fixture);
 void status_fixture_end(struct status_fixture *fixture);
 

@@ -52,7 +52,7 @@ struct api {
     struct executor *executor;
     struct proxy *proxy;
     struct log_retention *retention;
-    const struct history_recorder *recorder;
+    struct history_recorder *recorder;
     struct upgrade *upgrade;
     struct updater *updater;
     struct k3s *k3s;
@@ -81,7 +81,8 @@ struct api {
     int64_t pods_queried_ms;   /* time of the last query, in ms */
     json_t *folders;           /* the list of data folders: data.c */
     int64_t folders_queried_ms;
-    json_t *usage; /* of the processes of all nodes: usage.c */
+    uint64_t folders_digest; /* page_data_digest at that time */
+    json_t *usage;           /* of the processes of all nodes: usage.c */
     int64_t usage_due_ms;
     json_t *deployments; /* the recent commits: state.c */
     bool reading_deployments;
@@ -106,8 +107,10 @@ int api_open(struct api *api, int fd_page, struct err *err);
  * reachable until it creates or joins a cluster. */
 int api_open_node(struct api *api, struct err *err);
 void api_retry_page(struct api *api); /* call periodically; opens the page if its port was busy */
-void api_changed(void *api);          /* schedules a stream update; safe before api_open */
-void api_synced(void *api);           /* answers the requests that wait for a sync */
+/* Call periodically; gets from a peer the availability that this node has missed. */
+void api_fill_history(struct api *api, const struct status *status);
+void api_changed(void *api); /* schedules a stream update; safe before api_open */
+void api_synced(void *api);  /* answers the requests that wait for a sync */
 
 /* Answers a peer's query (see wire.h). */
 void api_handle_query(void *api, const char *request, wire_done *done, void *context);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/page.h"
 #include "agent/daemon/web/status_json.h"
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/listing.h"
@@ -147,11 +148,19 @@ static void cache_list(struct api *api, struct http_request *request, const json
 bool api_refresh_data(struct api *api, struct http_request *request)
 {
     int64_t now = os_clock_now().ms;
+    struct status *status;
+    uint64_t digest;
+    bool is_recent = api->folders_queried_ms != 0 && now - api->folders_queried_ms < PAGE_MS;
 
-    if (api->self->node == NULL || api->self->revoked || api->self->stopping ||
-        (api->folders_queried_ms != 0 && now - api->folders_queried_ms < PAGE_MS))
+    if (api->self->node == NULL || api->self->revoked || api->self->stopping)
+        return false;
+    status = self_status(api->self);
+    digest = status != NULL ? page_data_digest(status) : api->folders_digest;
+    status_free(status);
+    if (is_recent && digest == api->folders_digest)
         return false;
     api->folders_queried_ms = now;
+    api->folders_digest = digest;
     api_query_nodes(api, request, "inventory", json_object(), NULL, cache_list);
     return true;
 }

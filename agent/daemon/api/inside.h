@@ -61,7 +61,7 @@ const json_t *api_others_events(struct api *api);
 /* Answers a query on this node. Returns NULL and @err on failure. */
 typedef json_t *api_answer(struct api *api, const json_t *arguments, struct err *err);
 api_answer api_answer_events, api_answer_usage, api_answer_restart, api_answer_drain;
-api_answer api_answer_run, api_answer_one_off;
+api_answer api_answer_run, api_answer_one_off, api_answer_availability;
 
 /* Passes @document (taken over) to @done, or @err if it is NULL. */
 void api_finish_query(json_t *document, const struct err *err, wire_done *done, void *context);

@@ -331,14 +331,26 @@ static void ask_next(struct gathering *g)
     finish(g);
 }
 
-static bool has_instance(const struct status *status, node_id node, const char *name)
+/* A job has no instance between its runs, but their lines stay on the node. */
+static bool has_run(const struct status_app *job, const struct status_node *node)
+{
+    for (size_t i = 0; i < job->run_count; i++)
+        if (strcmp(job->runs[i].node_name, node->name) == 0)
+            return true;
+    return false;
+}
+
+static bool has_instance(const struct status *status, const struct status_node *node,
+                         const char *name)
 {
     for (size_t a = 0; a < status->app_count; a++) {
         const struct status_app *app = &status->apps[a];
         if (app->object != NULL && strcmp(app->name, name) == 0)
             return true; /* k3s may start a pod anywhere */
+        if (strcmp(app->name, name) == 0 && has_run(app, node))
+            return true;
         for (size_t i = app->first; i < app->first + app->count; i++)
-            if (node_id_equal(status->instances[i].node, node) &&
+            if (node_id_equal(status->instances[i].node, node->id) &&
                 (strcmp(app->name, name) == 0 || strcmp(status->instances[i].name, name) == 0))
                 return true;
     }
@@ -367,7 +379,7 @@ static void select_nodes(struct gathering *g, const struct status *status, const
         bool alive = node->self || node->state == STATUS_ALIVE || node->state == STATUS_SUSPECT;
         const char *part = NULL;
         size_t len = 0;
-        bool runs = has_instance(status, node->id, name), had;
+        bool runs = has_instance(status, node, name), had;
         struct asked *a = &g->asked[g->count];
         char key[sizeof a->key];
 

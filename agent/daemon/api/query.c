@@ -11,23 +11,15 @@
 static const struct {
     const char *name;
     api_answer *answer;
-} handlers[] = {{"events", api_answer_events},
-                {"usage", api_answer_usage},
-                {"offsite-index", api_answer_offsite_index},
-                {"pending", api_answer_pending},
-                {"restart", api_answer_restart},
-                {"drain", api_answer_drain},
-                {"k3s", api_answer_k3s},
-                {"pods", api_answer_pods},
-                {"data", api_answer_data},
-                {"k3s-job", api_answer_k3s_job},
-                {"k3s-key", api_answer_k3s_key},
-                {"builds", api_answer_builds},
-                {"build-log", api_answer_build_log},
-                {"run", api_answer_run},
-                {"one-off", api_answer_one_off},
-                {"refusals", api_answer_refusals},
-                {"points", api_answer_points},
+} handlers[] = {{"events", api_answer_events},     {"availability", api_answer_availability},
+                {"usage", api_answer_usage},       {"offsite-index", api_answer_offsite_index},
+                {"pending", api_answer_pending},   {"restart", api_answer_restart},
+                {"drain", api_answer_drain},       {"k3s", api_answer_k3s},
+                {"pods", api_answer_pods},         {"data", api_answer_data},
+                {"k3s-job", api_answer_k3s_job},   {"k3s-key", api_answer_k3s_key},
+                {"builds", api_answer_builds},     {"build-log", api_answer_build_log},
+                {"run", api_answer_run},           {"one-off", api_answer_one_off},
+                {"refusals", api_answer_refusals}, {"points", api_answer_points},
                 {"turn", api_answer_turn}};
 
 void api_finish_query(json_t *document, const struct err *err, wire_done *done, void *context)

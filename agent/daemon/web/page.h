@@ -31,8 +31,9 @@ struct page_app { /* what only that view shows; borrowed */
     const json_t *instances; /* of all apps, as listing_make expects them */
     /* What the job for the page has listed, or NULL while it runs. Each line names its "list":
      *   releases   commit, source, time, subject, result, reason, running, canReturn
-     *   points     the members of restore APP --list, made and lacksPart; "file" is only true
-     * A line with a "problem" says why its list is incomplete, or without a list, why both are. */
+     *   points     the members of restore APP --list, made, when, lacksPart, and returnsTo if the
+     * code goes back too; "file" is only true A line with a "problem" says why its list is
+     * incomplete, or without a list, why both are. */
     const json_t *lines;
 };
 
@@ -59,6 +60,9 @@ struct page {                    /* what is shown; all of it borrowed */
 };
 
 bool page_has_app(const struct status *status, const char *app); /* whether it has a view */
+
+/* Changes when a Pi or a data folder is lost or returns, which outdates the list in .data. */
+uint64_t page_data_digest(const struct status *status);
 
 /* The paths of all views but the apps', "/" first, NULL-terminated. */
 const char *const *page_views(void);

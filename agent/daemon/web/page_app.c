@@ -31,12 +31,30 @@ const struct status_app *page_next_workload(const struct page *page,
     return NULL;
 }
 
-/* Only a pushed app has the commands settings, stop and start. */
-static bool is_pushed(const struct page *page)
+/* Any workload of @app, or NULL. */
+static const struct desired_workload *find_workload(const struct status *status, const char *app)
 {
-    const struct desired_workload *first = desired_workload(page->status->desired, page->app->name);
+    for (size_t i = 0; status->desired != NULL && i < status->desired->workload_count; i++)
+        if (text_equals(status->desired->workloads[i].app, app))
+            return &status->desired->workloads[i];
+    return NULL;
+}
 
-    return first != NULL && first->links->is_pushed;
+bool page_app_has_settings(const struct status *status, const char *app)
+{
+    const struct desired_workload *w = find_workload(status, app);
+
+    return w != NULL && (w->links->is_pushed || w->links->is_stopped || w->image != NULL);
+}
+
+void page_app_start(struct html *html, const struct page *page, const char *app)
+{
+    const struct desired_workload *w = find_workload(page->status, app);
+
+    if (w != NULL && w->links->is_stopped)
+        page_command(html, page, "Start it", "start %s", app);
+    else if (page_app_has_settings(page->status, app))
+        page_command(html, page, "It has no replicas. See its settings", "settings %s", app);
 }
 
 /* ---- the state ---- */
@@ -68,9 +86,9 @@ static void put_state(struct html *html, const struct page *page)
                  off > 0 ? "It is stopped." : "No release of it runs.");
     if (running + off == 0)
         page_command(html, page, "Push a fix, or give it up", "destroy %s", app);
-    if (is_pushed(page) && running == 0)
-        page_command(html, page, "Start it", "start %s", app);
-    if (is_pushed(page) && running > 0) {
+    if (running == 0)
+        page_app_start(html, page, app);
+    if (running > 0 && page_app_has_settings(page->status, app)) {
         page_command(html, page, "Restart it", "restart %s", app);
         page_command(html, page, "Show its settings", "settings %s", app);
     }
@@ -132,7 +150,7 @@ static void put_jobs(struct html *html, const struct page *page)
         count++;
     }
     html_raw(html, count > 0 ? "</ul>" : "</ul><p class=\"empty\">It has none.</p>");
-    if (count == 0 && is_pushed(page))
+    if (count == 0 && page_app_has_settings(page->status, page->app->name))
         page_command(html, page, "Add one, with your own command",
                      "settings %s set jobs.nightly.schedule=@daily jobs.nightly.command=date",
                      page->app->name);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "agent/daemon/web/page_parts.h"
+#include "agent/desired/results.h"
 #include "proto/base/rfc3339.h"
 
 typedef void entry_writer(struct html *html, const struct page *page, const json_t *line);
@@ -103,20 +104,35 @@ static void put_parts(struct html *html, const struct page *page, json_t *parts)
     html_raw(html, "</p>");
 }
 
+/* Whether all that the app runs is pulled, so that it has no code of its own. */
+static bool runs_images(const struct page *page)
+{
+    for (const struct status_app *a = NULL; (a = page_next_workload(page, a)) != NULL;) {
+        const struct desired_workload *w = desired_workload(page->status->desired, a->name);
+
+        if (w == NULL || w->image == NULL || w->image->name == NULL)
+            return false;
+    }
+    return true;
+}
+
 static void put_point(struct html *html, const struct page *page, const json_t *point)
 {
     const json_t *places = json_object_get(point, "on");
     const char *id = page_json_text(point, "id");
     bool is_one_file = json_object_get(point, "file") != NULL;
 
-    html_put(html, "<li data-key=\"point-%s\"><p><b>", id);
+    html_put(html, "<li data-key=\"point-%s\"><p><b>%s</b> (", id, page_json_text(point, "when"));
     put_time(html, page, point);
-    html_put(html, "</b>, made %s", page_json_text(point, "made"));
+    html_put(html, "), made %s", page_json_text(point, "made"));
     for (size_t i = 0; i < json_array_size(places); i++)
         html_put(html, " <span class=\"tag\">%s</span>",
                  json_string_value(json_array_get(places, i)));
     html_raw(html, "</p>");
     put_parts(html, page, json_object_get(point, "parts"));
+    if (json_object_get(point, "returnsTo") != NULL)
+        html_put(html, "<p class=\"cause\">The %s goes back too, to “<bdi>%s</bdi>”.</p>",
+                 runs_images(page) ? "image" : "code", page_json_text(point, "returnsTo"));
     if (json_is_true(json_object_get(point, "lacksPart")))
         html_raw(html, "<p class=\"cause\">A part of it is on no Pi that responds.</p>");
     else

@@ -11,15 +11,15 @@ static void begin_cell(struct html *html, const char *label)
 }
 
 /* Writes the name, the node and the size, and leaves the last cell open. */
-static void begin_row(struct html *html, const char *name, const char *node, const char *id,
+static void begin_row(struct html *html, const char *name, const char *node,
                       struct listing_size size)
 {
     char text[SIZE_TEXT];
 
     html_put(html,
-             "<tr role=\"row\" data-key=\"data-%s-%s-%s\"><th role=\"rowheader\" scope=\"row\">%s"
+             "<tr role=\"row\" data-key=\"data-%s-%s\"><th role=\"rowheader\" scope=\"row\">%s"
              "</th><td role=\"cell\" data-label=\"Node\">%s",
-             name, node, id, name, node);
+             name, node, name, node);
     begin_cell(html, "Size");
     if (size.known)
         html_put(html, "%s%s", size.partial ? "over " : "",
@@ -32,6 +32,56 @@ static void put_time(struct html *html, const struct status *status, const char 
     html_time(html, status->now, rfc3339_read(text) / RFC3339_SECOND, "none");
 }
 
+static const struct status_data *find_folder(const struct status *status, const char *instance)
+{
+    for (size_t i = 0; i < status->data_count; i++)
+        if (strcmp(status->data[i].claim->instance, instance) == 0)
+            return &status->data[i];
+    return NULL;
+}
+
+static bool is_out_of_reach(const struct status_data *folder)
+{
+    return folder->problem == STATUS_DATA_WAITS || folder->problem == STATUS_DATA_GONE;
+}
+
+static bool is_absent(const struct status *status, const char *name)
+{
+    for (size_t i = 0; i < status->node_count; i++)
+        if (strcmp(status->nodes[i].name, name) == 0 && status_is_present(&status->nodes[i]))
+            return false;
+    return true;
+}
+
+uint64_t page_data_digest(const struct status *status)
+{
+    uint64_t digest = 0;
+
+    for (size_t i = 0; i < status->node_count; i++)
+        digest = hash64_mix(digest, status_is_present(&status->nodes[i]));
+    for (size_t i = 0; i < status->data_count; i++)
+        digest = hash64_mix(digest, is_out_of_reach(&status->data[i]));
+    return digest;
+}
+
+/* The list is some seconds old, and the headline is not. So what the status knows comes first. */
+static struct listing_item update_item(const struct status *status, struct listing_item item)
+{
+    const struct status_data *folder = find_folder(status, item.name);
+    bool is_lost = is_absent(status, item.node) || (folder != NULL && is_out_of_reach(folder));
+
+    if (item.state == LISTING_IN_USE && is_lost) {
+        item.state = LISTING_WAITING;
+        item.note =
+            folder != NULL && folder->text[0] != '\0' ? folder->text : "its Pi does not respond";
+    }
+    if (folder != NULL) {
+        item.current.node = folder->current.node_name;
+        item.current.behind_s = folder->current.behind_s;
+    }
+    return item;
+}
+
 static void put_item(struct html *html, const struct status *status,
                      const struct listing_item *item)
 {
@@ -41,7 +91,7 @@ static void put_item(struct html *html, const struct status *status,
                                                         : "idle";
     char behind[LISTING_BEHIND_TEXT];
 
-    begin_row(html, item->name, item->node, "", item->size);
+    begin_row(html, item->name, item->node, item->size);
     begin_cell(html, "Data");
     html_put(html, "%s",
              item->kind == LISTING_WORKLOAD ? listing_data_names[item->data] : item->kind_name);
@@ -53,7 +103,7 @@ static void put_item(struct html *html, const struct status *status,
     if (newest != NULL)
         html_put(html, " on %s", newest->node);
     if (item->current.node != NULL)
-        html_put(html, "<br>current copy on %s: %s", item->current.node,
+        html_put(html, "<br>current copy on %s: <span data-calm>%s</span>", item->current.node,
                  listing_describe_current(&item->current, behind));
     html_raw(html, "</span>");
     begin_cell(html, "Last verified");
@@ -68,30 +118,71 @@ static void put_item(struct html *html, const struct status *status,
     html_raw(html, "</td></tr>\n");
 }
 
-static void put_others(struct html *html, const struct status *status, const struct listing *list)
+static void put_contents(struct html *html, const struct status *status,
+                         const struct listing_item *item, const struct listing_entry *folder)
 {
-    static const struct html_column columns[] = {{"Name", ""},  {"Node", ""}, {"Size", ""},
-                                                 {"Since", ""}, {"Copy", ""}, {0}};
+    if (folder->kind == LISTING_ASIDE) {
+        html_raw(html, "The files that it had until a restore or a move replaced them, ");
+        put_time(html, status, folder->time);
+        html_raw(html, ".");
+    } else if (item->state == LISTING_ORPHANED) {
+        html_raw(html, "The files of a workload that was removed.");
+    } else {
+        html_put(html, "The files from when it ran on %s. They may have changes that it lacks now.",
+                 folder->node);
+    }
+    if (folder->empty || (folder->size.known && folder->size.bytes == 0)) {
+        html_raw(html, " The folder is empty.");
+        return;
+    }
+    html_raw(html, " Last change: ");
+    put_time(html, status, listing_data_time(folder));
+    html_raw(html, ".");
+}
+
+static void put_other(struct html *html, const struct page *page, const struct listing_item *item,
+                      const struct listing_entry *folder)
+{
+    char size[SIZE_TEXT];
+
+    html_put(html, "<li data-key=\"data-%s-%s-%s\"><p><b>%s</b> on %s", folder->name, folder->node,
+             folder->id, folder->name, folder->node);
+    if (folder->size.known)
+        html_put(html, ", %s%s", folder->size.partial ? "over " : "",
+                 size_format((uint64_t)folder->size.bytes, size));
+    html_raw(html, "</p><p class=\"cause\">");
+    put_contents(html, page->status, item, folder);
+    html_raw(html, "</p>");
+    if (is_absent(page->status, folder->node)) {
+        html_put(html, "<p class=\"reason\">%s does not respond.</p></li>\n", folder->node);
+        return;
+    }
+    if (item->workload[0] != '\0')
+        page_command(html, page, "Go back to these files", "restore %s %s", folder->name,
+                     folder->id);
+    if (!folder->needed)
+        page_command(html, page, "If you miss none of them, free their space", "data remove %s %s",
+                     folder->name, folder->id);
+    html_raw(html, "</li>\n");
+}
+
+static void put_others(struct html *html, const struct page *page, const struct listing *list)
+{
     size_t count = 0;
 
     for (size_t i = 0; i < list->count; i++) {
-        for (const struct listing_entry *entry = list->items[i].others; entry != NULL;
-             entry = entry->next) {
+        const struct listing_item *item = &list->items[i];
+
+        for (const struct listing_entry *other = item->others; other != NULL; other = other->next) {
             if (count++ == 0) {
                 html_card(html, "unused", "Folders that are not in use");
-                html_table(html, "unused", columns);
+                html_raw(html, "<ul class=\"plain entries\">\n");
             }
-            begin_row(html, entry->name, entry->node, entry->id, entry->size);
-            begin_cell(html, "Since");
-            put_time(html, status, entry->time);
-            begin_cell(html, "Copy");
-            html_put(html, "<code>%s</code></td></tr>\n", entry->id);
+            put_other(html, page, item, other);
         }
     }
     if (count > 0)
-        html_raw(html, "</tbody></table><p class=\"quiet\">To use one: <code>agentctl restore "
-                       "NAME COPY</code>. To delete one: <code>agentctl data remove NAME COPY"
-                       "</code>.</p></section>\n");
+        html_raw(html, "</ul></section>\n");
 }
 
 static void put_pairs(struct html *html, const struct status *status)
@@ -137,14 +228,17 @@ void page_data(struct html *html, const struct page *page)
                  is_known ? "No workload has stored any data." : "The folders are being measured.");
     } else {
         html_table(html, "data", columns);
-        for (size_t i = 0; i < list.count; i++)
-            put_item(html, page->status, &list.items[i]);
+        for (size_t i = 0; i < list.count; i++) {
+            const struct listing_item item = update_item(page->status, list.items[i]);
+
+            put_item(html, page->status, &item);
+        }
         html_raw(html, "</tbody></table>");
     }
     for (const struct listing_entry *silent = list.problems; silent != NULL; silent = silent->next)
         html_put(html, "<p>The folders and copies on %s are not listed: %s.</p>", silent->node,
                  silent->problem);
     html_raw(html, "</section>\n");
-    put_others(html, page->status, &list);
+    put_others(html, page, &list);
     listing_free(&list);
 }

@@ -198,6 +198,11 @@ void page_availability(struct html *html, const struct page *page, const char *a
         tones[i] = read_segment(page->history, series, i, &total);
     if (total.samples == 0 || total.down > total.samples)
         return;
+    if (series->was_down) { /* the next sample will count it, but that is up to a minute away */
+        total.samples++;
+        total.down++;
+        tones[POINTS - 1] = "bad";
+    }
     while (first < POINTS - 1 && tones[first][0] == '\0') /* the bar begins with the first sample */
         first++;
     permille = (total.samples - total.down) * 1000 / total.samples;

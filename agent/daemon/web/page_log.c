@@ -51,6 +51,28 @@ static void put_line(struct html *html, const json_t *line, const char *search)
     html_raw(html, "</li>\n");
 }
 
+static const char *explain_no_lines(const struct page_log *log, bool is_complete)
+{
+    if (log->lines == NULL)
+        return log->problem;
+    if (log->search[0] != '\0')
+        return "No recent line contains that.";
+    return is_complete ? "It has logged nothing yet." : "Its log cannot be read now.";
+}
+
+/* @problem is "NODE: TEXT". */
+static void put_problem(struct html *html, const char *problem)
+{
+    char node[NODE_NAME_MAX + 1];
+
+    if (!text_ends_with(problem, ": is dead")) {
+        html_put(html, "%s. ", problem);
+        return;
+    }
+    snprintf(node, sizeof node, "%.*s", (int)strcspn(problem, ":"), problem);
+    html_put(html, "%s is off or cannot be reached, so the lines that it has are missing. ", node);
+}
+
 void page_log_lines(struct html *html, const struct page_log *log)
 {
     json_t *end = NULL;
@@ -67,11 +89,9 @@ void page_log_lines(struct html *html, const struct page_log *log)
     for (size_t i = 0; i < json_array_size(lines); i++)
         put_line(html, json_array_get(lines, i), log->search);
     html_put(html, "</ol><p class=\"empty\" id=\"none\">%s</p><p class=\"reason\" id=\"problems\">",
-             log->lines == NULL       ? log->problem
-             : log->search[0] != '\0' ? "No recent line contains that."
-                                      : "It has logged nothing yet.");
+             explain_no_lines(log, json_array_size(problems) == 0));
     for (size_t i = 0; i < json_array_size(problems); i++)
-        html_put(html, "%s. ", json_string_value(json_array_get(problems, i)));
+        put_problem(html, json_string_value(json_array_get(problems, i)));
     html_raw(html, "</p>");
     json_decref(lines);
     json_decref(end);

@@ -51,7 +51,7 @@ static struct tile make_tile(const struct status *status, const char *app)
         if (a->off || strcmp(a->app, tile.app) != 0)
             continue;
         tile.workloads++;
-        tile.ready += a->ready < a->desired ? a->ready : a->desired;
+        tile.ready += workload_state_count_ready(a);
         tile.desired += a->desired;
         tile.suspended = tile.suspended || a->suspended != NULL;
         if (tile.outage == NULL)
@@ -206,6 +206,22 @@ void page_app_glance(struct html *html, const struct page *page, const char *app
     html_raw(html, "</div>");
 }
 
+/* A repository often keeps manifests that it does not run, and those get no tile. */
+static bool is_stopped(const struct status *status, const char *app)
+{
+    return make_tile(status, app).workloads == 0 && page_app_has_settings(status, app);
+}
+
+static void put_stopped_tile(struct html *html, const struct page *page, const char *app)
+{
+    html_put(html, "<li class=\"tile idle\" data-key=\"app-%s\"><h3>", app);
+    page_app_link(html, page->status, app);
+    html_raw(html, "</h3><p class=\"state\"><svg class=\"i\" aria-hidden=\"true\">"
+                   "<use href=\"#i-idle\"/></svg>stopped</p>");
+    page_app_start(html, page, app);
+    html_raw(html, "</li>\n");
+}
+
 static void put_apps(struct html *html, const struct page *page)
 {
     const struct status *status = page->status;
@@ -225,6 +241,9 @@ static void put_apps(struct html *html, const struct page *page)
             if (shown++ < APPS_SHOWN)
                 put_tile(html, page, &tile);
         }
+    for (const char *app = NULL; (app = find_next_app(status, app)) != NULL;)
+        if (is_stopped(status, app) && shown++ < APPS_SHOWN)
+            put_stopped_tile(html, page, app);
     html_raw(html, status->app_count == 0 ? "" : "</ul>");
     if (shown > APPS_SHOWN)
         html_put(html, "<p><a href=\"/apps\">%zu more</a></p>", shown - APPS_SHOWN);

@@ -30,6 +30,11 @@ void page_command(struct html *html, const struct page *page, const char *purpos
 /* Writes the name of @app, as a link if it has a view. */
 void page_app_link(struct html *html, const struct status *status, const char *app);
 
+/* page_app.c: whether commands have made @app, so that settings, stop and start change it. */
+bool page_app_has_settings(const struct status *status, const char *app);
+/* Writes the way to start @app, of which nothing runs; nothing if no command does that. */
+void page_app_start(struct html *html, const struct page *page, const char *app);
+
 /* page_app*.c: they need page->app. */
 void page_app(struct html *html, const struct page *page);
 void page_app_releases(struct html *html, const struct page *page);

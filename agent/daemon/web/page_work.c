@@ -1,6 +1,7 @@
 /* Workloads with their instances, documents that wait for k3s, events. */
 #include "agent/daemon/web/page_parts.h"
 #include "agent/daemon/web/status_json.h"
+#include "agent/daemon/web/workload_state.h"
 #include "agent/desired/results.h"
 
 #include <inttypes.h>
@@ -178,7 +179,10 @@ static void put_readiness(struct html *html, const struct status *status,
     html_put(html,
              "<p class=\"ready %s\"><svg class=\"i\" aria-hidden=\"true\"><use "
              "href=\"#i-%s\"/></svg><b>%u of %u</b> ready</p>",
-             tone, tone, (unsigned)a->ready, (unsigned)a->desired);
+             tone, tone, workload_state_count_ready(a), (unsigned)a->desired);
+    if (a->ready > a->desired)
+        html_put(html, "<p class=\"quiet\">and %u more, which will stop</p>",
+                 (unsigned)(a->ready - a->desired));
 }
 
 /* That commits do not reach it shall not be forgotten. */
@@ -236,7 +240,7 @@ static void put_object(struct html *html, const struct page *page, const struct 
             html_put(html, ", restarts: %u", (unsigned)restarts);
         html_put(html, " <span class=\"quiet\">%s</span></li>\n", page_json_text(pod, "reason"));
     }
-    html_raw(html, "</ul></article>\n");
+    html_raw(html, "</ul></div></article>\n");
 }
 
 static void put_image(struct html *html, const struct status *status, const struct status_app *a)
@@ -279,7 +283,7 @@ void page_workload(struct html *html, const struct page *page, const struct stat
     if (page->logs && page->app == NULL)
         html_put(html, "<p><a href=\"/log?name=%s\">Last lines of its log</a></p>", a->name);
     page_trend(html, page, HISTORY_RESTARTS, a->name);
-    html_raw(html, "</header>");
+    html_raw(html, "</header><div>"); /* the grid has two cells, whatever follows */
     put_suspended(html, status, a->suspended);
     if (a->object != NULL) {
         put_object(html, page, a);
@@ -288,14 +292,14 @@ void page_workload(struct html *html, const struct page *page, const struct stat
     put_unplaced(html, a);
     if (a->count == 0) {
         html_raw(html, a->schedule != NULL
-                           ? "<p class=\"empty\">It has not run yet.</p></article>\n"
-                           : "</article>\n");
+                           ? "<p class=\"empty\">It has not run yet.</p></div></article>\n"
+                           : "</div></article>\n");
         return;
     }
     html_table(html, key, columns);
     for (size_t i = 0; i < a->count; i++)
         put_instance(html, page, a, &status->instances[a->first + i]);
-    html_raw(html, "</tbody></table></article>\n");
+    html_raw(html, "</tbody></table></div></article>\n");
 }
 
 /* One line each: a repository often keeps more than it runs. */

@@ -31,11 +31,12 @@ static void add_problem(const struct status *status, const struct status_app *ap
 
     if (app->off || state == WORKLOAD_HEALTHY)
         return;
-    json_object_set_new(item, "problem",
-                        json_pack("{s:s, s:o}", "state", workload_state_name(state), "message",
-                                  json_sprintf("%u of %u ready%s%s", app->ready, app->desired,
-                                               outage != NULL ? outage : "",
-                                               app->suspended != NULL ? ", suspended" : "")));
+    json_object_set_new(
+        item, "problem",
+        json_pack("{s:s, s:o}", "state", workload_state_name(state), "message",
+                  json_sprintf("%u of %u ready%s%s", workload_state_count_ready(app), app->desired,
+                               outage != NULL ? outage : "",
+                               app->suspended != NULL ? ", suspended" : "")));
 }
 
 void status_json_add_app(const struct status *status, const struct status_app *app, json_t *item)

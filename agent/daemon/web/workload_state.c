@@ -39,6 +39,11 @@ enum workload_state workload_state_find(const struct status *status, const struc
     return WORKLOAD_HEALTHY;
 }
 
+unsigned workload_state_count_ready(const struct status_app *a)
+{
+    return a->ready < a->desired ? a->ready : a->desired;
+}
+
 const char *workload_state_name(enum workload_state state)
 {
     static const char *const names[] = {[WORKLOAD_DOWN] = "down",

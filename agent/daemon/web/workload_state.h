@@ -12,5 +12,7 @@ const char *workload_state_name(enum workload_state state); /* "down" */
 
 /* NULL if @a serves its clients. Otherwise the words that follow the number of ready replicas. */
 const char *workload_state_describe_outage(const struct status *status, const struct status_app *a);
+/* The ready replicas, without one that still runs on a Pi from which it is moving away. */
+unsigned workload_state_count_ready(const struct status_app *a);
 
 #endif

@@ -122,6 +122,17 @@ static bool has_command_in_settings(struct build *build, const struct desired_wo
     return found;
 }
 
+static bool is_stopped(struct build *build, const struct desired_workload *w)
+{
+    struct arena trees = {0};
+    bool is_off = w->cron ? w->schedule.suspend : w->replicas == 0;
+    const struct tree_node *settings = is_off ? app_settings_find(build, w->app, &trees) : NULL;
+    bool is_set = text_equals(tree_text(tree_get(settings, "spec"), "stopped"), "true");
+
+    arena_free(&trees);
+    return is_set;
+}
+
 static void link_workload(struct search *search, const struct desired_workload *w)
 {
     const struct desired *desired = search->build->desired;
@@ -133,6 +144,7 @@ static void link_workload(struct search *search, const struct desired_workload *
     char kind[SCHEMA_PATH_MAX];
 
     search->links->is_pushed |= is_pushed;
+    search->links->is_stopped |= is_stopped(search->build, w);
     search->links->is_of_0_4 |= author == AUTHOR_COVEY_0_4;
     for (size_t i = 0; trusts_command && w->command[i] != NULL; i++)
         link_text(search, w, w->command[i]);

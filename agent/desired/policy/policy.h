@@ -30,9 +30,10 @@ extern const struct schema_table kind_network_policy_table;
 struct desired_links {
     const char *const *workloads; /* of other apps; NULL-terminated */
     bool to_all;
-    bool is_tunnel; /* it may use the reverse proxy's local ports, and so name the client */
-    bool is_pushed; /* Covey has derived its manifest from source, so its commands link nothing */
-    bool is_of_0_4; /* that release did, and an edit keeps the manifest from following the app */
+    bool is_tunnel;  /* it may use the reverse proxy's local ports, and so name the client */
+    bool is_stopped; /* by the setting that agentctl start removes */
+    bool is_pushed;  /* Covey has derived its manifest from source, so its commands link nothing */
+    bool is_of_0_4;  /* that release did, and an edit keeps the manifest from following the app */
 };
 
 /* Why a workload's ports are closed to other apps. */

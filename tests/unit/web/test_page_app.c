@@ -10,10 +10,12 @@
 #include "agent/daemon/web/page.h"
 #include "agent/data/listing.h"
 #include "agent/desired/policy/policy.h"
+#include "agent/desired/results.h"
 
 /* The app shop runs on pi1, whose page this is, and uses the pair db. */
 static struct world {
     struct desired_workload workloads[2];
+    struct desired_links links;
     struct desired desired;
     struct status_app apps[2];
     struct status_pair pair;
@@ -26,12 +28,13 @@ static struct world {
 static int set_up(void **state)
 {
     static const char *const servers[] = {"db", NULL};
-    static const struct desired_links links = {.workloads = servers, .is_pushed = true};
     static const struct desired_pair_hooks hooks;
 
     (void)state;
     w = (struct world){
-        .workloads = {{.name = "db", .pair = &hooks}, {.name = "shop", .links = &links}},
+        .workloads = {{.name = "db", .pair = &hooks},
+                      {.name = "shop", .app = "shop", .links = &w.links}},
+        .links = {.workloads = servers, .is_pushed = true},
         .desired = {.workloads = w.workloads, .workload_count = 2},
         .apps = {{.name = "db", .app = "db"}, {.name = "shop", .app = "shop"}},
         .pair = {"db", PAIR_PAIRED, "pi2", "pi1", .serves = true, .automatic = true},
@@ -143,6 +146,20 @@ static void a_point_that_lacks_a_part_is_not_offered(void **state)
     assert_true(shows("restore shop two"));
 }
 
+static void a_point_has_a_time_a_reason_and_its_image(void **state)
+{
+    static const struct desired_result image = {.name = "docker.io/library/nginx:2"};
+
+    (void)state;
+    w.lines = "[{\"list\": \"points\", \"id\": \"one\", \"when\": \"2026-01-31 16:55:00 CET\","
+              " \"made\": \"before an update\", \"returnsTo\": \"Add nginx:1\"}]";
+    assert_true(shows("<b>2026-01-31 16:55:00 CET</b>"));
+    assert_true(shows("made before an update"));
+    assert_true(shows("The code goes back too"));
+    w.workloads[1].image = &image;
+    assert_true(shows("The image goes back too, to “<bdi>Add nginx:1"));
+}
+
 static void every_domain_is_shown(void **state)
 {
     (void)state;
@@ -183,6 +200,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(an_unread_list_is_not_called_empty, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_point_that_lacks_a_part_is_not_offered, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_point_has_a_time_a_reason_and_its_image, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(every_domain_is_shown, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_backup_of_an_idle_folder_has_no_age, set_up, tear_down),

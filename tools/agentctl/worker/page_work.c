@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/text.h"
+#include "tools/agentctl/data/points/decide_code.h"
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/limited_key.h"
@@ -53,11 +54,25 @@ static bool lacks_part(const struct timeline *timeline, const struct point *poin
     return plan.refusal != RESTORE_ACCEPTED;
 }
 
+/* Names the release that a restore of @point brings back, unless that has the present code. */
+static void add_code(json_t *line, const struct timeline *timeline, const struct point *point)
+{
+    bool is_one_file = point_find_file(point) != NULL;
+    const struct code_facts facts = {.then = timeline_release(timeline, point),
+                                     .now = answer_find_running(&timeline->releases),
+                                     .is_one_file = is_one_file,
+                                     .is_left_out = is_one_file};
+
+    if (code_decide(&facts).kind == CODE_GOES_BACK)
+        json_object_set_new(line, "returnsTo", json_string(facts.then->subject));
+}
+
 static void add_points(json_t *lines, const struct survey *survey)
 {
     const struct timeline *timeline = &survey->timeline;
 
     for (size_t i = 0; i < timeline->count; i++) {
+        char time[POINT_TIME_TEXT];
         json_t *line;
 
         if (points_count_newer_of_kind(timeline, i) >= POINTS_SHOWN)
@@ -68,7 +83,10 @@ static void add_points(json_t *lines, const struct survey *survey)
         json_object_set_new(line, "lacksPart",
                             json_boolean(lacks_part(timeline, &timeline->points[i])));
         json_object_set_new(line, "made",
-                            json_string(points_describe_reason(timeline->points[i].reason)));
+                            json_string(points_describe_reason(timeline, &timeline->points[i])));
+        json_object_set_new(line, "when",
+                            json_string(point_time_format(timeline->points[i].time, time)));
+        add_code(line, timeline, &timeline->points[i]);
         add_line(lines, "points", line);
     }
     if (survey->list.problems != NULL)

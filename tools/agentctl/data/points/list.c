@@ -13,16 +13,36 @@
 #define PART_COLUMNS_MAX (TABLE_COLUMNS_MAX - FIXED_COLUMNS)
 #define DAY_LEN (sizeof "2026-01-31 " - 1)
 #define PLACES_TEXT 128
+#define UPDATE_MAX_S 1800 /* a later copy is a scheduled one, after the release has failed */
 
-const char *points_describe_reason(enum point_reason reason)
+/* Whether @point is a copy that a release has caused: it is newer than that release, and yet has
+ * the data of an earlier one. */
+static bool precedes_update(const struct timeline *timeline, const struct point *point)
 {
-    static const char *const words[] = {
-        [POINT_OTHER] = "by a newer Covey",   [POINT_FIRST] = "as the first",
-        [POINT_CREATE] = "on request",        [POINT_PUSH] = "before a release step",
-        [POINT_RESTORE] = "before a restore", [POINT_OFFSITE] = "as a snapshot",
-        [POINT_COPY] = "with a copy",         [POINT_DUMP] = "with a dump"};
+    const struct answer_release *then =
+        point->reason == POINT_COPY ? timeline_release(timeline, point) : NULL;
 
-    return words[reason];
+    for (size_t i = 0; then != NULL && &timeline->releases.items[i] != then; i++) {
+        const struct answer_release *later = &timeline->releases.items[i];
+
+        if (later->time <= point->time && point->time <= later->time + UPDATE_MAX_S)
+            return true;
+    }
+    return false;
+}
+
+const char *points_describe_reason(const struct timeline *timeline, const struct point *point)
+{
+    static const char *const words[] = {[POINT_OTHER] = "by a newer Covey",
+                                        [POINT_FIRST] = "as the first",
+                                        [POINT_CREATE] = "on request",
+                                        [POINT_PUSH] = "before a release step",
+                                        [POINT_RESTORE] = "before a restore",
+                                        [POINT_OFFSITE] = "as a snapshot",
+                                        [POINT_COPY] = "as a backup of the files",
+                                        [POINT_DUMP] = "as a backup of the server"};
+
+    return precedes_update(timeline, point) ? "before an update" : words[point->reason];
 }
 
 static json_t *list_places(const struct timeline *timeline, const struct point *point)
@@ -106,17 +126,18 @@ static void add_row(struct table *table, const struct timeline *timeline, const 
     for (size_t i = 0; i < json_array_size(nodes); i++)
         text_join(places, sizeof places, ",", "%s", json_string_value(json_array_get(nodes, i)));
     table_cell(table, TABLE_PLAIN, "%s", places);
-    table_cell(table, TABLE_PLAIN, "%s", points_describe_reason(point->reason));
+    table_cell(table, TABLE_PLAIN, "%s", points_describe_reason(timeline, point));
     json_decref(nodes);
 }
 
 /* The hourly copies must not hide the point before yesterday's migration. */
 size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index)
 {
+    const char *reason = points_describe_reason(timeline, &timeline->points[index]);
     size_t count = 0;
 
     for (size_t i = 0; i < index; i++)
-        count += timeline->points[i].reason == timeline->points[index].reason;
+        count += strcmp(points_describe_reason(timeline, &timeline->points[i]), reason) == 0;
     return count;
 }
 

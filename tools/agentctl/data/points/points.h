@@ -59,7 +59,8 @@ const char *point_time_format(int64_t time, char text[POINT_TIME_TEXT]);
 /* ---- list.c ---- */
 
 json_t *points_describe(const struct timeline *timeline, const struct point *point); /* an item */
-const char *points_describe_reason(enum point_reason reason); /* what follows "made" */
+/* What follows "made". */
+const char *points_describe_reason(const struct timeline *timeline, const struct point *point);
 size_t points_count_newer_of_kind(const struct timeline *timeline, size_t index);
 
 /* ---- submit.c ---- */
