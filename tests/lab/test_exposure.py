@@ -29,7 +29,8 @@ class Page(http.server.BaseHTTPRequestHandler):
         self.wfile.write(f"page of {sys.argv[1]};".encode())
 http.server.ThreadingHTTPServer(("", int(sys.argv[2])), Page).serve_forever()
 """
-PAGE = "mkdir -p /w && echo \"page of $NAME;\" >/w/index.html && exec httpd -f -p 80 -h /w"
+PAGE = ("nc -ll -p 22 -e true & "
+        "mkdir -p /w && echo \"page of $NAME;\" >/w/index.html && exec httpd -f -p 80 -h /w")
 PAGES = re.compile(r'page of ([a-z-]+);|"(blog)\.0"|(Covey|covey_)')
 
 
