@@ -81,7 +81,8 @@ class Volumes(ImageTest):
         self.shell("data", "move", "chain", self.flock.other(self.home("chain")).name)
         self.assertEqual(self.take_order(), IN_ORDER)
         self.shell("stop", "chain")
-        flock.eventually(lambda: not self.pi1.instances("chain-db"), self.pi1.headline)
+        self.assertLessEqual({i["state"] for i in self.pi1.instances("chain-db").values()},
+                             {"waiting"})
         self.shell("start", "chain")
         self.assertEqual(self.take_order(), IN_ORDER)
 

@@ -7,6 +7,7 @@
 #include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/apps/change/first_push.h"
 #include "tools/agentctl/apps/change/regenerate.h"
+#include "tools/agentctl/apps/change/stopped.h"
 #include "tools/agentctl/apps/change/variable_seal.h"
 #include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/apps/settings_storage.h"
@@ -479,11 +480,15 @@ static int cmd_settings(const struct context *context, int argc, char **argv)
 static int cmd_stop(const struct context *context, int argc, char **argv)
 {
     char word[] = "stopped=true", *words[] = {word, NULL};
+    struct err err;
     int status;
 
     if (argc != 1 || !name_valid(argv[0]))
         return usage("stop", "needs the name of an app");
     status = change_settings(context, argv[0], true, words, "stop");
+    if (status == 0 && !option_given(context, "--no-wait") &&
+        stopped_wait(context, argv[0], &err) != ERR_NONE)
+        return fail(&err);
     if (status == 0)
         fprintf(stderr, VERDICT_PREFIX "%s stays stopped, also after a push, until: start %s\n",
                 argv[0], argv[0]);
