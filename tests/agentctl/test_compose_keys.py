@@ -83,11 +83,36 @@ class Keys(Case):
                       "    secrets: [{source: s, mode: 0400}]\n    deploy: {replicas: 1, x-a: 1}",
                       {"s": ""}, "secrets: {s: {file: s}}\nnetworks: {n: {enable_ipv6: 'False'}}")
 
+    def test_an_alias_that_would_lead_to_two_services_is_refused(self):
+        def services(*lines):
+            return "services:\n" + "".join(f"  {name}: {{image: x, {line}}}\n"
+                                           for name, line in zip("abcd", lines))
+
+        named = "networks: {%s: {aliases: [db]}%s}"
+        networks = "networks: {x: {}, y: {}}"
+        for compose in (services("", "", "links: ['a:db']", "links: ['b:db']"),
+                        services("", "", "links: ['a:b']"),
+                        services(named % ("x", ", y: {}"), named % ("y", "")) + networks):
+            self.assertRegex(self.refuse(compose), r"compose.yaml:2: .* would also lead to b")
+        for compose in (services("", "links: ['a:db']", "links: ['a:db']"),
+                        services(named % ("x", ""), named % ("x", "")) + networks,
+                        services(named % ("x", ""), named % ("y", "")) + networks):
+            self.plan(compose)
+
+    def test_nocopy_needs_a_name(self):
+        self.assertIn("nocopy needs a volume with a name", self.refuse(
+            one("volumes: [{type: volume, target: /d, volume: {nocopy: true}}]")))
+
+    def test_a_repeated_merge_is_named_by_its_own_line(self):
+        self.assertIn("compose.yaml:5: <<: this key appears twice", self.refuse(
+            "x-a: &a {image: x}\nservices:\n  a:\n    <<: *a\n    <<: *a\n"))
+
     def test_a_deployed_line_only_warns(self):
         previous = ask({"compose.yaml": one("")})["manifest"]
         for keys, rest in (("cap_add: [SYS_NICE]", ""), ("cap_add: [NET_RAW]", ""),
                            ("networks: {default: {ipv4_address: 10.0.0.2}}", ""),
                            ("networks: {default: {odd: 1}}", ""), ("scale: 2", ""),
+                           ("depends_on: [b]", "  b: {image: x, profiles: [dev]}"),
                            ("extra_hosts: ['h:host-gateway']", ""), ("sysctls: [kernel.a=1]", ""),
                            ("", "networks: {default: {enable_ipv6: true}}")):
             with self.subTest(keys or rest):

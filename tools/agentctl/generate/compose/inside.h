@@ -413,7 +413,9 @@ bool runtime_may_mount(struct compose *c, const struct entry *entry, const char 
 void runtime_set(struct compose *c, const char *field, json_t *value); /* releases @value */
 void restart_read(struct compose *c);                                  /* for order.c */
 
-void publish_ports(struct compose *c);    /* after its health check */
+void publish_ports(struct compose *c); /* after its health check */
+bool plan_has_active_profile(struct compose *c, const struct entry *service);
+void aliases_check(struct compose *c);    /* after order_write of all services */
 void page_probe_write(struct compose *c); /* likewise */
 void external_read(struct compose *c);    /* after that */
 void order_read(struct compose *c);       /* sets .is_needed and .runs_once of the others */

@@ -100,7 +100,10 @@ static void convert_children(struct reader *r, const struct tree_node *node, str
         bool is_merge = text_equals(next->key, MERGE_KEY);
 
         if (is_merge ? merged != NULL : next->key != NULL && has_key(entry, next->key))
-            compose_refuse(r->c, child, "this key appears twice: remove one of them");
+            compose_refuse(
+                r->c, /* the line of an alias' value is that of its anchor */
+                &(struct entry){.key = next->key, .file = r->file, .line = next->key_line},
+                "this key appears twice: remove one of them");
         else if (is_merge)
             merged = child;
         else

@@ -76,6 +76,10 @@ json_t *mount_list_add(struct compose *c, const struct wish *wish, enum containe
 
 void mount_list_add_unnamed(struct compose *c, struct wish *wish)
 {
+    if (wish->has_no_copy)
+        (void)without_ask(c, wish->entry, "nocopy",
+                          "nocopy needs a volume with a name: give it one",
+                          "a volume without a name begins with the image's files");
     wish->data = (struct data_mount){.place = places_of_layer(c, c->current->name, wish->path),
                                      .has_data = true};
     mount_list_add(c, wish, CONTAINER_MOUNT_IMAGE, NULL, 0);

@@ -18,7 +18,9 @@ static void read_dependency(struct compose *c, const struct entry *dependency)
 {
     static const char *const conditions[] = {STARTED, HEALTHY, COMPLETED, NULL};
     struct service *other = compose_find_service(c, dependency->key);
+    const struct entry *written = entry_get(entry_get(c->top, "services"), dependency->key);
     const struct entry *required = entry_get(dependency, "required");
+    bool is_skipped = compose_list_has(compose_read_setting(c->input, "skip"), dependency->key);
     bool is_optional = required != NULL && !entry_is_true(required);
     const char *condition = read_condition(c, dependency);
 
@@ -28,8 +30,12 @@ static void read_dependency(struct compose *c, const struct entry *dependency)
     if (other != NULL) {
         other->is_needed = true;
         other->runs_once |= strcmp(condition, COMPLETED) == 0;
-    } else if (entry_get(entry_get(c->top, "services"), dependency->key) == NULL && !is_optional) {
+    } else if (written == NULL && !is_optional) {
         compose_refuse(c, dependency, "it depends on this service, which the file lacks");
+    } else if (!is_optional && !is_skipped && !plan_has_active_profile(c, written)) {
+        (void)without_ask(c, dependency, "depends_on",
+                          "it depends on this service, which waits for a profile",
+                          "a service runs although one that it depends on does not");
     }
 }
 

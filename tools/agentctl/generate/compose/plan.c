@@ -8,7 +8,7 @@
 
 /* ---- which services run ---- */
 
-static bool has_active_profile(struct compose *c, const struct entry *service)
+bool plan_has_active_profile(struct compose *c, const struct entry *service)
 {
     const struct entry *profile = entry_first(entry_get(service, "profiles"));
     const char *active = compose_read_setting(c->input, "profiles");
@@ -58,7 +58,7 @@ static void choose_services(struct compose *c)
          entry = entry->next) {
         if (compose_list_has(skipped, entry->key))
             c->has_skipped = true;
-        else if (!has_active_profile(c, entry))
+        else if (!plan_has_active_profile(c, entry))
             text_put(&inactive, "%s%.63s", inactive.size > 0 ? ", " : "", entry->key);
         else if (!has_no_replica(entry))
             add_service(c, entry);
@@ -150,6 +150,7 @@ static void read_services(struct compose *c)
     for_each_service(c, publish_ports);
     for_each_service(c, external_read);
     for_each_service(c, order_write);
+    for_each_service(c, aliases_check);
     allowance_apply(c);
     restart_tie_services(c);
     runtime_report_memory(c);
@@ -214,6 +215,7 @@ json_t *compose_list_protections(const struct compose_input *input)
     if (c->service_count > 0)
         name_workloads(c);
     for_each_service(c, order_write);
+    for_each_service(c, aliases_check);
     asked = c->lacks_memory ? NULL : json_incref(c->asked);
     compose_end(c);
     free(c);
