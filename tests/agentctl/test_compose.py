@@ -415,6 +415,13 @@ services:
                                                   "timeoutSeconds": 30, "failureThreshold": 5})
         self.assertEqual(spec["terminationGracePeriodSeconds"], 2)
 
+    def test_a_built_service_has_the_health_check_of_its_base(self):
+        images = {"docker.io/library/x:latest": {"Healthcheck": {"Test": ["CMD", "ok"]}}}
+        for rest, probe in (("", {"command": ["ok"]}), ("HEALTHCHECK NONE", None)):
+            specs = self.plan("services: {a: {build: .}}", {"Dockerfile": f"FROM x\n{rest}"},
+                              images=images)
+            self.assertEqual(specs["a"].get("readinessProbe", {}).get("exec"), probe)
+
     def test_builds(self):
         specs = self.plan("services: {a: {build: {context: s, dockerfile: d/F, target: T, "
                           "args: [A, U]},"

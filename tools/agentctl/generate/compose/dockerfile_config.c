@@ -79,3 +79,32 @@ json_t *dockerfile_read_config(struct compose *c, const char *path, const char *
     dockerfile_plan_free(&plan);
     return config;
 }
+
+const json_t *dockerfile_describe_base(const struct compose *c, const json_t *config)
+{
+    const char *base = json_string_value(json_object_get(config, "Base"));
+    const json_t *description;
+    struct image_name name;
+    struct err err;
+
+    if (base == NULL || strcmp(base, DOCKERFILE_SCRATCH) == 0 ||
+        image_name_parse(base, &name, &err) != ERR_NONE ||
+        c->input->describe(c->input->context, &name, &description, &err) != ERR_NONE)
+        return NULL;
+    return json_object_get(description, "config");
+}
+
+void dockerfile_inherit_check(struct compose *c)
+{
+    struct service *s = c->current;
+    const struct tree_node *deployed = compare_find_deployed(c, s);
+    bool had_check = tree_get(tree_get(deployed, "readinessProbe"), "exec") != NULL;
+    /* A command such as "config" must need no registry, and must not add a check that can fail. */
+    bool is_due = protections_are_due(c) || deployed == NULL || had_check;
+    json_t *check = NULL;
+
+    if (is_due && s->config != NULL && json_object_get(s->config, "Healthcheck") == NULL)
+        check = json_object_get(dockerfile_describe_base(c, s->config), "Healthcheck");
+    if (check != NULL)
+        c->lacks_memory |= json_object_set(s->config, "Healthcheck", check) != 0;
+}

@@ -415,10 +415,14 @@ void restart_read(struct compose *c);                                  /* for or
 
 void publish_ports(struct compose *c); /* after its health check */
 bool plan_has_active_profile(struct compose *c, const struct entry *service);
-void aliases_check(struct compose *c);    /* after order_write of all services */
-void page_probe_write(struct compose *c); /* likewise */
-void external_read(struct compose *c);    /* after that */
-void order_read(struct compose *c);       /* sets .is_needed and .runs_once of the others */
+/* The configuration of the image from which @config is built. NULL: its registry cannot tell, which
+ * is no fault here, because the build says why. */
+const json_t *dockerfile_describe_base(const struct compose *c, const json_t *config);
+void dockerfile_inherit_check(struct compose *c); /* that image's HEALTHCHECK, if it has no own */
+void aliases_check(struct compose *c);            /* after order_write of all services */
+void page_probe_write(struct compose *c);         /* likewise */
+void external_read(struct compose *c);            /* after that */
+void order_read(struct compose *c);               /* sets .is_needed and .runs_once of the others */
 void order_imply(struct compose *c); /* after that: adds to depends_on what it names elsewhere */
 void order_write(struct compose *c); /* after the workloads have their names */
 

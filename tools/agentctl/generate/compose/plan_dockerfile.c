@@ -35,20 +35,6 @@ static uint16_t find_in_command(const char *command)
     return 0;
 }
 
-/* An image such as nginx exposes the port, and a registry that cannot tell is no fault here. */
-static uint16_t ask_base(const struct compose *c, const json_t *config)
-{
-    const json_t *description;
-    struct image_name name;
-    struct err err;
-
-    if (strcmp(read_member(config, "Base"), "scratch") == 0 ||
-        image_name_parse(read_member(config, "Base"), &name, &err) != ERR_NONE ||
-        c->input->describe(c->input->context, &name, &description, &err) != ERR_NONE)
-        return 0;
-    return image_choose_web_port(json_object_get(description, "config"));
-}
-
 /* 0: it serves no pages. */
 static uint16_t guess_port(struct compose *c, const json_t *config)
 {
@@ -61,7 +47,7 @@ static uint16_t guess_port(struct compose *c, const json_t *config)
     if (port == 0 && image_port_parse(read_member(json_object_get(config, "Env"), "PORT"), &named))
         port = named.number;
     if (port == 0)
-        port = ask_base(c, config);
+        port = image_choose_web_port(dockerfile_describe_base(c, config)); /* as nginx has one */
     return port != 0 || c->input->is_worker ? port : USUAL_PORT;
 }
 
@@ -103,6 +89,7 @@ static void read_dockerfile(struct compose *c, struct service *s, const char *pa
             (void)json_array_append_new(compose_array(build, "inheritEnv"), json_string(name));
     }
     choose_port(c, s);
+    dockerfile_inherit_check(c);
     process_read(c);
     process_read_health(c);
     page_probe_write(c);

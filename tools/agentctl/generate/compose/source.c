@@ -142,8 +142,11 @@ void source_read_image(struct compose *c)
     const json_t *description;
     const char *image;
 
-    if (json_object_get(s->spec, "build") != NULL)
+    if (json_object_get(s->spec, "build") != NULL) {
+        if (c->asks_registries)
+            dockerfile_inherit_check(c);
         return;
+    }
     if (entry == NULL && entry_get(s->entry, "build") == NULL)
         compose_refuse(c, s->entry, "a service needs an image or a build");
     image = entry_clear_text(c, entry);
