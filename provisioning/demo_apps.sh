@@ -66,6 +66,9 @@ deploy_notes() {
     await 60 "https://notes.local/" notes_answer || die 1 "the app does not answer: $(notes_answer 2>&1)"
     show curl -sS -d note=Hello https://notes.local/
     deploy_image
+    step "ssh covey@pi1.local page"
+    sign_in_link=$( (close_lock && on_pc ssh covey@pi1.local page -q) </dev/null) ||
+        die 1 "the page has no link (see above)"
     clone_desired
 }
 
@@ -79,13 +82,15 @@ say_notes() {
 ${bold}Two Pis run the app "notes" and the image "hello".${plain} In this machine's browser:
   the app                $(app_url notes)
   the image              $(app_url hello)
-  the status page        http://127.0.0.1:$port/   (of pi2: http://127.0.0.1:$((port + 2))/)
+  sign in to the page    $sign_in_link
+  its read-only copy     http://127.0.0.1:$port/   (of pi2: http://127.0.0.1:$((port + 2))/)
 
 ${bold}In another terminal, run $again shell${plain} and try these there:
   push your own app      git push covey@pi1.local:shop.git main
                          in its repository; then open $(app_url shop)
   run an image           ssh covey@pi1.local image add web nginx
   see what runs          ssh covey@pi1.local status
+  get a new sign-in link ssh covey@pi1.local page
   give it a database     ssh covey@pi1.local add postgres --for shop
   cut the power          demo kill pi2      and back: demo start pi2
 

@@ -52,7 +52,7 @@ write_names() {
 
 # The logins pi and covey are other names for root, because agentd knows only this machine's users.
 prepare_logins() {
-    local own=$dir/$1 page_port=$port
+    local own=$dir/$1
     write_names "$own/etc"
     mkdir "$own/home" "$own/etc/covey"
     ln -s "$own/agent.yaml" "$own/etc/covey/"
@@ -62,8 +62,7 @@ prepare_logins() {
         echo "pi:*:0:0::$own/home:/bin/bash"
         echo "covey:*:0:0:Covey:$own/state:$bin/agent-shell"
     } >"$own/etc/passwd"
-    [[ $1 == pi1 ]] || page_port=$((port + 2))
-    prepare_sshd "$1" "$1,$1.local" "pi covey" "COVEY_PAGE_URL=http://127.0.0.1:$page_port"
+    prepare_sshd "$1" "$1,$1.local" "pi covey" "COVEY_PAGE_URL=http://covey.localhost:$((port + 1))"
 }
 
 # prepare_sshd HOST NAMES USERS [VARIABLE=VALUE]: the PC knows its host key, and may log in.

@@ -19,7 +19,7 @@ packages_of() {
             librabbitmq-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libavahi-client-dev libpq-dev libexpat1-dev \
             zlib1g-dev libxlsxwriter-dev libminizip-dev gzip brotli publicsuffix
         ;;
-    run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd ;;
+    run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd qrencode ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
         dnsmasq-base python3-venv e2fsprogs && packages_of images ;; # demo.sh adds openssh-server and docker-registry, without their services
     images) echo skopeo umoci buildah netavark crun tini ;; # a Pi installs them when it first needs them

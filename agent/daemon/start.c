@@ -89,6 +89,7 @@ static void on_periodic(uv_timer_t *timer)
     network_check(agent);
     wire_retry_listen(&agent->wire);
     api_retry_page(&agent->api);
+    site_check_devices(&agent->api);
     report_problems(agent);
     persist_retry(&agent->persist);
     hardware_watch_check(&agent->hardware, agent->api.fetcher);
@@ -389,6 +390,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                          .host = {update_drain, restart_proxy, restart_agent, find_agent_state, a}};
     a->api.updater = &a->updater;
     a->api.app_lists = (struct app_lists){.table = &a->job_table};
+    a->api.site.jobs = &a->job_table;
     a->openings = (struct opening_watch){self, queue, .table = &a->job_table};
     a->api.openings = &a->openings;
     a->api.k3s = a->k3s;

@@ -433,6 +433,8 @@ struct desired {
     size_t vip_count;
     const struct desired_route *routes; /* sorted by name */
     size_t route_count;
+    /* The page's own name, from spec.pageHost, or NULL. It leads to no workload. */
+    const struct desired_route *page;
     /* A rolled-back commit of which some Routes stay (protection.h), or NULL. If it is set, it and
      * .routes are allocations of their own. */
     struct desired *failed;
@@ -557,6 +559,14 @@ static inline bool desired_route_restricts(const struct desired_route *route)
 static inline bool desired_route_has_tls(const struct desired_route *route)
 {
     return route->certificate != NULL || route->issuer != DESIRED_ISSUER_NONE;
+}
+
+/* All that may need a certificate: the Routes, and then the page's name. NULL after the last. */
+static inline const struct desired_route *desired_site(const struct desired *desired, size_t index)
+{
+    if (index < desired->route_count)
+        return &desired->routes[index];
+    return index == desired->route_count ? desired->page : NULL;
 }
 
 /* The first Route to @workload that restricts its clients, or NULL. */

@@ -369,6 +369,13 @@ static const struct schema_field cluster_spec_fields[] = {
      .offset = offsetof(struct kind_cluster, sticky_vips),
      .help = "a virtual IP stays on its node for as long as that node can serve it, and does not "
              "move back to one that returns"},
+    {.name = "pageHost",
+     .type = SCHEMA_TEXT,
+     .format = &format_host,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_cluster, page_host),
+     .help = "a private host name, such as covey.local, at which devices sign in to the page; "
+             "agentctl page sets it"},
     {.name = NULL},
 };
 

@@ -58,7 +58,7 @@ struct kind_cluster {
     const struct kind_sync *sync;
     const struct kind_defaults *defaults;
     struct desired_map variables, disks;
-    const char *logs_to;
+    const char *logs_to, *page_host;
     const struct desired_offsite *offsite;
     const char *const *proxies, *const *private_networks;
     const struct desired_certificates *certificates;

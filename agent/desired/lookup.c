@@ -124,9 +124,9 @@ bool desired_route_has_host(const struct desired_route *route, const char *host)
 
 bool desired_host_has_tls(const struct desired *desired, const char *host)
 {
-    for (size_t i = 0; i < desired->route_count; i++)
-        if (desired_route_has_tls(&desired->routes[i]) &&
-            desired_route_has_host(&desired->routes[i], host))
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++)
+        if (desired_route_has_tls(desired_site(desired, i)) &&
+            desired_route_has_host(desired_site(desired, i), host))
             return true;
     return false;
 }

@@ -19,9 +19,12 @@ static const struct access_row rows[] = {
     {"logs", .right = RIGHT_LOGS, .scope = SCOPE_WORKLOAD, .follows = true,
      .options = "--follow -f --previous -p --tail -n --since --node --level --raw --probes",
      .usage = "APP [-f]", .summary = "print an app's output"},
-    /* Its link unlocks the logs of all apps. */
-    {"page", .right = RIGHT_LOGS, .options = "--lock",
-     .usage = "[APP]", .summary = "print a link to its page, with its log"},
+    {"page", .selector = "--devices", .right = RIGHT_ADMIN, .options = "--devices"},
+    {"page", .selector = "--end", .right = RIGHT_ADMIN, .options = "--end"},
+    {"page", .selector = "--lock", .right = RIGHT_ADMIN, .options = "--lock"},
+    /* The device gets no more rights than the key has. */
+    {"page", .right = RIGHT_LOGS, .scope = SCOPE_APP,
+     .usage = "[APP]", .summary = "print a link that signs a device in to the page"},
     {"restart", .right = RIGHT_RESTART, .scope = SCOPE_WORKLOAD,
      .usage = "APP", .summary = "restart an app"},
     {"run", .command = "one-off", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD,

@@ -14,6 +14,9 @@
 #define JOBS_K3S "k3s"
 #define JOBS_PAGE "page"
 #define JOBS_OPENINGS "openings"
+#define JOBS_LOGIN "login" /* a command of the ssh login, for the page. It does not run as root */
+
+#define JOBS_COMMAND_OUTPUT_MAX ((size_t)128 * 1024) /* bytes that are kept of its output */
 
 /* Files in memory. The order is no argument, because it may have credentials. */
 #define JOBS_ORDER_FD 3    /* a JSON object */

@@ -70,9 +70,9 @@ class Refused(Exception):
 
 class Browser:
     """One browser process with a profile of its own. @within: a command that runs others elsewhere,
-    such as nsenter."""
+    such as nsenter. @options: further ones of Chromium."""
 
-    def __init__(self, within=()):
+    def __init__(self, within=(), options=()):
         binary = shutil.which("chromium-headless-shell")
         if binary is None:
             raise SystemExit("Chromium is missing: apt-get install chromium-headless-shell")
@@ -82,7 +82,7 @@ class Browser:
         self.source, out_write = os.pipe()
         # Above 4, so that neither is overwritten while they are put into place.
         ends = [fcntl.fcntl(fd, fcntl.F_DUPFD, 10) for fd in (in_read, out_write)]
-        flags = FLAGS + ["--user-data-dir=" + self.profile]
+        flags = FLAGS + ["--user-data-dir=" + self.profile, *options]
         if os.geteuid() == 0:
             flags.append("--no-sandbox")  # the sandbox is refused to root
         script = 'i=$1 o=$2; shift 2; exec "$@" 3<&"$i" 4>&"$o"'

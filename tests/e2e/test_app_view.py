@@ -38,10 +38,6 @@ class AppView(PointsTest):
     def url(self, path="apps/shop", pi=None):
         return f"http://{(pi or self.pi1).address}:8800/{path}"
 
-    def link(self, *words):
-        url = self.shell("page", *words).stdout.strip()
-        return self.url(url.removeprefix("http://pi1.local:8800/"))
-
     def fetch(self, url):
         return self.flock.inside("client", "curl", "-sS", "-m", "20", "--noproxy", "*", url).stdout
 
@@ -82,51 +78,21 @@ class AppView(PointsTest):
         self.await_text(page, "jobs", "succeeded")
         self.assertEqual(complaints(page), [])
 
-    def test_2_output_needs_the_link(self):
+    def test_2_port_8800_shows_no_output(self):
         self.push("shop", {"migrate": f"echo '{PRINTED}'; exit 1\n"}, succeeds=False)
-        link = self.link("shop")
-        key = link.partition("?")[2]
-        self.await_text(self.visit(link), "releases", PRINTED)
-        locked = self.visit(self.url())
-        self.await_text(locked, "releases", "[output hidden]")
-        self.await_text(locked, "log", "ssh covey@pi1.local page shop")
-        self.assertIn("GET /echo", self.fetch(self.url(f"log?name=shop&{key}")))
-
-        def assert_locked(query, pi=None):
-            for path in "?", "apps/shop?", "log?name=shop&", "log?name=shop&follow=1&":
-                self.assertNotRegex(self.fetch(self.url(path + query, pi)), "the-owner|GET /echo")
-
-        for query in "", "key", "key=", key[:-1]:
-            assert_locked(query)
-        assert_locked(key, self.pi2)
-        self.shell("page", "--lock")
-        assert_locked(key)
-        self.assertIn("This link has expired", self.fetch(link))
+        page = self.visit(self.url())
+        self.await_text(page, "releases", "[output hidden]")
+        self.await_text(page, "log", "ssh covey@pi1.local page shop")
+        for path in "", "apps/shop", "log?name=shop", "log?name=shop&follow=1":
+            self.assertNotRegex(self.fetch(self.url(path)), "the-owner|GET /echo")
 
     def test_3_mistakes_are_refused(self):
-        self.refused("there is no app shp", "page", "shp")
         self.assertIn("there is no app shp", self.fetch(self.url("apps/shp")))
-        limited = self.shell("page", "shop", check=False,
-                             env={**os.environ, "FORCED": "allow all push-only shop"})
-        self.assertEqual((limited.returncode, limited.stdout), (5, ""))
-
-    def test_4_the_key_goes_along_and_the_log_is_followed(self):
-        page = self.visit(self.link())
-        page.evaluate("document.querySelector('[data-key=app-shop] h3 a').click()")
-        self.await_text(page, "log", "GET /echo")
-        self.inside("shop", "true-and-new")
-        self.await_text(page, "log", "true-and-new")
-        line = '{"level":"error","msg":"<b>paid</b>","sum":5}'
-        self.inside("shop", f"echo '{line}' > /proc/$PPID/fd/1")
-        self.await_text(page, "log", "error   <b>paid</b> sum=5")
-        self.assertNotIn("HTTP/1.0", page.evaluate(card("log") + ".innerText"))
-        self.assertFalse(page.holds("document.querySelector('a[href^=http][href*=\"key=\"]')"))
 
     def test_5_it_fits_a_phone_and_a_desktop(self):
         for width, dark in (360, True), (1280, False):
-            page = self.visit(self.link("shop"), width=width, dark=dark)
+            page = self.visit(self.url(), width=width, dark=dark)
             self.await_text(page, "failure", "restore shop")
-            self.await_text(page, "log", "GET /echo")
             if "COVEY_PICTURES" in os.environ:
                 page.resize(width, page.evaluate("document.documentElement.scrollHeight"))
                 page.picture(Path(os.environ["COVEY_PICTURES"], f"app-{width}.png"))

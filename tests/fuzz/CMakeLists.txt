@@ -60,6 +60,8 @@ covey_fuzz_target(restore_order LINKS covey_agentctl)
 covey_fuzz_target(job_order LINKS covey_agentctl)
 covey_fuzz_target(point_label LINKS covey_agentctl)
 covey_fuzz_target(ssh_keys LINKS covey_agentctl)
+covey_fuzz_target(page SOURCES ../../agent/daemon/api/page/devices.c ../../agent/daemon/api/page/guard.c
+                  LINKS covey_web covey_keys)
 covey_fuzz_target(app LINKS covey_agentctl)
 covey_fuzz_target(compose SOURCES ../lib/compose_fixture.c LINKS covey_agentctl)
 covey_fuzz_target(settings LINKS covey_agentctl)

@@ -67,7 +67,8 @@ target_sources(test_notify PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/os_notify.c)
 target_sources(test_state_json PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/state_json.c
   ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/deployments.c)
 target_sources(test_deployments PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/deployments.c)
-target_sources(test_page_keys PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/page/page_keys.c)
+target_sources(test_page_devices PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/page/devices.c
+  ${CMAKE_SOURCE_DIR}/agent/daemon/api/page/guard.c)
 target_sources(test_releases PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/release_results.c)
 target_sources(test_workloads_users PRIVATE ${CMAKE_SOURCE_DIR}/workloads/rest-api/users.c)
 target_link_libraries(test_alert_news PRIVATE covey_alert_news)

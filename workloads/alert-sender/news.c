@@ -118,6 +118,14 @@ static void write_title(const struct news *news, char title[NEWS_TITLE_MAX])
         snprintf(title + len, NEWS_TITLE_MAX - len, ", and %zu more", news_count(news) - 1);
 }
 
+const char *news_page(const struct news *news)
+{
+    const char *url = get_string(json_array_get(news->firing, 0), "annotations", "page");
+    bool is_plain = url[strspn(url, "abcdefghijklmnopqrstuvwxyz0123456789.-:/")] == '\0';
+
+    return is_plain && strlen(url) < NEWS_PAGE_MAX ? url : "";
+}
+
 void news_write(const struct news *news, char title[NEWS_TITLE_MAX], char text[NEWS_TEXT_MAX])
 {
     size_t used = 0;
@@ -142,6 +150,8 @@ void news_write(const struct news *news, char title[NEWS_TITLE_MAX], char text[N
         }
         used += len;
     }
+    if (news_page(news)[0] != '\0')
+        snprintf(text + used, LAST_LINE_MAX, "At home: %s\n", news_page(news));
 }
 
 void news_write_brief(const struct news *news, char title[NEWS_TITLE_MAX], char text[NEWS_TEXT_MAX])

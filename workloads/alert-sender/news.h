@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #define NEWS_TITLE_MAX 200
+#define NEWS_PAGE_MAX 64
 #define NEWS_TEXT_MAX 4000 /* bytes; ntfy and Telegram accept 4,096 */
 
 struct news {
@@ -21,6 +22,9 @@ void news_free(struct news *news);
 
 /* Returns the number of changes to send. */
 size_t news_count(const struct news *news);
+
+/* The URL of the page on which the owner can act, if an alert fires; or "". */
+const char *news_page(const struct news *news);
 
 /* Writes a title such as "pi2 does not answer, and 1 more", and one line per alert, the critical
  * ones first. A last line counts those that do not fit. */

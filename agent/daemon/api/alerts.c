@@ -31,6 +31,9 @@ static json_t *encode_alert(const struct api *api, const struct alert *alert)
                   "summary", alert->summary, "next", status_json_text(next), "startsAt",
                   status_json_time(alert->since), "fires", alert->fires, "lasts",
                   alerts_is_active(&api->alerts, alert), "nextOverSsh", status_json_text(over_ssh));
+    if (site_host(api) != NULL)
+        json_object_set_new(json_object_get(item, "annotations"), "page",
+                            json_sprintf("https://%s/", site_host(api)));
     status_json_add_commands(&advice, item);
     return item;
 }

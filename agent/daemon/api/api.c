@@ -254,9 +254,11 @@ static const struct route {
     {"GET", "/v1/alerts", .handle = api_get_alerts},
     /* Logs, as JSON Lines. Query: name, lines, since, level, node, follow, after, apps, probes. */
     {"GET", "/v1/logs", .handle = api_get_logs},
-    /* A link that unlocks logs on this node's status page. Body: app, base (both optional). */
+    /* A link that signs a device in to the page. Body, optional: app, onlyApp, granted, keys. */
     {"POST", "/v1/page/links", .handle = api_post_page_link},
-    /* Ends all such links of this node. */
+    /* The page's name, its devices and its unused links. */
+    {"GET", "/v1/page/devices", .handle = api_get_page_devices},
+    /* Ends all devices and links, on every node. Body: id, for only that one. */
     {"POST", "/v1/page/lock", .handle = api_post_page_lock},
     /* The nodes that are admitted, revoked or waiting for approval. */
     {"GET", "/v1/nodes", .list = api_nodes},
@@ -501,6 +503,8 @@ int api_open(struct api *api, int fd_page, struct err *err)
     uv_timer_init(api->self->loop, &api->view_timer);
     uv_timer_init(api->self->loop, &api->restart_timer);
     api->changed.data = api->view_timer.data = api->restart_timer.data = api;
+    if (rc == ERR_NONE)
+        rc = site_open(api, err);
     if (rc != ERR_NONE || (fd_page < 0 && !api->self->config->web.enabled))
         return rc;
     rc = api_hosts(api, err);
@@ -539,6 +543,7 @@ void api_close(void *context)
     uv_http_close(api->page, self_closed, NULL);
     api->control = NULL;
     api->page = NULL;
+    site_close(api);
     app_lists_close(&api->app_lists);
     free(api->exporters);
     api->exporters = NULL;

@@ -1,5 +1,5 @@
-/* The node's HTTP API: the control socket, which allows changes, and the read-only status page.
- * Both use the same JSON. Loop thread only. */
+/* The node's HTTP API: the control socket, which allows changes, the read-only status page, and
+ * that page under its own name (site.h). Loop thread only. */
 #ifndef COVEY_DAEMON_API_H
 #define COVEY_DAEMON_API_H
 
@@ -7,7 +7,7 @@
 
 #include "agent/core/health/alerts.h"
 #include "agent/daemon/api/page/app_lists.h"
-#include "agent/daemon/api/page/page_keys.h"
+#include "agent/daemon/api/site.h"
 #include "agent/daemon/history.h"
 #include "agent/daemon/log_retention.h"
 #include "agent/daemon/upgrade.h"
@@ -88,7 +88,7 @@ struct api {
     bool reading_deployments;
     struct api_view views[API_VIEWS_MAX];
     struct app_lists app_lists;
-    struct page_keys page_keys;
+    struct site site;
     struct http_request *syncing[API_SYNCS_MAX];
     size_t syncing_count;
     struct turns turns;

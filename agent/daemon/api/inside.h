@@ -76,6 +76,8 @@ int api_hosts(struct api *api, struct err *err);
 
 /* page.c */
 void api_page(void *api, struct http_request *request);
+/* What both port 8800 and the page's own name serve: the views, logs and assets. */
+void api_get_page(struct api *api, struct http_request *request);
 /* Each starts to refresh what one view shows: api->folders, api->usage or api->deployments. It then
  * passes @request, which may be NULL, to api_refreshed. False: no refresh is due. */
 bool api_refresh_data(struct api *api, struct http_request *request);
@@ -118,8 +120,9 @@ api_handler api_get_system, api_post_system_update, api_post_system_cancel;
  * restart.c: {"name": "rest-api"[, "node": "pi2"]} */
 api_handler api_post_drain, api_post_restart, api_post_run, api_post_one_off;
 
-/* page.c */
-api_handler api_post_page_link, api_post_page_lock;
+/* site_devices.c and site_copies.c */
+api_handler api_post_page_link, api_post_page_lock, api_get_page_devices;
+api_answer api_answer_devices;
 /* verdict.c */
 api_handler api_get_verdict;
 /* certificates.c */

@@ -1,11 +1,10 @@
-/* The routes of the status page. All but the webhook are read-only. The JSON is the same as on the
- * control socket. */
+/* The routes of the status page on port 8800. All but the webhook are read-only. The JSON is the
+ * same as on the control socket. site.c serves the same views to devices that sign in. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
-#include "agent/daemon/api/page/page_link.h"
 #include "agent/daemon/web/page.h"
 #include "agent/daemon/web/uv_gzip.h"
 #include "agent/sys/os_clock.h"
@@ -27,6 +26,8 @@ struct page_data { /* a page and the data that it borrows */
     struct page_event events[API_LIST_DEFAULT];
     struct status *status;
     json_t *routes;
+    struct page_reader reader;
+    struct page_task tasks[PAGE_TASKS_MAX];
 };
 
 static struct page_event own_event(const struct journal_event *event)
@@ -101,6 +102,7 @@ static bool gather_page(struct api *api, struct status *status, struct page_data
     *page = (struct page){.status = data->status,
                           .self_name = api->self->name,
                           .port = api->self->config->web.listen.port,
+                          .own_host = site_host(api),
                           .events = data->events,
                           .routes = data->routes,
                           .pods = api_pods(api),
@@ -113,6 +115,21 @@ static bool gather_page(struct api *api, struct status *status, struct page_data
                           .logs = api->self->config->web.logs};
     gather_events(api, data);
     return data->status != NULL || api->self->node == NULL;
+}
+
+/* @request is NULL for a stream, which everybody gets alike. */
+static void add_reader(const struct api *api, const struct http_request *request,
+                       struct page_data *data)
+{
+    struct page *page = &data->page;
+
+    page->is_at_own_host = request != NULL && uv_http_is_proxied(request);
+    if (!page->is_at_own_host || !site_find_reader(api, request, &data->reader))
+        return;
+    page->reader = &data->reader;
+    page->tasks = data->tasks;
+    page->task_count = site_list_tasks(api, page->reader, data->tasks);
+    page->logs = page->logs || page_may_read_logs(page->reader, NULL);
 }
 
 static void release_page(struct page_data *data)
@@ -132,14 +149,17 @@ static bool refresh_view(struct api *api, const char *view, struct http_request 
 }
 
 /* Returns NULL if memory runs out. */
-static char *render_view(struct api *api, const char *view, size_t *size, uint64_t *digest)
+static char *render_view(struct api *api, const struct http_request *request, const char *view,
+                         size_t *size, uint64_t *digest)
 {
     struct page_data data;
+    bool is_gathered;
     char *html = NULL;
 
     (void)refresh_view(api, view, NULL);
-    if (gather_page(api, self_status(api->self), &data) &&
-        page_render(&data.page, view, &html, size, digest) != ERR_NONE)
+    is_gathered = gather_page(api, self_status(api->self), &data);
+    add_reader(api, request, &data);
+    if (is_gathered && page_render(&data.page, view, &html, size, digest) != ERR_NONE)
         html = NULL;
     release_page(&data);
     return html;
@@ -148,7 +168,7 @@ static char *render_view(struct api *api, const char *view, size_t *size, uint64
 static void reply_view(struct api *api, struct http_request *request)
 {
     size_t size;
-    char *html = render_view(api, request->path, &size, NULL);
+    char *html = render_view(api, request, request->path, &size, NULL);
 
     if (html == NULL)
         api_reply_nomem(request);
@@ -170,20 +190,30 @@ static void get_view(struct api *api, struct http_request *request)
         reply_view(api, request);
 }
 
-/* ---- the views that depend on the reader's key ---- */
+/* ---- the views that depend on the reader ---- */
 
-static bool has_key(const struct api *api, const struct http_request *request)
+void site_reply(struct api *api, struct http_request *request, unsigned status,
+                const struct page_dialog *dialog)
 {
-    return page_keys_accept(&api->page_keys, os_clock_now(), http_query(request, "key"));
+    struct page_data data;
+    bool is_gathered = gather_page(api, self_status(api->self), &data) && data.status != NULL;
+    char *html;
+    size_t size;
+
+    add_reader(api, request, &data);
+    if (is_gathered && page_render_dialog(&data.page, dialog, &html, &size) == ERR_NONE)
+        uv_http_reply(request, status, HTML, html, size, page_headers());
+    else
+        api_reply_nomem(request);
+    release_page(&data);
 }
 
-static void take_key(const struct api *api, const struct http_request *request, struct page *page)
+/* As over ssh, a limited key gets no message that quotes a program. */
+static bool shows_output(const struct api *api, const struct http_request *request)
 {
-    const char *key = http_query(request, "key");
+    struct page_reader reader;
 
-    page->key = has_key(api, request) ? key : NULL;
-    page->has_wrong_key = key != page->key;
-    page->logs = page->logs || page->key != NULL;
+    return site_find_reader(api, request, &reader) && page_may_read_logs(&reader, NULL);
 }
 
 /* Takes over @status. */
@@ -192,14 +222,15 @@ static void reply_app(struct api *api, struct http_request *request, struct stat
 {
     json_t *instances = data_expected(api->self, status);
     const struct page_app app = {name, instances,
-                                 app_lists_get(&api->app_lists, name, has_key(api, request))};
+                                 app_lists_get(&api->app_lists, name, shows_output(api, request))};
     struct page_data data;
     bool is_gathered;
     char *html;
     size_t size;
 
     is_gathered = gather_page(api, status, &data) && instances != NULL;
-    take_key(api, request, &data.page);
+    add_reader(api, request, &data);
+    data.page.logs = data.page.logs || page_may_read_logs(data.page.reader, name);
     data.page.app = &app;
     if (is_gathered && page_render(&data.page, request->path, &html, &size, NULL) == ERR_NONE)
         gzip_reply(request, HTML, html, size, page_headers());
@@ -225,7 +256,7 @@ static void get_app(struct api *api, struct http_request *request)
     (void)api_refresh_usage(api, NULL);
     if (!page_has_app(status, name)) {
         uv_http_text(request, 404, "there is no app %.64s. /apps lists them\n", name);
-    } else if (app_lists_refresh(&api->app_lists, status, name, has_key(api, request)) ||
+    } else if (app_lists_refresh(&api->app_lists, status, name, shows_output(api, request)) ||
                awaits_usage(api)) {
         http_retry_in(request, RETRY_MS);
     } else {
@@ -235,13 +266,35 @@ static void get_app(struct api *api, struct http_request *request)
     status_free(status);
 }
 
+/* The app of the workload or instance @name, or NULL. */
+static const char *find_app_of(const struct api *api, const char *name)
+{
+    const struct desired *desired = node_desired(api->self->node);
+    const struct desired_workload *w;
+    char workload[NODE_NAME_MAX + 1];
+
+    if (name == NULL || desired == NULL ||
+        name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-.")] != '\0')
+        return NULL;
+    snprintf(workload, sizeof workload, "%.*s", (int)strcspn(name, "."), name);
+    w = desired_workload(desired, workload);
+    return w != NULL ? w->app : NULL;
+}
+
 static void get_log(struct api *api, struct http_request *request)
 {
-    if (api->self->config->web.logs || has_key(api, request))
+    struct page_reader reader;
+    bool is_signed_in = site_find_reader(api, request, &reader);
+    const char *app = find_app_of(api, http_query(request, "name"));
+
+    if (api->self->config->web.logs || (is_signed_in && page_may_read_logs(&reader, app)))
         api_get_logs(api, request);
+    else if (is_signed_in)
+        uv_http_text(request, 403,
+                     "the key that has signed this device in may not read this log\n");
     else
         uv_http_text(request, 404,
-                     "there is nothing at /log without a valid link. To print one: ssh "
+                     "there is nothing at /log unless you sign in. To do that: ssh "
                      "covey@%s.local page\n",
                      api->self->name);
 }
@@ -259,50 +312,12 @@ void api_log_page(struct api *api, struct http_request *request, const char *nam
     char *html = NULL;
     size_t size;
 
-    take_key(api, request, &data.page);
+    add_reader(api, request, &data);
     if (!is_gathered || page_log(whole ? &data.page : NULL, &log, &html, &size) != ERR_NONE)
         api_reply_nomem(request);
     else
         gzip_reply(request, HTML, html, size, page_headers());
     release_page(&data);
-}
-
-/* ---- the keys: routes of the control socket, whose clients may read every log anyway ---- */
-
-static json_t *make_link(struct api *api, const char *app)
-{
-    const char *forwarded = json_string_value(json_object_get(api->body, "base"));
-    json_t *link =
-        api_message("PageLink", "Whoever has this link can read the logs of all apps for %d hours.",
-                    PAGE_KEY_HOURS);
-
-    json_object_set_new(link, "url", page_link_make(&api->page_keys, api->self, app, forwarded));
-    return link;
-}
-
-void api_post_page_link(struct api *api, struct http_request *request)
-{
-    const char *app = json_string_value(json_object_get(api->body, "app"));
-    struct status *status = api_take_status(api, request);
-
-    if (status == NULL)
-        return;
-    if (api->page_problem[0] != '\0')
-        uv_http_text(request, 409, "%s\n", api->page_problem);
-    else if (api->page == NULL)
-        uv_http_text(request, 409, "agent.yaml turns this Pi's status page off. Ask another Pi\n");
-    else if (app != NULL && !page_has_app(status, app))
-        uv_http_text(request, 404, "there is no app %.64s. See: agentctl apps\n", app);
-    else
-        api_reply_json(request, make_link(api, app));
-    status_free(status);
-}
-
-void api_post_page_lock(struct api *api, struct http_request *request)
-{
-    api->page_keys = (struct page_keys){0};
-    api_reply_json(request, api_message("PageLock", "All links that %s has printed have ended.",
-                                        api->self->name));
 }
 
 /* ---- live updates of the views ---- */
@@ -324,7 +339,7 @@ static void send_view(struct api *api, size_t i, const char *view)
 
     if (uv_http_streams(api->page, view) == 0)
         return;
-    text = render_view(api, view, &size, &digest);
+    text = render_view(api, NULL, view, &size, &digest);
     if (text != NULL && digest == sent->digest && ++sent->ticks < FIGURES_TICKS) {
         free(text);
         return;
@@ -367,7 +382,7 @@ static void get_live(struct api *api, struct http_request *request)
         uv_http_text(request, 404, "there is no such view\n");
         return;
     }
-    html = render_view(api, view, &size, NULL);
+    html = render_view(api, NULL, view, &size, NULL);
     text = html != NULL ? page_message(html) : NULL;
     free(html);
     if (text == NULL)
@@ -457,6 +472,24 @@ static void get_asset(struct http_request *request, const struct page_asset *ass
     uv_http_reply(request, 200, asset->type, copy, asset->size, asset->headers);
 }
 
+void api_get_page(struct api *api, struct http_request *request)
+{
+    const struct page_asset *asset = page_asset(request->path);
+
+    if (strcmp(request->path, "/ca.crt") == 0)
+        api_get_ca(api, request);
+    else if (known_view(request->path) != NULL)
+        get_view(api, request);
+    else if (strcmp(request->path, "/log") == 0 && api->self->node != NULL)
+        get_log(api, request);
+    else if (text_starts_with(request->path, PAGE_APP_PATH) && api->self->node != NULL)
+        get_app(api, request);
+    else if (asset != NULL)
+        get_asset(request, asset);
+    else
+        uv_http_text(request, 404, "there is nothing at %s\n", request->path);
+}
+
 /* A tunnel or a proxy names its client last in X-Forwarded-For. */
 static bool is_from_home(const struct api *api, const struct http_request *request)
 {
@@ -476,10 +509,10 @@ static bool is_from_home(const struct api *api, const struct http_request *reque
 
 /* tools/reference.py puts these lines into the manual, and requires one for each path below.
  *
- * GET /apps/NAME: The status page: the view of one app. Query: key, from agentctl page.
+ * GET /apps/NAME: The status page: the view of one app.
  * GET /ca.crt: The certificate of the cluster CA, if a Route uses it.
  * GET /live: Server-sent events with the HTML of a view of the status page. Query: view.
- * GET /log: A page with the last log lines of a workload. Query: name, search, key (or web.logs).
+ * GET /log: With web.logs, a page with the last log lines of a workload. Query: name, search.
  * GET /v1/status: The same document as on the control socket, without quoted output.
  * GET /v1/stream: Server-sent events: the status and the latest events, after each change.
  * GET /v1/targets: Scrape targets, in the format of Prometheus' HTTP service discovery.
@@ -491,7 +524,6 @@ static bool is_from_home(const struct api *api, const struct http_request *reque
 void api_page(void *context, struct http_request *request)
 {
     struct api *api = context;
-    const struct page_asset *asset = page_asset(request->path);
 
     queue_yield(api->queue);
     if (strcmp(request->path, "/v1/webhook") == 0 && strcmp(request->method, "POST") == 0)
@@ -502,16 +534,8 @@ void api_page(void *context, struct http_request *request)
                      "see privateNetworks in Covey's manual\n");
     else if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0)
         uv_http_text(request, 405, "the page is read-only: use agentctl to change something\n");
-    else if (strcmp(request->path, "/ca.crt") == 0)
-        api_get_ca(api, request);
-    else if (known_view(request->path) != NULL)
-        get_view(api, request);
     else if (strcmp(request->path, "/live") == 0)
         get_live(api, request);
-    else if (strcmp(request->path, "/log") == 0 && api->self->node != NULL)
-        get_log(api, request);
-    else if (text_starts_with(request->path, PAGE_APP_PATH) && api->self->node != NULL)
-        get_app(api, request);
     else if (strcmp(request->path, "/v1/status") == 0)
         api_reply_json(request, api_status(api));
     else if (strcmp(request->path, "/v1/stream") == 0)
@@ -524,8 +548,6 @@ void api_page(void *context, struct http_request *request)
         api_get_targets(api, request);
     else if (strcmp(request->path, "/v1/alerts") == 0 && api->self->node != NULL)
         api_get_alerts(api, request);
-    else if (asset != NULL)
-        get_asset(request, asset);
     else
-        uv_http_text(request, 404, "there is nothing at %s\n", request->path);
+        api_get_page(api, request);
 }

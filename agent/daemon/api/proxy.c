@@ -232,7 +232,10 @@ static json_t *name_json(const struct names *names, const struct names_entry *en
     const char *route = "Ingress", *workload = "k3s";
     char address[ADDR_TEXT] = "";
 
-    if (entry->route != NULL) {
+    if (entry->route != NULL && entry->route->workload[0] == '\0') {
+        route = "-";
+        workload = "(the page)";
+    } else if (entry->route != NULL) {
         route = entry->route->name;
         workload = entry->route->workload;
     } else if (entry->publisher != NULL) {

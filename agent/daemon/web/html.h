@@ -14,7 +14,8 @@ struct html { /* begins as {0} */
     /* Of what has been written but for what always moves: as long as it stays, nobody needs to be
      * told. */
     uint64_t digest;
-    bool calm; /* what is written now always moves */
+    bool calm;                        /* what is written now always moves */
+    const struct page_reader *reader; /* who gets it (page.h); NULL: anybody */
 };
 
 /* Markup, as it is. */

@@ -50,6 +50,8 @@ const char *const *page_headers(void)
         "same-origin",
         "Cross-Origin-Resource-Policy",
         "same-origin",
+        "Referrer-Policy", /* with no-referrer, a form would be sent with "Origin: null" */
+        "same-origin",
         NULL};
     return headers;
 }
@@ -73,9 +75,14 @@ static const char *find_login_node(const struct status *status)
     return name != NULL ? name : status->self_name;
 }
 
-static void put_advice_part(void *html, const char *part, bool is_command)
+static void put_advice_part(void *context, const char *part, bool is_command)
 {
-    if (is_command)
+    struct html *html = context;
+    const char *line = is_command ? page_offered_line(html->reader, part) : NULL;
+
+    if (line != NULL)
+        page_line_button(html, "line", line, line);
+    else if (is_command)
         html_put(html, "<code class=\"command\">%s</code>", part);
     else
         html_put(html, "%s", part);
@@ -96,6 +103,7 @@ void page_command(struct html *html, const struct page *page, const char *purpos
 {
     char arguments[ADVICE_PART_MAX];
     struct advice advice;
+    const char *line;
     va_list args;
 
     va_start(args, format);
@@ -103,8 +111,12 @@ void page_command(struct html *html, const struct page *page, const char *purpos
     va_end(args);
     advice_set(&advice, "%s: {}", purpose);
     advice_add_command(&advice, "agentctl %s", arguments);
+    line = page_offered_line(page->reader, advice.commands[0]);
     html_raw(html, "<p class=\"action\">");
-    page_advice(html, page->status, &advice);
+    if (line != NULL)
+        page_line_button(html, "small", line, purpose);
+    else
+        page_advice(html, page->status, &advice);
     html_raw(html, "</p>");
 }
 
@@ -119,6 +131,8 @@ void page_app_link(struct html *html, const struct status *status, const char *a
 /* ---- the frame ---- */
 
 #define OTHERS_SHOWN 8
+#define VIEW_POLL_MS 3000
+#define TASK_POLL_MS 500
 
 static void nodes(struct html *html, const struct page *page)
 {
@@ -130,6 +144,7 @@ static void nodes(struct html *html, const struct page *page)
 
 static void apps(struct html *html, const struct page *page)
 {
+    page_new_app(html, page);
     page_workloads(html, page);
     page_drift(html, page->status);
     page_waiting(html, page->status);
@@ -198,6 +213,10 @@ static void put_top(struct html *html, const struct page *page, const char *path
     for (size_t i = 0; i < VIEWS; i++)
         html_put(html, "<a href=\"%s\" aria-current=\"%s\">%s</a>", views[i].path,
                  strcmp(path, views[i].path) == 0 ? "page" : "false", views[i].name);
+    if (page->is_at_own_host)
+        html_put(html, "<a href=\"" PAGE_DEVICES_PATH "\" aria-current=\"%s\">%s</a>",
+                 strcmp(path, PAGE_DEVICES_PATH) == 0 ? "page" : "false",
+                 page->reader != NULL ? "Devices" : "Sign in");
     html_raw(html, "</nav>");
 }
 
@@ -222,14 +241,31 @@ static void put_others(struct html *html, const struct page *page)
     html_raw(html, shown > 0 ? "</p>" : "");
 }
 
+static void put_about(struct html *html, const struct page *page)
+{
+    html_raw(html, "<p data-key=\"about\">Read-only. To change the cluster, ");
+    if (page->own_host != NULL)
+        html_put(html, "open <a href=\"https://%s/\">%s</a>, ", page->own_host, page->own_host);
+    html_raw(html, "push to its repository or use <code>agentctl</code>. As JSON: <a "
+                   "href=\"/v1/status\">/v1/status</a>.</p>");
+}
+
 static void put_foot(struct html *html, const struct page *page)
 {
     html_raw(html, "</main>\n<footer>");
     if (page->status != NULL)
         put_others(html, page);
-    html_raw(html, "<p data-key=\"about\">Read-only. To change the cluster, push to its repository "
-                   "or use <code>agentctl</code>. As JSON: <a "
-                   "href=\"/v1/status\">/v1/status</a>.</p></footer></body></html>\n");
+    if (page->reader != NULL)
+        html_put(html,
+                 "<p data-key=\"reader\">Signed in as <b><bdi>%s</bdi></b>.</p><form "
+                 "data-key=\"run\" id=\"run\" method=\"post\" action=\"" PAGE_RUN_PATH "\"></form>",
+                 page->reader->name);
+    else if (page->is_at_own_host)
+        html_raw(html, "<p data-key=\"guest\">Read-only until you <a href=\"" PAGE_DEVICES_PATH
+                       "\">sign in</a>.</p>");
+    else
+        put_about(html, page);
+    html_raw(html, "</footer></body></html>\n");
 }
 
 static void put_summary_line(struct html *html, const char *label, const char *text)
@@ -263,6 +299,7 @@ static void put_headline(struct html *html, const struct page *page, const struc
         "</span><div><p class=\"health\">%s</p><h1>%s</h1>",
         look->tone, look->symbol, look->word, summary->cause + summary->state_length);
     put_summary_line(html, "Affected:", summary->affected);
+    page_rescue(html, page, summary);
     put_next_steps(html, page, summary);
     put_summary_line(html, "Also:", summary->also);
     html_raw(html, "</div></section>\n");
@@ -297,6 +334,26 @@ static void drop_final_quote(char *sentence)
         *colon = '\0';
 }
 
+/* Ends the header, and opens the part that app.js keeps fresh. @poll_ms says how often it is to
+ * fetch the page; with 0 it does not, and with -1 it opens a stream. */
+static void open_main(struct html *html, const struct page *page, int poll_ms)
+{
+    char now[24];
+
+    snprintf(now, sizeof now, "%" PRId64, page->status->now);
+    html->calm = true;
+    html_put(html, "<p class=\"age\" id=\"age\" data-now=\"%s\">as of ", now);
+    html_time(html, page->status->now, page->status->now, "");
+    html->calm = false;
+    html_raw(html,
+             "</p></header>\n<div class=\"lost\" id=\"lost\" role=\"status\" "
+             "hidden></div><noscript><p class=\"lost\">Without JavaScript this page does not "
+             "update: <a href=\"\">reload</a> to refresh it.</p></noscript>\n<main id=\"page\"");
+    if (poll_ms >= 0)
+        html_put(html, " data-poll=\"%d\"", poll_ms);
+    html_raw(html, ">");
+}
+
 static void put_inside(struct html *html, const struct page *page, const struct view *view)
 {
     const struct status *status = page->status;
@@ -304,25 +361,19 @@ static void put_inside(struct html *html, const struct page *page, const struct 
     struct page summarized = *page;
     struct summary summary;
     char title[NODE_NAME_MAX + sizeof status->headline];
-    char now[24];
+    /* A stream is the same for all readers of a view. */
+    bool has_stream = page->app == NULL && !page->is_at_own_host;
 
     summary_make(status, find_login_node(status), &summary);
     look = &looks[summary.state];
     snprintf(title, sizeof title, "%.60s: %s", page->app != NULL ? page->app->name : look->word,
              summary.cause + summary.state_length);
-    snprintf(now, sizeof now, "%" PRId64, status->now);
     put_head(html, title);
     put_top(html, page, view->path);
-    html->calm = true;
-    html_put(html, "<p class=\"age\" id=\"age\" data-now=\"%s\">as of ", now);
-    html_time(html, status->now, status->now, "");
-    html->calm = false;
-    html_raw(html,
-             "</p></header>\n<div class=\"lost\" id=\"lost\" role=\"status\" "
-             "hidden></div><noscript><p class=\"lost\">Without JavaScript this page does not "
-             "update: <a href=\"\">reload</a> to refresh it.</p></noscript>\n<main id=\"page\">");
+    open_main(html, page, has_stream ? -1 : VIEW_POLL_MS);
     drop_final_quote(summary.cause);
     put_headline(html, page, look, &summary);
+    page_running_tasks(html, page);
     summarized.summary = &summary;
     view->put(html, &summarized);
     put_foot(html, page);
@@ -340,7 +391,7 @@ int page_render(const struct page *page, const char *path, char **out, size_t *s
 {
     static const struct view of_app = {"/apps", .put = page_app};
     const struct view *view = views;
-    struct html html = {0};
+    struct html html = {.reader = page->reader};
 
     for (size_t i = 0; i < VIEWS; i++)
         if (strcmp(views[i].path, path) == 0)
@@ -351,6 +402,27 @@ int page_render(const struct page *page, const char *path, char **out, size_t *s
         put_outside(&html, page);
     if (digest != NULL)
         *digest = html.digest;
+    return finish(&html, out, size);
+}
+
+static int choose_poll_ms(const struct page_dialog *dialog)
+{
+    if (dialog->kind == PAGE_TASK && dialog->task->state == PAGE_TASK_RUNS)
+        return TASK_POLL_MS;
+    return dialog->kind == PAGE_DEVICES ? VIEW_POLL_MS : 0;
+}
+
+int page_render_dialog(const struct page *page, const struct page_dialog *dialog, char **out,
+                       size_t *size)
+{
+    struct html html = {.reader = page->reader};
+    bool is_of_devices = dialog->kind == PAGE_DEVICES || dialog->kind == PAGE_SIGN_IN;
+
+    put_head(&html, page_dialog_title(dialog));
+    put_top(&html, page, is_of_devices ? PAGE_DEVICES_PATH : "");
+    open_main(&html, page, choose_poll_ms(dialog));
+    page_dialog(&html, page, dialog);
+    put_foot(&html, page);
     return finish(&html, out, size);
 }
 
@@ -381,7 +453,7 @@ int page_log(const struct page *page, const struct page_log *log, char **out, si
     put_head(&html, title);
     put_top(&html, page, "");
     html_raw(&html, "</header>\n<main id=\"page\">");
-    page_log_card(&html, page, log);
+    page_log_card(&html, log);
     put_foot(&html, page);
     return finish(&html, out, size);
 }

@@ -1,7 +1,8 @@
-/* The status page: HTML rendered here that is complete without JavaScript, and its assets. It only
- * shows, and loads nothing from elsewhere. Each of its views is a page of its own: the overview has
- * on one screen what people look for, the others have all there is. assets/app.js is sent the view
- * again when it has changed, and puts what differs in its place: there is one renderer. */
+/* The status page: HTML rendered here that is complete without JavaScript, and its assets. It loads
+ * nothing from elsewhere, and has buttons only for a device that has signed in. Each of its views
+ * is a page of its own: the overview has on one screen what people look for, the others have all
+ * there is. assets/app.js is sent the view again when it has changed, and puts what differs in its
+ * place: there is one renderer. */
 #ifndef COVEY_WEB_PAGE_H
 #define COVEY_WEB_PAGE_H
 
@@ -12,6 +13,7 @@
 #include "agent/core/health/alerts.h"
 #include "agent/core/history.h"
 #include "agent/core/status.h"
+#include "proto/base/access_key.h"
 #include "proto/base/err.h"
 
 struct page_event { /* newest first; texts are escaped by the page */
@@ -37,6 +39,40 @@ struct page_app { /* what only that view shows; borrowed */
     const json_t *lines;
 };
 
+/* These exist only under the page's own name. */
+#define PAGE_SIGN_IN_PATH "/sign-in"
+#define PAGE_SIGN_OUT_PATH "/sign-out"
+#define PAGE_DEVICES_PATH "/devices"
+#define PAGE_RUN_PATH "/run"
+#define PAGE_TASK_PATH "/actions/" /* and its id */
+
+#define PAGE_NEEDS_SIGNATURES                                                                      \
+    "This cluster accepts only signed commits. A browser has no key to sign with, so the page "    \
+    "only shows. Use agentctl, or push a signed commit."
+
+struct page_reader { /* a device that has signed in */
+    char id[16], name[64];
+    struct access_key rights;
+    bool needs_signatures; /* the cluster does */
+};
+
+#define PAGE_TASKS_MAX 8 /* that are listed */
+
+enum page_task_state { PAGE_TASK_ASKS, PAGE_TASK_RUNS, PAGE_TASK_SUCCEEDED, PAGE_TASK_FAILED };
+
+struct page_task { /* an action that a device has asked for; borrowed */
+    const char *id;
+    const struct action *action; /* actions.h */
+    const json_t *form;
+    const char *line;
+    enum page_task_state state;
+    bool is_preview;
+    bool is_partial;     /* it has failed for only a part of its work */
+    int64_t began;       /* Unix seconds */
+    const char *output;  /* so far; may be NULL */
+    const char *problem; /* why the command has not come to its own end, or NULL */
+};
+
 struct page {                    /* what is shown; all of it borrowed */
     const struct status *status; /* NULL: this node is in no flock yet */
     const char *self_name;
@@ -53,8 +89,11 @@ struct page {                    /* what is shown; all of it borrowed */
     const struct alerts *alerts;   /* or NULL */
     const json_t *firing;          /* in Prometheus: [{severity, summary, next, since}]; or NULL */
     bool logs;                     /* the last lines of workloads may be asked for */
-    const char *key;               /* that the reader has unlocked them with, or NULL */
-    bool has_wrong_key;
+    const char *own_host;          /* the name under which devices sign in, or NULL */
+    bool is_at_own_host;           /* the reader has come by that name */
+    const struct page_reader *reader; /* or NULL */
+    const struct page_task *tasks;    /* of that reader, the newest first */
+    size_t task_count;
     const struct page_app *app;    /* if not NULL, its view is shown instead of any other */
     const struct summary *summary; /* page_render sets it for the views */
 };
@@ -64,6 +103,10 @@ bool page_has_app(const struct status *status, const char *app); /* whether it h
 /* Changes when a Pi or a data folder is lost or returns, which outdates the list in .data. */
 uint64_t page_data_digest(const struct status *status);
 
+/* Whether @reader, which may be NULL, may read the logs of @app; with NULL, those of all apps. */
+bool page_may_read_logs(const struct page_reader *reader, const char *app);
+bool page_may_list_devices(const struct page_reader *reader);
+
 /* The paths of all views but the apps', "/" first, NULL-terminated. */
 const char *const *page_views(void);
 
@@ -71,6 +114,19 @@ const char *const *page_views(void);
  * long as nothing but figures that always move has changed. Errors: ERR_NOMEM. */
 int page_render(const struct page *page, const char *view, char **html, size_t *size,
                 uint64_t *digest);
+
+struct page_dialog { /* borrowed; what its kind does not need is NULL */
+    enum { PAGE_SIGN_IN, PAGE_DEVICES, PAGE_TASK, PAGE_REFUSAL } kind;
+    const char *problem;
+    const char *code, *app; /* of a valid link */
+    const char *browser;    /* User-Agent */
+    const json_t *devices;  /* the items of GET /v1/page/devices, if the reader may see them */
+    const struct page_task *task;
+};
+
+/* As page_render. @page has a status, and for PAGE_DEVICES a reader. */
+int page_render_dialog(const struct page *page, const struct page_dialog *dialog, char **html,
+                       size_t *size);
 
 /* As a message of a stream: "event: page\ndata: …\n\n", each line of @html behind a "data: " of its
  * own (HTML standard, section 9.2.6; malloc). NULL: no memory. */

@@ -86,9 +86,10 @@ static void put_state(struct html *html, const struct page *page)
                  off > 0 ? "It is stopped." : "No release of it runs.");
     if (running + off == 0)
         page_command(html, page, "Push a fix, or give it up", "destroy %s", app);
-    if (running == 0)
+    /* A device has these buttons in the next card. */
+    if (running == 0 && page->reader == NULL)
         page_app_start(html, page, app);
-    if (running > 0 && page_app_has_settings(page->status, app)) {
+    if (running > 0 && page_app_has_settings(page->status, app) && page->reader == NULL) {
         page_command(html, page, "Restart it", "restart %s", app);
         page_command(html, page, "Show its settings", "settings %s", app);
     }
@@ -169,11 +170,11 @@ static void put_log(struct html *html, const struct page *page)
     } else {
         html_card(html, "log", "Log");
         html_put(html, "<p class=\"empty\">%s</p>",
-                 page->has_wrong_key
-                     ? "This link has expired, or another Pi has printed it."
+                 page->reader != NULL
+                     ? "The key that has signed this device in may not read this log."
                      : "Everybody in your network can open this page, so it hides what your "
                        "programs print.");
-        page_command(html, page, "Print a link that shows it here", "page %s", page->app->name);
+        page_command(html, page, "Print a link that signs you in", "page %s", page->app->name);
     }
     page_command(html, page, "Follow it in a terminal", "logs %s -f", name);
     html_raw(html, "</section>\n");
@@ -182,6 +183,7 @@ static void put_log(struct html *html, const struct page *page)
 void page_app(struct html *html, const struct page *page)
 {
     put_state(html, page);
+    page_app_actions(html, page);
     html_raw(html, "<div class=\"halves\">");
     page_app_failure(html, page);
     put_jobs(html, page);

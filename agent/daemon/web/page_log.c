@@ -100,10 +100,8 @@ void page_log_lines(struct html *html, const struct page_log *log)
 #define FORM_BEGIN "<form class=\"search\" id=\"search\" role=\"search\" action=\"/log\">"
 #define SCRIPT "<script src=\"/log.js\" defer></script>"
 
-static void end_form(struct html *html, const struct page *page, const char *search)
+static void end_form(struct html *html, const char *search)
 {
-    if (page->key != NULL)
-        html_put(html, "<input type=\"hidden\" name=\"key\" value=\"%s\">", page->key);
     html_put(html,
              "<input type=\"search\" name=\"search\" value=\"%s\" maxlength=\"100\" "
              "aria-label=\"Text to search for\" placeholder=\"Search the last %d lines\">"
@@ -124,18 +122,18 @@ void page_log_of_app(struct html *html, const struct page *page, const char *nam
         if (strcmp(w->name, name) != 0)
             html_put(html, "<option>%s</option>", w->name);
     html_raw(html, "</select>");
-    end_form(html, page, "");
+    end_form(html, "");
     page_log_lines(html, &log);
     html_raw(html, SCRIPT);
 }
 
-void page_log_card(struct html *html, const struct page *page, const struct page_log *log)
+void page_log_card(struct html *html, const struct page_log *log)
 {
     html_put(html,
              "<section class=\"card\"><h1>Log of %s</h1>" FORM_BEGIN
              "<input type=\"hidden\" name=\"name\" value=\"%s\">",
              log->name, log->name);
-    end_form(html, page, log->search);
+    end_form(html, log->search);
     page_log_lines(html, log);
     html_put(html,
              "<p class=\"reason\">The lines of all nodes, with times in UTC. <code>agentctl logs "

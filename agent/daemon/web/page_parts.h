@@ -35,6 +35,23 @@ bool page_app_has_settings(const struct status *status, const char *app);
 /* Writes the way to start @app, of which nothing runs; nothing if no command does that. */
 void page_app_start(struct html *html, const struct page *page, const char *app);
 
+/* page_actions.c. The attributes of a field in which a phone must correct nothing: */
+#define PAGE_PLAIN_TEXT "autocapitalize=\"none\" autocorrect=\"off\" spellcheck=\"false\""
+/* The words after "agentctl" or "ssh covey@PI" in @command, if @reader gets a button for it. */
+const char *page_offered_line(const struct page_reader *reader, const char *command);
+void page_line_button(struct html *html, const char *look, const char *line, const char *label);
+/* Opens the form of @action, with the strings of the object @hidden, which may be NULL. */
+void page_form_begin(struct html *html, const struct action *action, const json_t *hidden);
+/* The one button that brings apps back, if the summary names such a command. */
+void page_rescue(struct html *html, const struct page *page, const struct summary *summary);
+void page_app_actions(struct html *html, const struct page *page); /* needs page->app */
+void page_new_app(struct html *html, const struct page *page);
+
+/* page_dialogs.c */
+const char *page_dialog_title(const struct page_dialog *dialog);
+void page_dialog(struct html *html, const struct page *page, const struct page_dialog *dialog);
+void page_running_tasks(struct html *html, const struct page *page);
+
 /* page_app*.c: they need page->app. */
 void page_app(struct html *html, const struct page *page);
 void page_app_releases(struct html *html, const struct page *page);
@@ -70,7 +87,7 @@ void page_topology(struct html *html, const struct status *status); /* page_topo
 void page_net(struct html *html, const struct status *status);      /* page_net.c */
 void page_deployments(struct html *html, const struct page *page);  /* page_deploy.c */
 /* page_log.c */
-void page_log_card(struct html *html, const struct page *page, const struct page_log *log);
+void page_log_card(struct html *html, const struct page_log *log);
 /* Opens a card in which the browser follows the workload @name, or another one of page->app. */
 void page_log_of_app(struct html *html, const struct page *page, const char *name);
 void page_log_lines(struct html *html, const struct page_log *log);

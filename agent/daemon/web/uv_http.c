@@ -28,6 +28,16 @@ struct uv_http {
     void *closed_context;
 };
 
+struct own_request {
+    struct http_request request;
+    bool is_proxied;
+};
+
+bool uv_http_is_proxied(const struct http_request *request)
+{
+    return ((const struct own_request *)request)->is_proxied;
+}
+
 /* ---- answers ---- */
 
 /* Only a client of the control socket may read every log, and so the quotes from them. */
@@ -152,8 +162,12 @@ static void begin(void *context, struct http_request *request)
     const char *length = http_header(request, "Content-Length");
     const struct uv_http *http = context;
 
-    if (http->config.unix_socket && strcmp(request->path, "/v1/files") == 0)
+    ((struct own_request *)request)->is_proxied = http->config.is_proxied;
+    request->local = request->local && !http->config.is_proxied;
+    if (request->local && strcmp(request->path, "/v1/files") == 0)
         request->body_max = FILES_BODY_MAX;
+    if (http->config.limit_body != NULL)
+        request->body_max = http->config.limit_body(http->config.context, request);
     if (length != NULL && strtoull(length, NULL, 10) > HTTP_BODY_MAX + HTTP_DRAIN_MAX)
         refuse_body(request);
 }
@@ -252,6 +266,7 @@ int uv_http_create(struct uv_loop_s *loop, const struct uv_http_config *config,
         .drain_max = HTTP_BODY_MAX + HTTP_DRAIN_MAX,
         .streams = HTTP_STREAMS_MAX,
         .streams_per_address = HTTP_STREAMS_PER_ADDRESS,
+        .request_size = sizeof(struct own_request),
         .headers = headers,
         .begin = begin,
         .handle = handle,

@@ -1,5 +1,6 @@
-/* The agent's HTTP servers in its loop: the control socket and the status page. What http/server.h
- * leaves open is settled here: limits, which Host is served, and the headers of every answer. */
+/* The agent's HTTP servers in its loop: the control socket and the two of the page. What
+ * http/server.h leaves open is settled here: limits, which Host is served, and the headers of every
+ * answer. */
 #ifndef COVEY_WEB_UV_HTTP_H
 #define COVEY_WEB_UV_HTTP_H
 
@@ -20,6 +21,9 @@ struct uv_http;
 struct uv_http_config {
     int fd; /* listening socket; owned by the server from then on */
     bool unix_socket;
+    bool is_proxied; /* its Unix socket is for the reverse proxy, so no request is .local */
+    /* The bytes that the body of this request may have. NULL: HTTP_BODY_MAX. */
+    size_t (*limit_body)(void *context, const struct http_request *request);
     /* Host headers that are served, without a port; any other name is answered by 421. Ignored for
      * a unix socket. "localhost" and every IP address are served too: a name can be rebound to this
      * host by whoever owns it, an address cannot (RFC 9110 section 7.4). */
@@ -31,6 +35,9 @@ struct uv_http_config {
 /* Errors: ERR_NOMEM, ERR_IO; config->fd is closed then. */
 int uv_http_create(struct uv_loop_s *loop, const struct uv_http_config *config,
                    struct uv_http **http, struct err *err);
+
+/* Whether @request has come to a server with .is_proxied. */
+bool uv_http_is_proxied(const struct http_request *request);
 
 /* http_reply with a @body from malloc. Every answer has nosniff, no-referrer and, unless @headers
  * say otherwise, "Cache-Control: no-store". JSON and messages pass through quote_filter. */

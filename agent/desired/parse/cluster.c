@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/certificates.h"
 #include "agent/desired/offsite.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
@@ -85,6 +86,36 @@ int offsite_finish(struct build *build)
     return 0;
 }
 
+/* The name of this Route is none that a manifest can have. */
+static int read_page(const struct object *object, const char *host)
+{
+    static const struct kind_route no_spec;
+    struct build *build = object->build;
+    struct desired_route *page = arena_alloc(build->arena, sizeof *page);
+    const char **hosts = (const char **)arena_array(build->arena, 2, sizeof *hosts);
+
+    if (page == NULL || hosts == NULL)
+        return report_no_memory(&build->report);
+    if (host[0] == '*' || !desired_is_private_host(host))
+        return object_error(object, "spec.pageHost",
+                            "the page is for the home network only; expected one name that ends "
+                            "in " DESIRED_PRIVATE_TEXT);
+    hosts[0] = host;
+    hosts[1] = NULL;
+    *page = (struct desired_route){.app = "",
+                                   .name = "covey_page",
+                                   .file = object->file,
+                                   .line = object_line(object),
+                                   .spec = &no_spec,
+                                   .hosts = hosts,
+                                   .path = "/",
+                                   .workload = "",
+                                   .port = "",
+                                   .issuer = DESIRED_ISSUER_CLUSTER};
+    build->desired->page = page;
+    return 0;
+}
+
 int cluster_read(const struct object *object)
 {
     const struct kind_cluster *spec = object->document->spec;
@@ -113,6 +144,8 @@ int cluster_read(const struct object *object)
     build->desired->certificates = spec->certificates;
     rc = access_read_networks(build, spec->proxies, &build->desired->proxies,
                               &build->desired->proxy_count);
+    if (rc == 0 && spec->page_host != NULL)
+        rc = read_page(object, spec->page_host);
     if (rc == 0 && spec->offsite != NULL)
         rc = read_offsite(object, spec->offsite);
     if (rc == 0 && spec->system_updates != NULL)

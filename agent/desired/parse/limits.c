@@ -65,8 +65,8 @@ static bool is_named_before(const struct desired *desired, size_t route, const c
 
 static void count_local_names(const struct desired *desired, struct usage *usage)
 {
-    for (size_t i = 0; i < desired->route_count; i++) {
-        const struct desired_route *route = &desired->routes[i];
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++) {
+        const struct desired_route *route = desired_site(desired, i);
         for (const char *const *host = route->hosts; *host != NULL; host++)
             add(usage,
                 **host != '*' && text_ends_with(*host, ".local") &&

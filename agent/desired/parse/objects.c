@@ -180,8 +180,14 @@ static const char *find_shared_host(const struct desired_route *a, const struct 
  * show which of them was there first, so the message names both. */
 static int check_route(struct build *build, const struct desired_route *routes, size_t index)
 {
-    const struct desired_route *a = &routes[index];
+    const struct desired_route *a = &routes[index], *page = build->desired->page;
 
+    /* A program under that name would get the cookies of all devices. */
+    if (page != NULL && find_shared_host(page, a) != NULL)
+        return report_add(&build->report, ERR_INVALID, a->file, a->line,
+                          "spec.hosts: %s is the name of Covey's page. Choose another one, or "
+                          "change spec.pageHost in cluster.yaml",
+                          page->hosts[0]);
     for (size_t i = 0; i < index; i++) {
         const struct desired_route *b = &routes[i];
         bool both = a->vip == NULL || b->vip == NULL || strcmp(a->vip, b->vip) == 0;

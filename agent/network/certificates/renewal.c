@@ -279,8 +279,8 @@ enum renewal_action renewal_decide(const struct renewal_view *view, struct renew
         return self->holder ? RENEWAL_AUTHORITY : RENEWAL_NOTHING;
     signs = find_issuer(view, false) == self;
     orders = find_issuer(view, true) == self;
-    for (size_t i = 0; i < view->desired->route_count; i++) {
-        const struct desired_route *route = &view->desired->routes[i];
+    for (size_t i = 0; desired_site(view->desired, i) != NULL; i++) {
+        const struct desired_route *route = desired_site(view->desired, i);
 
         if (route->issuer == DESIRED_ISSUER_CLUSTER && signs && is_due(view, route, NULL)) {
             *subject = (struct renewal_subject){route, NULL};
@@ -447,8 +447,8 @@ void renewal_find_problems(const struct renewal_view *view, const char *failure,
                            struct renewal_problems *problems)
 {
     *problems = (struct renewal_problems){.missing = ""};
-    for (size_t i = 0; i < view->desired->route_count; i++) {
-        const struct desired_route *route = &view->desired->routes[i];
+    for (size_t i = 0; desired_site(view->desired, i) != NULL; i++) {
+        const struct desired_route *route = desired_site(view->desired, i);
 
         for (const char *const *host = route->hosts;
              route->issuer != DESIRED_ISSUER_NONE && *host != NULL; host++)
@@ -475,8 +475,8 @@ static void put_next_try(const struct renewal_view *view, const struct desired_r
 
 void renewal_put_schedule(const struct renewal_view *view, struct text *out)
 {
-    for (size_t i = 0; i < view->desired->route_count; i++) {
-        const struct desired_route *route = &view->desired->routes[i];
+    for (size_t i = 0; desired_site(view->desired, i) != NULL; i++) {
+        const struct desired_route *route = desired_site(view->desired, i);
 
         for (const char *const *host = route->hosts; *host != NULL; host++)
             if (route->issuer != DESIRED_ISSUER_NONE && is_due(view, route, *host))

@@ -49,9 +49,9 @@ uint64_t wanted_digest(const struct desired *desired)
 {
     uint64_t digest = 0;
 
-    for (size_t i = 0; i < desired->route_count; i++)
-        if (desired->routes[i].issuer != DESIRED_ISSUER_NONE)
-            digest = hash64_mix(digest, wanted_key(desired, &desired->routes[i], NULL));
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++)
+        if (desired_site(desired, i)->issuer != DESIRED_ISSUER_NONE)
+            digest = hash64_mix(digest, wanted_key(desired, desired_site(desired, i), NULL));
     return digest != 0 ? hash64_mix(digest, desired_certificates_hash(desired)) : 0;
 }
 
@@ -64,8 +64,8 @@ const char *wanted_ca(const struct entries *entries, const struct desired *desir
 {
     const struct entry *authority = wanted_authority(entries, desired);
 
-    for (size_t i = 0; authority != NULL && i < desired->route_count; i++)
-        if (desired->routes[i].issuer == DESIRED_ISSUER_CLUSTER)
+    for (size_t i = 0; authority != NULL && desired_site(desired, i) != NULL; i++)
+        if (desired_site(desired, i)->issuer == DESIRED_ISSUER_CLUSTER)
             return strstr(authority->body, "-----BEGIN CERTIFICATE-----");
     return NULL;
 }
@@ -78,8 +78,8 @@ const char *wanted_thumbprint(const struct entries *entries, const struct desire
     if (authority == NULL || strlen(authority->names) != WANTED_THUMBPRINT ||
         strspn(authority->names, BASE64_URL) != WANTED_THUMBPRINT)
         return NULL;
-    for (size_t i = 0; i < desired->route_count; i++) {
-        const struct desired_acme *acme = wanted_acme(desired, &desired->routes[i]);
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++) {
+        const struct desired_acme *acme = wanted_acme(desired, desired_site(desired, i));
 
         if (acme != NULL && acme->dns == NULL)
             return authority->names;
@@ -114,8 +114,8 @@ static bool is_needed(const struct entries *entries, const struct desired *desir
 {
     if (entry->kind == ENTRY_AUTHORITY)
         return entry == wanted_authority(entries, desired);
-    for (size_t i = 0; i < desired->route_count; i++) {
-        const struct desired_route *route = &desired->routes[i];
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++) {
+        const struct desired_route *route = desired_site(desired, i);
 
         if (route->issuer == DESIRED_ISSUER_NONE)
             continue;

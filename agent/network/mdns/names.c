@@ -120,8 +120,8 @@ struct names_entry *names_list(const struct desired *desired, const struct ingre
     struct addr usual;
 
     *count = *left_out = 0;
-    for (size_t i = 0; desired != NULL && i < desired->route_count; i++)
-        for (const char *const *host = desired->routes[i].hosts; *host != NULL; host++)
+    for (size_t i = 0; desired != NULL && desired_site(desired, i) != NULL; i++)
+        for (const char *const *host = desired_site(desired, i)->hosts; *host != NULL; host++)
             all += is_local(*host);
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
         publishers += publishes_port(&desired->workloads[i]);
@@ -136,8 +136,8 @@ struct names_entry *names_list(const struct desired *desired, const struct ingre
         *copy = *hosts;
         all += add_ingress_hosts(copy, usual, list + all);
     }
-    for (size_t i = 0; i < desired->route_count; i++) {
-        const struct desired_route *route = &desired->routes[i];
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++) {
+        const struct desired_route *route = desired_site(desired, i);
         struct addr address = find_route_address(desired, route, address_of, context);
         if (is_scaled_to_zero(desired, route))
             continue;

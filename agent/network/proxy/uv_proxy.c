@@ -266,6 +266,7 @@ static int add_policies(struct proxy *proxy, struct proxy_plan *plan)
     plan->policy_count = proxy->policies.count;
     plan->proxies = node_desired(node)->proxies;
     plan->proxy_count = node_desired(node)->proxy_count;
+    plan->run_dir = proxy->self->config->run_dir;
     plan->home = self_home(proxy->self);
     plan->tunnels = tunnels_list(node_desired(node), NULL);
     return plan->tunnels.hosts.failed ? ERR_NOMEM : ERR_NONE;

@@ -74,9 +74,9 @@ static void update_routes(struct policies *policies, const struct desired *desir
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < desired->route_count; i++)
-        if (proxy_has_policy(&desired->routes[i]))
-            policies->list[count++].route = &desired->routes[i];
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++)
+        if (proxy_has_policy(desired_site(desired, i)))
+            policies->list[count++].route = desired_site(desired, i);
 }
 
 /* The commit's id does not identify them: a suspended app has the documents of an earlier commit
@@ -91,8 +91,8 @@ static uint64_t hash_sources(const struct desired *desired)
         for (size_t k = 0; k < desired->secrets[i].recipient_count; k++)
             hash = hash64_mix(hash, hash64_string(desired->secrets[i].recipients[k].key));
     }
-    for (size_t i = 0; i < desired->route_count; i++) {
-        const struct desired_route *route = &desired->routes[i];
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++) {
+        const struct desired_route *route = desired_site(desired, i);
         const char *const texts[] = {route->name, route->users, route->certificate};
 
         for (const char *const *host = route->hosts; *host != NULL; host++)
@@ -124,17 +124,17 @@ int policies_load(struct policies *policies, const struct self *self, const stru
         return ERR_NONE;
     }
     policies_free(policies);
-    policies->list = calloc(desired->route_count + 1, sizeof *policies->list);
+    policies->list = calloc(desired->route_count + 1 /* the page */, sizeof *policies->list);
     if (policies->list == NULL)
         return ERR_NOMEM;
     memcpy(policies->commit, desired->commit, sizeof policies->commit);
     policies->digest = digest;
-    for (size_t i = 0; i < desired->route_count; i++) {
+    for (size_t i = 0; desired_site(desired, i) != NULL; i++) {
         struct proxy_policy *policy = &policies->list[policies->count];
         struct err err = {0};
-        if (!proxy_has_policy(&desired->routes[i]))
+        if (!proxy_has_policy(desired_site(desired, i)))
             continue;
-        policy->route = &desired->routes[i];
+        policy->route = desired_site(desired, i);
         policies->count++;
         if (load_policy(self, policy->route->of_failed ? desired->failed : desired, policy, &err) !=
                 ERR_NONE &&

@@ -30,6 +30,7 @@ static const struct {
     [AGENT_JOB_K3S] = {JOBS_K3S, 1, 1440 * MINUTE_MS, false},
     [AGENT_JOB_PAGE] = {JOBS_PAGE, 1, 0, false},
     [AGENT_JOB_OPENINGS] = {JOBS_OPENINGS, 1, 0, true},
+    [AGENT_JOB_COMMAND] = {JOBS_LOGIN, AGENT_JOBS_COMMANDS_MAX, 60 * MINUTE_MS, false},
 };
 
 /* ---- finding and reading ---- */
@@ -185,6 +186,9 @@ static int spawn_process(const struct job_table *table, struct agent_job *job, s
         job->id,         NULL};
     const int files[] = {order, job->files[AGENT_JOB_OUTPUT], job->files[AGENT_JOB_MESSAGES]};
     const struct uv_job_spec spec = {.args = args,
+                                     .set_ids = job->spec.set_ids,
+                                     .uid = job->spec.uid,
+                                     .gid = job->spec.gid,
                                      .own_group = kinds[job->spec.kind].own_group,
                                      .timeout_ms = job->spec.timeout_ms,
                                      .files = files,

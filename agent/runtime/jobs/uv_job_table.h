@@ -8,8 +8,9 @@
 #include "agent/runtime/self.h"
 #include "agent/runtime/uv_job.h"
 
-#define AGENT_JOBS_KEPT 8       /* of one kind and subject */
-#define AGENT_JOBS_POINTS_MAX 4 /* running at a time; every other kind has one */
+#define AGENT_JOBS_KEPT 8         /* of one kind and subject */
+#define AGENT_JOBS_POINTS_MAX 4   /* running at a time */
+#define AGENT_JOBS_COMMANDS_MAX 8 /* likewise; every other kind has one */
 
 /* A job is found only within its kind, so the route of a kind decides who may read its output. */
 enum agent_job_kind {
@@ -19,6 +20,7 @@ enum agent_job_kind {
     AGENT_JOB_K3S,
     AGENT_JOB_PAGE,
     AGENT_JOB_OPENINGS,
+    AGENT_JOB_COMMAND, /* of a device that has signed in to the page */
     AGENT_JOB_KINDS
 };
 
@@ -38,6 +40,9 @@ struct agent_job_spec {
     bool keeps_output;  /* after .ended, for a client */
     bool is_secret;     /* only the process keeps the order */
     uint64_t tag;       /* the caller's own */
+    bool set_ids;       /* it runs as .uid and .gid, and not as root */
+    uid_t uid;
+    gid_t gid;
 };
 
 struct agent_job {

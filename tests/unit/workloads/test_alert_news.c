@@ -55,6 +55,21 @@ static void each_alert_is_sent_once(void **state)
     json_decref(sent);
 }
 
+static void a_new_alert_links_to_the_page(void **state)
+{
+    json_t *sent = json_object(), *away = alert("pi1", true);
+    char text[NEWS_TEXT_MAX];
+
+    (void)state;
+    json_object_set_new(json_object_get(away, "annotations"), "page",
+                        json_string("https://covey.local/"));
+    send_news(&sent, json_pack("[o]", away), text);
+    assert_string_equal(text, "pi1 does not answer. Look at it.\nAt home: https://covey.local/\n");
+    send_news(&sent, json_array(), text);
+    assert_string_equal(text, "Resolved: pi1 does not answer.\n");
+    json_decref(sent);
+}
+
 static void long_text_ends_at_a_whole_line(void **state)
 {
     json_t *sent = json_object(), *alerts = json_array();
@@ -130,6 +145,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_alert_is_sent_once),
+        cmocka_unit_test(a_new_alert_links_to_the_page),
         cmocka_unit_test(long_text_ends_at_a_whole_line),
         cmocka_unit_test(no_character_is_cut),
         cmocka_unit_test(changing_alerts_delay_a_message_only_briefly),

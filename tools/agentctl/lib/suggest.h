@@ -5,6 +5,9 @@
 /* That login sets it to its node's name, for a command and for the hooks of an app's push. */
 #define LOGIN_VARIABLE "COVEY_SSH_LOGIN"
 
+/* For a command of the page, it also has this: the device, as a commit names its author. */
+#define DEVICE_VARIABLE "COVEY_DEVICE"
+
 /* "ssh covey@pi2.local" or "agentctl". Use it only for the commands that the login has. */
 const char *suggest_program(void);
 

@@ -3,14 +3,9 @@
 #ifndef COVEY_AGENTCTL_SHELL_ACCESS_H
 #define COVEY_AGENTCTL_SHELL_ACCESS_H
 
-#include "proto/base/access_table.h"
+#include "proto/base/access_key.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
-
-struct access_key {
-    char app[NODE_NAME_MAX + 1]; /* the one app that it is limited to; "": none */
-    unsigned granted;            /* a set of enum access_right */
-};
 
 /* Parses "logs,run" or "all". Errors: ERR_INVALID. */
 int access_parse_rights(const char *list, unsigned *rights, struct err *err);
@@ -22,10 +17,6 @@ void access_put_forced(struct text *out, const struct access_key *key);
 /* Reads what access_put_forced wrote. Errors: ERR_NOTFOUND (@line is no forced command, and @key is
  * all zero), ERR_INVALID. */
 int access_parse_forced(const char *line, struct access_key *key, struct err *err);
-
-/* Whether @key may run the command of @row with some arguments. */
-bool access_allows(const struct access_key *key, bool needs_signatures,
-                   const struct access_row *row);
 
 struct access_request {
     const struct access_key *key;

@@ -8,7 +8,7 @@
 #include "tools/agentctl/lib/quotes.h"
 #include "tools/agentctl/lib/suggest.h"
 
-/* "GRANTED SIGNED", as two numbers. Only the wording of messages depends on it. */
+/* "GRANTED SIGNED", as two numbers. No ssh client can set it. */
 #define RIGHTS_VARIABLE "COVEY_SSH_RIGHTS"
 
 struct filter {
@@ -25,7 +25,7 @@ bool os_reader_export(const struct access_key *key, bool needs_signatures)
     return setenv(RIGHTS_VARIABLE, text, 1) == 0;
 }
 
-static bool import_reader(struct reader *reader)
+bool os_reader_import(struct reader *reader)
 {
     const char *node = getenv(LOGIN_VARIABLE), *rights = getenv(RIGHTS_VARIABLE);
     const char *app = getenv(LIMITED_KEY_VARIABLE);
@@ -79,7 +79,7 @@ static bool replace_stream(FILE **stream, struct filter *filter)
 {
     FILE *filtered;
 
-    if (!import_reader(&filter->reader))
+    if (!os_reader_import(&filter->reader))
         return true;
     filter->next = *stream;
     filtered = fopencookie(filter, "w", (cookie_io_functions_t){.write = write_lines});

@@ -7,6 +7,9 @@
 /* Sets the environment for the programs that the login starts. False: see errno. */
 bool os_reader_export(const struct access_key *key, bool needs_signatures);
 
+/* Reads that environment. False: this command has not come through the login. */
+bool os_reader_import(struct reader *reader);
+
 /* Without a login these do nothing. The second one leaves the output of @command alone if that can
  * have the user's own text. False: memory ran out. */
 bool os_reader_filter_stderr(void);

@@ -6,13 +6,15 @@
   const SILENT_MS = 8000; // an agent that says nothing for so long is dead
   const REOPEN_MS = 5000; // then another stream is tried so often
   const POLL_MS = 6000; // where all streams are taken, the page is fetched so often
-  const APP_POLL_MS = 3000; // the view of an app has no stream, because it depends on the reader's key
-  const isApp = location.pathname.startsWith("/apps/");
-  const linkKey = new URLSearchParams(location.search).get("key");
+  const RESEND_MS = 5000;
   const $ = (id) => document.getElementById(id);
+  // A view that depends on its reader has no stream. It says how often it is to be fetched; 0: never.
+  const pollMs = () => Number($("page").dataset.poll);
+  const isPolled = !Number.isNaN(pollMs());
   let stream = null;
   let opened = 0;
-  let polled = isApp ? performance.now() : 0;
+  let polled = isPolled ? performance.now() : 0;
+  let asked = 0; // when the fetch began that has no answer yet
   let heard = performance.now();
   let lost = false;
 
@@ -41,6 +43,7 @@
     const silent = Math.floor((performance.now() - heard) / 1000);
     for (const time of document.querySelectorAll("#page time"))
       tell(time, ago(now - Math.floor(Date.parse(time.dateTime) / 1000)));
+    age.hidden = pollMs() === 0;
     age.className = lost ? "age stale" : "age live";
     tell(age, lost ? `${silent} s old` : "live");
   }
@@ -123,14 +126,12 @@
     }
   }
 
-  // The key that unlocks logs goes along to this agent's other views, and nowhere else.
-  function passKey(root) {
-    if (!linkKey) return;
-    for (const link of root.querySelectorAll("a[href^='/']")) {
-      const url = new URL(link.getAttribute("href"), location.href);
-      url.searchParams.set("key", linkKey);
-      if (url.origin === location.origin) link.setAttribute("href", url.pathname + url.search + url.hash);
-    }
+  // A second tap on a slow connection must not run the command twice.
+  let sent = -Infinity;
+  function sendOnce(event) {
+    if (event.target.method !== "post") return;
+    if (performance.now() - sent < RESEND_MS) event.preventDefault();
+    else sent = performance.now();
   }
 
   // navigator.clipboard exists only with HTTPS.
@@ -150,8 +151,9 @@
     }
     said = { now: Number(fresh.getElementById("age")?.dataset.now ?? 0), at: performance.now() };
     hear();
-    passKey(fresh);
     document.title = fresh.title;
+    morphChildren(document.querySelector(".seen"), fresh.querySelector(".seen")); // after a failover
+    copyAttributes($("page"), fresh.getElementById("page"));
     morphChildren($("page"), fresh.getElementById("page"));
     morphChildren(document.querySelector("footer"), fresh.querySelector("footer"));
     tick();
@@ -178,26 +180,29 @@
   }
 
   async function poll() {
-    polled = performance.now();
+    polled = asked = performance.now();
     try {
-      const answer = await fetch(location.pathname + location.search, { cache: "no-store" });
+      const answer = await fetch(location.pathname + location.search,
+        { cache: "no-store", signal: AbortSignal.timeout(SILENT_MS) });
       if (answer.ok) show(await answer.text());
-      else if (answer.status === 404) location.reload(); // the app has been removed
+      else if ([403, 404].includes(answer.status)) location.reload(); // it is gone, or the device has ended
     } catch { /* its silence counts */ }
+    asked = 0;
   }
 
   function watch() {
     const now = performance.now();
     if (document.hidden) return;
+    if (pollMs() === 0) return tick();
     if (now - heard > SILENT_MS) setLost(true);
     const refused = stream?.readyState === EventSource.CLOSED;
-    if (isApp && now - polled > APP_POLL_MS) poll();
-    if (!isApp && (!stream || ((refused || lost) && now - opened > REOPEN_MS))) open();
+    if (isPolled && !asked && now - polled > pollMs()) poll();
+    if (!isPolled && (!stream || ((refused || lost) && now - opened > REOPEN_MS))) open();
     if (refused && now - polled > POLL_MS) poll();
     tick();
   }
 
-  passKey(document);
+  document.addEventListener("submit", sendOnce);
   document.addEventListener("click", copyCommand);
   if (location.pathname === "/log")
       return; // log.js keeps that page fresh
@@ -206,9 +211,9 @@
     else { heard = performance.now(); watch(); }
   });
   addEventListener("pagehide", close);
-  addEventListener("pageshow", (event) => { if (event.persisted) watch(); });
+  addEventListener("pageshow", (event) => { if (event.persisted) { sent = -Infinity; watch(); } });
   document.addEventListener("animationend", (event) => event.target.classList?.remove("changed"));
   said.now = Number($("age")?.dataset.now ?? 0);
-  setInterval(watch, 1000);
+  setInterval(watch, 500);
   watch();
 })();

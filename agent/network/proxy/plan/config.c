@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/network/proxy/plan/hosts.h"
+#include "agent/network/proxy/plan/own_page.h"
 #include "agent/network/proxy/plan/sign_in.h"
 #include "agent/network/proxy/plan/stats.h"
 #include "agent/network/proxy/plan/unanswered.h"
@@ -326,11 +327,13 @@ static void put_names_frontend(struct text *out, const struct proxy_plan *plan)
     proxy_hosts_put_rules(plan, out);
     proxy_policies_put_client(out);
     proxy_strangers_put_rules(plan, out);
+    proxy_page_put_rules(plan, out);
     proxy_hosts_put_path_rules(out);
     proxy_policies_put_rules(plan, out);
     text_put(out, forwarded, "txn", " { req.hdr(X-Forwarded-For) -m found }");
     proxy_policies_put_user_header(plan, out);
     proxy_hosts_put_rewrites(plan, out);
+    proxy_page_put_choice(plan, out);
     text_put(out, "%s", to_name);
     text_put(out, by_port, plan->ingress ? PROXY_INGRESS : "unknown");
 }
@@ -405,6 +408,7 @@ static void put_config(struct text *out, const struct proxy_plan *plan,
     put_frontends(out, plan);
     proxy_policies_put_tables(out);
     proxy_sign_in_put_sections(plan, out);
+    proxy_page_put_backend(plan, out);
     text_put(out, "defaults service from base\n%s%s%s", retired, no_h2c, drop_upgrade);
     text_put(out, held_limit, "http-request deny deny_status 503", PROXY_HELD_MAX);
     text_put(out, "%s%s%s", stopped_page, down_page, service_http);

@@ -469,6 +469,8 @@ int proxy_plan_make(const struct proxy_view *view, struct proxy_plan *plan)
                 (struct proxy_vip){view->vips[i], &view->desired->vips[i]};
     for (size_t i = 0; i < view->desired->workload_count; i++)
         plan->has_images |= view->desired->workloads[i].image != NULL;
+    if (view->desired->page != NULL)
+        plan->page_host = view->desired->page->hosts[0];
     add_ports(view, plan);
     add_vip_ports(view, plan);
     add_published_ports(view, plan);

@@ -73,8 +73,9 @@ struct proxy_plan {
     size_t listener_count;
     struct proxy_name *names; /* sorted by route, then as its hosts are written */
     size_t name_count;
-    bool ingress;    /* the k3s ingress gets all other host names */
-    bool has_images; /* some workload has one */
+    bool ingress;          /* the k3s ingress gets all other host names */
+    bool has_images;       /* some workload has one */
+    const char *page_host; /* the name of Covey's own page, or NULL */
     /* The caller sets these after proxy_plan_make. They are borrowed. */
     const struct proxy_policy *policies; /* of all Routes that have one */
     size_t policy_count;
@@ -86,6 +87,7 @@ struct proxy_plan {
     size_t container_count;
     const struct addr *machines; /* the addresses of the members */
     size_t machine_count;
+    const char *run_dir; /* agentd's, which has the socket of the page */
     struct home home;
     struct tunnels tunnels; /* the plan owns these */
 };
@@ -115,10 +117,15 @@ static inline bool proxy_service_holds(const struct proxy_service *service)
            service->workload->pair == NULL;
 }
 
+static inline bool proxy_plan_has_names(const struct proxy_plan *plan)
+{
+    return plan->name_count > 0 || plan->page_host != NULL;
+}
+
 /* Whether there is anything to serve. */
 static inline bool proxy_plan_serves(const struct proxy_plan *plan)
 {
-    return plan->listener_count > 0 || (plan->vip_count > 0 && plan->name_count > 0);
+    return plan->listener_count > 0 || (plan->vip_count > 0 && proxy_plan_has_names(plan));
 }
 
 #endif

@@ -86,7 +86,7 @@ static void put_listener(struct text *sets, struct text *map, const struct addr 
 /* Returns whether host names are served on @port. */
 static bool is_for_names(const struct proxy_plan *plan, uint16_t port)
 {
-    return (plan->name_count > 0 || plan->ingress) &&
+    return (proxy_plan_has_names(plan) || plan->ingress) &&
            (port == DESIRED_HTTP_PORT || port == DESIRED_NODE_PORT ||
             (port == DESIRED_HTTPS_PORT && proxy_policies_have_certificate(plan)));
 }

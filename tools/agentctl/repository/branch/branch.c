@@ -1,9 +1,12 @@
 #include "tools/agentctl/repository/branch/branch.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/wire/keys.h"
+#include "tools/agentctl/lib/suggest.h"
 #include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/repository/branch/os_sign.h"
 
@@ -123,18 +126,35 @@ static int send_commit(const struct context *context, const char *text, json_t *
                    cause.text);
 }
 
+/* Returns the commit @text, for a command of the page with its device as the author. NULL: out of
+ * memory. */
+static char *name_author(const char *text)
+{
+    const char *device = getenv(DEVICE_VARIABLE), *line = strstr(text, "\nauthor ");
+    const char *time = line != NULL ? strstr(line, "> ") : NULL;
+    struct text named = {0};
+
+    if (device == NULL || time == NULL)
+        return strdup(text);
+    text_put(&named, "%.*s\nauthor %s%s", (int)(line - text), text, device, time + 1);
+    return text_take(&named);
+}
+
 int branch_move(const struct context *context, const json_t *proposal, json_t **done,
                 struct err *err)
 {
     const struct context patient = branch_extend_timeout(context);
-    const char *text = member_string(proposal, "text"), *key = option_value(context, "--key");
-    char signed_text[2 * SIGNATURE_MAX], parent[COMMIT_TEXT];
+    const char *text, *key = option_value(context, "--key");
+    char signed_text[2 * SIGNATURE_MAX], parent[COMMIT_TEXT], *named;
     int rc = ERR_NONE;
 
     if (key == NULL && member_true(proposal, "mustBeSigned"))
         return err_set(err, ERR_DENIED,
                        "this cluster accepts only signed commits: add --key with the private key "
                        "of an allowed signer");
+    text = named = name_author(member_string(proposal, "text"));
+    if (named == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (key != NULL) {
         rc = sign_commit(key, text, signed_text, sizeof signed_text, err);
         text = signed_text;
@@ -142,7 +162,10 @@ int branch_move(const struct context *context, const json_t *proposal, json_t **
     branch_read_parent(proposal, parent);
     if (rc == ERR_NONE)
         rc = branch_await_turn(context, parent, err);
-    return rc == ERR_NONE ? send_commit(&patient, text, done, err) : rc;
+    if (rc == ERR_NONE)
+        rc = send_commit(&patient, text, done, err);
+    free(named);
+    return rc;
 }
 
 bool branch_has_failed(const struct context *context, const char *commit, char *why, size_t size)

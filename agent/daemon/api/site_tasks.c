@@ -1,0 +1,196 @@
+/* Runs a device's command as a job, and shows how it goes. The job is the ssh login, which checks
+ * the device's rights: nothing here allows a command. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/core/status_disk.h"
+#include "agent/daemon/api/inside.h"
+#include "agent/daemon/web/actions.h"
+#include "agent/daemon/web/form.h"
+#include "agent/sys/os_clock.h"
+#include "proto/wire/jobs.h"
+
+#define TASKS_PER_DEVICE 3 /* at a time */
+#define TIMEOUT_MS (INT64_C(12) * 3600 * 1000)
+#define PATIENCE_MS 200 /* for which the first view of a task waits for its end */
+#define RETRY_MS 20
+
+/* What is shown of a task is kept with the result of its job. */
+static const char *get_text(const struct agent_job *job, const char *name)
+{
+    return form_get(job->result, name);
+}
+
+static bool is_of(const struct agent_job *job, const struct page_reader *reader)
+{
+    return job != NULL && strcmp(get_text(job, "device"), reader->id) == 0;
+}
+
+static struct page_task describe_task(const struct agent_job *job)
+{
+    struct page_task task = {.id = job->id,
+                             .action = action_find(get_text(job, "action")),
+                             .form = json_object_get(job->result, "form"),
+                             .line = get_text(job, "line"),
+                             .is_preview = json_is_true(json_object_get(job->result, "isPreview")),
+                             .began = json_integer_value(json_object_get(job->result, "began")),
+                             .state = PAGE_TASK_RUNS};
+
+    if (agent_job_is_running(job))
+        return task;
+    task.state = job->err.code == ERR_NONE ? PAGE_TASK_SUCCEEDED : PAGE_TASK_FAILED;
+    task.is_partial = job->exit.status == err_exit_status(ERR_DEGRADED);
+    if (job->exit.signal != 0 || job->exit.status < 0 || job->has_reported_error)
+        task.problem = job->err.text;
+    return task;
+}
+
+size_t site_list_tasks(const struct api *api, const struct page_reader *reader,
+                       struct page_task tasks[PAGE_TASKS_MAX])
+{
+    const struct agent_job *job = NULL;
+    size_t count = 0;
+
+    while (count < PAGE_TASKS_MAX &&
+           (job = job_table_next(api->site.jobs, job, AGENT_JOB_COMMAND, NULL)) != NULL)
+        if (is_of(job, reader))
+            tasks[count++] = describe_task(job);
+    return count;
+}
+
+/* The output may have a password, so only the device that has started a task sees it. */
+void site_get_task(struct api *api, struct http_request *request, const struct page_reader *reader)
+{
+    const struct agent_job *job =
+        job_table_find(api->site.jobs, AGENT_JOB_COMMAND, request->path + strlen(PAGE_TASK_PATH));
+    struct page_task task;
+    char *output;
+
+    if (!is_of(job, reader)) {
+        site_refuse(api, request, 404,
+                    "This Pi does not know that action. It keeps one for an hour, and only until "
+                    "its agent restarts. The events say what has happened.");
+        return;
+    }
+    if (agent_job_is_running(job) && mono_diff(os_clock_now(), job->began) < PATIENCE_MS) {
+        http_retry_in(request, RETRY_MS);
+        return;
+    }
+    task = describe_task(job);
+    task.output = output = agent_job_read(job, AGENT_JOB_OUTPUT, 0, JOBS_COMMAND_OUTPUT_MAX, NULL);
+    if (output == NULL)
+        api_reply_nomem(request);
+    else
+        site_reply(api, request, 200, &(struct page_dialog){PAGE_TASK, .task = &task});
+    free(output);
+}
+
+/* ---- starting ---- */
+
+static void on_ended(void *context, struct agent_job *job)
+{
+    (void)context;
+    (void)job;
+}
+
+/* A subject runs one job at a time, and keeps its last few. */
+static void choose_subject(const struct api *api, const struct page_reader *reader,
+                           char subject[NODE_NAME_MAX + 1])
+{
+    for (int i = 0; i < TASKS_PER_DEVICE; i++) {
+        snprintf(subject, NODE_NAME_MAX + 1, "%s.%d", reader->id, i);
+        if (!agent_job_is_running(job_table_next(api->site.jobs, NULL, AGENT_JOB_COMMAND, subject)))
+            return;
+    }
+}
+
+/* Root may do more than the login covey, so the job runs as the repository's owner. */
+static struct agent_job *start_job(struct api *api, const struct page_reader *reader,
+                                   const struct action_call *call, struct err *err)
+{
+    const struct git_repo *repo = &api->repository->repo;
+    char subject[NODE_NAME_MAX + 1];
+    struct agent_job_spec spec = {.kind = AGENT_JOB_COMMAND,
+                                  .subject = subject,
+                                  .ended = on_ended,
+                                  .timeout_ms = TIMEOUT_MS,
+                                  .keeps_output = true,
+                                  .is_secret = true,
+                                  .set_ids = repo->set_ids,
+                                  .uid = repo->uid,
+                                  .gid = repo->gid};
+
+    choose_subject(api, reader, subject);
+    spec.order = json_pack("{s:O, s:s, s:s, s:i, s:s, s:s}", "words", call->words, "input",
+                           call->input, "onlyApp", reader->rights.app, "granted",
+                           (int)reader->rights.granted, "device", reader->name, "id", reader->id);
+    return job_table_start(api->site.jobs, &spec, err);
+}
+
+static void start_task(struct api *api, struct http_request *request,
+                       const struct page_reader *reader, const struct action_call *call)
+{
+    char path[sizeof PAGE_TASK_PATH + NODE_ID_TEXT];
+    struct err err;
+    struct agent_job *job = start_job(api, reader, call, &err);
+
+    if (job == NULL) {
+        site_refuse(api, request, 503,
+                    err.code == ERR_BUSY ? "Nothing was done, because too many actions are "
+                                           "running. Try again when one has ended."
+                                         : err.text);
+        return;
+    }
+    job->result =
+        json_pack("{s:s, s:s, s:O, s:s, s:b, s:I}", "device", reader->id, "action",
+                  call->action->id, "form", call->form, "line", call->line, "isPreview",
+                  call->step == ACTION_PREVIEW, "began", (json_int_t)(os_clock_wall_ms() / 1000));
+    if (call->step == ACTION_RUN && !call->only_shows) {
+        char text[EFFECT_TEXT_MAX];
+
+        snprintf(text, sizeof text, "the device \"%s\" (%s) asks for: %s", reader->name, reader->id,
+                 call->summary);
+        journal_note(api->journal, EFFECT_INFO, "page", text);
+    }
+    snprintf(path, sizeof path, PAGE_TASK_PATH "%s", job->id);
+    site_redirect(request, path, NULL);
+}
+
+/* Starting a program from a card that hangs would stop the event loop. */
+static bool has_hanging_card(const struct api *api)
+{
+    struct status *status = self_status(api->self);
+    bool hangs = status != NULL && status_disk_problem(status, status->self) == PROBLEM_DISK_HANGS;
+
+    status_free(status);
+    return hangs;
+}
+
+void site_run(struct api *api, struct http_request *request, const struct page_reader *reader,
+              json_t *form)
+{
+    struct action_call call;
+    struct err err;
+
+    /* Such a node runs no code on a peer's word, and any peer can add a device. */
+    if (reader->needs_signatures) {
+        site_refuse(api, request, 403, PAGE_NEEDS_SIGNATURES);
+        return;
+    }
+    if (action_prepare(form, &call, &err) != ERR_NONE) {
+        site_refuse(api, request, 400, err.text);
+    } else if (call.step == ACTION_ASK) {
+        const struct page_task task = {
+            .action = call.action, .form = call.form, .line = call.line, .state = PAGE_TASK_ASKS};
+
+        site_reply(api, request, 200, &(struct page_dialog){PAGE_TASK, .task = &task});
+    } else if (has_hanging_card(api)) {
+        site_refuse(api, request, 503,
+                    "Nothing was done, because the card of this Pi hangs. Try again when another "
+                    "Pi has taken the page over.");
+    } else {
+        start_task(api, request, reader, &call);
+    }
+    action_call_free(&call);
+}

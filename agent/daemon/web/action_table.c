@@ -1,0 +1,120 @@
+/* The rows of actions.h. A group shows its rows in this order, and the first row that fits a
+ * command of the status is the one that runs it. A row with an .input has no .question, because
+ * the input is not kept. */
+#include "agent/daemon/web/actions.h"
+
+#define DRY_RUN "--dry-run"
+#define LOSES_NEWER "What it has written since then is replaced. You can undo that."
+
+/* clang-format off */
+static const struct action actions[] = {
+    {ACTION_LINE_FIELD, "Run it", "", .question = "Run this command?"},
+
+    {"rescue-all", "Bring the apps back", "restore --all", .preview = DRY_RUN, .is_rescue = true,
+     .question = "Start these apps from their copies? They lose what the copies lack."},
+    {"rescue", "Bring the app back", "restore {app}", .preview = DRY_RUN, .is_rescue = true,
+     .question = "Start {app} from this data? It loses what it has written since then."},
+    {"accept-all", "Accept the loss", "restore --all --accept-loss", .preview = DRY_RUN,
+     .question = "Give up the newer data on the Pi that is off, for all that wait for it?"},
+    {"accept", "Accept the loss", "restore {app} --accept-loss", .preview = DRY_RUN,
+     .question = "Give up the newer data of {app} on the Pi that is off?"},
+    {"empty", "Start it empty", "restore {app} --empty", .consent = "--yes",
+     .question = "Give up all data of {app}, and start it on an empty folder?"},
+    {"point", "Go back to this point", "restore {app} {id}", .preview = DRY_RUN,
+     .question = "Take {app} back to this point? " LOSES_NEWER},
+    {"release", "Go back to this release", "rollback {app} {release}",
+     .question = "Give {app} the code of the release {release}? Its data stays as it is."},
+    {"job", "Run the job", "cron run {job} --wait", .group = ACTION_ELSEWHERE},
+    {"end-device", "Sign it out", "page --end {id}",
+     .question = "Sign the device {id} out? It then needs a new link."},
+
+    {"start", "Start", "start {app}", ACTION_DAILY, .needs = ACTION_IF_STOPPED},
+    {"restart", "Restart", "restart {app}", ACTION_DAILY, .needs = ACTION_IF_RUNNING},
+    {"stop", "Stop", "stop {app}", ACTION_DAILY, .needs = ACTION_IF_RUNNING,
+     .question = "Stop {app} until you start it again? Its data stays."},
+    {"backup", "Back up now", "data backup {app} --with-db", .group = ACTION_DAILY},
+
+    {"variables", "Show the variables", "config {app}", ACTION_VARIABLES, .only_shows = true},
+    {"set", "Set the variable", "config {app} set {name}={value}", ACTION_VARIABLES,
+     .fields = {{"name", "Name", .example = "LOG_LEVEL"},
+                {"value", "Value", "debug", .is_optional = true}}},
+    {"seal", "Set the secret", "config {app} seal {name}", ACTION_VARIABLES, .input = "value",
+     .fields = {{"name", "Name", .example = "API_KEY"}, {"value", "Secret", .type = ACTION_SECRET}}},
+    {"import", "Set them all, as secrets", "config {app} import", ACTION_VARIABLES, .input = "file",
+     .fields = {{"file", "The lines of a .env file", "NAME=value", .type = ACTION_TEXT_AREA}}},
+    {"unset", "Remove the variable", "config {app} unset {name}", ACTION_VARIABLES,
+     .fields = {{"name", .label = "Name"}}, .question = "Remove the variable {name} from {app}?"},
+
+    {"domains", "Show the domains", "domain {app}", ACTION_ACCESS, .only_shows = true},
+    {"add-domain", "Add the domain", "domain {app} add {host} --email {email}", ACTION_ACCESS,
+     .fields = {{"host", "Host name", .example = "store.local"},
+                {"email", "For a public name, your mail address. This accepts the terms of "
+                          "Let's Encrypt", .is_optional = true}}},
+    {"remove-domain", "Remove the domain", "domain {app} remove {host}", ACTION_ACCESS,
+     .fields = {{"host", .label = "Host name"}}, .question = "Stop serving {app} at {host}?"},
+    {"password", "Set the password", "password {app} set {user} --stdin", ACTION_ACCESS,
+     .input = "password",
+     .fields = {{"user", "User", .example = "ann"}, {"password", "Password", .type = ACTION_SECRET}}},
+    {"no-password", "Remove the password", "password {app} remove", ACTION_ACCESS,
+     .question = "Let everybody who reaches {app} use it without a password?"},
+
+    {"settings", "Show the settings", "settings {app}", ACTION_LIMITS, .only_shows = true},
+    {"memory", "Limit the memory", "settings {app} set resources.limits.memory={size}",
+     ACTION_LIMITS, .fields = {{"size", "Memory", .example = "256Mi"}}},
+    {"cpu", "Limit the CPU", "settings {app} set resources.limits.cpu={cores}", ACTION_LIMITS,
+     .fields = {{"cores", "Cores", .example = "500m"}}},
+    {"setting", "Change the setting", "settings {app} set {key}={value}", ACTION_LIMITS,
+     .fields = {{"key", "Setting", .example = "readinessProbe.httpGet.path"},
+                {"value", "Value", .example = "/health"}}},
+    {"no-setting", "Reset the setting", "settings {app} unset {key}", ACTION_LIMITS,
+     .fields = {{"key", "Setting", .example = "resources.limits.memory"}}},
+
+    {"update", "Update", "image update {app} {image}", ACTION_RELEASES, .needs = ACTION_IF_IMAGE,
+     .fields = {{"image", "Another tag, if you want one", ":1.23", .is_optional = true}}},
+    {"rollback", "Roll back", "rollback {app}", ACTION_RELEASES,
+     .question = "Take {app} back to its previous release?"},
+    {"rollback-settings", "Undo the last setting", "rollback {app} --settings", ACTION_RELEASES,
+     .question = "Take back the last change of the settings or variables of {app}?"},
+
+    {"points", "List all restore points", "restore {app} --list --all", ACTION_DATA,
+     .only_shows = true},
+    {"time", "Go back to that time", "restore {app} --at {time}", ACTION_DATA, .preview = DRY_RUN,
+     .fields = {{"time", "Time", .example = "yesterday 16:55"}},
+     .question = "Take {app} back to that time? " LOSES_NEWER},
+    {"undo", "Undo the last restore", "restore {app} --undo", ACTION_DATA, .preview = DRY_RUN,
+     .question = "Give {app} the data that it had before its last restore?"},
+    {"move", "Move it", "data move {app} {node}", ACTION_DATA,
+     .fields = {{"node", "To the Pi", .type = ACTION_NODE}},
+     .question = "Move {app} to {node} with its data? It stops for a moment."},
+
+    {"destroy", "Remove the app", "destroy {app}", ACTION_REMOVAL, .consent = "--yes",
+     .question = "Remove {app}? It stops, and loses its names and settings. Its data is kept."},
+
+    {"catalogue", "Show the catalogue", "add", ACTION_NEW_APP, .only_shows = true},
+    {"add", "Add from the catalogue", "add {entry} --for {user}", ACTION_NEW_APP,
+     .fields = {{"entry", "Entry", .example = "postgres"},
+                {"user", "For a database, the app that gets it", .is_optional = true}}},
+    {"add-image", "Run the image", "image add {app} {image}", ACTION_NEW_APP,
+     .fields = {{"app", "Name of the app", .example = "git"},
+                {"image", "Image", .example = "gitea/gitea:1.22"}}},
+};
+/* clang-format on */
+
+const struct action *action_at(size_t index)
+{
+    return index < sizeof actions / sizeof actions[0] ? &actions[index] : NULL;
+}
+
+const char *action_group_title(enum action_group group)
+{
+    static const char *const titles[ACTION_GROUPS] = {[ACTION_VARIABLES] = "Variables and secrets",
+                                                      [ACTION_ACCESS] = "Domains and password",
+                                                      [ACTION_LIMITS] = "Limits and settings",
+                                                      [ACTION_RELEASES] = "Update and roll back",
+                                                      [ACTION_DATA] = "Go back, or move",
+                                                      [ACTION_FILES] = "Files",
+                                                      [ACTION_REMOVAL] = "Remove",
+                                                      [ACTION_NEW_APP] = "Add an app"};
+
+    return titles[group];
+}

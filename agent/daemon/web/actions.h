@@ -1,0 +1,107 @@
+/* The actions of the page. Each is one row of action_table.c, which has a form and the command of
+ * the ssh login that it stands for. The login decides whether a device may run it. Pure. */
+#ifndef COVEY_WEB_ACTIONS_H
+#define COVEY_WEB_ACTIONS_H
+
+#include <jansson.h>
+
+#include "proto/base/access_key.h"
+#include "proto/base/err.h"
+
+#define ACTION_FIELDS_MAX 3
+#define ACTION_LINE_MAX 256    /* bytes of a command as it is shown, or as advice names it */
+#define ACTION_SUMMARY_MAX 100 /* and as an event has it */
+#define ACTION_VALUE_MAX 16384 /* bytes of a field that becomes an argument */
+
+/* A form names its row in the field "action", or has a whole command in this one. */
+#define ACTION_LINE_FIELD "line"
+#define ACTION_CONFIRMED_FIELD "confirmed"
+
+/* Where the page has the form of an action. */
+enum action_group {
+    ACTION_ELSEWHERE, /* only where a view or the status names its command */
+    ACTION_DAILY,     /* this and the following ones are in an app's view */
+    ACTION_VARIABLES,
+    ACTION_ACCESS,
+    ACTION_LIMITS,
+    ACTION_RELEASES,
+    ACTION_DATA,
+    ACTION_FILES,
+    ACTION_REMOVAL,
+    ACTION_NEW_APP, /* in the view of all apps */
+    ACTION_GROUPS
+};
+
+enum action_need {
+    ACTION_IF_RUNNING = 1 << 0,
+    ACTION_IF_STOPPED = 1 << 1,
+    ACTION_IF_IMAGE = 1 << 2
+};
+
+enum action_field_type {
+    ACTION_TEXT,
+    ACTION_SECRET,
+    ACTION_TEXT_AREA, /* only as standard input */
+    ACTION_NODE,      /* one of the Pis */
+};
+
+struct action_field {
+    const char *name; /* NULL after the last */
+    const char *label;
+    const char *example; /* may be NULL */
+    enum action_field_type type;
+    bool is_optional;
+};
+
+/* In .words and .question, {NAME} stands for the value of a field, which never becomes several
+ * words or an option. An app's view sets {app} itself. A word that is only an empty optional field
+ * is left out, and so is the option before it. */
+struct action {
+    const char *id;
+    const char *label; /* of its button */
+    const char *words;
+    enum action_group group;
+    unsigned needs; /* a set of enum action_need */
+    struct action_field fields[ACTION_FIELDS_MAX + 1];
+    const char *input;    /* the field that becomes standard input, or NULL */
+    const char *question; /* is asked first, and names what may be lost; or NULL */
+    const char *preview;  /* an option with which the command runs before the question, or NULL */
+    const char *consent;  /* an option that is added once the question is answered, or NULL */
+    bool only_shows;      /* it changes nothing, so it makes no event */
+    bool is_rescue;       /* the headline has a large button for it */
+};
+
+const struct action *action_at(size_t index);     /* NULL after the last */
+const struct action *action_find(const char *id); /* or NULL */
+const char *action_group_title(enum action_group group);
+
+/* The row whose words are @line, or else one that takes any command. Its fields are added to @form,
+ * which may be NULL. */
+const struct action *action_match(const char *line, json_t *form);
+
+/* Whether a button for @line makes sense with these @rights. It is only a forecast of what the
+ * login will say. A field may stand in @line, as in .words. */
+bool action_is_offered(const struct access_key *rights, const char *line);
+
+/* Writes @pattern with the fields of @form. What does not fit is cut off. */
+void action_fill(const char *pattern, const json_t *form, char *text, size_t size);
+
+enum action_step { ACTION_ASK, ACTION_PREVIEW, ACTION_RUN };
+
+struct action_call {
+    const struct action *action;
+    enum action_step step;
+    bool only_shows;
+    json_t *words;     /* an array of strings */
+    const char *input; /* borrowed from the form; "" if there is none */
+    json_t *form;      /* the fields that make up the words, to send them again */
+    char line[ACTION_LINE_MAX];
+    char summary[ACTION_SUMMARY_MAX]; /* without the values, because everybody can read events */
+};
+
+/* Decides what the submitted @form runs. Call action_call_free after a failure too. Errors, with a
+ * sentence for the page: ERR_INVALID, ERR_NOMEM. */
+int action_prepare(json_t *form, struct action_call *call, struct err *err);
+void action_call_free(struct action_call *call);
+
+#endif

@@ -1,0 +1,213 @@
+"""docs/guides/status-page.md in Chromium at a phone's width: signing in, an app's daily work, and a
+dead Pi.
+
+    /usr/bin/python3 tests/e2e/test_page_actions.py build/release/bin
+
+The tests run in the order of their names. COVEY_PICTURES names a folder for screenshots."""
+
+import json
+import os
+import sys
+from pathlib import Path
+
+from browser import CONTRAST, Browser, Page
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
+import flock  # noqa: E402
+from flock import eventually  # noqa: E402
+from link_lab import PLAIN  # noqa: E402
+from page_lab import ORIGIN, PageTest  # noqa: E402
+
+WIDTH = 390
+ENDED = "['ok', 'bad', 'idle'].includes(document.getElementById('state')?.dataset.state)"
+FORGERY = f"""<form method="post" action="{ORIGIN}/run"><input name="action" value="stop">
+<input name="app" value="shop"><input name="confirmed" value="yes"></form>
+<iframe src="{ORIGIN}/apps/shop"></iframe>"""
+
+
+class PageActions(PageTest):
+    @classmethod
+    def prepare(cls):
+        browser = Browser(["nsenter", f"--net=/run/netns/{cls.flock.prefix}-client"],
+                          [f"--host-resolver-rules=MAP *.local {cls.address}", "--no-proxy-server",
+                           "--ignore-certificate-errors"])
+        cls.addClassCleanup(browser.close)
+        cls.page = Page(browser, width=WIDTH, height=844, dark=True)
+        cls.let_sandbox_see_agentctl()
+
+    def text(self):
+        return self.page.evaluate("document.body.innerText")
+
+    def await_text(self, text):
+        self.page.until(f"document.body.innerText.includes({json.dumps(text)})",
+                        lambda: f"no {text!r} in: {self.text()}", 120)
+
+    def look(self, name):
+        """Checks the view as it is now."""
+        page = self.page
+        for dark in False, True:
+            page.colours(dark)
+            self.assertEqual(page.evaluate(CONTRAST), [], name)
+        self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), WIDTH, name)
+        if "COVEY_PICTURES" in os.environ:
+            page.resize(WIDTH, page.evaluate("document.documentElement.scrollHeight"))
+            page.picture(Path(os.environ["COVEY_PICTURES"], f"{name}.png"))
+            page.resize(WIDTH, 844)
+
+    def press(self, label, **fields):
+        """Types into the form of the button, presses it with the keyboard, and waits for the next
+        page."""
+        page = self.page
+        button = (f"[...document.querySelectorAll('button')].find((b) => "
+                  f"b.textContent === {json.dumps(label)})")
+        page.until(button, lambda: f"no button {label!r} in: {self.text()}", 120)
+        page.evaluate(f"window.isOld = true; {button}.closest('details')?.setAttribute('open', '')")
+        for name, value in fields.items():
+            field = f"{button}.form.elements[{json.dumps(name)}]"
+            if page.holds(f"{field}.options"):
+                page.evaluate(f"{field}.value = {json.dumps(value)}")
+            else:
+                page.evaluate(f"{field}.focus(); {field}.select()")
+                page.send("Input.insertText", {"text": value})
+        page.evaluate(f"{button}.focus()")
+        page.send("Input.dispatchKeyEvent", {"type": "keyDown", "key": "Enter", "text": "\r",
+                                             "windowsVirtualKeyCode": 13})
+        page.until("!window.isOld && document.readyState === 'complete'", f"{label} led nowhere")
+
+    def finish(self, state="ok"):
+        self.page.until(ENDED, self.text, 180)
+        self.assertEqual(self.page.evaluate("document.getElementById('state').dataset.state"),
+                         state, self.text())
+        return self.text()
+
+    def act(self, label, *, asks=None, **fields):
+        """Does one action from the app's view, and returns its result."""
+        self.page.open(f"{ORIGIN}/apps/shop")
+        self.press(label, **fields)
+        if asks is not None:
+            self.assertIn(asks, self.finish("idle"))
+            self.look("asks-" + label.replace(" ", "-").lower())
+            self.press(self.page.evaluate("document.querySelector('[name=confirmed]').textContent"))
+        return self.finish()
+
+    def home(self):
+        node = self.pi1.app("shop")["instances"][0]["node"]
+        return next(pi for pi in self.flock.pis if pi.name == node)
+
+    def test_0_a_link_signs_in(self):
+        self.push("shop", {**PLAIN, "version": "one"})
+        self.page.open(self.link("shop"))
+        self.look("sign-in")
+        self.press("Sign in", name="Ann's phone")
+        self.assertEqual(self.page.evaluate("location.href"), f"{ORIGIN}/apps/shop")
+        self.assertEqual(self.page.evaluate("document.cookie"), "")
+        line = '{"level":"error","msg":"<b>paid</b>","sum":5}'
+        self.inside("shop", f"echo '{line}' > /proc/$PPID/fd/1")
+        self.await_text("error   <b>paid</b> sum=5")
+        self.look("app")
+        self.page.evaluate("document.querySelectorAll('details').forEach((d) => d.open = true);"
+                           "document.querySelector('[name=value]').value = 'typed'")
+        self.inside("shop", "echo a > ~/note")
+        self.await_text("Its files are on")  # the view has been fetched again
+        self.assertTrue(self.page.holds("document.querySelector('[open] [name=value]').value"))
+        self.look("app-forms")
+        for view in "", "apps", "devices":
+            self.page.open(f"{ORIGIN}/{view}")
+            self.look(f"view-{view}")
+            self.assertEqual(self.page.complaints(), [])
+
+    def test_1_an_app_in_the_same_browser_can_do_nothing(self):
+        before = self.in_cluster("rev-parse", "main")
+        self.page.open("https://shop.local/true")
+        self.assertEqual(self.page.evaluate(
+            f"fetch('{ORIGIN}/log?name=shop', {{credentials: 'include'}})"
+            ".then((answer) => answer.text(), () => 'refused')"), "refused")
+        self.page.evaluate(f"document.body.innerHTML = {json.dumps(FORGERY)}")
+        self.page.until(lambda: "frame-ancestors" in str(self.page.complaints()), "it was framed")
+        self.page.evaluate("document.forms[0].submit()")
+        self.await_text("another site has sent this")
+        self.assertEqual(self.in_cluster("rev-parse", "main"), before)
+
+    def test_2_the_daily_work(self):
+        pids = self.pids("shop")
+        self.act("Restart")
+        self.assertNotEqual(self.pids("shop"), pids)
+        self.act("Stop", asks="Stop shop until")
+        self.assertIn("is stopped", self.get("shop"))
+        self.act("Start")
+        self.act("Set the secret", name="API_KEY", value="two words")
+        self.look("result")
+        self.assertEqual(self.inside("shop", "printenv API_KEY"), "two words")
+        self.assertRegex(self.act("Show the variables"), "API_KEY")
+        self.look("variables")
+        self.act("Limit the memory", size="200Mi")
+        self.act("Limit the CPU", cores="500m")
+        self.assertRegex(self.act("Show the settings"), "(?s)500m.*200Mi|200Mi.*500m")
+        self.act("Add the domain", host="store.local")
+        self.expect("store", "/echo%20up", "up")
+        self.act("Set the password", user="ann", password="correct horse battery")
+        self.assertEqual(self.get("shop", "/echo%20in", "-u", "ann:correct horse battery"), "in")
+        self.act("Remove the password", asks="without a password?")
+        self.push("shop", {"version": "two"})
+        self.act("Roll back", asks="previous release")
+        self.assertEqual(self.inside("shop", "cat version"), "one")
+
+    def test_3_long_work_goes_on_without_the_page(self):
+        self.push("shop", {
+            "Procfile": "web: while [ -e ~/wait ]; do sleep 0.1; done; python3 serve\n"})
+        self.inside("shop", "touch ~/wait")
+        self.page.open(f"{ORIGIN}/apps/shop")
+        self.press("Restart")
+        self.await_text("It goes on if you close this page")
+        self.look("running")
+        self.page.open(f"{ORIGIN}/")
+        link = self.page.evaluate("document.querySelector('[data-key=tasks] a').href")
+        self.page.open("about:blank")
+        next(self.home().state.rglob("wait")).unlink()
+        self.page.open(link)
+        self.finish()
+
+    def test_4_going_back_has_a_preview_and_an_undo(self):
+        self.act("Back up now")
+        self.inside("shop", "echo b > ~/note")
+        self.act("Restore it", asks="Take shop back to this point?")
+        self.assertEqual(self.inside("shop", "cat ~/note"), "a")
+        self.act("Undo the last restore", asks="before its last restore?")
+        self.assertEqual(self.inside("shop", "cat ~/note"), "b")
+        self.page.open(f"{ORIGIN}/apps/shop")
+        self.press("Go back to that time", time="teatime")
+        self.assertNotIn("Take shop back", self.finish("bad"))
+        self.look("failed")
+
+    def test_5_one_button_brings_the_apps_back(self):
+        lost = self.flock.other(self.home())
+        self.act("Move it", asks=f"Move shop to {lost.name}", node=lost.name)
+        self.assertEqual(self.home(), lost)
+        self.flock.hand_to(lost)
+        self.page.open(f"{ORIGIN}/")
+        eventually(lambda: "up to date" in self.shell("data").stdout, "there is no current copy")
+        self.flock.power_off(lost)
+        self.page.until("document.querySelector('.rescue button')", self.text, 180)
+        self.await_text(f"seen from {self.flock.other(lost).name}")
+        self.look("pi-off")
+        alert = eventually(lambda: self.flock.other(lost).items("alerts"), "there is no alert")[0]
+        self.assertEqual(alert["annotations"]["page"], f"{ORIGIN}/")
+        self.press(self.page.evaluate("document.querySelector('.rescue button').textContent"))
+        self.assertIn("shop", self.finish("idle"))
+        self.look("pi-off-preview")
+        self.press(self.page.evaluate("document.querySelector('[name=confirmed]').textContent"))
+        self.finish()
+        self.look("pi-off-result")
+        self.assertEqual(self.inside("shop", "cat ~/note"), "b")
+
+    def test_6_removing_and_signing_out(self):
+        self.act("Remove the app", asks="Remove shop?")
+        self.page.open(f"{ORIGIN}/devices")
+        self.look("devices")
+        self.press("Sign out")
+        self.await_text("The page has no password")
+        self.look("signed-out")
+
+
+if __name__ == "__main__":
+    flock.main()
