@@ -64,7 +64,8 @@ tools/agentctl/repository/files
 tools/agentctl/generate/compose tools/agentctl/data/disks/disk_view.
 tools/agentctl/apps/change+tools/agentctl/apps/push tools/agentctl/apps/one_off tools/agentctl/status tools/agentctl/k3s tools/agentctl/login/cmd_ssh_key.
 tools/agentctl/data/disks tools/agentctl/login/cmd_shell. tools/agentctl/nodes/backup_file.
-tools/agentctl/data/offsite
+tools/agentctl/data/offsite tools/agentctl/apps/compose
+tools/agentctl/apps/store
 tools/agentctl/apps/catalog tools/agentctl/status/doctor tools/agentctl/worker/k3s
 tools/agentctl/data/db tools/agentctl/nodes tools/agentctl/repository tools/agentctl/apps
 tools/agentctl/data/points

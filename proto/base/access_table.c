@@ -46,8 +46,21 @@ static const struct access_row rows[] = {
      .usage = "APP", .summary = "start them again"},
     {"add", .right = RIGHT_ADMIN,
      .options = "--for --as --scheme --node --seal --update --pair --new-password --dry-run "
-                "--no-wait --stdin",
+                "--no-wait --stdin --name --publish --folders --set",
      .usage = "[NAME...]", .summary = "install a database, monitoring or another server"},
+    {"store", .verb = "", .right = RIGHT_VIEW},
+    {"store", .verb = "list", .right = RIGHT_VIEW},
+    {"store", .verb = "search", .right = RIGHT_VIEW,
+     .usage = "[WORD...]", .summary = "find an app in the connected stores"},
+    {"store", .verb = "show", .right = RIGHT_VIEW},
+    {"store", .verb = "add", .right = RIGHT_ADMIN, .options = "--name",
+     .usage = "URL", .summary = "connect a store of apps"},
+    {"store", .verb = "update", .right = RIGHT_ADMIN},
+    {"store", .verb = "remove", .right = RIGHT_ADMIN},
+    {"compose", .verb = "up", .right = RIGHT_ADMIN, .options = "--new --set --dry-run",
+     .usage = "APP", .summary = "run the Compose file on standard input"},
+    /* The file may have passwords. */
+    {"compose", .verb = "show", .right = RIGHT_ADMIN},
     {"image", .verb = "", .right = RIGHT_VIEW},
     {"image", .verb = "list", .right = RIGHT_VIEW},
     /* It makes the Pi ask any server, and prints the variables of a private image. */

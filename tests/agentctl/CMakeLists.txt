@@ -63,4 +63,10 @@ foreach(name compose compose_data compose_grants compose_keys compose_pages comp
 endforeach()
 set_tests_properties(unit.agentctl_compose_random PROPERTIES SKIP_RETURN_CODE 77)
 
+add_executable(test_adapt_entry adapt_entry.c)
+target_link_libraries(test_adapt_entry PRIVATE covey_agentctl)
+add_test(NAME unit.agentctl_store
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_store.py $<TARGET_FILE:test_adapt_entry>)
+set_tests_properties(unit.agentctl_store PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+
 covey_schedule()

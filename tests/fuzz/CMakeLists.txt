@@ -64,6 +64,8 @@ covey_fuzz_target(page SOURCES ../../agent/daemon/api/page/devices.c ../../agent
                   LINKS covey_web covey_keys)
 covey_fuzz_target(app LINKS covey_agentctl)
 covey_fuzz_target(compose SOURCES ../lib/compose_fixture.c LINKS covey_agentctl)
+covey_fuzz_target(compose_input LINKS covey_agentctl)
+covey_fuzz_target(store_entry LINKS covey_agentctl)
 covey_fuzz_target(settings LINKS covey_agentctl)
 
 add_test(NAME fuzz.targets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_targets.sh)

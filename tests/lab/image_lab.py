@@ -95,7 +95,8 @@ class Registry:
 
     def serve(self, port: int, handle: Callable[[Handler], None]) -> None:
         methods = {"do_GET": lambda request: handle(request), "log_message": lambda *_: None}
-        handler = type("Handler", (Handler,), {**methods, "do_HEAD": methods["do_GET"]})
+        handler = type("Handler", (Handler,), {**methods, "do_HEAD": methods["do_GET"],
+                                               "do_POST": methods["do_GET"]})
         server = http.server.ThreadingHTTPServer((HOST, port), handler, bind_and_activate=False)
         server.socket.close()
         server.socket = self.flock.socket("ap", socket.AF_INET, socket.SOCK_STREAM)

@@ -24,6 +24,7 @@ extern const struct command bootstrap_command, import_command, config_command, s
 extern const struct command one_off_command, domain_command, password_command, destroy_command;
 extern const struct command settings_command, stop_command, start_command, files_command,
     files_work_command, image_command, disk_command, decline_command;
+extern const struct command compose_command, store_command;
 
 #define GROUP_MAX 24
 
@@ -37,6 +38,7 @@ static const struct {
         &one_off_command,
         &config_command, &settings_command, &stop_command, &start_command, &files_command,
         &releases_command, &rollback_command, &restore_command, &data_command, &add_command,
+        &store_command, &compose_command,
         &image_command, &db_command, &domain_command, &password_command, &destroy_command}},
     {"Inspect the cluster", {
         &describe_command, &events_command, &top_command, &cron_command, &alerts_command,

@@ -12,6 +12,7 @@
 #include "agent/deploy/git/branch/os_git_accept.h"
 #include "agent/deploy/git/releases/os_git_steps.h"
 #include "agent/desired/parse/sources.h"
+#include "agent/desired/parse/store_path.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/keys/hmac.h"
@@ -143,8 +144,8 @@ void api_get_rollback(struct api *api, struct http_request *request)
 static bool may_change(const char *path)
 {
     char app[NODE_NAME_MAX + 1];
-    bool is_known =
-        desired_wants(path) || sources_is_in_default(path, app) || strcmp(path, "README.md") == 0;
+    bool is_known = desired_wants(path) || sources_is_in_default(path, app) ||
+                    store_path_read(path, app) || strcmp(path, "README.md") == 0;
 
     return is_known && strstr(path, "..") == NULL;
 }

@@ -10,8 +10,10 @@
 #include "agent/deploy/git/os_git_merge.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/push/os_app_history.h"
 #include "tools/agentctl/apps/push/os_import.h"
 #include "tools/agentctl/apps/push/os_repository.h"
+#include "tools/agentctl/apps/push/os_scratch_repository.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/os_push_limit.h"
 #include "tools/agentctl/login/os_login.h"
@@ -114,6 +116,35 @@ static int receive_app(const struct context *context, const json_t *repository, 
     _exit(status);
 }
 
+/* Returns only on failure. */
+static int send_app(const struct context *context, const char *app, struct err *err)
+{
+    struct scratch_repository scratch = {.path = ""};
+    const char *const argv[] = {"git", "upload-pack", scratch.path, NULL};
+    json_t *repository = NULL;
+    struct git_repo cluster = {0};
+    char head[COMMIT_TEXT];
+    int status = 0, rc = manifest_check_name(app, err);
+
+    if (rc == ERR_NONE)
+        rc = apps_find_readable_repository(context, &repository, err);
+    cluster.path = member_string(repository, "path");
+    cluster.branch = member_string(repository, "branch");
+    if (rc == ERR_NONE)
+        rc = git_head(&cluster, head, err);
+    if (rc == ERR_NONE)
+        rc = scratch_repository_open(&scratch, SCRATCH_IN_MEMORY, cluster.path, err);
+    if (rc == ERR_NONE)
+        rc = app_history_write(&scratch.repo, head, app, err);
+    if (rc == ERR_NONE)
+        status = os_push_git(argv);
+    scratch_repository_close(&scratch);
+    json_decref(repository);
+    if (rc == ERR_NONE)
+        _exit(status);
+    return rc;
+}
+
 /* Returns only on failure. @only: the one app that this key may push, or NULL. */
 static int serve_git(const struct context *context, const char *line, int count, char **words,
                      const char *only, struct err *err)
@@ -135,11 +166,10 @@ static int serve_git(const struct context *context, const char *line, int count,
         execlp("git", "git", "shell", "-c", line, (char *)NULL);
         return err_errno(err, ERR_IO, errno, "run git");
     }
+    if (!is_push && strcmp(words[0], "git-upload-pack") != 0)
+        return err_set(err, ERR_DENIED, "an app's repository serves only push, clone and fetch");
     if (!is_push)
-        return err_set(err, ERR_NOTFOUND,
-                       "an app's repository only takes pushes. Its deployed files are in "
-                       "apps/%.63s/src of the cluster's repository: clone flock.git instead",
-                       app);
+        return send_app(context, app, err);
     branch_take_remote_commits(context);
     rc = manifest_check_name(app, err);
     if (rc == ERR_NONE)

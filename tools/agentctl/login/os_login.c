@@ -110,6 +110,22 @@ static int refuse_unknown(const struct access_request *request, int count, char 
     return status;
 }
 
+/* Covey's compose has only two of Docker's verbs. */
+static bool is_of_docker(const struct access_row *row, int count, char **words)
+{
+    return strcmp(row->name, "compose") == 0 && count > 1 &&
+           access_next_row(NULL, row->name, words[1]) == NULL;
+}
+
+static int refuse_docker(int count, char **words)
+{
+    char *arguments[] = {words[1], count > 2 ? words[2] : NULL, NULL};
+    int status = usage("compose", "needs up APP, with the file on standard input, or show APP");
+
+    other_tools_print(words[0], arguments, getenv(LOGIN_VARIABLE));
+    return status;
+}
+
 /* ---- a command ---- */
 
 /* How many words the option of @command at @word has; 0: it is none of its own. */
@@ -247,6 +263,8 @@ int login_serve(const struct context *context, const struct access_key *key, int
         return refuse_unknown(&request, count - wants_help, words + wants_help);
     if (wants_help || (count == 2 && strcmp(words[1], "--help") == 0))
         return help(name_command(row));
+    if (is_of_docker(row, count, words))
+        return refuse_docker(count, words);
     request.name = row->name;
     argc = translate(row, count, words, argv);
     if (check_command(context, request, argc, argv, &err) == ERR_NONE)

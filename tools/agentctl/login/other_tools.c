@@ -44,6 +44,7 @@ static const struct translation rows[] = {
     {"create apps:create deploy apply up build push launch git ps:rebuild container:push "
      "container:release set:image",
      "To create an app or deploy it, push its repository", .command = NULL},
+    {"up", "To run the Compose file on standard input", .command = "agentctl compose up APP"},
     {"images", "To list the apps' container images", .command = "agentctl image list"},
     {"pull git:from-image", "To run a container image", .command = "agentctl image add APP IMAGE"},
     {"releases rollout", "To list an app's releases", .command = "agentctl releases APP"},

@@ -5,10 +5,12 @@
 
 #include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
+#include "agent/desired/yaml/report.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/apps/catalog/add_for.h"
 #include "tools/agentctl/apps/catalog/deliver.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/store/os_store.h"
 #include "tools/agentctl/data/offsite/request.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/files/secret_file.h"
@@ -75,6 +77,7 @@ static void print_entries(const struct context *context, const json_t *items)
     table_print(table);
     printf("\nTo install entries with all that they need: add NAME...\n"
            "To give your app a database: add postgres --for APP\n"
+           "To find more apps, in a store: store search [WORD]\n"
            "To back everything up outside the house: add offsite DESTINATION\n");
     if (member_find(items, "state", "outdated") != NULL)
         printf("To see what an update changes: add NAME --update --dry-run\n");
@@ -277,8 +280,58 @@ static int plan(struct addition *a, int argc, char **argv, struct err *err)
     return rc;
 }
 
+/* ---- an app of a store ---- */
+
+static const char *find_given(const struct context *context, const char *const *options)
+{
+    while (*options != NULL && !option_given(context, *options))
+        options++;
+    return *options;
+}
+
+/* The catalogue comes first, so no store can stand in for one of its entries. */
+static bool is_of_store(struct addition *a, const char *name, json_t **stores)
+{
+    const json_t *store, *entry;
+    struct err why;
+
+    if (name == NULL || catalog_find(&a->catalog, name) != NULL || strchr(name, '=') != NULL ||
+        a->is_in_clone)
+        return false;
+    if (option_given(a->context, "--update") &&
+        add_for_load_server(&a->catalog, name, NULL) == ERR_NONE &&
+        catalog_find(&a->catalog, name) != NULL)
+        return false;
+    if (store_read_all(a->context, stores, &why) != ERR_NONE || json_array_size(*stores) == 0)
+        return false;
+    if (store_find_app(*stores, name, &store, &entry, &why) != ERR_NOTFOUND)
+        return true;
+    /* A misspelled name gets the message that suggests the right one. */
+    for (const struct tree_node *own = a->catalog.entries.node.first; own != NULL; own = own->next)
+        if (report_suggest(name, (const char *const[]){own->key, NULL}) != NULL)
+            return false;
+    return true;
+}
+
+static int add_from_store(const struct addition *a, const json_t *stores, char **argv)
+{
+    static const char *const others[] = {"--for",  "--as",           "--scheme",
+                                         "--node", "--pair",         "--no-wait",
+                                         "--keys", "--new-password", NULL};
+    const char *other = option_value(a->context, "--name"), *slash = strchr(argv[0], '/');
+    const char *app = other != NULL ? other : slash != NULL ? slash + 1 : argv[0];
+
+    if (find_given(a->context, others) != NULL)
+        return usage("add", "takes %s only for the catalogue", find_given(a->context, others));
+    if (catalog_find(&a->catalog, app) != NULL)
+        return usage("add", "needs --name with another name: the catalogue has %s", app);
+    return store_install(a->context, stores, argv[0], argv + 1);
+}
+
 static int cmd_add(const struct context *context, int argc, char **argv)
 {
+    static const char *const of_stores[] = {"--name", "--publish", "--folders", "--set", NULL};
+    json_t *stores = NULL;
     struct addition a = {.context = context,
                          .is_in_clone = is_in_clone(),
                          .pis = json_object(),
@@ -296,6 +349,11 @@ static int cmd_add(const struct context *context, int argc, char **argv)
     else if (text_list_has((const char *const *)argv, "offsite") ||
              option_given(context, "--stdin"))
         status = usage("add", "takes offsite only by itself, and --stdin only with it");
+    else if (is_of_store(&a, argv[0], &stores))
+        status = add_from_store(&a, stores, argv);
+    else if (find_given(context, of_stores) != NULL)
+        status =
+            usage("add", "takes %s only for an app of a store", find_given(context, of_stores));
     else if (argc == 0 && option_given(context, "--update"))
         status = usage("add", "needs the names to update. Without --update it lists them");
     else if (option_given(context, "--for")
@@ -313,6 +371,7 @@ static int cmd_add(const struct context *context, int argc, char **argv)
         status = add_for_app(&a, option_value(context, "--for"), is_in_clone());
     else
         status = deliver_addition(&a, is_in_clone());
+    json_decref(stores);
     catalog_free(&a.catalog);
     desired_free(a.desired);
     json_decref(a.before);
@@ -337,6 +396,10 @@ static const struct command_option add_options[] = {
     {"--pair", .help = "with --update: turn a single server into a pair"},
     {"--new-password", .help = "replace the passwords that add has printed for them"},
     {"--stdin", .help = "with offsite: read a recovery sheet, or PASSWORD=..."},
+    {"--name", "APP", .help = "from a store: install it under this name"},
+    {"--publish", "LIST", .help = "from a store: the ports to open, or all, or none"},
+    {"--folders", "own", .help = "from a store: keep its media and downloads in its data folder"},
+    {"--set", "KEY=VALUE", .help = "from a store: change this setting of the app first"},
     {"--dry-run", .help = "only show what would change"},
     {"--no-wait", .help = "do not wait for the health check"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
@@ -352,6 +415,7 @@ const struct command add_command = {
             "become apps in one commit, with sealed passwords, HTTPS and backups. KEY=VALUE\n"
             "and --seal set variables of the last one; a value that looks like a secret is\n"
             "always sealed. Your settings stay through --update.\n\n"
+            "An app of a connected store is added in the same way, by itself: see help store.\n\n"
             "At the top of a clone of the cluster's repository it commits there, and you push.\n"
             "From your PC: ssh covey@pi1.local add ...\n\n"
             "add offsite DESTINATION sets up off-site backups, and prints the recovery sheet\n"

@@ -241,7 +241,7 @@ static int prepare(const struct context *context, const struct file_change *chan
     if (rc == ERR_NONE)
         rc = edit_base(change, attempt->base, err);
     attempt->files = json_copy(change->files);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && !change->has_manifest)
         rc = regenerate_for_variables(context, attempt->base, attempt->files, err);
     if (rc == ERR_NONE)
         config_import_remove_unused(attempt->base, attempt->files);
@@ -364,7 +364,8 @@ static int commit_and_follow(const struct context *context, struct file_change *
     } else {
         print_prefixed(VERDICT_PREFIX, member_string(attempt.withdrawal, "note"));
         status = apps_follow_commit(context, member_string(attempt.done, "commit"), attempt.next,
-                                    change->app, change->before == NULL, change->notice);
+                                    change->app, change->before == NULL || change->is_new_app,
+                                    change->notice);
     }
     free_attempt(&attempt);
     return status;

@@ -14,6 +14,8 @@ struct file_change {
     /* It is meant for the code of .app that runs, so the commit also takes a failed push back. */
     bool is_setting;
     bool is_for_routes; /* it cannot correct a failed setting of a workload */
+    bool has_manifest;  /* .files has that of .app, generated from the files that come with it */
+    bool is_new_app;    /* its URLs are explained */
     /* Fills .files anew for the files of @base. Without it, the change is refused if another commit
      * has touched one of .files. */
     int (*edit)(void *editor, json_t *base, struct err *err);

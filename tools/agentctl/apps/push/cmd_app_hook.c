@@ -14,9 +14,10 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/apps/change/apps.h"
-#include "tools/agentctl/apps/change/releases.h"
 #include "tools/agentctl/apps/push/conflicts.h"
+#include "tools/agentctl/apps/push/os_app_history.h"
 #include "tools/agentctl/apps/push/os_import.h"
+#include "tools/agentctl/apps/push/os_release.h"
 #include "tools/agentctl/apps/push/os_repository.h"
 #include "tools/agentctl/apps/push/summary.h"
 #include "tools/agentctl/generate/compose/compose.h"
@@ -113,21 +114,10 @@ static void compare_with_replaced(const struct git_repo *cluster, const char *he
         if (goes_back)
             memcpy(import->precedes, replaced, COMMIT_TEXT);
     }
+    if (lost[0] != '\0' && import->precedes[0] == '\0' &&
+        app_history_has(cluster, import->commit, lost)) /* it is pushed from a clone */
+        lost[0] = '\0';
     child_result_free(&last);
-}
-
-/* Whether the folder of @app runs as it is in @head, which may have failed for another app. After
- * a conflict, the same files need a commit all the same, which settles it. */
-static bool is_running(const struct context *context, const struct git_repo *cluster,
-                       const char *head, const char *app)
-{
-    char running[COMMIT_TEXT], folder[IMPORT_PATH_SIZE];
-    const struct git_call call = {
-        .args = {"diff-tree", "-r", "--quiet", running, head, "--", folder}};
-
-    snprintf(folder, sizeof folder, "apps/%s", app);
-    return apps_find_running(context, app, running) && !git_has_conflict(cluster, app) &&
-           git_do(cluster, &call, ERR_IO, NULL, "compare two commits") == ERR_NONE;
 }
 
 /* A limited key may make the first push of its app, but not undo the owner's removal of it. */
@@ -145,18 +135,6 @@ static int check_not_removed(const struct git_repo *cluster, const char *head, c
                      app, app);
     child_result_free(&earlier);
     return rc;
-}
-
-static void name_dropped(const struct context *context, const char *app,
-                         struct import_changes *changes)
-{
-    json_t *status = client_get(context, "/v1/status", NULL);
-    const char *dropped = releases_find_unbuilt(status, app);
-
-    if (dropped != NULL)
-        text_join(changes->message, sizeof changes->message, "\n", GIT_DROPS_TRAILER ": %s",
-                  dropped);
-    json_decref(status);
 }
 
 struct accepted {
@@ -189,10 +167,8 @@ static int make_commit(const struct context *context, const struct git_repo *clu
     memcpy(commit, head, COMMIT_TEXT);
     if (rc == ERR_NONE && changes.is_first && getenv(LIMITED_KEY_VARIABLE) != NULL)
         rc = check_not_removed(cluster, head, import->name, changes.source, err);
-    if (rc == ERR_NONE && !changes.is_first)
-        name_dropped(context, import->name, &changes);
-    if (changes.is_unchanged)
-        text_join(changes.message, sizeof changes.message, "\n", "Retry: %s", import->name);
+    if (rc == ERR_NONE)
+        release_add_trailers(context, import->name, &changes);
     if (import->precedes[0] != '\0')
         text_join(changes.message, sizeof changes.message, "\n", GIT_PRECEDES_TRAILER ": %s",
                   import->precedes);
@@ -205,7 +181,7 @@ static int make_commit(const struct context *context, const struct git_repo *clu
         text_join(changes.message, sizeof changes.message, "\n", GIT_DISCARDS_TRAILER ": %s", lost);
     }
     if (rc == ERR_NONE &&
-        !(changes.is_unchanged && is_running(context, cluster, head, import->name))) {
+        !(changes.is_unchanged && release_is_running(context, cluster, head, import->name))) {
         rc = git_add_text(cluster, &addition, head, os_clock_wall_ms() / 1000, text, sizeof text,
                           err);
         if (rc == ERR_NONE)

@@ -333,6 +333,7 @@ static int import_env_file(const struct container_push *push, struct compose_inp
 {
     json_t *values = json_copy(first->clear), *secrets = json_object();
     int rc = check_clear_values(values, first->env_file, err);
+    bool is_told = !push->import->is_repeated && !push->import->has_made_env;
     void *secret;
 
     if (rc == ERR_NONE)
@@ -350,12 +351,12 @@ static int import_env_file(const struct container_push *push, struct compose_inp
             settings_file_write(&changes->settings, input->app, "", NULL);
         rc = set_variables(values, input, changes, err);
     }
-    if (rc == ERR_NONE && !push->import->is_repeated && json_object_size(values) > 0)
+    if (rc == ERR_NONE && is_told && json_object_size(values) > 0)
         fprintf(stderr,
                 VERDICT_PREFIX "%s stays out of the cluster's repository. The app's config gains "
                                "%zu of its variables\n",
                 first->env_file, json_object_size(values));
-    if (rc == ERR_NONE && !push->import->is_repeated)
+    if (rc == ERR_NONE && is_told)
         fprintf(stderr,
                 VERDICT_PREFIX "a push changes no variable that the config has. To change them, "
                                "run: cat %s | ssh covey@%s config %s import\n",
@@ -382,25 +383,30 @@ static int plan_compose(const struct container_push *push, struct compose_input 
     rc = import_env_file(push, input, output, changes, err);
     if (!push->import->is_repeated)
         print_prefixed(VERDICT_PREFIX, output->env_file_notes.data);
+    text_append(&changes->notes, output->env_file_notes.data, output->env_file_notes.size);
     compose_output_free(output);
     input->reads_env_file = false;
     return rc == ERR_NONE ? compose_plan(input, output, err) : rc;
 }
 
-static void print_notes(const struct import *import, const struct compose_output *output, int rc)
+static void print_notes(const struct import *import, const struct compose_output *output, int rc,
+                        struct text *kept)
 {
+    size_t start = kept->size;
+
     if (import->is_repeated)
         return;
     if (is_push(import) || rc != ERR_NONE)
-        print_prefixed(VERDICT_PREFIX, output->notes.data);
+        text_append(kept, output->notes.data, output->notes.size);
     if (rc == ERR_NONE)
-        print_prefixed(VERDICT_PREFIX, output->warnings.data);
+        text_append(kept, output->warnings.data, output->warnings.size);
     if (rc == ERR_NONE && output->unused.size > 0)
-        fprintf(stderr,
-                VERDICT_PREFIX
-                "note: no service gets %.300s. The Compose file must pass a variable on, "
-                "as in \"NAME: ${NAME}\"\n",
-                output->unused.data);
+        text_put(kept,
+                 "note: no service gets %.300s. The Compose file must pass a variable on, as in "
+                 "\"NAME: ${NAME}\"\n",
+                 output->unused.data);
+    if (kept->size > start)
+        print_prefixed(VERDICT_PREFIX, kept->data + start);
 }
 
 /* A push stores the pins among the app's files, and takes the .env out of them. */
@@ -451,7 +457,7 @@ static int plan_container(struct container_push *push, struct compose_input *inp
         rc = push->way == WAY_BY_COMPOSE
                  ? plan_compose(push, input, &output, env_file, changes, err)
                  : compose_plan_dockerfile(input, &output, err);
-    print_notes(import, &output, rc);
+    print_notes(import, &output, rc, &changes->notes);
     if (lookup->unreadable[0] != '\0' && (is_push(import) || rc != ERR_NONE))
         rc = err_set(err, ERR_INVALID, "%.200s is not text, or is above 1 MiB. Save it as UTF-8",
                      lookup->unreadable);

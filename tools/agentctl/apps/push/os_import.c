@@ -192,6 +192,7 @@ void import_changes_free(struct import_changes *changes)
     text_free(&changes->pins);
     text_free(&changes->secret);
     text_free(&changes->openings);
+    text_free(&changes->notes);
     text_free(&changes->notice);
     free(changes->login.document);
     json_decref(changes->clear_variables);

@@ -24,12 +24,14 @@ struct import {
     char precedes[COMMIT_TEXT]; /* the commit that it replaces, if that descends from it; or "" */
     struct git_commit info;
     struct recipe_platform platform;
-    const char *settings; /* replaces settings.yaml, and only the manifest is wanted; or NULL */
-    const char *release;  /* for a rollback, the cluster's commit that has these files */
-    bool is_repeated;     /* another commit came first, and the notes were printed already */
-    bool is_rollback;     /* only the manifest is wanted, and only if it is Covey's */
-    bool renews_images;   /* it takes what the tags of a Compose file stand for now */
-    bool is_stored;       /* protect repeats the push of the cluster's files, which opens no port */
+    const char *settings;     /* replaces settings.yaml, and only the manifest is wanted; or NULL */
+    const char *new_settings; /* replaces it for a push, whose caller commits that too; or NULL */
+    const char *release;      /* for a rollback, the cluster's commit that has these files */
+    bool is_repeated;         /* another commit came first, and the notes were printed already */
+    bool has_made_env;  /* a command has written the .env, so the owner knows of no such file */
+    bool is_rollback;   /* only the manifest is wanted, and only if it is Covey's */
+    bool renews_images; /* it takes what the tags of a Compose file stand for now */
+    bool is_stored;     /* protect repeats the push of the cluster's files, which opens no port */
     bool asks_no_registry; /* an image without a pin is an error */
 };
 
@@ -54,6 +56,7 @@ struct import_changes {
     struct login_secret login; /* for a page that the file keeps private; or without a document */
     json_t *clear_variables;   /* the set of those that its manifest has in clear */
     struct text openings;      /* as in struct compose_output; also after an error */
+    struct text notes;         /* the lines on the file that were printed; likewise */
     struct text notice;        /* lines that are printed once, when the commit has been made */
 };
 

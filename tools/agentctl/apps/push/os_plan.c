@@ -67,6 +67,8 @@ static const struct tree_node *find_section(const struct tree_node *settings, co
 static int read_cluster(struct planner *p, struct err *err)
 {
     const struct tree_document *manifest = NULL, *settings = NULL;
+    const char *replacement =
+        p->import->settings != NULL ? p->import->settings : p->import->new_settings;
     const struct tree_node *first;
     int rc;
 
@@ -74,9 +76,8 @@ static int read_cluster(struct planner *p, struct err *err)
     rc = import_read_files(p->repo, p->head, IMPORT_TOP, p->files, err);
     if (rc == ERR_NONE && parse_file(p, p->changes->settings_path, &settings, NULL) == ERR_NONE)
         p->deployed_settings = settings_find(settings);
-    if (rc == ERR_NONE && p->import->settings != NULL &&
-        json_object_set_new(p->files, p->changes->settings_path,
-                            json_string(p->import->settings)) != 0)
+    if (rc == ERR_NONE && replacement != NULL &&
+        json_object_set_new(p->files, p->changes->settings_path, json_string(replacement)) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     p->manifest = member_string(p->files, p->changes->manifest_path);
     if (rc == ERR_NONE && p->manifest[0] == '\0')

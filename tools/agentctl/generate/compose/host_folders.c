@@ -68,6 +68,7 @@ void host_folders_report(struct compose *c)
     struct text list = {0};
     const json_t *is_writable;
     const char *source;
+    bool has_space;
 
     if (json_object_size(c->lacking_folders) == 0)
         return;
@@ -81,11 +82,15 @@ void host_folders_report(struct compose *c)
                  format_host_folder.check(source) ? "" : DISKS_FOLDER "/DISK/FOLDER:", source,
                  json_is_true(is_writable) ? ":rw" : "");
     }
+    /* The shell of the PC takes one pair of quotes, and the login the other. */
+    has_space = list.size > 0 && strchr(list.data, ' ') != NULL;
     if (!list.failed)
         compose_refuse(
             c, NULL,
             "to give it those, the cluster's owner runs this. If a folder has another path on the "
             "Pi, write that and a colon before it: %s",
-            compose_suggest(c, compose_format(c, "folders=%.*s", (int)list.size - 1, list.data)));
+            compose_suggest(c,
+                            compose_format(c, "%sfolders=%.*s%s", has_space ? "\"'" : "",
+                                           (int)list.size - 1, list.data, has_space ? "'\"" : "")));
     text_free(&list);
 }
