@@ -17,6 +17,7 @@
 #define JOBS_LOGIN "login" /* a command of the ssh login, for the page. It does not run as root */
 
 #define JOBS_COMMAND_OUTPUT_MAX ((size_t)128 * 1024) /* bytes that are kept of its output */
+#define JOBS_COMMAND_DATA_MIB 2                      /* of a file or a listing; more is an error */
 
 /* Files in memory. The order is no argument, because it may have credentials. */
 #define JOBS_ORDER_FD 3    /* a JSON object */

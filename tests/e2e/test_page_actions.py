@@ -7,6 +7,7 @@ The tests run in the order of their names. COVEY_PICTURES names a folder for scr
 
 import json
 import os
+import shlex
 import sys
 from pathlib import Path
 
@@ -39,7 +40,7 @@ class PageActions(PageTest):
         return self.page.evaluate("document.body.innerText")
 
     def await_text(self, text):
-        self.page.until(f"document.body.innerText.includes({json.dumps(text)})",
+        self.page.until(f"document.body?.innerText.includes({json.dumps(text)})",
                         lambda: f"no {text!r} in: {self.text()}", 120)
 
     def look(self, name):
@@ -179,7 +180,39 @@ class PageActions(PageTest):
         self.assertNotIn("Take shop back", self.finish("bad"))
         self.look("failed")
 
-    def test_5_one_button_brings_the_apps_back(self):
+    def test_5_files(self):
+        text, binary = "\n\ta </textarea> &amp; é\n", bytes(range(256)) * 2000
+        upload = self.flock.folder / "up.bin"
+        upload.write_bytes(binary)
+        self.inside("shop", "mkdir ~/'a <b>'; seq 900000 > ~/large; printf 'a\\r\\n' > ~/dos; "
+                    f"printf %s {shlex.quote(text)} > ~/'a <b>'/c.conf")
+        self.assertIn("large", self.act("Browse its data"))
+        self.look("files")
+        for label in "a <b>/", "c.conf":
+            self.press(label)
+            self.finish()
+        self.look("file")
+        self.page.evaluate("document.querySelector('textarea').value += 'more\\n'")
+        self.press("Save the file")
+        self.finish()
+        self.assertEqual(self.inside("shop", "cat ~/'a <b>'/c.conf; echo ."), text + "more\n.")
+        self.page.open(f"{ORIGIN}/apps/shop")
+        field = self.page.send("Runtime.evaluate", {
+            "expression": "document.querySelector('[type=file]')"})["result"]["objectId"]
+        self.page.send("DOM.setFileInputFiles", {"objectId": field, "files": [str(upload)]})
+        self.page.until("document.querySelector('[data-action=upload]').checkValidity()", "no file")
+        self.press("Upload the file")
+        self.finish()
+        for name, state, said in (("large", "bad", "at most 2 MiB"), ("dos", "ok", "edits only"),
+                                  ("up.bin", "ok", "edits only")):
+            self.act("Browse its data")
+            self.press(name)
+            self.assertIn(said, self.finish(state))
+        self.assertEqual(bytes(self.page.evaluate(
+            "fetch(document.querySelector('a[href*=download]').href).then((a) => a.arrayBuffer())"
+            ".then((bytes) => [...new Uint8Array(bytes)])")), binary)
+
+    def test_6_one_button_brings_the_apps_back(self):
         lost = self.flock.other(self.home())
         self.act("Move it", asks=f"Move shop to {lost.name}", node=lost.name)
         self.assertEqual(self.home(), lost)
@@ -200,7 +233,7 @@ class PageActions(PageTest):
         self.look("pi-off-result")
         self.assertEqual(self.inside("shop", "cat ~/note"), "b")
 
-    def test_6_removing_and_signing_out(self):
+    def test_7_removing_and_signing_out(self):
         self.act("Remove the app", asks="Remove shop?")
         self.page.open(f"{ORIGIN}/devices")
         self.look("devices")

@@ -132,7 +132,7 @@ class SignIn(PageTest):
             for action in actions:
                 row = re.search(rf'\{{"{action}", "[^"]*", "([^"]*)"', source)[1]
                 values = {name: "blog" for name in fields if f"{{{name}}}" in row}
-                state, text = device.act(action, **{**values, "app": app})
+                state, text = device.act(action, **{"file": "AA", **values, "app": app})
                 if app == "shop" and action in ("restart", "points"):
                     self.assertEqual(state, "ok", text)
                 else:

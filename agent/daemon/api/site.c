@@ -12,7 +12,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 
-#define FORM_MAX ((size_t)512 * 1024) /* bytes, as a device's browser encodes them */
+#define FORM_MAX ((size_t)768 * 1024) /* bytes, as a device's browser encodes them */
 #define GUEST_FORM_MAX 1024
 #define COOKIE_FORMAT GUARD_COOKIE "=%s; Max-Age=%d; Path=/; Secure; HttpOnly; SameSite=Lax"
 #define COOKIE_MAX 128

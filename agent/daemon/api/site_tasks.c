@@ -9,12 +9,15 @@
 #include "agent/daemon/web/actions.h"
 #include "agent/daemon/web/form.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
 #include "proto/wire/jobs.h"
 
 #define TASKS_PER_DEVICE 3 /* at a time */
 #define TIMEOUT_MS (INT64_C(12) * 3600 * 1000)
-#define PATIENCE_MS 200 /* for which the first view of a task waits for its end */
+#define PATIENCE_MS 100 /* for which the first view of a task waits for its end */
 #define RETRY_MS 20
+#define DOWNLOAD_NAME_MAX 100
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._- "
 
 /* What is shown of a task is kept with the result of its job. */
 static const char *get_text(const struct agent_job *job, const char *name)
@@ -59,13 +62,65 @@ size_t site_list_tasks(const struct api *api, const struct page_reader *reader,
     return count;
 }
 
+/* All that @job has printed, and a zero; the caller frees it. NULL: out of memory. */
+static char *read_data(const struct agent_job *job, size_t *size)
+{
+    struct stat info;
+
+    if (os_fstat(job->files[AGENT_JOB_OUTPUT], &info) != 0)
+        return NULL;
+    return agent_job_read(job, AGENT_JOB_OUTPUT, 0, (size_t)info.st_size, size);
+}
+
+/* Takes @data over. An app's file must never run as a page of this site. */
+static void reply_download(struct http_request *request, const char *path, char *data, size_t size)
+{
+    const char *slash = strrchr(path, '/');
+    char name[DOWNLOAD_NAME_MAX], disposition[DOWNLOAD_NAME_MAX + 32];
+    const char *const headers[] = {"Content-Disposition",
+                                   disposition,
+                                   "Content-Security-Policy",
+                                   "sandbox allow-downloads; default-src 'none'",
+                                   "Cross-Origin-Resource-Policy",
+                                   "same-origin",
+                                   NULL};
+
+    snprintf(name, sizeof name, "%s", slash != NULL ? slash + 1 : path);
+    for (char *c = name; *c != '\0'; c++)
+        if (strchr(NAME_CHARACTERS, *c) == NULL)
+            *c = '_';
+    snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"", name);
+    uv_http_reply(request, 200, "application/octet-stream", data, size, headers);
+}
+
+static void reply_task(struct api *api, struct http_request *request, const struct agent_job *job)
+{
+    struct page_task task = describe_task(job);
+    bool prints_data = task.action->result != ACTION_MESSAGES;
+    bool has_data = prints_data && task.state == PAGE_TASK_SUCCEEDED;
+    char *data = has_data ? read_data(job, &task.data_size) : NULL;
+    char *output = agent_job_read(job, prints_data ? AGENT_JOB_MESSAGES : AGENT_JOB_OUTPUT, 0,
+                                  JOBS_COMMAND_OUTPUT_MAX, NULL);
+
+    task.output = output;
+    task.data = data;
+    if (output == NULL || (has_data && data == NULL)) {
+        api_reply_nomem(request);
+    } else if (has_data && http_query(request, "download") != NULL) {
+        reply_download(request, form_get(task.form, "path"), data, task.data_size);
+        data = NULL;
+    } else {
+        site_reply(api, request, 200, &(struct page_dialog){PAGE_TASK, .task = &task});
+    }
+    free(data);
+    free(output);
+}
+
 /* The output may have a password, so only the device that has started a task sees it. */
 void site_get_task(struct api *api, struct http_request *request, const struct page_reader *reader)
 {
     const struct agent_job *job =
         job_table_find(api->site.jobs, AGENT_JOB_COMMAND, request->path + strlen(PAGE_TASK_PATH));
-    struct page_task task;
-    char *output;
 
     if (!is_of(job, reader)) {
         site_refuse(api, request, 404,
@@ -77,13 +132,7 @@ void site_get_task(struct api *api, struct http_request *request, const struct p
         http_retry_in(request, RETRY_MS);
         return;
     }
-    task = describe_task(job);
-    task.output = output = agent_job_read(job, AGENT_JOB_OUTPUT, 0, JOBS_COMMAND_OUTPUT_MAX, NULL);
-    if (output == NULL)
-        api_reply_nomem(request);
-    else
-        site_reply(api, request, 200, &(struct page_dialog){PAGE_TASK, .task = &task});
-    free(output);
+    reply_task(api, request, job);
 }
 
 /* ---- starting ---- */
@@ -122,9 +171,11 @@ static struct agent_job *start_job(struct api *api, const struct page_reader *re
                                   .gid = repo->gid};
 
     choose_subject(api, reader, subject);
-    spec.order = json_pack("{s:O, s:s, s:s, s:i, s:s, s:s}", "words", call->words, "input",
-                           call->input, "onlyApp", reader->rights.app, "granted",
-                           (int)reader->rights.granted, "device", reader->name, "id", reader->id);
+    spec.order =
+        json_pack("{s:O, s:s, s:s, s:i, s:s, s:s, s:b, s:b}", "words", call->words, "input",
+                  call->input, "onlyApp", reader->rights.app, "granted",
+                  (int)reader->rights.granted, "device", reader->name, "id", reader->id, "isBase64",
+                  call->is_base64, "printsData", call->action->result != ACTION_MESSAGES);
     return job_table_start(api->site.jobs, &spec, err);
 }
 

@@ -87,6 +87,17 @@ static const struct action actions[] = {
      .fields = {{"node", "To the Pi", .type = ACTION_NODE}},
      .question = "Move {app} to {node} with its data? It stops for a moment."},
 
+    {"browse", "Browse its data", "files {app} list ~/", ACTION_FILES, .result = ACTION_LISTING,
+     .only_shows = true},
+    {"list", "Open the folder", "files {app} list {path}", ACTION_FILES, .result = ACTION_LISTING,
+     .fields = {{"path", "Another folder", .example = "/config"}}, .only_shows = true},
+    {"open", "Open the file", "files {app} get {path}", .result = ACTION_FILE, .only_shows = true},
+    {"save", "Save the file", "files {app} put {path} --force", .input = "text",
+     .fields = {{"text", "Text", .type = ACTION_TEXT_AREA}}},
+    {"upload", "Upload the file", "files {app} put {path}", ACTION_FILES, .input = "file",
+     .fields = {{"file", "File", .type = ACTION_UPLOAD},
+                {"path", "Its new path", .example = "~/logo.png"}}},
+
     {"destroy", "Remove the app", "destroy {app}", ACTION_REMOVAL, .consent = "--yes",
      .question = "Remove {app}? It stops, and loses its names and settings. Its data is kept."},
 

@@ -230,8 +230,16 @@ static int take_row(struct action_call *call, const json_t *form, struct err *er
     (void)split_words(call->action->words, &pattern);
     for (size_t i = 0; rc == ERR_NONE && i < pattern.count; i++)
         rc = fill_word(call, form, pattern.list[i], i > 0 ? pattern.list[i - 1] : "", err);
-    if (call->action->input != NULL)
-        call->input = form_get(form, call->action->input);
+    if (call->action->input != NULL) {
+        const struct action_field *field = find_field(call->action, call->action->input);
+
+        assert(field != NULL);
+        call->input = form_get(form, field->name);
+        call->is_base64 = field->type == ACTION_UPLOAD;
+    }
+    /* Otherwise a browser without scripts would make an empty file. */
+    if (rc == ERR_NONE && call->is_base64 && call->input[0] == '\0')
+        rc = err_set(err, ERR_INVALID, "The file is empty, or JavaScript is turned off.");
     call->only_shows = call->action->only_shows;
     action_fill(call->action->words, public, call->summary, sizeof call->summary);
     json_decref(public);

@@ -42,7 +42,16 @@ enum action_field_type {
     ACTION_TEXT,
     ACTION_SECRET,
     ACTION_TEXT_AREA, /* only as standard input */
+    ACTION_UPLOAD,    /* likewise: a file, which app.js sends as base64url */
     ACTION_NODE,      /* one of the Pis */
+};
+
+#define ACTION_UPLOAD_KIB 512
+
+enum action_result { /* what the command prints */
+                     ACTION_MESSAGES,
+                     ACTION_LISTING, /* of files APP list {path} */
+                     ACTION_FILE,    /* of files APP get {path} */
 };
 
 struct action_field {
@@ -67,8 +76,9 @@ struct action {
     const char *question; /* is asked first, and names what may be lost; or NULL */
     const char *preview;  /* an option with which the command runs before the question, or NULL */
     const char *consent;  /* an option that is added once the question is answered, or NULL */
-    bool only_shows;      /* it changes nothing, so it makes no event */
-    bool is_rescue;       /* the headline has a large button for it */
+    enum action_result result;
+    bool only_shows; /* it changes nothing, so it makes no event */
+    bool is_rescue;  /* the headline has a large button for it */
 };
 
 const struct action *action_at(size_t index);     /* NULL after the last */
@@ -94,6 +104,7 @@ struct action_call {
     bool only_shows;
     json_t *words;     /* an array of strings */
     const char *input; /* borrowed from the form; "" if there is none */
+    bool is_base64;    /* the input is */
     json_t *form;      /* the fields that make up the words, to send them again */
     char line[ACTION_LINE_MAX];
     char summary[ACTION_SUMMARY_MAX]; /* without the values, because everybody can read events */

@@ -70,6 +70,8 @@ struct page_task { /* an action that a device has asked for; borrowed */
     bool is_partial;     /* it has failed for only a part of its work */
     int64_t began;       /* Unix seconds */
     const char *output;  /* so far; may be NULL */
+    const char *data;    /* the file or listing that it has printed, once it has succeeded */
+    size_t data_size;    /* a zero follows */
     const char *problem; /* why the command has not come to its own end, or NULL */
 };
 

@@ -146,6 +146,8 @@ static void put_task(struct html *html, const struct page *page, const struct pa
         html_put(html, "<pre class=\"output\" data-key=\"output\" data-calm>\n%s</pre>",
                  task->output);
     put_problem(html, task->problem);
+    if (task->data != NULL)
+        page_files(html, task);
     if (asks_now(task)) {
         put_question(html, page, task);
     } else {

@@ -47,6 +47,9 @@ void page_rescue(struct html *html, const struct page *page, const struct summar
 void page_app_actions(struct html *html, const struct page *page); /* needs page->app */
 void page_new_app(struct html *html, const struct page *page);
 
+/* page_files.c: task->data, as a listing or as a file. */
+void page_files(struct html *html, const struct page_task *task);
+
 /* page_dialogs.c */
 const char *page_dialog_title(const struct page_dialog *dialog);
 void page_dialog(struct html *html, const struct page *page, const struct page_dialog *dialog);

@@ -1,8 +1,9 @@
 /* The job that runs a command of the page. It is the ssh login, with a device in place of the key,
- * and with one output for results and messages. */
+ * and with one output for results and messages, unless the result is data such as a file. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "proto/base/encoding.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/login/os_login.h"
@@ -24,6 +26,8 @@ struct login_order {
     char *words[LOGIN_WORDS_MAX];
     int count;
     const char *input;
+    int is_base64; /* the input is */
+    int prints_data;
     char author[AUTHOR_MAX];
 };
 
@@ -37,6 +41,9 @@ static bool read_order(json_t *json, struct login_order *order)
                     "onlyApp", &app, "granted", &granted, "device", &device, "id", &id) != 0 ||
         json_array_size(words) >= LOGIN_WORDS_MAX)
         return false;
+    if (json_unpack(json, "{s:b, s:b}", "isBase64", &order->is_base64, "printsData",
+                    &order->prints_data) != 0)
+        return false;
     snprintf(order->key.app, sizeof order->key.app, "%s", app);
     order->key.granted = (unsigned)granted;
     snprintf(order->author, sizeof order->author, "%s <%s@page.invalid>", device, id);
@@ -48,16 +55,34 @@ static bool read_order(json_t *json, struct login_order *order)
     return order->count > 0;
 }
 
+static bool write_input(const struct login_order *order, int file)
+{
+    size_t length = strlen(order->input), size = 0;
+    char *bytes;
+    bool is_written;
+
+    if (!order->is_base64)
+        return os_write_all(file, order->input, length);
+    bytes = malloc(length + 1);
+    errno = bytes != NULL ? EINVAL : ENOMEM;
+    is_written = bytes != NULL &&
+                 base64_decode(BASE64_URL, order->input, length, bytes, length, &size) &&
+                 os_write_all(file, bytes, size);
+    free(bytes);
+    return is_written;
+}
+
 /* Gives this process what sshd gives a login. False: see errno. */
 static bool begin_session(const struct login_order *order, int output)
 {
     const struct passwd *user = getpwuid(geteuid());
     int input = memfd_create("input", MFD_CLOEXEC);
 
-    if (dup2(output, STDOUT_FILENO) < 0 || dup2(output, STDERR_FILENO) < 0)
+    if (dup2(output, STDOUT_FILENO) < 0 ||
+        dup2(order->prints_data ? JOBS_MESSAGES_FD : output, STDERR_FILENO) < 0)
         return false;
-    if (input < 0 || !os_write_all(input, order->input, strlen(order->input)) ||
-        lseek(input, 0, SEEK_SET) != 0 || dup2(input, STDIN_FILENO) < 0)
+    if (input < 0 || !write_input(order, input) || lseek(input, 0, SEEK_SET) != 0 ||
+        dup2(input, STDIN_FILENO) < 0)
         return false;
     if (user == NULL || setenv("HOME", user->pw_dir, 1) != 0 || chdir(user->pw_dir) != 0)
         return false;
@@ -88,6 +113,21 @@ static void keep_output(int from)
     }
 }
 
+/* Keeps all, byte for byte. */
+static int keep_data(int from, struct err *err)
+{
+    struct text data = {0};
+    int rc = os_fd_read(from, "the result", (size_t)JOBS_COMMAND_DATA_MIB << 20, &data, err);
+
+    if (rc == ERR_LIMIT)
+        err_set(err, rc, "The page takes at most %d MiB. Run this command over ssh instead.",
+                JOBS_COMMAND_DATA_MIB);
+    else if (rc == ERR_NONE && !os_write_all(JOBS_OUTPUT_FD, data.data, data.size))
+        rc = err_errno(err, ERR_IO, errno, "keep the result");
+    text_free(&data);
+    return rc;
+}
+
 int login_work(const struct context *context, const char *id, json_t *order)
 {
     struct login_order login = {0};
@@ -105,7 +145,12 @@ int login_work(const struct context *context, const char *id, json_t *order)
     if (command == 0)
         return login_serve(context, &login.key, login.count, login.words);
     close(pipe_ends[1]);
-    keep_output(pipe_ends[0]);
+    if (!login.prints_data) {
+        keep_output(pipe_ends[0]);
+    } else if (keep_data(pipe_ends[0], &err) != ERR_NONE) {
+        (void)kill(command, SIGTERM);
+        return job_report_end(err.code, &err);
+    }
     close(pipe_ends[0]);
     if (waitpid(command, &status, 0) == command && WIFEXITED(status))
         return WEXITSTATUS(status);

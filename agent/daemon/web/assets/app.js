@@ -134,6 +134,23 @@
     else sent = performance.now();
   }
 
+  // A file travels as text in the hidden field after its own. The form waits until that is filled.
+  function readUpload({ target: input }) {
+    if (input.type !== "file") return;
+    const file = input.files[0], kib = input.dataset.kib, reader = new FileReader();
+    const fits = file?.size <= kib * 1024;
+    input.setCustomValidity(fits ? "The file is being read." : `Choose a file of at most ${kib} KiB, or use ssh.`);
+    if (!fits) return;
+    reader.onload = () => {
+      if (input.files[0] !== file) return;
+      input.nextElementSibling.value = reader.result.slice(reader.result.lastIndexOf(",") + 1)
+        .replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+      input.form.elements.path.value ||= `~/${file.name}`;
+      input.setCustomValidity("");
+    };
+    reader.readAsDataURL(file);
+  }
+
   // navigator.clipboard exists only with HTTPS.
   function copyCommand(event) {
     const command = event.target.closest(".command");
@@ -202,6 +219,7 @@
     tick();
   }
 
+  document.addEventListener("change", readUpload);
   document.addEventListener("submit", sendOnce);
   document.addEventListener("click", copyCommand);
   if (location.pathname === "/log")

@@ -18,7 +18,9 @@
 
 static bool is_verb(const char *word)
 {
-    return strcmp(word, "get") == 0 || strcmp(word, "put") == 0 || strcmp(word, "remove") == 0;
+    static const char *const verbs[] = {"list", "get", "put", "remove", NULL};
+
+    return text_list_has(verbs, word);
 }
 
 /* Whether @path, as the user has typed it, is FILES_REPLACED or one of its folders. */
@@ -79,8 +81,7 @@ static int cmd_files(const struct context *context, int argc, char **argv)
     bool is_put, is_removal;
 
     if (argc != 3 || !name_valid(argv[0]) || !is_verb(argv[1]) || argv[2][0] == '\0')
-        return usage("files", "needs an app, and then get PATH or put PATH. To list files, run ls "
-                              "in the app");
+        return usage("files", "needs an app, and then list PATH, get PATH or put PATH");
     is_put = strcmp(argv[1], "put") == 0;
     is_removal = strcmp(argv[1], "remove") == 0;
     if (!is_put && (option_given(context, "--force") || option_given(context, "--no-same-owner")))
@@ -88,7 +89,7 @@ static int cmd_files(const struct context *context, int argc, char **argv)
     if (is_removal && !is_kept_folder(argv[2]))
         return usage("files", "removes only \"~/" FILES_REPLACED "\" or one of its folders. "
                               "For other files, run rm in the app");
-    if (!is_removal && isatty(is_put ? STDIN_FILENO : STDOUT_FILENO))
+    if ((is_put || strcmp(argv[1], "get") == 0) && isatty(is_put ? STDIN_FILENO : STDOUT_FILENO))
         return usage("files", "%s",
                      is_put ? "put reads standard input: add < FILE, in PowerShell inside cmd /c"
                             : "get writes to standard output: add > FILE");
@@ -148,8 +149,9 @@ static int remove_kept(const struct app_transfer *transfer, struct err *err)
     return rc == ERR_NONE ? os_folder_remove(path, err) : rc;
 }
 
-static int transfer_files(struct app_transfer transfer, bool is_put, struct err *err)
+static int transfer_files(struct app_transfer transfer, const char *verb, struct err *err)
 {
+    bool is_put = strcmp(verb, "put") == 0;
     struct view *view = calloc(1, sizeof *view);
     char inside[PATH_MAX];
     int rc;
@@ -161,7 +163,9 @@ static int transfer_files(struct app_transfer transfer, bool is_put, struct err 
     transfer.stream = is_put ? STDIN_FILENO : STDOUT_FILENO;
     rc = getenv(IMAGE_ROOT_VARIABLE) != NULL ? open_image_view(view, &transfer, is_put, inside, err)
                                              : open_own_view(view, &transfer, inside, err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && strcmp(verb, "list") == 0)
+        rc = app_transfer_list(&transfer, err);
+    else if (rc == ERR_NONE)
         rc = is_put ? app_transfer_put(&transfer, err) : app_transfer_get(&transfer, err);
     free(view);
     return rc;
@@ -198,7 +202,7 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
     transfer.keeps_owners = transfer.keeps_modes && getenv(IMAGE_ROOT_VARIABLE) != NULL &&
                             text_ends_with(transfer.name, "/");
     rc = strcmp(argv[0], "remove") == 0 ? remove_kept(&transfer, &err)
-                                        : transfer_files(transfer, is_put, &err);
+                                        : transfer_files(transfer, argv[0], &err);
     if (rc != ERR_NONE && is_put && !is_in_home(transfer.name))
         advise_if_read_only();
     /* The status of a usage error is left to an agentctl that lacks this command. */
@@ -215,7 +219,7 @@ static const struct command_option files_options[] = {
 
 const struct command files_command = {
     .name = "files",
-    .arguments = "APP get PATH | APP put PATH [--force] | APP remove PATH",
+    .arguments = "APP list PATH | APP get PATH | APP put PATH [--force] | APP remove PATH",
     .summary = "copy a file or a folder out of an app, or into it",
     .help = "get writes to standard output, and put reads standard input. PATH begins in the\n"
             "app's folder, or with ~/ in its $HOME. A folder travels as a tar archive; for\n"
@@ -223,6 +227,7 @@ const struct command files_command = {
             "a container the owners. For an image, PATH begins at its root, and leads into\n"
             "its mounts. ~/volumes/NAME/ is a volume, and ~/volumes/ takes an archive of\n"
             "several from Docker.\n"
+            "list prints the entries of a folder.\n"
             "remove deletes only what put --force has kept, in ~/files-replaced.\n\n"
             "The app may keep running. get gives its files as they were at one instant, or\n"
             "fails. A SQLite database is replaced in one transaction. The command \"file\"\n"

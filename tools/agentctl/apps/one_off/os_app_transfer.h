@@ -27,6 +27,10 @@ struct app_transfer {
  * ERR_CORRUPT, ERR_NOSPACE, ERR_LIMIT, ERR_IO. */
 int app_transfer_get(const struct app_transfer *transfer, struct err *err);
 
+/* Prints a line for each entry of the folder: its size in 10 columns, two spaces and its name, with
+ * a slash after that of a folder. The page reads these lines. Errors: ERR_NOTFOUND, ERR_IO. */
+int app_transfer_list(const struct app_transfer *transfer, struct err *err);
+
 /* Reads all of .stream into the file, or if .name ends with a slash, adds the files of that tar
  * archive to the folder. All have arrived and are checked before the first is renamed into place.
  * Errors: ERR_EXISTS, ERR_INVALID, and as above. */

@@ -1,0 +1,101 @@
+/* An app's folder, whose entries are buttons, and one of its files, to edit or to download. */
+#include <string.h>
+
+#include "agent/daemon/web/actions.h"
+#include "agent/daemon/web/form.h"
+#include "agent/daemon/web/page_parts.h"
+#include "proto/base/encoding.h"
+#include "proto/base/quote.h"
+#include "proto/base/unicode.h"
+
+#define ENTRIES_SHOWN 1000
+#define NAME_COLUMN 12 /* of a line of the listing, after the size */
+#define ENTRY_MAX 300  /* bytes of such a line; a name has at most 255 */
+#define EDIT_KIB 64
+
+static void put_entry_form(struct html *html, const char *action, const char *app)
+{
+    html_put(html,
+             "<form id=\"%s\" method=\"post\" action=\"" PAGE_RUN_PATH "\" hidden>"
+             "<input type=\"hidden\" name=\"action\" value=\"%s\">"
+             "<input type=\"hidden\" name=\"app\" value=\"%s\"></form>",
+             action, action, app);
+}
+
+static void put_entry(struct html *html, const char *folder, const char *line)
+{
+    const char *name = line + NAME_COLUMN;
+    bool is_folder = text_ends_with(name, "/");
+
+    html_put(html,
+             "<li><button form=\"%s\" name=\"path\" value=\"%s%s%s\"><bdi>%s</bdi></button>"
+             "<span class=\"quiet\">%.10s</span></li>\n",
+             is_folder ? "list" : "open", folder, text_ends_with(folder, "/") ? "" : "/", name,
+             name, is_folder ? "" : line);
+}
+
+static void put_listing(struct html *html, const struct page_task *task)
+{
+    const char *app = form_get(task->form, "app"), *folder = form_get(task->form, "path");
+    const char *rest = task->data;
+    char line[ENTRY_MAX];
+    size_t count = 0;
+
+    put_entry_form(html, "list", app);
+    put_entry_form(html, "open", app);
+    html_raw(html, "<ul class=\"plain files\">\n");
+    while (text_next_line(&rest, line, sizeof line))
+        if (strlen(line) > NAME_COLUMN && ++count <= ENTRIES_SHOWN)
+            put_entry(html, folder[0] != '\0' ? folder : "~/", line);
+    html_raw(html, "</ul>");
+    if (count == 0)
+        html_raw(html, "<p class=\"empty\">The folder is empty.</p>");
+    if (count > ENTRIES_SHOWN)
+        html_put(html, "<p class=\"reason\">%zu more are not shown.</p>", count - ENTRIES_SHOWN);
+}
+
+/* Whether the file comes back from a text area as it is. A browser changes CR, and html_put the
+ * characters that could mislead a reader. */
+static bool is_editable(const char *data, size_t size)
+{
+    if (size > (size_t)EDIT_KIB * 1024 || strcspn(data, "\r") != size ||
+        utf8_valid_length(data, size) != size || quote_has_marks(data, size))
+        return false;
+    for (size_t i = 0; i < size; i++)
+        if (utf8_direction_control(&data[i], size - i) != 0)
+            return false;
+    return true;
+}
+
+static void put_file(struct html *html, const struct page_task *task)
+{
+    char size[SIZE_TEXT];
+
+    if (is_editable(task->data, task->data_size)) {
+        page_form_begin(html, action_find("save"), task->form);
+        /* A browser drops the first line break. */
+        html_put(html,
+                 "<label>Saving keeps the present file in ~/files-replaced"
+                 "<textarea name=\"text\" rows=\"16\" " PAGE_PLAIN_TEXT ">\n%s</textarea></label>"
+                 "<button class=\"primary\">Save the file</button></form>",
+                 task->data);
+    } else {
+        html_put(html,
+                 "<p class=\"reason\">The page edits only plain text in UTF-8, with Unix line "
+                 "ends and at most %d KiB.</p>",
+                 EDIT_KIB);
+    }
+    html_put(html,
+             "<p><a class=\"button\" href=\"" PAGE_TASK_PATH "%s?download=1\">Download %s</a></p>",
+             task->id, size_format(task->data_size, size));
+}
+
+void page_files(struct html *html, const struct page_task *task)
+{
+    html_raw(html, "<div class=\"dialog\" data-key=\"data\" data-calm>");
+    if (task->action->result == ACTION_LISTING)
+        put_listing(html, task);
+    else
+        put_file(html, task);
+    html_raw(html, "</div>");
+}
