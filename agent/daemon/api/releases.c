@@ -198,14 +198,17 @@ struct releases_query {
     char app[NODE_NAME_MAX + 1];
     char commit[COMMIT_TEXT]; /* "": none was given */
     bool with_settings;
-    char manifest[]; /* "": none was given */
+    bool has_settings;
+    char manifest[]; /* "": none was given. The text of the settings follows its terminating zero */
 };
 
 static json_t *propose_rollback(const struct git_repo *repo, const struct releases_query *query,
                                 const struct git_releases *releases, const struct git_release *to,
                                 struct err *err)
 {
+    const char *settings = query->manifest + strlen(query->manifest) + 1;
     const struct git_rollback rollback = {.to = to,
+                                          .settings = query->has_settings ? settings : NULL,
                                           .with_settings = query->with_settings,
                                           .now = os_clock_wall_ms() / 1000,
                                           .manifest =
@@ -238,31 +241,37 @@ static json_t *run_query(struct api *api, void *value, struct store *store, stru
     return document;
 }
 
-static void start_rollback(struct api *api, struct http_request *request, const char *manifest)
+/* @settings may be NULL. */
+static void start_rollback(struct api *api, struct http_request *request, const char *manifest,
+                           const char *settings)
 {
     const char *app = http_query(request, "app"), *commit = http_query(request, "to");
     size_t manifest_size = strlen(manifest) + 1;
+    size_t settings_size = settings != NULL ? strlen(settings) + 1 : 0;
     struct releases_query *query;
 
     if (!check_query(request, app, commit))
         return;
-    query = malloc(sizeof *query + manifest_size);
+    query = malloc(sizeof *query + manifest_size + settings_size);
     if (query == NULL) {
         api_reply_nomem(request);
         return;
     }
     query->with_settings = api_query_number(request, "settings", 0) != 0;
     memcpy(query->manifest, manifest, manifest_size);
+    query->has_settings = settings != NULL;
+    if (settings != NULL)
+        memcpy(query->manifest + manifest_size, settings, settings_size);
     snprintf(query->app, sizeof query->app, "%s", app);
     snprintf(query->commit, sizeof query->commit, "%s", commit != NULL ? commit : "");
     api_run(api, request, api->repository->git, run_query, NULL, query,
-            sizeof *query + manifest_size);
+            sizeof *query + manifest_size + settings_size);
     free(query);
 }
 
 void api_get_app_rollback(struct api *api, struct http_request *request)
 {
-    start_rollback(api, request, "");
+    start_rollback(api, request, "", NULL);
 }
 
 void api_post_app_rollback(struct api *api, struct http_request *request)
@@ -270,7 +279,8 @@ void api_post_app_rollback(struct api *api, struct http_request *request)
     const char *manifest = api_body_string(api, request, "manifest", "apiVersion: …");
 
     if (manifest != NULL)
-        start_rollback(api, request, manifest);
+        start_rollback(api, request, manifest,
+                       json_string_value(json_object_get(api->body, "settings")));
 }
 
 /* ---- a removed app ---- */

@@ -8,7 +8,7 @@
 #include "tools/agentctl/apps/change/os_rollback_note.h"
 #include "tools/agentctl/apps/change/releases.h"
 #include "tools/agentctl/apps/change/removed_app.h"
-#include "tools/agentctl/apps/change/rollback_manifest.h"
+#include "tools/agentctl/apps/change/rollback_images.h"
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
@@ -111,25 +111,18 @@ static bool unconverts(const struct release_choice *choice,
     return choice->may_unconvert && manifest->change == MANIFEST_CONVERTED;
 }
 
+/* @restored is as for rollback_images_propose. */
 static int fetch_proposal(const struct context *context, const struct release_choice *choice,
                           const struct rollback_manifest *manifest, json_t **proposal,
-                          struct err *err)
+                          struct text *restored, struct err *err)
 {
-    bool with_settings = choice->with_settings || unconverts(choice, manifest);
-    json_t *body = NULL;
-    char path[PATH_SIZE];
-    int rc = with_settings ? ERR_NONE : rollback_manifest_generate(context, manifest, &body, err);
-
-    snprintf(path, sizeof path, "/v1/releases/rollback?app=%s&to=%.40s&settings=%d", manifest->app,
-             manifest->to, with_settings);
-    if (rc == ERR_NONE)
-        rc =
-            client_request(context, body != NULL ? "POST" : "GET", path, body, proposal, NULL, err);
-    json_decref(body);
-    return rc;
+    if (choice->with_settings || unconverts(choice, manifest))
+        return rollback_manifest_propose(context, manifest, true, proposal, err);
+    return rollback_images_propose(context, manifest, proposal, restored, err);
 }
 
-static json_t *describe_rollback(const struct release_choice *choice, const char *app)
+static json_t *describe_rollback(const struct release_choice *choice, const char *app,
+                                 bool restores_some)
 {
     const char *to = member_string(choice->release, "commit");
     const char *subject = member_string(choice->release, "subject");
@@ -143,10 +136,10 @@ static json_t *describe_rollback(const struct release_choice *choice, const char
                             "keeps running; to go further back, roll back again\n",
                             app, to, subject);
     if (choice->push != NULL && !choice->with_settings && !choice->is_removed)
-        return json_sprintf("rolling %s back to the code of %.7s (%s). Its settings and data "
-                            "stay as they are\n",
+        return json_sprintf("rolling %s back to the code of %.7s (%s). Its %ssettings and "
+                            "data stay as they are\n",
                             app, member_string(choice->push, "sourceCommit"),
-                            member_string(choice->push, "subject"));
+                            member_string(choice->push, "subject"), restores_some ? "other " : "");
     return json_sprintf("rolling %s back to %.10s (%s). Its data stays as it is\n", app, to,
                         subject);
 }
@@ -155,6 +148,8 @@ static int propose_rollback(const struct context *context, const struct release_
                             const struct rollback_manifest *manifest, json_t **proposal,
                             struct err *err)
 {
+    struct text restored = {0};
+    json_t *note;
     int rc;
 
     if (member_is(choice->release, "result", "failed") && !option_given(context, "--again"))
@@ -162,12 +157,17 @@ static int propose_rollback(const struct context *context, const struct release_
                        "%.10s has failed, so nothing was changed. To try it once more, push it "
                        "again, or add --again to agentctl rollback",
                        manifest->to);
-    rc = fetch_proposal(context, choice, manifest, proposal, err);
-    if (rc != ERR_NONE)
-        return rc;
-    json_object_set_new(*proposal, "note", describe_rollback(choice, manifest->app));
-    name_dropped(context, manifest->app, *proposal);
-    return ERR_NONE;
+    rc = fetch_proposal(context, choice, manifest, proposal, &restored, err);
+    if (rc == ERR_NONE) {
+        note = describe_rollback(choice, manifest->app, restored.size > 0);
+        json_object_set_new(
+            *proposal, "note",
+            json_sprintf("%s%s", json_string_value(note), restored.size > 0 ? restored.data : ""));
+        json_decref(note);
+        name_dropped(context, manifest->app, *proposal);
+    }
+    text_free(&restored);
+    return rc;
 }
 
 /* A release was chosen from the list that began with @newest, so that must still be the list. */
@@ -314,6 +314,8 @@ static int roll_back(const struct context *context, const json_t *repository, co
         json_decref(document);
         return ERR_NONE;
     }
+    if (prefix == NULL)
+        rollback_images_mark_releases(context, app, releases);
     if (prefix != NULL)
         rc = releases_find(releases, app, prefix, &choice, err);
     else if (with_settings)

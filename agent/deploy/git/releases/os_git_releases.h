@@ -52,6 +52,7 @@ struct git_rollback {
     bool with_settings;   /* of a pushed app; any other app always gets its whole folder back */
     int64_t now;          /* Unix seconds */
     const char *manifest; /* of a pushed app: generated anew for that code; or NULL */
+    const char *settings; /* likewise: with the values that choose its images; or NULL */
 };
 
 /* os_git_rollback.c: the text of an unsigned commit on top of releases->head. Errors: ERR_CONFLICT

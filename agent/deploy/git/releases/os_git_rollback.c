@@ -11,13 +11,13 @@
 #include "agent/desired/results.h"
 #include "agent/desired/settings/settings.h"
 
-#define CHANGES_MAX (GIT_APP_FOLDERS_MAX + 1)
+#define CHANGES_MAX (GIT_APP_FOLDERS_MAX + 2)
 #define NAME_TEXT (COMMIT_TEXT + DESIRED_PATH_MAX)
 
 struct restored { /* the paths that get their earlier content */
     struct git_change changes[CHANGES_MAX];
     char ids[CHANGES_MAX][COMMIT_TEXT];
-    char source[DESIRED_PATH_MAX], manifest[DESIRED_PATH_MAX];
+    char source[DESIRED_PATH_MAX], manifest[DESIRED_PATH_MAX], settings[DESIRED_PATH_MAX];
     size_t count;
 };
 
@@ -84,6 +84,10 @@ static int restore_code(const struct git_repo *repo, const struct git_releases *
     rc = restore(repo, to, source, restored, err);
     if (rc != ERR_NONE)
         return rc;
+    settings_path(releases->app, restored->settings);
+    if (rollback->settings != NULL)
+        restored->changes[restored->count++] =
+            (struct git_change){.path = restored->settings, .content = rollback->settings};
     if (rollback->manifest != NULL)
         restored->changes[restored->count++] =
             (struct git_change){.path = manifest.path, .content = rollback->manifest};

@@ -104,8 +104,10 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
         return ERR_NONE;
     for (size_t i = running != NULL ? at + 1 : 0; i < json_array_size(releases); i++) {
         const json_t *release = json_array_get(releases, i);
+        bool is_same =
+            has_same_code(release, running) && !member_true(release, RELEASE_OTHER_IMAGES);
 
-        if (has_same_code(release, running) || member_is(release, "code", ""))
+        if (is_same || member_is(release, "code", ""))
             continue;
         if (unknown == NULL && member_is(release, "result", RELEASE_UNKNOWN))
             unknown = release;
@@ -138,6 +140,8 @@ int releases_choose_settings(const json_t *releases, const char *app, struct rel
     size_t at = find_flag(releases, "inBranch");
     const json_t *newest = json_array_get(releases, at);
 
+    if (member_true(newest, RELEASE_PINS_BY_SETTING))
+        newest = json_array_get(releases, at + 1);
     while (has_same_code(newest, json_array_get(releases, ++at))) {
         *choice = (struct release_choice){.release = json_array_get(releases, at)};
         if (member_is(choice->release, "result", "ready"))

@@ -10,6 +10,10 @@
 
 #define RELEASE_UNKNOWN "unknown" /* the result of a release of which this node has no record */
 
+/* Flags that rollback_images_mark_releases adds to a release. */
+#define RELEASE_OTHER_IMAGES "otherImages"      /* it has the code that runs, but other images */
+#define RELEASE_PINS_BY_SETTING "pinsBySetting" /* only a variable has changed its code */
+
 struct release_choice {
     const json_t *release;
     const json_t *push;  /* that has brought its code, or NULL; the caller sets it */
@@ -25,7 +29,8 @@ struct release_choice {
 const char *releases_find_unbuilt(const json_t *status, const char *app);
 
 /* The release that runs, if a newer change has failed or is pending. Otherwise the last one before
- * it that has other code and was ready. Errors: ERR_NOTFOUND, ERR_CONFLICT (the owner must say). */
+ * it that has other code or images, and was ready. Errors: ERR_NOTFOUND, ERR_CONFLICT (the owner
+ * must say). */
 int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
                     struct err *err);
 

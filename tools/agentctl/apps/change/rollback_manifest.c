@@ -41,7 +41,8 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
                                    member_string(json_object_get(now, "files"), path));
     settings_path(manifest->app, path);
     old = member_string(json_object_get(then, "files"), path);
-    kept = member_string(json_object_get(now, "files"), path);
+    kept = manifest->settings != NULL ? manifest->settings
+                                      : member_string(json_object_get(now, "files"), path);
     manifest->has_other_settings = strcmp(old, kept) != 0;
     has_old_values = regenerate_is_compose(then, manifest->app) &&
                      !regenerate_has_same_inputs(manifest->app, old, kept);
@@ -58,15 +59,19 @@ int rollback_manifest_compare(const struct context *context, struct rollback_man
     return rc;
 }
 
-int rollback_manifest_generate(const struct context *context,
-                               const struct rollback_manifest *manifest, json_t **body,
-                               struct err *err)
+/* Adds a manifest to @body, if the agent needs one. */
+static int generate(const struct context *context, const struct rollback_manifest *manifest,
+                    json_t *body, struct err *err)
 {
-    struct import import = {.name = manifest->app, .release = manifest->to, .is_rollback = true};
+    struct import import = {.name = manifest->app,
+                            .settings = manifest->settings,
+                            .release = manifest->to,
+                            .is_rollback = true,
+                            .is_repeated = manifest->is_trial,
+                            .asks_no_registry = manifest->is_trial};
     struct import_changes changes = {0};
     int rc;
 
-    *body = NULL;
     if (manifest->change == MANIFEST_KEPT || manifest->change == MANIFEST_REGENERATED)
         return ERR_NONE;
     rc = apps_plan_push(context, manifest->head, manifest->to, &import, &changes, err);
@@ -74,10 +79,27 @@ int rollback_manifest_generate(const struct context *context,
         err_wrap(err, "nothing was changed, because that release needs a new manifest");
     } else if (changes.manifest.size > 0 &&
                (changes.count > 1 || manifest->change == MANIFEST_RECONFIGURED)) {
-        *body = json_pack("{s:s}", "manifest", changes.manifest.data);
-        if (*body == NULL)
+        if (json_object_set_new(body, "manifest", json_string(changes.manifest.data)) != 0)
             rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
     import_changes_free(&changes);
+    return rc;
+}
+
+int rollback_manifest_propose(const struct context *context,
+                              const struct rollback_manifest *manifest, bool with_settings,
+                              json_t **proposal, struct err *err)
+{
+    json_t *body = json_pack("{s:s, s:s*}", "manifest", "", "settings", manifest->settings);
+    char path[DESIRED_PATH_MAX];
+    int rc = with_settings ? ERR_NONE : generate(context, manifest, body, err);
+    bool has_texts = manifest->settings != NULL || !member_is(body, "manifest", "");
+
+    snprintf(path, sizeof path, "/v1/releases/rollback?app=%s&to=%.40s&settings=%d", manifest->app,
+             manifest->to, with_settings);
+    if (rc == ERR_NONE)
+        rc = client_request(context, has_texts ? "POST" : "GET", path, has_texts ? body : NULL,
+                            proposal, NULL, err);
+    json_decref(body);
     return rc;
 }

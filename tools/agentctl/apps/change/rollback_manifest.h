@@ -15,6 +15,8 @@ enum manifest_change {
 
 struct rollback_manifest {
     const char *app, *to; /* set by the caller: .to is the release's commit */
+    const char *settings; /* likewise: the text that replaces the branch's; or NULL */
+    bool is_trial;        /* likewise: it prints nothing, and asks no registry */
     char head[COMMIT_TEXT];
     enum manifest_change change;
     bool has_other_settings; /* the release has, compared with the branch */
@@ -24,10 +26,10 @@ struct rollback_manifest {
 int rollback_manifest_compare(const struct context *context, struct rollback_manifest *manifest,
                               struct err *err);
 
-/* Sets *@body to that of POST /v1/releases/rollback, or to NULL if the agent needs no manifest.
- * Errors: those of apps_plan_push. */
-int rollback_manifest_generate(const struct context *context,
-                               const struct rollback_manifest *manifest, json_t **body,
-                               struct err *err);
+/* Has the agent prepare the commit. The caller releases *@proposal. @with_settings: the whole
+ * folder goes back. Errors: those of apps_plan_push and of client_request. */
+int rollback_manifest_propose(const struct context *context,
+                              const struct rollback_manifest *manifest, bool with_settings,
+                              json_t **proposal, struct err *err);
 
 #endif
